@@ -1,0 +1,121 @@
+"""What a worker and a store exchange to fetch, start and keep jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime, timedelta
+from typing import Literal
+
+import msgspec
+
+
+class FencedId(msgspec.Struct, frozen=True, order=True, gc=False):
+    """One run of a job: its id, and the fencing token of the fetch."""
+
+    id: str
+    fence: int
+
+
+class JobFetchRequest(msgspec.Struct, frozen=True, kw_only=True):
+    fetch_id: str
+    """Finds the jobs again if the response is lost."""
+    worker: str
+    node: str = ""
+    queues: tuple[str, ...]
+    tasks: frozenset[str]
+    """Names of the tasks that the worker knows. It never gets a job of another task."""
+    most: int
+    lease: timedelta
+    rotation: int = 0
+    """Index of the queue that comes first among those of equal priority."""
+
+
+class FetchedJob(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    job: FencedId
+    task: str
+    queue: str
+    priority: int
+    attempt: int
+    """Number of earlier runs that counted as attempts."""
+    max_attempts: int | None
+    due_at: datetime
+    created_at: datetime
+    scheduled_for: datetime
+    occurrence: str | None = None
+    payload: str
+    content_type: str
+    headers: Mapping[str, str]
+    tags: tuple[str, ...]
+    created_by: str | None
+    breaker: int | None = None
+    """Generation of the task's circuit breaker, for the report of how the run ended."""
+
+
+class Fetched(msgspec.Struct, frozen=True, kw_only=True):
+    jobs: tuple[FetchedJob, ...] = ()
+    next_due: datetime | None = None
+    """When the next job of these queues and tasks is due, if the store knows."""
+    contended: bool = False
+    """Another worker is counting the running jobs of a queue with a cap: fetch again in 20 to 60 ms."""
+    now: datetime
+    seen: int = 0
+    """Number of the last notification before the fetch. With it, `wait` misses none that came after."""
+
+
+class Start(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """A fetched job to be started, with the limits of its task in the worker's program."""
+
+    job: FencedId
+    lease: timedelta
+    max_attempts: int | None
+    max_age: timedelta | None
+    retry_after_crash: bool
+
+
+class Progress(msgspec.Struct, frozen=True):
+    percent: int | None = None
+    note: str | None = None
+
+
+class WorkerRecord(msgspec.Struct, frozen=True, kw_only=True):
+    """A worker as it described itself in its last heartbeat."""
+
+    id: str
+    node: str
+    host: str
+    pid: int
+    version: str
+    queues: tuple[str, ...]
+    tasks: tuple[str, ...]
+    concurrency: int
+    in_flight: int
+    state: Literal["working", "draining"] = "working"
+    started_at: datetime
+    heartbeat_at: datetime | None = None
+    """Set by the store."""
+    longest_block: timedelta = timedelta()
+    """Longest time that a handler has blocked the worker's event loop."""
+
+
+class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
+    """Says that a worker is alive, and renews the leases of its jobs."""
+
+    worker: WorkerRecord
+    jobs: tuple[FencedId, ...]
+    lease: timedelta
+    progress: Mapping[FencedId, Progress] = {}
+
+
+class HeartbeatResult(msgspec.Struct, frozen=True, kw_only=True):
+    kept: frozenset[FencedId]
+    """The jobs that the worker still has."""
+    cancels: Mapping[FencedId, str] = {}
+    """Who has requested the cancellation of which job."""
+    now: datetime
+
+
+class Watched(msgspec.Struct, frozen=True, kw_only=True):
+    """What a worker must react to at once."""
+
+    cancels: Mapping[FencedId, str] = {}
+    paused: frozenset[str] = frozenset()
