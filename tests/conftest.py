@@ -23,7 +23,17 @@ from tests import secret
 from tests.foreign.client import Foreign
 from tests.pooler import pooler_of
 from tests.proxy import Proxy
-from tests.services import CannotBeHad, MariaDB, PostgreSQL, RabbitMQ, Server, Setting
+from tests.services import (
+    CannotBeHad,
+    MariaDB,
+    PostgreSQL,
+    RabbitMQ,
+    RedisCluster,
+    RedisSentinels,
+    RedisServer,
+    Server,
+    Setting,
+)
 
 pytest_plugins = [
     "acemq.testing.conformance.plugin",  # where acemq is installed, pytest finds it by itself
@@ -53,9 +63,12 @@ OBTAIN: dict[str, Callable[[], Server]] = {
     "mariadb": MariaDB.obtain,
     "start_mariadb": MariaDB.obtain,
     "start_mariadb_for_module": MariaDB.obtain,
+    "start_redis": RedisServer.obtain,
+    "redis_cluster": RedisServer.obtain,
+    "redis_sentinels": RedisServer.obtain,
 }
 """Fixtures that need a real server, and how it is had."""
-SERVERS = ("rabbit", "postgres", "mariadb")
+SERVERS = ("rabbit", "postgres", "mariadb", "redis")
 """Beginnings of their names."""
 
 
@@ -202,6 +215,44 @@ def _starter_of_mariadb() -> Iterator[Callable[..., MariaDB]]:
 
 start_mariadb = pytest.fixture(_starter_of_mariadb, name="start_mariadb")
 start_mariadb_for_module = pytest.fixture(_starter_of_mariadb, scope="module", name="start_mariadb_for_module")
+
+
+@pytest.fixture
+def start_redis() -> Iterator[Callable[..., RedisServer]]:
+    """Private servers, started, with the options of `RedisServer.obtain`."""
+    with ExitStack() as servers:
+        yield lambda **options: servers.enter_context(_or_skip(lambda: RedisServer.obtain(**options)))
+
+
+@pytest.fixture
+def redis_server(start_redis: Callable[..., RedisServer]) -> RedisServer:
+    """A server of the test's own, which it may kill: Redis starts in 30 ms."""
+    return start_redis()
+
+
+@pytest.fixture
+def redis_url(redis_server: RedisServer) -> str:
+    return redis_server.url
+
+
+@pytest.fixture(scope="session")
+def redis_cluster() -> Iterator[RedisCluster]:
+    """The cluster that all tests share. A test that kills a node calls `start()` afterwards."""
+    with _or_skip(RedisCluster.obtain) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def redis_cluster_url(redis_cluster: RedisCluster) -> str:
+    """The shared cluster, emptied."""
+    redis_cluster.execute("FLUSHALL")
+    return redis_cluster.url
+
+
+@pytest.fixture
+def redis_sentinels() -> Iterator[RedisSentinels]:
+    with _or_skip(RedisSentinels.obtain) as servers:
+        yield servers
 
 
 @pytest.fixture

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from tests.services.databases import Database, LocalDatabase, MariaDB, PostgreSQL
 from tests.services.rabbitmq import RIPE, LocalRabbitMQ, RabbitMQ, Setting
+from tests.services.redis import RedisCluster, RedisSentinels, RedisServer
 from tests.services.server import CannotBeHad, LocalServer, Server, free_ports, install, nearest
 
 __all__ = [
@@ -26,6 +27,9 @@ __all__ = [
     "MariaDB",
     "PostgreSQL",
     "RabbitMQ",
+    "RedisCluster",
+    "RedisSentinels",
+    "RedisServer",
     "Server",
     "Setting",
     "free_ports",
