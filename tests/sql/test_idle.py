@@ -16,11 +16,11 @@ import acemq
 from acemq import Message, Topology
 from acemq._sql import notifications as sql_notifications
 from acemq.connection import runtime_of
+from acemq.transports.base.events import TimedEvent
 from acemq.transports.sql import reconnector, subscription
 from acemq.transports.sql.database import ServerDatabase
 from acemq.transports.sql.notifications import Debounce, PostgresNotifier
 from acemq.transports.sql.operations import SqlOperations
-from acemq.transports.sql.timed_event import TimedEvent
 from tests.services import Database, PostgreSQL
 from tests.sql.test_living import operations_of
 from tests.waiting import until

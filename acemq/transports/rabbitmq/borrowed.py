@@ -24,6 +24,7 @@ from pamqp.header import ContentHeader
 from acemq.clock import Clock
 from acemq.retry import Backoff
 from acemq.transport import BadHeader, LostBy, TransportState
+from acemq.transports.base.reconnecting import FailureLog
 
 from . import field_table
 from .address import BrokerAddress
@@ -32,7 +33,7 @@ from .connection import AmqpConnection, close_channel
 from .frames import BODY, HEADER, METHOD, MalformedFrameError
 from .port import RabbitMQTransport
 from .protocol import AmqpProtocol, ChannelHandler, CloseReason
-from .reconnector import FailureLog, Reconnector
+from .reconnector import Reconnector
 
 log = logging.getLogger("acemq.rabbitmq")
 
@@ -87,7 +88,7 @@ class _Follower(Reconnector):
     def __init__(
         self, owner: Owner, name: str, authenticator: Authenticator, clock: Clock, changed: Callable[[], None]
     ) -> None:
-        super().__init__(name, owner.address, authenticator, clock, Backoff(), changed, FailureLog())
+        super().__init__(name, owner.address, authenticator, clock, Backoff(), changed, FailureLog(log))
         self._owner = owner
 
     async def _try_hosts(self, deadline: float | None = None) -> AmqpConnection:

@@ -12,8 +12,7 @@ from msgspec.structs import replace
 
 from acemq.errors import AcemqError
 from acemq.transport import ROUTED, Nacked, Outgoing, Published, PublishResult, TimedOut, Unroutable
-
-from .tasks import Condition
+from acemq.transports.base.events import Condition
 
 
 class ChannelLost(Exception):

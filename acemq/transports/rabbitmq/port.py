@@ -41,6 +41,7 @@ from acemq.transport import (
     TransportState,
     WrongLoop,
 )
+from acemq.transports.base.reconnecting import FailureLog
 
 from . import capabilities, unacked
 from .address import BrokerAddress
@@ -49,7 +50,7 @@ from .connection import ANSWER_TIMEOUT_SECONDS
 from .exclusive import ExclusiveLock, is_in_use
 from .publisher import AmqpPublisher
 from .pull import PullerPool
-from .reconnector import FailureLog, Reconnector
+from .reconnector import Reconnector
 from .subscription import SubscribeOptions, Subscription
 from .topology import DeclaredTopology
 
@@ -262,7 +263,7 @@ class RabbitMQTransport:
     def _make_reconnectors(self, changed: Callable[[], None]) -> Sequence[Reconnector]:
         """Make a reconnector for each connection. The first publishes, the last consumes."""
         names = [f"{self._name} publish", f"{self._name} consume"] if self._connections == 2 else [self._name]
-        failures = FailureLog()
+        failures = FailureLog(log)
         return [
             Reconnector(each, self._address, self._authenticator, self._clock, self._reconnect, changed, failures)
             for each in names

@@ -20,10 +20,10 @@ from typing import Protocol, cast
 import msgspec
 
 from acemq.transport import LostBy
+from acemq.transports.base.events import Condition
 
 from . import frames
 from .frames import BODY, FRAME_END_BYTE, HEADER, HEARTBEAT, HEARTBEAT_FRAME, METHOD, MalformedFrameError
-from .tasks import Condition
 
 log = logging.getLogger("acemq.rabbitmq")
 

@@ -28,6 +28,7 @@ from acemq.transport import (
     TransportError,
     Unroutable,
 )
+from acemq.transports.base.events import Condition
 
 from . import frames
 from .broker_errors import RecentRefusals, Refusal
@@ -36,7 +37,6 @@ from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection
 from .frames import PublishFrames
 from .protocol import CloseReason
 from .reconnector import Reconnector
-from .tasks import Condition
 
 log = logging.getLogger("acemq.rabbitmq")
 

@@ -14,11 +14,12 @@ from acemq.clock import Clock, sleep
 from acemq.errors import SecurityError
 from acemq.retry import Backoff
 from acemq.transport import NotConnected, Phase, TransportError
+from acemq.transports.base.events import Condition
+from acemq.transports.base.reconnecting import FailureLog
 
 from .address import BrokerAddress, Host
 from .authentication import Authenticator
 from .connection import CONNECT_TIMEOUT_SECONDS, AmqpConnection, connect
-from .tasks import Condition
 
 T = TypeVar("T")
 
@@ -32,24 +33,6 @@ PERMANENT_FAILURE_PAUSE_SECONDS = (5.0, 30.0)
 """Shortest and longest pause while the broker refuses for a reason that waiting does not solve."""
 MIN_CONNECT_SECONDS = 0.2
 """With less time left, no further attempt is made."""
-_LOG_INTERVAL_SECONDS = 30.0
-
-
-class FailureLog:
-    """Logs failed attempts of all connections of a transport: the first as an error, then a count, at most every 30
-    s."""
-
-    def __init__(self) -> None:
-        self._logged_at = float("-inf")
-
-    def log(self, reconnector: Reconnector, rounds: int, now: float) -> None:
-        if now - self._logged_at >= _LOG_INTERVAL_SECONDS:
-            level = logging.ERROR if rounds == 1 else logging.WARNING
-            log.log(level, "%s: cannot connect, %d rounds so far: %s", reconnector.name, rounds, reconnector.last_error)
-            self._logged_at = now
-
-    def reset(self) -> None:
-        self._logged_at = float("-inf")
 
 
 class Reconnector:
@@ -173,7 +156,7 @@ class Reconnector:
                 if found is not None:
                     break
                 failed += 1
-                self._failures.log(self, failed, self._clock.monotonic())
+                self._failures.log(self.name, failed, self.last_error, self._clock.monotonic())
                 pause = (
                     random.uniform(*PERMANENT_FAILURE_PAUSE_SECONDS)
                     if self.has_failed_permanently

@@ -27,6 +27,7 @@ from acemq.transport import (
     TimedOut,
     TransportError,
 )
+from acemq.transports.base.events import Condition
 
 from .broker_errors import queue_error
 from .connection import AmqpConnection
@@ -41,7 +42,6 @@ from .exclusive import (
 from .protocol import CloseReason
 from .quorum import after_settlements
 from .reconnector import Reconnector
-from .tasks import Condition
 from .topology import DeclaredTopology
 
 log = logging.getLogger("acemq.rabbitmq")

@@ -34,9 +34,10 @@ from acemq.transport import (
     Settled,
     TransportError,
 )
+from acemq.transports.base.coalescer import Coalescer
+from acemq.transports.base.events import TimedEvent
 
 from . import cleanup, topology
-from .coalescer import Coalescer
 from .database import Database, FileDatabase, ReadOnlyServer, UnstorableValue
 from .fetch import FetchRequest, FetchResult, fetch_messages, peek
 from .notifications import NOTIFIED_POLL_SECONDS, TOPOLOGY_CHANGED, Debounce, channel_of, make_notifier
@@ -45,7 +46,6 @@ from .reconnector import Reconnector
 from .routes import RoutingTable, load_routes, topology_version
 from .settle import SettleCommand, find_settled, renew, settle
 from .subscription import DeliveryHolder, Subscription, handle_of
-from .timed_event import TimedEvent
 
 T = TypeVar("T")
 

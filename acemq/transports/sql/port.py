@@ -40,6 +40,7 @@ from acemq.transport import (
     TransportState,
     WrongLoop,
 )
+from acemq.transports.base.events import TimedEvent
 
 from . import topology as tables
 from .database import Database, FileDatabase, ServerDatabase
@@ -50,7 +51,6 @@ from .options import MAX_MESSAGE_BYTES, DatabaseOptions, check_lease, lease_term
 from .publish import PreparedMessage, prepare
 from .settle import DeliveryHandle, SettleCommand, settle_command
 from .subscription import Subscription, handle_of
-from .timed_event import TimedEvent
 from .transaction import publish_in_transaction
 
 log = logging.getLogger("acemq.sql")

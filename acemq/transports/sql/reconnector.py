@@ -15,9 +15,9 @@ from acemq._sql.dialects import ErrorKind
 from acemq._sql.errors import error_text
 from acemq.errors import AcemqError, ClosedError, SecurityError
 from acemq.transport import NotConnected, Phase, TransportError
+from acemq.transports.base.events import TimedEvent
 
 from .database import Database, Work
-from .timed_event import TimedEvent
 
 T = TypeVar("T")
 

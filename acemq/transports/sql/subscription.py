@@ -19,11 +19,11 @@ from acemq.transport import (
     SubscriptionState,
     TransportError,
 )
+from acemq.transports.base.events import TimedEvent
 
 from .exclusive import EXCLUSIVE_RENEW_SECONDS, ExclusiveLease
 from .fetch import FetchResult, to_delivery
 from .settle import DeliveryHandle, SettleCommand
-from .timed_event import TimedEvent
 
 if TYPE_CHECKING:
     from .operations import SqlOperations

@@ -1,4 +1,4 @@
-"""Joins concurrent calls into one database round trip."""
+"""Joins concurrent calls into one round trip."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ class BatchRequest(Generic[Item, Answer]):
     def __init__(self, items: Sequence[Item], future: asyncio.Future[Sequence[Answer]], deadline: float) -> None:
         self.items, self.future, self.deadline = items, future, deadline
         self.is_sent = False
-        """Sent to the database, so that it can no longer be withdrawn."""
+        """Sent to the server, so that it can no longer be withdrawn."""
 
     def time_out(self) -> None:
         if not self.future.done():

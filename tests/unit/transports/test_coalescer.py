@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from acemq.transports.sql.coalescer import Coalescer
+from acemq.transports.base.coalescer import Coalescer
 
 
 async def test_each_call_is_given_up_when_its_own_time_is_over_and_no_other() -> None:

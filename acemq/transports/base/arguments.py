@@ -1,0 +1,32 @@
+"""Checks of arguments that several transports accept alike."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from acemq.errors import CapabilityError, ConfigurationError
+from acemq.transport import ApplyMode
+
+_SUBSCRIBE_OPTIONS = {
+    "name": "",
+    "priority": "consumer priority",
+    "offset": "streams",
+    "arguments": "arguments of a consumer",
+}
+"""Options of `subscribe`, and the capability that each needs."""
+
+
+def check_mode(mode: object) -> None:
+    if not isinstance(mode, ApplyMode):
+        raise ConfigurationError(f"mode={mode!r} must be an ApplyMode")
+
+
+def check_subscription(transport: str, prefetch: int, options: Mapping[str, object] | None) -> None:
+    """Check the arguments of `subscribe` for a transport that supports only the option `name`."""
+    if prefetch < 1:
+        raise ConfigurationError(f"prefetch={prefetch} must be 1 or more")
+    for option, value in (options or {}).items():
+        if option not in _SUBSCRIBE_OPTIONS:
+            raise ConfigurationError(f"unknown option {option}={value!r}; known: {', '.join(_SUBSCRIBE_OPTIONS)}")
+        if option != "name" and value is not None:
+            raise CapabilityError(transport, _SUBSCRIBE_OPTIONS[option], f"{option}={value!r}")

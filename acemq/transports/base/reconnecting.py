@@ -1,0 +1,192 @@
+"""Keeps a connection to a server: reconnects with back-off until it is closed."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import random
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Coroutine
+from datetime import datetime
+from typing import Any, TypeVar
+
+from acemq._aio import supervise
+from acemq.clock import Clock, sleep
+from acemq.errors import ClosedError, SecurityError
+from acemq.retry import Backoff
+from acemq.transport import NotConnected, Phase, TransportError
+
+from .events import Condition
+
+T = TypeVar("T")
+
+FIRST_RECONNECT_SECONDS = 0.1
+"""Longest pause before the first attempt after a loss. It is random, so that many clients do not reconnect at once."""
+STABLE_AFTER_SECONDS = 30.0
+"""A connection that lasted this long was stable: after its loss the back-off begins anew."""
+PERMANENT_FAILURE_PAUSE_SECONDS = (5.0, 30.0)
+"""Shortest and longest pause while the server refuses for a reason that waiting does not solve."""
+_LOG_INTERVAL_SECONDS = 30.0
+
+
+class FailureLog:
+    """Logs the failed attempts of a transport's connections: the first as an error, then a count every 30 s."""
+
+    def __init__(self, log: logging.Logger) -> None:
+        self._log, self._logged_at = log, float("-inf")
+
+    def log(self, name: str, rounds: int, error: str | None, now: float) -> None:
+        if now - self._logged_at >= _LOG_INTERVAL_SECONDS:
+            level = logging.ERROR if rounds == 1 else logging.WARNING
+            self._log.log(level, "%s: cannot connect, %d rounds so far: %s", name, rounds, error)
+            self._logged_at = now
+
+    def reset(self) -> None:
+        self._logged_at = float("-inf")
+
+
+class BaseReconnector(ABC):
+    """Decides when to connect, and keeps the connection's state. A subclass connects, notices a loss, and closes."""
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        clock: Clock,
+        pause_clock: Clock,
+        backoff: Backoff,
+        on_change: Callable[[], None],
+        failures: FailureLog,
+    ) -> None:
+        """`clock` dates the errors. `pause_clock` times the pauses between attempts."""
+        self.name = name
+        self.phase = Phase.NEW
+        self.generation = 0
+        """Connections made so far."""
+        self.attempts = 0
+        """Attempts since the last success."""
+        self.last_error: str | None = None
+        self.last_error_at: datetime | None = None
+        self.has_failed_permanently = False
+        self._clock, self._pause_clock, self._backoff = clock, pause_clock, backoff
+        self._on_change, self._failures = on_change, failures
+        self._loop = asyncio.get_running_loop()
+        self._supervisor: asyncio.Task[None] | None = None
+        self._changed = Condition()
+        """Notified when the connection is made, and when closing begins."""
+        self._unfinished: set[asyncio.Task[Any]] = set()
+
+    @abstractmethod
+    async def _try_connect(self, deadline: float | None) -> bool:
+        """Try each host once, and return whether the connection is ready for use.
+
+        Count each attempt in `attempts`, and pass its error to `_attempt_failed`.
+        `deadline`: when the caller of `open` stops waiting, by the event loop's clock. `None` in the background.
+        """
+
+    @abstractmethod
+    async def _wait_for_loss(self) -> None:
+        """Return when there is no connection, and the remains of the last one are closed."""
+
+    @property
+    def is_connected(self) -> bool:
+        return self.phase is Phase.CONNECTED
+
+    async def open(self, within: float) -> None:
+        """Return once connected; try until cancelled. Raises at once what waiting does not solve."""
+        deadline = self._loop.time() + within
+        self._enter_phase(Phase.CONNECTING)
+        rounds = 0
+        while not await self._try_connect(deadline):
+            await sleep(self._pause_clock, self._backoff.pause(rounds))
+            rounds += 1
+        self._connected()
+        self._start_reconnecting()
+
+    def open_at_once(self) -> None:
+        """Connect in the background, and try again after every kind of error."""
+        self._enter_phase(Phase.CONNECTING)
+        self._start_reconnecting()
+
+    async def wait_connected(self, until: float) -> None:
+        """Return once connected. Raises `NotConnected` at `until`, by the event loop's clock, or `ClosedError`."""
+        while not self.is_connected:
+            if self.phase in (Phase.CLOSING, Phase.CLOSED):
+                raise ClosedError("the transport is closed")
+            if not await self._changed.wait(until - self._loop.time()) and not self.is_connected:
+                last = self.last_error
+                raise NotConnected(
+                    f"no connection to {self.name}: {last or 'no answer'}", hosts=(self.name,), last=last
+                )
+
+    def track(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+        """Start a task that closing waits for."""
+        task = asyncio.create_task(work)
+        self._unfinished.add(task)
+        task.add_done_callback(self._finished)
+        return task
+
+    def _finished(self, task: asyncio.Task[Any]) -> None:
+        self._unfinished.discard(task)
+        if not task.cancelled():
+            task.exception()  # marks it as retrieved, in case its caller is gone
+
+    def _start_reconnecting(self) -> None:
+        self._supervisor = supervise(self._keep_connected, f"acemq keeps the connection {self.name}")
+
+    async def _stop_reconnecting(self) -> None:
+        """End the attempts, and wake the tasks that wait for the connection. Call it in the phase `CLOSING`."""
+        if self._supervisor is not None:
+            self._supervisor.cancel()
+            await asyncio.wait({self._supervisor})
+            self._supervisor = None
+        self._changed.notify_all()
+
+    async def _keep_connected(self) -> None:
+        clock, rounds = self._pause_clock, 0
+        while True:
+            up_at = clock.monotonic()
+            await self._wait_for_loss()
+            if clock.monotonic() - up_at >= STABLE_AFTER_SECONDS:
+                rounds = 0
+            failed = 0
+            while True:
+                await sleep(clock, self._pause_after(rounds))
+                rounds += 1
+                if await self._try_connect(None):
+                    break
+                failed += 1
+                self._failures.log(self.name, failed, self.last_error, clock.monotonic())
+            self._connected()
+
+    def _pause_after(self, rounds: int) -> float:
+        if rounds == 0:
+            return random.uniform(0, FIRST_RECONNECT_SECONDS)
+        if self.has_failed_permanently:
+            return random.uniform(*PERMANENT_FAILURE_PAUSE_SECONDS)
+        return self._backoff.pause(rounds - 1)
+
+    def _connected(self) -> None:
+        self.attempts, self.has_failed_permanently = 0, False
+        self.generation += 1
+        self._failures.reset()
+        self._enter_phase(Phase.CONNECTED)
+        self._changed.notify_all()
+
+    def _connection_lost(self, why: str) -> None:
+        self._record_error(why)
+        self._enter_phase(Phase.RECONNECTING)
+
+    def _attempt_failed(self, error: TransportError | SecurityError, deadline: float | None) -> None:
+        """Report the error. Raise it if a caller waits for the connection and waiting does not solve it."""
+        self._record_error(str(error), is_permanent=isinstance(error, SecurityError) or not error.retryable)
+        self._on_change()
+        if self.has_failed_permanently and deadline is not None:
+            raise error
+
+    def _record_error(self, text: str, *, is_permanent: bool = False) -> None:
+        self.last_error, self.last_error_at, self.has_failed_permanently = text, self._clock.now(), is_permanent
+
+    def _enter_phase(self, phase: Phase) -> None:
+        self.phase = phase
+        self._on_change()

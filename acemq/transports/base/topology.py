@@ -1,0 +1,152 @@
+"""Topology kept as data: checks a declaration, compares it with the stored one, and encodes a queue's options."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from datetime import timedelta
+from typing import Any, Protocol, TypeVar
+
+import msgspec
+from msgspec.structs import replace
+
+from acemq.errors import CapabilityError
+from acemq.topology import Binding, Finding, Queue, Topology, dead_letter_topology
+from acemq.transport import Capabilities, ExchangeMissing, Kind, QueueMissing
+
+from .routing import TopologySnapshot
+
+_PLAIN_OPTIONS = ("type", "durable", "exclusive", "auto_delete", "dead_letter", "max_length", "priorities", "ordered")
+_DURATION_OPTIONS = ("ttl", "lease")
+QUEUE_OPTIONS = (*_PLAIN_OPTIONS, *_DURATION_OPTIONS)
+_DEFAULT_QUEUE = Queue("")
+
+
+class QueueRecord(Protocol):
+    """A transport's own record of a declared queue."""
+
+    @property
+    def queue(self) -> Queue: ...
+
+
+Q = TypeVar("Q", bound=QueueRecord)
+
+
+def with_dead_letter_queues(topology: Topology) -> Topology:
+    """Add the queues that `dead_letter=True` stands for."""
+    for queue in topology.queues:
+        if queue.dead_letter:
+            topology |= dead_letter_topology(queue.name, exchanges=False)
+    return topology
+
+
+def is_private(queue: Queue) -> bool:
+    """Whether the queue is deleted with its connection or its last consumer."""
+    return queue.exclusive or queue.auto_delete
+
+
+def private_part(topology: Topology) -> Topology:
+    """Return the private queues and their bindings."""
+    queues = tuple(filter(is_private, topology.queues))
+    names = {queue.name for queue in queues}
+    return Topology(queues=queues, bindings=tuple(binding for binding in topology.bindings if binding.queue in names))
+
+
+# Checking
+
+
+def check_supported(topology: Topology, capabilities: Capabilities) -> None:
+    """Refuse native arguments and the options that the transport lacks."""
+    capabilities.check(topology)
+    name = capabilities.transport
+    for queue in topology.queues:
+        if queue.native.get(name):
+            raise CapabilityError(name, "native arguments", f"native={{{name!r}: …}} of queue {queue.name!r}")
+
+
+def check_bindings(
+    topology: Topology, queues: Collection[str], exchanges: Collection[str], *, code: int | None = None
+) -> None:
+    """Refuse a binding whose queue or exchange is neither in the topology nor among the existing ones."""
+    new_queues = {queue.name for queue in topology.queues}
+    new_exchanges = {exchange.name for exchange in topology.exchanges}
+    for binding in topology.bindings:
+        if binding.queue not in queues and binding.queue not in new_queues:
+            raise QueueMissing(
+                f"binding to {binding.exchange!r}: there is no queue {binding.queue!r}; declare it too", code=code
+            )
+        if binding.exchange not in exchanges and binding.exchange not in new_exchanges:
+            raise ExchangeMissing(
+                f"binding of {binding.queue!r}: there is no exchange {binding.exchange!r}; declare it too", code=code
+            )
+
+
+# Comparing
+
+
+def find_differences(topology: Topology, stored: TopologySnapshot[Q]) -> Iterator[Finding]:
+    """Compare a topology with the stored one, on a server whose queues all keep their order."""
+    for exchange in topology.exchanges:
+        kind = stored.exchanges.get(exchange.name)
+        yield from compare("exchange", exchange.name, {"kind": exchange.kind}, None if kind is None else {"kind": kind})
+    for queue in topology.queues:
+        record = stored.queues.get(queue.name)
+        found = None if record is None else _comparable_options(record.queue)
+        yield from compare("queue", queue.name, _comparable_options(queue), found)
+    for binding in topology.bindings:
+        yield binding_finding(binding, is_present=stored.is_bound(binding))
+
+
+def _comparable_options(queue: Queue) -> dict[str, object]:
+    # A queue that was made before `ordered` was asked for is the same queue.
+    return {option: getattr(queue, option) for option in QUEUE_OPTIONS if option != "ordered"}
+
+
+def compare(
+    kind: Kind, name: str, wanted: Mapping[str, object], found: Mapping[str, object] | None
+) -> Iterator[Finding]:
+    """Compare the options of one queue or exchange. `found` is `None` if it is missing."""
+    if found is None:
+        yield Finding(verdict="missing", kind=kind, name=name)
+        return
+    differing = [option for option in {**wanted, **found} if wanted.get(option) != found.get(option)]
+    for option in differing:
+        yield Finding(
+            verdict="drift", kind=kind, name=name, argument=option, wanted=wanted.get(option), found=found.get(option)
+        )
+    if not differing:
+        yield Finding(verdict="present", kind=kind, name=name)
+
+
+def binding_finding(binding: Binding, *, is_present: bool) -> Finding:
+    name = f"{binding.queue} <- {binding.exchange} on {binding.key!r}"
+    return Finding(verdict="present" if is_present else "missing", kind="binding", name=name)
+
+
+def as_created(findings: Iterable[Finding]) -> list[Finding]:
+    """Return the findings after the missing parts were created."""
+    return [replace(each, verdict="created") if each.verdict == "missing" else each for each in findings]
+
+
+# Storing
+
+
+def encode_queue(queue: Queue) -> str:
+    """Return the options that differ from the default, as JSON."""
+    options: dict[str, Any] = {
+        option: getattr(queue, option)
+        for option in _PLAIN_OPTIONS
+        if getattr(queue, option) != getattr(_DEFAULT_QUEUE, option)
+    }
+    for option in _DURATION_OPTIONS:
+        length: timedelta | None = getattr(queue, option)
+        if length is not None:
+            options[option] = length // timedelta(microseconds=1)
+    return msgspec.json.encode(options).decode()
+
+
+def decode_queue(name: str, spec: str) -> Queue:
+    options: dict[str, Any] = msgspec.json.decode(spec)
+    for option in _DURATION_OPTIONS:
+        if option in options:
+            options[option] = timedelta(microseconds=options[option])
+    return Queue(name, **{option: value for option, value in options.items() if option in QUEUE_OPTIONS})
