@@ -6,9 +6,9 @@ import asyncio
 import ssl
 
 from acemq._aio import run_in_own_thread
+from acemq._credentials import Source
 from acemq.clock import Clock
 from acemq.security import Credentials, CredentialsSource, Tls, check_presented
-from acemq.transports.base.credentials import Source
 
 from .address import BrokerAddress, Host
 

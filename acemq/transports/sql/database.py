@@ -26,6 +26,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 from sqlalchemy.util import await_only
 
 from acemq._aio import SingleThreadExecutor
+from acemq._credentials import Source
 from acemq._sql.address import Address
 from acemq._sql.dialects import Dialect, ErrorKind
 from acemq._sql.driver_connection import is_closed, is_ended_by_server, terminate
@@ -36,11 +37,11 @@ from acemq._sql.notifications import connect_outside_pool
 from acemq._sql.server import ServerInfo, read_server_info
 from acemq._sql.sqlite_file import SqliteFile
 from acemq._sql.statements import Statements, TableNames
-from acemq._sql.tls import certificate_error, libpq_options, make_tls_context
+from acemq._sql.tls import libpq_options
 from acemq.errors import AcemqError, ConfigurationError
 from acemq.security import Credentials, is_loopback
+from acemq.security.handshake import certificate_error, make_tls_context
 from acemq.transport import AccessDenied, MessageRefused, NotConnected, SchemaMissing, TransportError
-from acemq.transports.base.credentials import Source
 
 from . import schema
 from .options import DatabaseOptions

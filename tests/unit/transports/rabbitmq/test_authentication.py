@@ -8,11 +8,11 @@ from datetime import timedelta
 
 import pytest
 
+from acemq import _credentials as credentials
 from acemq.clock import MovableClock
 from acemq.errors import SecurityError
 from acemq.security import Credentials, CredentialsSource
 from acemq.transport import NotConnected
-from acemq.transports.base import credentials
 from acemq.transports.rabbitmq.address import parse
 from acemq.transports.rabbitmq.authentication import Authenticator
 

@@ -1,0 +1,110 @@
+"""Parses the URL of Redis.
+
+redis://[user:password@]host[:port][/database]
+redis+sentinel://[user:password@]host[:port][,host…]/service[/database]
+redis+cluster://[user:password@]host[:port][,host…]
+
+`rediss` in place of `redis` means TLS. Errors never quote a text that may hold a part of the password.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Literal, NamedTuple
+from urllib.parse import parse_qsl, unquote
+
+import msgspec
+
+from acemq._urls import check_host, read_scheme
+from acemq.errors import ConfigurationError
+from acemq.security import Credentials
+
+Mode = Literal["standalone", "sentinel", "cluster"]
+
+_MODES: dict[str, Mode] = {"": "standalone", "sentinel": "sentinel", "cluster": "cluster"}
+_NODE = re.compile(r"(?:\[(?P<ipv6>[0-9A-Fa-f:.]+)\]|(?P<host>[^:\[\]]+))(?::(?P<port>[0-9]{1,5}))?")
+_PREFIX = re.compile(r"[A-Za-z0-9._:-]{1,64}")
+
+
+class RedisNode(NamedTuple):
+    host: str
+    port: int
+
+    def __str__(self) -> str:
+        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+
+
+class RedisAddress(msgspec.Struct, frozen=True, kw_only=True):
+    mode: Mode
+    nodes: tuple[RedisNode, ...]
+    """The server, the sentinels, or some nodes of the cluster."""
+    service: str
+    """Name by which sentinels know the primary."""
+    database: int
+    is_encrypted: bool
+    credentials: Credentials | None
+
+    @property
+    def endpoint(self) -> str:
+        """Hosts and database for logs and errors, without user and password."""
+        service = f"/{self.service}" if self.service else ""
+        return f"{','.join(map(str, self.nodes))}{service}/{self.database}"
+
+
+def parse(url: object) -> tuple[RedisAddress, dict[str, str]]:
+    """Return the address and the query options of a URL. Refuses a wrong URL before any I/O."""
+    scheme, rest = read_scheme(url)
+    plain, _, suffix = scheme.partition("+")
+    mode = _MODES.get(suffix)
+    if plain not in ("redis", "rediss") or mode is None:
+        raise ConfigurationError(
+            f"scheme {scheme!r} must be redis://, redis+sentinel:// or redis+cluster://, or for TLS begin with rediss"
+        )
+    if rest != rest.rstrip():
+        raise ConfigurationError("the URL ends with white space, perhaps the new line of a file; strip() it")
+    login, _, rest = rest.rpartition("@")
+    if re.search("[/?#]", login):
+        raise ConfigurationError("the URL has '/', '?' or '#' before its '@'; in a password write %2F, %3F, %23")
+    rest, _, query = rest.partition("?")
+    hosts, _, path = rest.partition("/")
+    nodes = tuple(_parse_node(text, 26379 if mode == "sentinel" else 6379) for text in hosts.split(","))
+    if mode == "standalone" and len(nodes) > 1:
+        raise ConfigurationError(f"the URL names several hosts; write {plain}+sentinel:// or {plain}+cluster://")
+    service = ""
+    if mode == "sentinel":
+        service, _, path = path.partition("/")
+        if not service:
+            raise ConfigurationError(f"the URL names no service; write {scheme}://host:26379/mymaster")
+    user, _, password = login.partition(":")
+    address = RedisAddress(
+        mode=mode,
+        nodes=nodes,
+        service=unquote(service),
+        database=_parse_database(path, mode),
+        is_encrypted=plain == "rediss",
+        credentials=Credentials(unquote(user), unquote(password)) if user or password else None,
+    )
+    return address, dict(parse_qsl(query, keep_blank_values=True))
+
+
+def _parse_node(text: str, default_port: int) -> RedisNode:
+    found = _NODE.fullmatch(text)
+    if found is None or not 0 < (port := int(found["port"] or default_port)) < 65_536:
+        raise ConfigurationError("the URL has no host, or a wrong port; write redis://user:password@host:6379/0")
+    return RedisNode(found["ipv6"] or check_host(found["host"]), port)
+
+
+def _parse_database(text: str, mode: Mode) -> int:
+    if not re.fullmatch("[0-9]{0,9}", text):
+        raise ConfigurationError("the database in the URL must be a number, as in redis://host/0")
+    database = int(text or 0)
+    if database and mode == "cluster":
+        raise ConfigurationError(f"a cluster has no database {database}; leave it out, and separate data by prefix=")
+    return database
+
+
+def check_prefix(prefix: object) -> str:
+    """Return the first part of all keys. Refuses characters that have a meaning in hash tags or patterns."""
+    if not isinstance(prefix, str) or not _PREFIX.fullmatch(prefix):
+        raise ConfigurationError(f"prefix={prefix!r} must be 1 to 64 letters, digits and the characters . _ : -")
+    return prefix

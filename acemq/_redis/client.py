@@ -1,0 +1,169 @@
+"""Runs commands and scripts on the primary of their keys.
+
+It uses the connections of redis-py, and not its clients. Those do not say whether a failed command was sent, need a
+connection for each concurrent command, and take no TLS context.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine, Sequence
+from contextvars import Context
+from typing import Any
+
+from redis import exceptions
+
+from acemq._aio import supervise
+from acemq.security import CredentialsSource, Tls
+from acemq.transport import NotConnected
+
+from .address import RedisAddress, RedisNode
+from .connection import Argument, RedisConnection
+from .connector import RedisConnector, listen_on
+from .errors import ReplyLost, error_code
+from .primaries import RedisPrimaries
+from .scripts import LuaScript
+from .server import RedisFacts, check_primary
+
+MAX_REDIRECTS = 20
+MIGRATION_PAUSE_SECONDS = 0.05
+"""Pause while the keys of a script are on two nodes, because their slot is moving."""
+
+
+class RedisClient:
+    """Client of a single server, of the primary that sentinels name, or of a cluster. Creating it does no I/O.
+
+    A call connects if necessary, and each new connection to a primary is checked. A command is repeated only after a
+    reply that says it did not run. Calls may be cancelled. Replies are plain RESP2: bytes, int, list or `None`.
+
+    The command did not run after `NotConnected`, `Blocked` (memory or disk is full), `ServerTooOld` and
+    `ConfigurationError`. It may have run after `ReplyLost`. `AccessDenied` and `CommandRefused` can end a script.
+    """
+
+    def __init__(
+        self,
+        address: RedisAddress,
+        *,
+        name: str = "acemq",
+        tls: Tls | None = None,
+        credentials: CredentialsSource | None = None,
+        sentinel_credentials: CredentialsSource | None = None,
+        allow_eviction: bool = False,
+        on_lost: Callable[[str], None] | None = None,
+    ) -> None:
+        """`on_lost` gets the reason when the shared connection to a primary has ended."""
+        self.address = address
+        self._allow_eviction = allow_eviction
+        self._on_lost = on_lost
+        self._connector = RedisConnector(
+            address, name=name, tls=tls, credentials=credentials, sentinel_credentials=sentinel_credentials
+        )
+        self._primaries = RedisPrimaries(address, self._connector)
+        self._shared: dict[RedisNode, RedisConnection] = {}
+        self._facts: dict[RedisNode, RedisFacts] = {}
+        self._tasks: dict[RedisNode | str, asyncio.Task[Any]] = {}
+
+    async def open(self) -> RedisFacts:
+        """Connect to every primary, with one attempt. Returns the facts of the one that keeps the least."""
+        await self._once("refresh", self._primaries.refresh)
+        nodes = set(self._primaries.nodes)
+        for node in nodes:
+            await self._connection_to(node)
+        return min((self._facts[node] for node in nodes), key=lambda facts: facts.safety)
+
+    async def close(self) -> None:
+        """End all connections and tasks. A later call connects again."""
+        tasks = list(self._tasks.values())
+        self._tasks.clear()
+        self._shared.clear()
+        for task in tasks:
+            task.cancel()
+        await self._connector.close()
+        if tasks:
+            await asyncio.wait(tasks)
+
+    async def call(self, *command: Argument, key: str | bytes = "") -> Any:
+        """Return the reply to a command that does not block. `key` chooses the node of a cluster."""
+        return await self._execute(key, None, command)
+
+    async def run(self, script: LuaScript, keys: Sequence[str | bytes], arguments: Sequence[Argument] = ()) -> Any:
+        """Return the result of a script. It needs at least one key, and all keys need the same hash tag."""
+        return await self._execute(keys[0], script, (len(keys), *keys, *arguments))
+
+    async def connect(self, key: str | bytes = "") -> RedisConnection:
+        """Open a connection for blocking commands to the primary of a key. The caller ends it with `abort`."""
+        return await self._connector.connect((await self._connection_for(key)).node)
+
+    async def listen(self, channel: str, on_message: Callable[[bytes], None], on_ready: Callable[[], None]) -> None:
+        """Subscribe, call `on_ready`, and pass on messages until the connection is lost, which raises."""
+        await listen_on(await self.connect(channel), channel, on_message, on_ready)
+
+    async def _execute(self, key: str | bytes, script: LuaScript | None, words: Sequence[Argument]) -> Any:
+        connection = await self._connection_for(key)
+        redirects = 0
+        while True:
+            reply = await (connection.send(*words) if script is None else connection.send_script(script, words))
+            if not isinstance(reply, Exception):
+                return reply
+            code = error_code(reply) if isinstance(reply, exceptions.RedisError) else ""
+            redirects += 1
+            if code == "READONLY":
+                self._connector.abort(connection.node, "the server has become a replica")
+            if code not in ("NOSCRIPT", "MOVED", "ASK", "TRYAGAIN") or redirects > MAX_REDIRECTS:
+                connection.fail(reply)
+            if code == "NOSCRIPT":
+                connection.scripts.clear()
+            elif code == "MOVED":
+                await self._once("refresh", self._primaries.refresh)
+            elif code == "TRYAGAIN":
+                await asyncio.sleep(MIGRATION_PAUSE_SECONDS)
+            if isinstance(reply, exceptions.AskError):  # also MOVED
+                connection = await self._connection_to(RedisNode(reply.host or connection.node.host, reply.port))
+            else:
+                connection = await self._connection_for(key)
+            if code == "ASK":
+                connection.send("ASKING")
+
+    async def _connection_for(self, key: str | bytes) -> RedisConnection:
+        connection = self._shared.get(self._primaries.of(key))
+        if connection is not None and connection.lost is None:
+            return connection
+        await self._once("refresh", self._primaries.refresh)
+        return await self._connection_to(self._primaries.of(key))
+
+    async def _connection_to(self, node: RedisNode) -> RedisConnection:
+        connection = self._shared.get(node)
+        if connection is not None and connection.lost is None:
+            return connection
+        opened: RedisConnection = await self._once(node, lambda: self._open_shared(node))
+        return opened
+
+    async def _open_shared(self, node: RedisNode) -> RedisConnection:
+        connection = await self._connector.connect(node)
+        try:
+            self._facts[node] = await check_primary(connection, self.address.mode, allow_eviction=self._allow_eviction)
+        except BaseException as error:
+            connection.abort()
+            if isinstance(error, ReplyLost):  # the caller's command was not sent
+                raise NotConnected(str(error), hosts=[str(node)], last=connection.lost) from None
+            raise
+        self._shared[node] = connection
+        connection.reader.add_done_callback(lambda _: self._report_loss(connection))
+        if self.address.mode == "sentinel" and "sentinels" not in self._tasks:
+            self._tasks["sentinels"] = supervise(self._primaries.follow_sentinels, "acemq redis sentinels")
+        return connection
+
+    def _report_loss(self, connection: RedisConnection) -> None:
+        if self._on_lost is not None and connection.node in self._shared:
+            self._on_lost(f"the connection to Redis at {connection.node} has ended: {connection.lost}")
+
+    async def _once(self, name: RedisNode | str, work: Callable[[], Coroutine[Any, Any, Any]]) -> Any:
+        """Run work in one task for all concurrent callers."""
+        task = self._tasks.get(name)
+        if task is None or task.done():
+            task = self._tasks[name] = asyncio.create_task(work(), name=f"acemq redis {name}", context=Context())
+            task.add_done_callback(lambda done: done.cancelled() or done.exception())  # all callers may have left
+        await asyncio.wait([task])
+        if task.cancelled() or name not in self._tasks:
+            raise NotConnected(f"the client of Redis at {self.address.endpoint} was closed")
+        return task.result()

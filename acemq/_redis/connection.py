@@ -1,0 +1,175 @@
+"""One connection that many tasks use at once."""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+from collections import deque
+from collections.abc import Callable, Sequence
+from contextvars import Context
+from typing import Any, NoReturn
+
+from redis import exceptions
+from redis.asyncio import Connection
+from redis.asyncio.retry import Retry
+from redis.backoff import NoBackoff
+
+from acemq.security import Credentials
+from acemq.security.handshake import certificate_error
+from acemq.transport import NotConnected
+
+from .address import RedisNode
+from .errors import ReplyLost, translate
+from .scripts import LuaScript
+
+Argument = bytes | str | int | float
+
+CONNECT_SECONDS = 5.0
+REPLY_SECONDS = 10.0
+"""A connection on which a reply is due counts as lost after this time without progress."""
+_CHECK_SECONDS = 0.5
+
+
+class _RedisPyConnection(Connection):
+    """The connection of redis-py, with a given TLS context and access to its stream."""
+
+    context: ssl.SSLContext | None = None
+
+    def _connection_arguments(self) -> dict[str, Any]:
+        return {"host": self.host, "port": self.port, "ssl": self.context}
+
+    @property
+    def stream(self) -> asyncio.WriteTransport:
+        assert self._writer is not None
+        return self._writer.transport
+
+
+class RedisConnection:
+    """Sends commands without waiting for earlier replies. It never reconnects, and never repeats a command.
+
+    Only its own task reads replies, so a cancelled caller cannot leave its reply to the next caller.
+    """
+
+    def __init__(self, node: RedisNode, driver: _RedisPyConnection) -> None:
+        self.node = node
+        self.scripts: set[bytes] = set()
+        """Digests of the scripts whose source was sent on this connection."""
+        self.on_message: Callable[[bytes], None] | None = None
+        """Receives the messages of subscribed channels."""
+        self.lost: str | None = None
+        """Why the connection has ended. `None` while it is open."""
+        self._driver = driver
+        self._stream = driver.stream
+        self._loop = asyncio.get_running_loop()
+        self._replies: deque[asyncio.Future[Any]] = deque()
+        self._waited = 0.0
+        self._unsent = 0
+        self._timer: asyncio.TimerHandle | None = None
+        self.reader = self._loop.create_task(self._read(), name=f"acemq redis {node}", context=Context())
+        """Ends when the connection has ended."""
+
+    @classmethod
+    async def open(
+        cls, node: RedisNode, *, database: int, credentials: Credentials | None, context: ssl.SSLContext | None
+    ) -> RedisConnection:
+        driver = _RedisPyConnection(
+            host=node.host,
+            port=node.port,
+            db=database,
+            username=credentials and (credentials.user or None),
+            password=credentials and credentials.password,
+            protocol=2,
+            retry=Retry(NoBackoff(), 0),
+            socket_timeout=None,
+            socket_connect_timeout=None,
+            driver_info=None,
+        )
+        driver.context = context
+        try:
+            async with asyncio.timeout(CONNECT_SECONDS):
+                await driver.connect()  # type: ignore[no-untyped-call]
+        except TimeoutError:
+            raise translate(exceptions.TimeoutError(f"no reply within {CONNECT_SECONDS:g} s"), str(node)) from None
+        except exceptions.RedisError as error:
+            raise certificate_error(str(node), error) or translate(error, str(node)) from None
+        return cls(node, driver)
+
+    def send(self, *command: Argument, blocks: float = 0.0) -> asyncio.Future[Any]:
+        """Send a command now. The result is the reply, or an exception as a value: `fail` raises it.
+
+        `blocks`: seconds for which the server may keep the reply back.
+        """
+        reply = self._loop.create_future()
+        if self.lost is not None or self._stream.is_closing():
+            reply.set_result(NotConnected(f"the connection to Redis at {self.node} has ended", last=self.lost))
+            return reply
+        self._stream.write(b"".join(self._driver.pack_command(*command)))
+        if not self._replies:
+            self._waited = -blocks
+        self._replies.append(reply)
+        if self._timer is None:
+            self._timer = self._loop.call_later(_CHECK_SECONDS, self._check_progress)
+        return reply
+
+    def send_script(self, script: LuaScript, words: Sequence[Argument]) -> asyncio.Future[Any]:
+        """Send a script as `send` does. `words`: the number of keys, the keys, and the arguments."""
+        if script.digest in self.scripts:
+            return self.send(b"EVALSHA", script.digest, *words)
+        self.scripts.add(script.digest)
+        return self.send(b"EVAL", script.source, *words)
+
+    async def call(self, *command: Argument, blocks: float = 0.0) -> Any:
+        """Return the reply to a command, or raise its error."""
+        reply = await self.send(*command, blocks=blocks)
+        if isinstance(reply, Exception):
+            self.fail(reply)
+        return reply
+
+    def fail(self, reply: Exception) -> NoReturn:
+        """Raise the error for a reply that is an exception."""
+        raise translate(reply, str(self.node)) if isinstance(reply, exceptions.RedisError) else reply
+
+    def abort(self, reason: str = "it was closed") -> None:
+        """End the connection now. Commands without a reply get `ReplyLost`."""
+        if self.lost is not None:
+            return
+        self.lost = reason
+        self._stream.abort()
+        if self._timer is not None:
+            self._timer.cancel()
+        while self._replies:
+            self._resolve(ReplyLost(f"the connection to Redis at {self.node} ended before the reply: {reason}"))
+
+    async def _read(self) -> None:
+        driver: Any = self._driver
+        try:
+            while self.lost is None:
+                try:
+                    reply = await driver.read_response(disconnect_on_error=False)
+                except exceptions.RedisError as error:
+                    if not (error.status_code or isinstance(error, exceptions.ResponseError)):
+                        return self.abort(str(error))
+                    reply = error.with_traceback(None)
+                self._waited = 0.0
+                if self.on_message is not None and isinstance(reply, list) and reply[0] == b"message":
+                    self.on_message(reply[2])  # pyright: ignore[reportUnknownArgumentType]
+                elif self._replies:
+                    self._resolve(reply)
+        finally:
+            self.abort()
+            await driver.disconnect(nowait=True)
+
+    def _resolve(self, reply: Any) -> None:
+        waiter = self._replies.popleft()
+        if not waiter.done():
+            waiter.set_result(reply)
+
+    def _check_progress(self) -> None:
+        # Checks are counted, not time: a blocked event loop must not look like a frozen server.
+        unsent, self._timer = self._stream.get_write_buffer_size(), None
+        self._waited = 0.0 if unsent < self._unsent else self._waited + _CHECK_SECONDS
+        self._unsent = unsent
+        if self._replies and self._waited > REPLY_SECONDS:
+            self.abort(f"no reply within {REPLY_SECONDS:g} s")
+        elif self._replies:
+            self._timer = self._loop.call_later(_CHECK_SECONDS, self._check_progress)

@@ -1,0 +1,63 @@
+"""Translates the errors of redis-py. The class of the result says whether the command may have run."""
+
+from __future__ import annotations
+
+import re
+
+from redis import exceptions
+
+from acemq.errors import AcemqError, ConfigurationError
+from acemq.transport import AccessDenied, Blocked, NotConnected, TransportError
+
+
+class ReplyLost(TransportError):
+    """The command was sent, and no reply came. It may have run."""
+
+
+class CommandRefused(TransportError):
+    """The server replied with an error that waiting does not resolve. A script may have run in part."""
+
+    retryable = False
+
+
+_UNAVAILABLE = {"LOADING", "READONLY", "CLUSTERDOWN", "MASTERDOWN", "TRYAGAIN", "BUSY", "MOVED", "ASK", "UNBLOCKED"}
+_BLOCKED = {
+    "OOM": "has used up its memory (OOM); work off or delete data, or raise maxmemory",
+    "MISCONF": "cannot write to its disk (MISCONF); see its log",
+    "NOREPLICAS": "has fewer replicas than its min-replicas-to-write (NOREPLICAS)",
+}
+_CODE_IN_SCRIPT = re.compile(r"user_script: ?\d+: -?([A-Z]{3,}) ")
+"""Redis 6.2 puts the error of a command inside a text about the script."""
+_DENIED_IN_SCRIPT = re.compile("The user executing the script|ACL failure")
+
+
+def error_code(error: exceptions.RedisError) -> str:
+    """Return the first word of the server's reply, such as `OOM`. Empty if the error is not a reply."""
+    inner = _CODE_IN_SCRIPT.search(str(error))
+    return inner[1] if inner else error.status_code or ""
+
+
+def translate(error: exceptions.RedisError, endpoint: str) -> AcemqError:
+    """Return the error for an error reply, or for a failure to connect."""
+    code, server = error_code(error), f"Redis at {endpoint}"
+    # The reply may quote arguments, which hold people's data, and the user.
+    text = re.sub(r"User \S+ has", "this user has", str(error).partition(", with args beginning")[0])
+    if isinstance(error, exceptions.AuthenticationError):
+        return AccessDenied(f"{server} refused the credentials: {text.rstrip('.')}. Correct user and password")
+    if code == "NOPERM" or _DENIED_IN_SCRIPT.search(text):
+        return AccessDenied(f"{server} refused a command: {text}. Give the user this right with ACL SETUSER")
+    if code in _BLOCKED:
+        return Blocked(f"{server} {_BLOCKED[code]}")
+    if code == "WRONGTYPE":
+        return CommandRefused(
+            f"{server} has a key of another program under the prefix of acemq: {text}. Delete the key, or use "
+            "another prefix="
+        )
+    if "DB index is out of range" in text:
+        return ConfigurationError(f"{server} has no database with the number in the URL; most servers have 0 to 15")
+    if "SELECT is not allowed in cluster mode" in text:
+        return ConfigurationError(f"{server} is a node of a cluster; write redis+cluster://, without a database")
+    if code in _UNAVAILABLE or not isinstance(error, exceptions.ResponseError):
+        last = f"{code} {text.removeprefix(code).strip()}".strip()
+        return NotConnected(f"{server} is not available: {last}", hosts=[endpoint], last=last)
+    return CommandRefused(f"{server} refused a command: {text}")
