@@ -103,6 +103,9 @@ def _kept_columns() -> list[Column]:
         _maybe("dedupe_key", KeyText(255)),
         _maybe("dedupe_until", SMALL),
         _maybe("lock_key", KeyText(255)),
+        _maybe("after_ids", LONG_TEXT),
+        _maybe("after_end", SMALL),
+        _maybe("awaited", SMALL),  # set if it has dependants, so that the end of other jobs looks for none
         _maybe("created_by", _short_text(128)),
         _maybe("tags", LONG_TEXT),
         _set("payload", LONG_TEXT),
@@ -191,6 +194,7 @@ class JobTables:
             _maybe("retry_at", BIG),
         )
         self._add_queues()
+        self._add_order()
         self._add_keys()
         self._add_schedules()
         self._add_records()
@@ -212,7 +216,7 @@ class JobTables:
                 "leased": (c.lease_until, c.state),
                 "cancelled": (c.worker, c.cancel_at),
                 "fetched": (c.fetch_id,),
-                "locked": (c.lock_key, c.state, c.id),
+                "blocked": (c.lock_key, c.created_at, c.id),
                 "scheduled": (c.schedule, c.scope),
             }
             for name, columns in indexes.items():
@@ -222,7 +226,7 @@ class JobTables:
             "pending": (c.state == 0, *order),
             "leased": (c.state > 0, c.queue, c.task),
             "cancelled": (c.cancel_at.is_not(None), c.worker),
-            "locked": (c.state == -1, c.lock_key, c.id),
+            "blocked": (c.state < 0, c.lock_key, c.created_at, c.id),
             "scheduled": (c.schedule.is_not(None), c.schedule, c.scope),
         }
         for name, (where, *columns_) in partial.items():
@@ -281,8 +285,19 @@ class JobTables:
             _set("longest_block", BIG, "0"),
         )
 
-    def _add_keys(self) -> None:
+    def _add_order(self) -> None:
         self.locks = self._table("job_locks", _key("lock_key", KeyText(255)), _maybe("head", _name(36)))
+        self.waits = self._table(
+            "job_waits", _key("job_id", _name(36)), _key("parent", _name(36)), _set("failed", SMALL)
+        )
+        """The dependencies of a job that have not succeeded, until its wait ends."""
+        self._index(self.waits, "parent failed", "job_id failed parent")
+        self.followups = self._table(
+            "job_followups", _key("at", BIG), _key("nonce", BIG), _set("kind", _name(16)), _set("name", KeyText(255))
+        )
+        """Locks and jobs that a transaction has left to the next fetch."""
+
+    def _add_keys(self) -> None:
         self.dedupe_keys = self._table(
             "job_dedupe_keys",
             _key("task", _name()),
