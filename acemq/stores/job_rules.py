@@ -24,6 +24,8 @@ def check_new_jobs(jobs: Iterable[NewJob], max_payload: int) -> None:
         if job.tags or job.created_by or job.dedupe:
             for text in (*job.tags, job.created_by or "", job.dedupe.key if job.dedupe else ""):
                 _encoded_size("tag, key or creator", text)
+        if job.lock is not None:
+            _encoded_size("lock", job.lock)
         if size > max_payload:
             raise JobRefusedError(
                 "payload",

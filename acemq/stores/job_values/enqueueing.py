@@ -62,6 +62,12 @@ class NewJob(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     max_attempts: int | None = None
     max_age: timedelta | None = None
     retry_after_crash: bool = False
+    lock: str | None = None
+    """Jobs with one lock run one at a time, the oldest first. `acemq.stores.job_order` has the rules."""
+    after: tuple[str, ...] = ()
+    """Ids of its dependencies: stored jobs, or earlier ones of its batch. For a duplicate, the key's job counts."""
+    after_end: bool = False
+    """Whether it runs also if a dependency is dead."""
 
 
 class Inserted(msgspec.Struct, frozen=True, gc=False):

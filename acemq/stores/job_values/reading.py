@@ -68,6 +68,10 @@ class JobRecord(msgspec.Struct, frozen=True, kw_only=True):
     tags: tuple[str, ...] = ()
     created_by: str | None = None
     dedupe_key: str | None = None
+    lock: str | None = None
+    after: tuple[str, ...] = ()
+    """Ids of its dependencies, also of those that have ended."""
+    after_end: bool = False
     arguments: Mapping[str, object] | None = None
     """By parameter name, with `•••` for redacted values. `None`: they do not decode. `Jobs` sets it, not the store."""
     payload: str
@@ -138,6 +142,10 @@ class QueueView(msgspec.Struct, frozen=True, kw_only=True):
 
     name: str
     pending: int = 0
+    locked: int = 0
+    """Of the pending jobs, those behind another with their lock. They cause no lag."""
+    waiting: int = 0
+    """Of the pending jobs, those that wait for a dependency. They cause no lag."""
     fetched: int = 0
     running: int = 0
     oldest_due: datetime | None = None

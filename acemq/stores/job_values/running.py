@@ -47,6 +47,7 @@ class FetchedJob(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     headers: Mapping[str, str]
     tags: tuple[str, ...]
     created_by: str | None
+    after: tuple[str, ...] = ()
     breaker: int | None = None
     """Generation of the task's circuit breaker, for the report of how the run ended."""
 

@@ -19,6 +19,10 @@ class JobState(StrEnum):
 class JobView(StrEnum):
     """Why a pending job does not run yet. It is found out when the job is read, and never stored."""
 
+    WAITING = "waiting"
+    """A job in its `after` has not ended."""
+    LOCKED = "locked"
+    """Another job with its lock comes first."""
     DELAYED = "delayed"
     """Due later, and never tried."""
     RETRYING = "retrying"
@@ -49,6 +53,7 @@ class DeadReason(StrEnum):
     ZOMBIE = "zombie"
     CANCELLED = "cancelled"
     NODE_MISSING = "node_missing"
+    DEPENDENCY = "dependency"
 
     @property
     def meaning(self) -> str:
@@ -74,6 +79,7 @@ _EXPLAINED = {
     "zombie": ("its worker was lost; the work may be half done", "check its effects, then requeue with inspected=True"),
     "cancelled": ("a person or program cancelled it", "none, or requeue"),
     "node_missing": ("no worker of its node fetched it", "start a worker there and requeue, or purge"),
+    "dependency": ("a job that it waited for is dead", "requeue the job that failed first; this one then waits again"),
 }
 
 

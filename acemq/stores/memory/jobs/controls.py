@@ -160,18 +160,22 @@ class Controls:
         skipped: Counter[str] = Counter()
         affected: list[str] = []
         data.check_room(sum(1 for job_id in set(ids) if job_id in data.dead))
-        for job_id in ids:
-            row = data.dead.get(job_id)
-            if row is None:
-                skipped["gone"] += 1
-            elif not how.inspected and not row.retry_after_crash and (row.reason is DeadReason.ZOMBIE or row.abandoned):
-                skipped["needs_inspection"] += 1
-            elif _key_is_held(data, row, now):
-                skipped["key_held"] += 1
-            else:
-                later = len(affected) / how.per_second if how.per_second else 0
-                self._requeue(row, how, now, now + how.delay + timedelta(seconds=later), actor)
-                affected.append(job_id)
+        rows = [data.dead[job_id] for job_id in dict.fromkeys(ids) if job_id in data.dead]
+        skipped["gone"] = len(ids) - len(rows)
+        rows.sort(key=lambda row: (row.created_at, row.id) if row.after else ())  # each after its dependencies
+        with data.order.changes(now):
+            for row in rows:
+                is_half_done = not row.retry_after_crash and (row.reason is DeadReason.ZOMBIE or row.abandoned)
+                if is_half_done and not how.inspected:
+                    skipped["needs_inspection"] += 1
+                elif data.order.has_dead_dependency(row):
+                    skipped["dependency"] += 1
+                elif _key_is_held(data, row, now):
+                    skipped["key_held"] += 1
+                else:
+                    later = len(affected) / how.per_second if how.per_second else 0
+                    self._requeue(row, how, now, now + how.delay + timedelta(seconds=later), actor)
+                    affected.append(row.id)
         return audited(partial(self._write_audit, actor, "requeue", now=now), Place.DEAD, ids, affected, skipped)
 
     def _requeue(self, row: JobRow, how: Requeue, now: datetime, due: datetime, actor: Actor) -> None:
@@ -185,7 +189,8 @@ class Controls:
         row.priority = row.priority if how.priority is None else how.priority
         if _needs_key(row):
             data.take_dedupe_key(row, now)
-        data.active.put(row, JobState.PENDING)
+        data.order.forget_deleted(row)
+        data.order.enter(row)
         data.changes.notify((row.queue,))
 
     async def purge(self, place: Place, ids: Sequence[str], actor: Actor) -> Acted:

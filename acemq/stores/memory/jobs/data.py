@@ -27,6 +27,7 @@ from acemq.stores.job_values import (
     WorkerRecord,
 )
 from acemq.stores.memory.jobs.breakers import BreakerRows
+from acemq.stores.memory.jobs.order import JobOrder
 from acemq.stores.memory.jobs.rows import ActiveJobs, JobRow
 
 ATTEMPTS_KEPT = 50
@@ -70,6 +71,7 @@ class JobData:
         self.max_active, self._max_done, self._max_dead = max_active, max_done, max_dead
         self.is_closed = False
         self.active = ActiveJobs()
+        self.order = JobOrder(self)
         # A plain dict finds its first key more slowly with each one that was deleted before it.
         self.archive: dict[str, JobRow] = OrderedDict()
         self.dead: dict[str, JobRow] = OrderedDict()
@@ -143,6 +145,7 @@ class JobData:
         self._end(row, now)
         row.state = JobState.SUCCEEDED
         self.archive[row.id] = row
+        self.order.ended(row, now)
         self._drop_oldest(self.archive, self._max_done)
 
     def bury(
@@ -158,6 +161,7 @@ class JobData:
         row.state, row.reason, row.abandoned = JobState.DEAD, reason, abandoned
         self.note_failure(row, reason, failure)
         self.dead[row.id] = row
+        self.order.ended(row, now)
         self._drop_oldest(self.dead, self._max_dead)
 
     def note_failure(self, row: JobRow, reason: DeadReason, failure: FailureText | None) -> None:

@@ -147,6 +147,8 @@ class Reading:
     def _view(self, row: JobRow, now: datetime) -> tuple[JobView, datetime | None]:
         """Return why a pending job does not run yet, and until when. Of several reasons, the first counts."""
         data = self._data
+        if row.blocked is not None:
+            return row.blocked, None
         if row.due_at > now:
             return row.waiting or JobView.DELAYED, row.due_at
         if data.breakers.most_in_flight(row.task, now) == 0:
@@ -171,6 +173,8 @@ class Reading:
         return QueueView(
             name=queue.name,
             pending=queue.counts[JobState.PENDING],
+            locked=queue.counts[JobView.LOCKED],
+            waiting=queue.counts[JobView.WAITING],
             fetched=queue.counts[JobState.FETCHED],
             running=queue.counts[JobState.RUNNING],
             oldest_due=None if is_paused else min(free, default=None),

@@ -69,6 +69,16 @@ class JobRow(msgspec.Struct, kw_only=True):
     tags: tuple[str, ...]
     created_by: str | None
     dedupe: Dedupe | None
+    lock: str | None = None
+    after: tuple[str, ...] = ()
+    after_end: bool = False
+    blocked: JobView | None = None
+    """`LOCKED` or `WAITING`: the job is pending, but in no sub-queue."""
+    unmet: set[str] | None = None
+    """Dependencies that have not succeeded, until its wait ends."""
+    failed: set[str] | None = None
+    """Those of `unmet` that are dead."""
+    dependants: list[str] | None = None
     claimed_key: str | None = None
     """Idempotency key that the current run has claimed."""
     payload: str
@@ -117,6 +127,9 @@ def new_row(job: NewJob, now: datetime) -> JobRow:
         tags=job.tags,
         created_by=job.created_by,
         dedupe=job.dedupe,
+        lock=job.lock,
+        after=job.after,
+        after_end=job.after_end,
         payload=job.payload,
         content_type=job.content_type,
         headers=dict(job.headers),
@@ -146,7 +159,7 @@ class JobQueueRow:
         self.paused_by: str | None = None
         self.note: str | None = None
         self.revision = 1
-        self.counts: Counter[JobState] = Counter()
+        self.counts: Counter[JobState | JobView] = Counter()
         self.subqueues: dict[tuple[str, str, int], Subqueue] = {}
 
     @property
@@ -182,6 +195,9 @@ class ActiveJobs:
         row.state = state
         self.rows[row.id] = row
         queue.counts[state] += 1
+        if row.blocked is not None:
+            queue.counts[row.blocked] += 1
+            return
         if state is not JobState.PENDING:
             self.in_flight[row.id] = row
             self.of_task[row.task] += 1
@@ -198,6 +214,9 @@ class ActiveJobs:
         """Remove a job from the index of its state. `put` or `remove` has to follow."""
         queue = self.queues[row.queue]
         queue.counts[row.state] -= 1
+        if row.blocked is not None:
+            queue.counts[row.blocked] -= 1
+            return
         if row.state is not JobState.PENDING:
             del self.in_flight[row.id]
             self.of_task[row.task] -= 1

@@ -11,6 +11,7 @@ from typing import TypeAlias
 
 from msgspec.structs import replace
 
+from acemq.stores.job_order import stored_dependencies, unknown_dependency
 from acemq.stores.job_rules import check_new_jobs, storable
 from acemq.stores.job_values import (
     BreakerReport,
@@ -62,6 +63,10 @@ class WorkerSteps:
         inserted: list[Inserted] = []
         rows: list[JobRow] = []
         keys: dict[tuple[str, str], str] = {}
+        duplicates: dict[str, str] = {}
+        for job_id in stored_dependencies(jobs):
+            if data.find(job_id) is None and not repeated:
+                raise unknown_dependency(job_id)
         for job in jobs:
             if repeated and data.find(job.id) is not None:
                 inserted.append(Inserted(job.id))
@@ -71,14 +76,18 @@ class WorkerSteps:
                 holder = keys.get(key) or data.holder_of_dedupe_key(*key, now)
                 if holder is not None:
                     inserted.append(Inserted(holder, was_new=False))
+                    duplicates[job.id] = holder
                     continue
                 keys[key] = job.id
             rows.append(new_row(job, now))
             inserted.append(Inserted(job.id))
         data.check_room(len(rows))
-        for row in rows:
-            data.take_dedupe_key(row, now)
-            data.active.put(row, JobState.PENDING)
+        with data.order.changes(now):
+            for row in rows:
+                data.take_dedupe_key(row, now)
+                if row.after:
+                    data.order.link(row, duplicates)
+                data.order.enter(row)
         data.changes.notify(row.queue for row in rows)
         return inserted
 
@@ -386,5 +395,6 @@ def _fetched_job(row: JobRow) -> FetchedJob:
         headers=row.headers,
         tags=row.tags,
         created_by=row.created_by,
+        after=row.after,
         breaker=row.breaker,
     )
