@@ -6,13 +6,12 @@ import asyncio
 import logging
 import random
 from collections.abc import Callable, Coroutine, Sequence
-from contextlib import suppress
 from datetime import datetime, timedelta
 from itertools import compress
-from typing import Any
+from typing import Any, cast
 
 from acemq.clock import sleep
-from acemq.errors import StoreError
+from acemq.errors import StoreError, StoreUnavailableError
 from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.heartbeats import Heartbeats
 from acemq.jobs.ids import new_job_id
@@ -21,10 +20,12 @@ from acemq.jobs.reporting import JobReporter
 from acemq.jobs.running import Runs
 from acemq.jobs.store_calls import Outage, try_again
 from acemq.stores.job_values import Fetched, FetchedJob, JobFetchRequest, Start, WorkerRecord
+from acemq.stores.jobs import StartingFetches
 
 log = logging.getLogger("acemq")
 
 _SHORTEST_WAIT = timedelta(milliseconds=1)
+_GIVE_BACK_SECONDS = 1.0
 MAX_JOBS_PER_FETCH = 1_000
 
 
@@ -45,8 +46,8 @@ class JobFetcher:
         self._heartbeats, self._describe = heartbeats, describe
         self._rotation = 0
         self._is_stopped = False
-        self._lost_fetch: str | None = None
-        """Id of a fetch whose response has not arrived."""
+        self._open_fetch: JobFetchRequest | None = None
+        """A fetch whose response has not arrived, or whose starts must be undone."""
 
     def stop(self) -> None:
         """Let `run` return, once it has released what it has fetched."""
@@ -58,46 +59,70 @@ class JobFetcher:
         runs, worker = self._runs, self._describe()
         await self._begin([run for run in runs.unfinished() if not run.has_begun], self._clock.now())  # after a restart
         while not self._is_stopped:
-            if (room := runs.room) <= 0:
+            if runs.room <= 0 and self._open_fetch is None:
                 runs.changed.clear()
                 await runs.changed.wait()
                 continue
             runs.may_be_due.clear()
             try:
-                found = await self._fetch(worker, min(room, MAX_JOBS_PER_FETCH))
+                asked_at = self._clock.monotonic()
+                found = await self._fetch(worker)
                 self._outage.responded()
                 if found.jobs:
-                    await self._start(found)
+                    await self._start(found, asked_at)
                 elif found.contended:
                     await self._idle(sleep(self._clock, random.uniform(0.02, 0.06)))
                 else:
                     await self._idle(self._store.wait(worker.queues, self._longest_wait(found), since=found.seen))
             except StoreError as error:
                 await self._idle(self._outage.pause(error))
-        if self._lost_fetch is not None:
-            with suppress(StoreError):  # their short lease expires
-                await self._release(await self._store.fetched(self._lost_fetch))
+        if self._open_fetch is not None:
+            await self._give_back(self._open_fetch)
 
-    async def _fetch(self, worker: WorkerRecord, most: int) -> Fetched:
-        if self._lost_fetch is not None and (lost := await self._store.fetched(self._lost_fetch)):
-            found = Fetched(jobs=tuple(lost), now=await self._store.now())
-        else:
-            self._lost_fetch = new_job_id()
-            found = await self._store.fetch(
-                JobFetchRequest(
-                    fetch_id=self._lost_fetch,
-                    worker=worker.id,
-                    node=worker.node,
-                    queues=worker.queues,
-                    tasks=self._runnable_tasks(),
-                    most=most,
-                    lease=self._settings.fetch_lease,
-                    rotation=self._rotation,
-                )
-            )
-        self._lost_fetch = None
+    async def _fetch(self, worker: WorkerRecord) -> Fetched:
+        if self._open_fetch is not None and (lost := await self._read_back(self._open_fetch)):
+            return Fetched(jobs=tuple(lost), now=await self._store.now())
+        self._open_fetch = JobFetchRequest(
+            fetch_id=new_job_id(),
+            worker=worker.id,
+            node=worker.node,
+            queues=worker.queues,
+            tasks=self._runnable_tasks(),
+            most=min(self._room, MAX_JOBS_PER_FETCH),
+            lease=self._settings.fetch_lease,
+            rotation=self._rotation,
+            start=self._heartbeats.start_permit,
+        )
+        try:
+            found = await self._store.fetch(self._open_fetch)
+        except StoreUnavailableError as error:
+            if isinstance(error.__cause__, ConnectionRefusedError):
+                self._open_fetch = None  # it has started nothing, so a drain need not wait for the store
+            raise
+        if not found.jobs:
+            self._open_fetch = None
         self._rotation += 1
         return found
+
+    async def _read_back(self, request: JobFetchRequest) -> list[FetchedJob]:
+        if request.start is not None:
+            self._heartbeats.start_permit = None
+            await cast("StartingFetches", self._store).undo_starts(request.worker, request.fetch_id)
+        return await self._store.fetched(request.fetch_id)
+
+    async def _give_back(self, request: JobFetchRequest) -> None:
+        """Fetched jobs return by themselves. Started ones would be dead, so it tries until the drain ends."""
+        while True:
+            try:
+                return await self._release(await self._read_back(request))
+            except StoreError as error:
+                if request.start is None or not (isinstance(error, StoreUnavailableError) and error.transient):
+                    return None
+                await self._outage.pause(error, longest=_GIVE_BACK_SECONDS)
+
+    @property
+    def _room(self) -> int:
+        return 0 if self._is_stopped else max(self._runs.room, 0)
 
     def _runnable_tasks(self) -> frozenset[str]:
         if self._runs.threads.fault:
@@ -119,10 +144,21 @@ class JobFetcher:
         if waiting.done():
             waiting.result()
 
-    async def _start(self, found: Fetched) -> None:
-        room = 0 if self._is_stopped else max(self._runs.room, 0)  # it may have shrunk during the fetch
-        await self._begin(self._runs.admit(found.jobs[:room]), found.now)
-        await self._release(found.jobs[room:])
+    async def _start(self, found: Fetched, asked_at: float) -> None:
+        room = self._room  # it may have shrunk during the fetch
+        runs, surplus = [self._runs.prepare(job, asked_at) for job in found.jobs[:room]], found.jobs[room:]
+        is_late = self._clock.monotonic() > asked_at + self._settings.heartbeat.total_seconds()
+        if (surplus or is_late or any(run.refusal for run in runs)) and any(job.is_started for job in found.jobs):
+            return  # the fetch stays open: its starts are undone, and its jobs are read again
+        self._open_fetch = None
+        unstarted: list[JobRun] = []
+        for run in self._runs.admit(runs):
+            if run.job.is_started:
+                self._runs.begin(run, found.now)
+            else:
+                unstarted.append(run)
+        await self._begin(unstarted, found.now)
+        await self._release(surplus)
 
     async def _begin(self, ready: Sequence[JobRun], fetched_at: datetime) -> None:
         try:

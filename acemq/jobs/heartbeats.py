@@ -15,7 +15,7 @@ from acemq.jobs.options import WorkerSettings
 from acemq.jobs.reporting import JobReporter
 from acemq.jobs.running import Runs
 from acemq.jobs.store_calls import Outage
-from acemq.stores.job_values import Heartbeat, WorkerRecord
+from acemq.stores.job_values import Heartbeat, StartPermit, TaskLimits, WorkerRecord
 
 WATCH_SECONDS = 1.0
 PROGRESS_SECONDS = 1.0
@@ -42,6 +42,8 @@ class Heartbeats:
         """When the last successful heartbeat was sent, by the worker's clock."""
         self._steady_since = inf
         """When the first heartbeat succeeded after the last failure or gap."""
+        self._tasks = jobs.tasks
+        self.start_permit: StartPermit | None = None
 
     @property
     def fault(self) -> str:
@@ -65,6 +67,8 @@ class Heartbeats:
         if self.fault or self._steady_since == inf:
             self._steady_since = self._clock.monotonic()
         self._sent_at = sent_at
+        if self._store.capabilities.starts_at_fetch:
+            self.start_permit = StartPermit(heartbeat_at=answer.now, lease=self._lease, tasks=self._task_limits())
         for job, run in runs.items():
             if job in answer.kept:
                 run.renewed_at, run.stored_progress = sent_at, progress.get(job, run.stored_progress)
@@ -72,6 +76,13 @@ class Heartbeats:
                     run.cancel(CancelReason.CANCELLED)
             elif job in begun and not run.is_finishing and run.transaction is None:
                 run.cancel(CancelReason.LEASE_LOST)
+
+    def _task_limits(self) -> frozenset[TaskLimits]:
+        options = {name: task.defaults for name, task in self._tasks.items()}
+        return frozenset(
+            TaskLimits(name, each.retry.max_attempts, each.max_age, each.retry_after_crash)
+            for name, each in options.items()
+        )
 
     async def send_repeatedly(self) -> None:
         is_due = self._runs.has_progress
@@ -90,7 +101,7 @@ class Heartbeats:
             try:
                 await self.send()
             except StoreError as error:
-                self._steady_since = inf
+                self._steady_since, self.start_permit = inf, None
                 self._reporter.heartbeat_failed(self._runs.task_names())
                 await self._outage.pause(error, longest=self._interval / 2)
             else:

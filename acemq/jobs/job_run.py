@@ -21,7 +21,7 @@ from acemq.jobs.limits import KEY_LIMIT
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.task import JobIdempotency, Task
 from acemq.stores.job_rules import storable
-from acemq.stores.job_values import CompletedKey, FetchedJob, JobClaim, Progress, Snooze, Succeed
+from acemq.stores.job_values import Bury, CompletedKey, FetchedJob, JobClaim, Progress, Snooze, Succeed
 from acemq.stores.jobs import TransactionalJobWriter
 from acemq.telemetry import within_span
 
@@ -50,6 +50,8 @@ class JobRun:
 
     # Most runs change few of these, so the class has the first values.
     arguments: Mapping[str, object]
+    refusal: Bury | None = None
+    """The outcome of a job that cannot run."""
     has_begun = False
     is_over = False
     """It has ended or was abandoned: what its handler still does changes nothing."""

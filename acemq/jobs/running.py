@@ -98,28 +98,28 @@ class Runs:
 
     # Beginning
 
-    def admit(self, jobs: Sequence[FetchedJob]) -> list[JobRun]:
-        """Return the runs to be started. Jobs that cannot run are dead-lettered."""
-        ready: list[JobRun] = []
-        now = self.clock.monotonic()
-        for job in jobs:
-            task = self._tasks[job.task]
-            run = self.leased[job.job] = JobRun(self, job, task, now)
-            limit = task.defaults.retry.max_attempts
-            if limit is not None and job.attempt >= limit:
-                self._refuse(run, DeadReason.EXHAUSTED, f"it has had {job.attempt} attempts, and the limit is {limit}")
-                continue
-            try:
-                run.arguments = task.arguments.decode(job.payload, job.content_type)
-            except Exception as error:  # the classes of the arguments may raise anything
-                self._refuse(run, DeadReason.UNREADABLE, error)
-            else:
-                ready.append(run)
-        return ready
+    def prepare(self, job: FetchedJob, leased_at: float) -> JobRun:
+        """Decode the arguments of a job, or find out why it cannot run."""
+        task = self._tasks[job.task]
+        run = JobRun(self, job, task, leased_at)
+        if job.attempt and (limit := task.defaults.retry.max_attempts) is not None and job.attempt >= limit:
+            why = f"it has had {job.attempt} attempts, and the limit is {limit}"
+            run.refusal = _dead(job, DeadReason.EXHAUSTED, why)
+            return run
+        try:
+            run.arguments = task.arguments.decode(job.payload, job.content_type)
+        except Exception as error:  # the classes of the arguments may raise anything
+            run.refusal = _dead(job, DeadReason.UNREADABLE, error)
+        return run
 
-    def _refuse(self, run: JobRun, reason: DeadReason, why: Exception | str) -> None:
-        run.leave()
-        self._settle(run, Bury(job=run.job.job, reason=reason, failure=describe(reason, why)))
+    def admit(self, runs: Sequence[JobRun]) -> list[JobRun]:
+        """Return the runs to be started. Jobs that cannot run are dead-lettered."""
+        for run in runs:
+            self.leased[run.job.job] = run
+            if run.refusal is not None:
+                run.leave()
+                self._settle(run, run.refusal)
+        return [run for run in runs if run.refusal is None]
 
     def begin(self, run: JobRun, fetched_at: datetime) -> None:
         if self._telemetry.metering:
@@ -167,7 +167,7 @@ class Runs:
             outcome = decide(run.job.job, result, run.task, run.job.attempt + 1, run.cancelled)
         except Exception as error:  # without an outcome, heartbeats would keep the job running for ever
             run.error = error
-            return Bury(job=run.job.job, reason=DeadReason.FATAL, failure=describe(DeadReason.FATAL, error))
+            return _dead(run.job, DeadReason.FATAL, error)
         return replace(outcome, completed=run.completed) if isinstance(outcome, Succeed) else outcome
 
     def _settle(self, run: JobRun, outcome: JobOutcome) -> None:
@@ -258,3 +258,7 @@ class Runs:
             call.cancel()
         self.threads.close()
         return tuple(job.id for job in self.leased)
+
+
+def _dead(job: FetchedJob, reason: DeadReason, why: Exception | str) -> Bury:
+    return Bury(job=job.job, reason=reason, failure=describe(reason, why))

@@ -101,6 +101,17 @@ class JobFetching(Protocol):
         ...
 
 
+class StartingFetches(Protocol):
+    """The method of stores with the capability `starts_at_fetch`."""
+
+    async def undo_starts(self, worker: str, fetch_id: str) -> None:
+        """Make the jobs that a fetch has started merely fetched. The worker has begun none of them. Safe to repeat.
+
+        If the fetch reaches the store only later, it starts nothing. A job with a cancel request is dead.
+        """
+        ...
+
+
 class JobHeartbeats(Protocol):
     async def heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult: ...
 

@@ -165,8 +165,10 @@ class DyingStore(DbJobStore):
     async def fetch(self, request: Any) -> Any:
         if self.dies == "before-fetch":
             die()
+        if self.dies == "after-fetch":  # a fetch that starts its jobs is the step after-start
+            request = msgspec.structs.replace(request, start=None)
         found = await super().fetch(request)
-        if found.jobs and self.dies == "after-fetch":
+        if any(self.dies == ("after-start" if job.is_started else "after-fetch") for job in found.jobs):
             die()
         return found
 

@@ -38,6 +38,8 @@ from acemq.stores.job_values.running import (
     JobFetchRequest,
     Progress,
     Start,
+    StartPermit,
+    TaskLimits,
     Watched,
     WorkerRecord,
 )
@@ -91,7 +93,9 @@ __all__ = [
     "Retry",
     "Snooze",
     "Start",
+    "StartPermit",
     "Succeed",
+    "TaskLimits",
     "Until",
     "Watched",
     "WorkerRecord",

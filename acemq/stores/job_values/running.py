@@ -16,6 +16,29 @@ class FencedId(msgspec.Struct, frozen=True, order=True, gc=False):
     fence: int
 
 
+class TaskLimits(msgspec.Struct, frozen=True):
+    """The limits of a task in the worker's program."""
+
+    task: str
+    max_attempts: int | None
+    max_age: timedelta | None
+    retry_after_crash: bool
+
+
+class StartPermit(msgspec.Struct, frozen=True, kw_only=True):
+    """Allows a fetch to start jobs, which saves the call of `start`.
+
+    It covers only starts that can be undone without a trace: first attempts that were stored with the limits in
+    `tasks`, and free no dedupe key. It ends with the worker's next heartbeat, a pause, or `undo_starts`.
+    """
+
+    heartbeat_at: datetime
+    """`now` of the worker's last heartbeat."""
+    lease: timedelta
+    """Of that heartbeat, and of the started jobs."""
+    tasks: frozenset[TaskLimits]
+
+
 class JobFetchRequest(msgspec.Struct, frozen=True, kw_only=True):
     fetch_id: str
     """Finds the jobs again if the response is lost."""
@@ -28,6 +51,7 @@ class JobFetchRequest(msgspec.Struct, frozen=True, kw_only=True):
     lease: timedelta
     rotation: int = 0
     """Index of the queue that comes first among those of equal priority."""
+    start: StartPermit | None = None
 
 
 class FetchedJob(msgspec.Struct, frozen=True, kw_only=True, gc=False):
@@ -50,6 +74,8 @@ class FetchedJob(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     after: tuple[str, ...] = ()
     breaker: int | None = None
     """Generation of the task's circuit breaker, for the report of how the run ended."""
+    is_started: bool = False
+    """The fetch has started the job."""
 
 
 class Fetched(msgspec.Struct, frozen=True, kw_only=True):

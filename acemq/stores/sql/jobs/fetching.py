@@ -17,7 +17,18 @@ import msgspec
 import sqlalchemy as sa
 
 from acemq.stores.job_values import FencedId, Fetched, FetchedJob, JobFetchRequest
-from acemq.stores.sql.jobs.rows import FETCHED, PENDING, Row, Values, maybe_time, to_fetched, to_microseconds, to_time
+from acemq.stores.sql.jobs.rows import (
+    FETCHED,
+    PENDING,
+    RUNNING,
+    Row,
+    Values,
+    maybe_time,
+    to_fetched,
+    to_microseconds,
+    to_time,
+)
+from acemq.stores.sql.jobs.start_permits import PERMIT_COLUMNS, may_start
 from acemq.stores.sql.jobs.tables import JobTables
 from acemq.stores.sql.jobs.transaction import JobTransaction, chunks
 
@@ -27,7 +38,7 @@ CLOSED, OPEN = 0, 1
 
 _KEY = ("queue", "task", "node", "rank_key")
 _FETCHED_COLUMNS = (
-    *("id", "task", "queue", "rank_key", "attempt", "max_attempts", "due_at", "created_at", "scheduled_for"),
+    *("id", "queue", "rank_key", "due_at", "created_at", "scheduled_for", *PERMIT_COLUMNS),
     *("occurrence", "payload", "content_type", "headers", "tags", "created_by"),
 )
 _order_in_queue = itemgetter("rank_key", "due_at", "created_at", "id")
@@ -51,11 +62,13 @@ def fetch(tx: JobTransaction, request: JobFetchRequest) -> Fetched:
     next_due = min((row["due_at"] for row in firsts if row["due_at"] > tx.now), default=None)
     ready = [row["subqueue"] for row in firsts if row["due_at"] <= tx.now]
     taken: list[Row] = []
+    started: set[str] = set()
     is_locked = False
     # Again if a sub-queue gives less than its quota: the jobs that others have locked must not hide the rest.
     while quotas := _choose(tx, ready, request.most - len(taken), limits, request):
         for subqueue, quota in quotas.items():
-            rows = _take(tx, subqueue, quota, request)
+            rows = tx.all(_lock_due(tx.tables), {**_keys([subqueue]), "most": quota, "now": tx.now})
+            started.update(_take(tx, rows, request, is_limited=limits.apply_to(subqueue)))
             taken += rows
             is_locked = is_locked or not rows
             if len(rows) < quota:
@@ -63,7 +76,9 @@ def fetch(tx: JobTransaction, request: JobFetchRequest) -> Fetched:
                 ready.remove(subqueue)
     generations = {each.task: each.generation for each in subqueues}
     return Fetched(
-        jobs=tuple([to_fetched(row, generations[row["task"]]) for row in in_order(taken, request)]),
+        jobs=tuple(
+            [to_fetched(row, generations[row["task"]], row["id"] in started) for row in in_order(taken, request)]
+        ),
         next_due=maybe_time(next_due),
         contended=limits.contended or (is_locked and not taken),
         now=to_time(tx.now),
@@ -125,14 +140,16 @@ def _first_jobs(tx: JobTransaction, subqueues: Sequence[Subqueue], most: int) ->
     ]
 
 
-def _take(tx: JobTransaction, subqueue: Subqueue, most: int, request: JobFetchRequest) -> Sequence[Row]:
-    rows = tx.all(_lock_due(tx.tables), {**_keys([subqueue]), "most": most, "now": tx.now})
-    j, until = tx.tables.jobs, tx.now + to_microseconds(request.lease)
-    lease = {"state": FETCHED, "worker": request.worker, "fetch_id": request.fetch_id, "lease_until": until}
-    for ids in chunks(row["id"] for row in rows):
-        chosen = sa.update(j).where(tx.by_id(j, ids))
-        tx.change(chosen.values(fence=j.c.fence + 1), {**lease, "progress": None, "progress_note": None})
-    return rows
+def _take(tx: JobTransaction, rows: Sequence[Row], request: JobFetchRequest, *, is_limited: bool) -> Sequence[str]:
+    """Give locked jobs to the worker. Returns the ids of those that are started."""
+    j, ids = tx.tables.jobs, [row["id"] for row in rows]
+    changes: Values = {"worker": request.worker, "fetch_id": request.fetch_id, "progress": None, "progress_note": None}
+    permit = request.start if not is_limited and may_start(tx, request, rows) else None
+    changes |= {"state": RUNNING, "attempt": 1, "started_at": tx.now} if permit else {"state": FETCHED}
+    changes["lease_until"] = tx.now + to_microseconds((permit or request).lease)
+    for chunk in chunks(ids):
+        tx.change(sa.update(j).where(tx.by_id(j, chunk)).values(fence=j.c.fence + 1), changes)
+    return ids if permit else ()
 
 
 def _keys(subqueues: Sequence[Subqueue]) -> Values:
@@ -192,6 +209,9 @@ class _Limits:
         self._room: dict[tuple[str, str], int] = {}
         self.contended = False
         """Another worker is counting. Its queue or task has no room for this one."""
+
+    def apply_to(self, subqueue: Subqueue) -> bool:
+        return bool(self._limits_of(subqueue))
 
     def room_in(self, subqueue: Subqueue, quota: int) -> int:
         """Return how many of `quota` jobs may be taken."""

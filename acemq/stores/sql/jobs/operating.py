@@ -28,7 +28,7 @@ from acemq.stores.job_values import (
     Retention,
     WorkerRecord,
 )
-from acemq.stores.sql.jobs import breakers, controls, dead, listing, reading, retaining
+from acemq.stores.sql.jobs import breakers, controls, dead, listing, reading, retaining, start_permits
 from acemq.stores.sql.jobs.step_runner import Runner
 
 
@@ -71,6 +71,10 @@ class Operating:
 
     async def pause(self, queue: str, actor: Actor, note: str = "") -> bool:
         is_new = await self._runner.run(partial(controls.pause, queue=queue, actor=actor, note=note))
+        if self._runner.dialect == "postgresql":  # where a fetch from before the pause may still start jobs
+            # One at a time: while this waits for one worker, it must not block the heartbeats of others.
+            for worker in await self._runner.read(partial(start_permits.holders, queue=queue)):
+                await self._runner.run(partial(start_permits.revoke, worker=worker))
         await self._runner.run(partial(controls.release_fetched, queue=queue))
         return is_new
 

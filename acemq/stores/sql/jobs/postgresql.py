@@ -15,7 +15,7 @@ import msgspec
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from acemq.stores.job_values import Fetched, Inserted, JobFetchRequest, JobOutcome, NewJob, Start, Succeed
+from acemq.stores.job_values import Fetched, Inserted, JobFetchRequest, JobOutcome, NewJob, Start, StartPermit, Succeed
 from acemq.stores.sql.jobs.database import JobDatabase
 from acemq.stores.sql.jobs.ending import STRIPES
 from acemq.stores.sql.jobs.fetching import in_order, rotated
@@ -31,6 +31,7 @@ from acemq.stores.sql.jobs.rows import (
     to_text,
     to_time,
 )
+from acemq.stores.sql.jobs.start_permits import stored_limits, valid_until
 from acemq.stores.sql.jobs.tables import JobTables
 
 BOOKMARK_SECONDS = 1.0
@@ -45,10 +46,8 @@ class FastSteps:
     """The frequent steps. Each returns `None` if its case is not the frequent one."""
 
     def __init__(self, database: JobDatabase, tables: JobTables, *, is_own: bool, channel: str | None) -> None:
-        names = {
-            name: database.sync_engine.dialect.identifier_preparer.format_table(getattr(tables, name))
-            for name in ("jobs", "done", "queues", "subqueue_rows", "breakers", "tags", "series", "dedupe_keys")
-        }
+        quote = database.sync_engine.dialect.identifier_preparer.format_table
+        names = {name: quote(table) for name, table in vars(tables).items() if isinstance(table, sa.Table)}
         self._insert, self._fetch, self._start, self._succeed = (
             text.format(**names) for text in (INSERT, FETCH, START, SUCCEED)
         )
@@ -82,7 +81,7 @@ class FastSteps:
         bookmarks = self._bookmarks.to_text()
         where = (rotated(request), list(request.tasks), request.node, bookmarks)
         values = (request.most, request.worker, request.fetch_id, to_microseconds(request.lease))
-        rows = await self._fetching.fetch(self._fetch, now, *where, *values)
+        rows = await self._fetching.fetch(self._fetch, now, *where, *values, *_permit(request.start))
         first = rows[0]
         taken = [] if first["id"] is None else in_order(rows, request)
         if len(taken) == request.most and now is None:
@@ -91,7 +90,7 @@ class FastSteps:
             self._bookmarks.clear()
         if taken:
             generations = msgspec.json.decode(first["generations"] or "{}")
-            jobs = tuple([to_fetched(row, generations.get(row["task"])) for row in taken])
+            jobs = tuple([to_fetched(row, generations.get(row["task"]), row["is_started"]) for row in taken])
             return Fetched(jobs=jobs, now=to_time(first["now"]))
         if first["is_limited"] or first["ready"] > 1:  # the chosen jobs were locked, and must not hide others
             return None
@@ -171,6 +170,14 @@ def _common_values(job: NewJob) -> Values:
 @lru_cache(maxsize=256)
 def _terms(lease: timedelta, attempts: int | None, age: timedelta | None, again: bool) -> tuple[int | None, ...]:
     return to_microseconds(lease), attempts, maybe_microseconds(age), int(again)
+
+
+@lru_cache(maxsize=16)
+def _permit(permit: StartPermit | None) -> tuple[str | int | None, ...]:
+    if permit is None:
+        return None, None, None
+    limits = [" ".join("" if value is None else str(value) for value in each) for each in stored_limits(permit)]
+    return _array(limits), valid_until(permit), to_microseconds(permit.lease)
 
 
 def _array(values: Sequence[str | int | None]) -> str:

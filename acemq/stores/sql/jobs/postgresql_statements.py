@@ -38,6 +38,11 @@ _PENDING = "{jobs} WHERE state = 0 AND queue = o.queue AND task = o.task AND nod
 _DUE = f"""{_PENDING} AND due_at <= {_NOW} AND (due_at, created_at, id) >= (o.from_due, o.from_created, o.from_id)
   ORDER BY due_at, created_at, id"""
 
+_PERMITTED = f"""(
+  SELECT $10::text::text[] FROM {{workers}} w WHERE w.id = $7 AND alive_until = $11 AND alive_until > {_NOW}
+    AND clock_timestamp() < now() + interval '5 s' FOR UPDATE SKIP LOCKED)::text[]"""
+"""The limits in a valid start permit. A statement that has waited, as behind a migration, may have lost its worker."""
+
 FETCH = f"""
 WITH open AS MATERIALIZED (
   SELECT s.*, subqueue, b.generation, q.cap IS NOT NULL OR coalesce(b.state, 0) <> 0 AS is_limited,
@@ -56,8 +61,13 @@ chosen AS MATERIALIZED (
     array_position($2::text[], queue::text)
   LIMIT $6),
 taken AS (
-  UPDATE {{jobs}} SET state = 1, fence = fence + 1, worker = $7, fetch_id = $8, lease_until = {_NOW} + $9,
-    progress = NULL, progress_note = NULL
+  UPDATE {{jobs}} SET fence = fence + 1, worker = $7, fetch_id = $8, progress = NULL, progress_note = NULL,
+    (state, attempt, started_at, lease_until) = (
+      SELECT 1 + starts::int, attempt + starts::int, CASE WHEN starts THEN {_NOW} ELSE started_at END,
+        {_NOW} + CASE WHEN starts THEN $12::bigint ELSE $9::bigint END
+      FROM (SELECT (attempt = 0 AND dedupe_until IS DISTINCT FROM 1
+        AND concat(task, ' ', max_attempts, ' ', max_age, ' ', retry_after_crash) = ANY ({_PERMITTED})) IS TRUE
+        OFFSET 0) AS decided (starts))
   WHERE ctid = ANY (ARRAY(
     SELECT j.ctid FROM ready o, LATERAL (
       SELECT ctid FROM {_DUE}
@@ -65,7 +75,8 @@ taken AS (
         ELSE (SELECT count(*) FROM chosen WHERE subqueue = o.subqueue) END
       FOR UPDATE SKIP LOCKED) j
     WHERE NOT EXISTS (SELECT FROM ready WHERE is_limited)))
-  RETURNING id, fence, task, queue, node, rank_key, attempt, max_attempts, due_at, created_at, scheduled_for,
+  RETURNING id, fence, task, queue, node, rank_key, max_attempts, due_at, created_at, scheduled_for,
+    state = 2 AS is_started, attempt - (state = 2)::int AS attempt,
     occurrence, payload, content_type, headers, tags, created_by)
 SELECT taken.*, {_NOW} AS now, (SELECT count(*) FROM ready) AS ready,
   (SELECT bool_or(is_limited) FROM ready) AS is_limited,

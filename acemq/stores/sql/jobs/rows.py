@@ -120,7 +120,7 @@ def new_row(job: NewJob, now: int) -> Values:
     }
 
 
-def to_fetched(row: Row, breaker: int | None) -> FetchedJob:
+def to_fetched(row: Row, breaker: int | None, is_started: bool = False) -> FetchedJob:
     return FetchedJob(
         job=FencedId(row["id"], row["fence"]),
         task=row["task"],
@@ -138,6 +138,7 @@ def to_fetched(row: Row, breaker: int | None) -> FetchedJob:
         tags=to_tags(row["tags"]),
         created_by=row["created_by"],
         breaker=breaker,
+        is_started=is_started,
     )
 
 

@@ -34,7 +34,7 @@ from acemq.stores.job_values import (
     Succeed,
     Watched,
 )
-from acemq.stores.sql.jobs import breakers, fetching, frozen, inserting, leases, settling
+from acemq.stores.sql.jobs import breakers, fetching, frozen, inserting, leases, settling, start_permits
 from acemq.stores.sql.jobs.operating import Operating
 from acemq.stores.sql.jobs.rows import to_time
 from acemq.stores.sql.jobs.sharing import SharedInserts
@@ -83,7 +83,11 @@ class DbJobStore(Operating):
         self._notifications = self._runner.notifications
         self.name = self._runner.dialect
         self.capabilities = JobStoreCapabilities(
-            durable=True, shared=True, transactional=True, push=self._notifications.hears_other_processes
+            durable=True,
+            shared=True,
+            transactional=True,
+            push=self._notifications.hears_other_processes,
+            starts_at_fetch=self._runner.fast is not None or self.name == "sqlite",
         )
 
     # Setup
@@ -153,6 +157,9 @@ class DbJobStore(Operating):
         fast = self._runner.fast if starts else None
         done = None if fast is None else await self._runner.run_fast(partial(fast.start, starts=starts))
         return await self._runner.run(partial(leases.start, starts=starts)) if done is None else done
+
+    async def undo_starts(self, worker: str, fetch_id: str) -> None:
+        await self._runner.run(partial(start_permits.undo_starts, worker=worker, fetch_id=fetch_id))
 
     async def release(self, jobs: Sequence[FencedId]) -> list[bool]:
         return await self._runner.run(partial(_release, jobs=jobs))
