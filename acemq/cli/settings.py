@@ -14,7 +14,7 @@ from acemq.errors import ConfigurationError
 from acemq.topology import Topology
 
 URL_VARIABLE, TOPOLOGY_VARIABLE = "ACEMQ_URL", "ACEMQ_TOPOLOGY"
-DATABASE_VARIABLE = "ACEMQ_DATABASE_URL"
+DATABASE_VARIABLE, JOBS_VARIABLE = "ACEMQ_DATABASE_URL", "ACEMQ_JOBS_URL"
 
 
 _DATABASES = ("sqlite", "postgresql", "mariadb", "mysql")
@@ -43,6 +43,18 @@ def database_url(option: str | None) -> str:
     if not url:
         raise ConfigurationError(
             f"no database is named; give --database, set {DATABASE_VARIABLE}, or write database under [tool.acemq] in "
+            "pyproject.toml"
+        )
+    return url
+
+
+def jobs_url(option: str | None) -> str:
+    """Return the URL of the job store. Default: the database. Raises `ConfigurationError` if neither is given."""
+    url = option or os.environ.get(JOBS_VARIABLE) or _project_setting("jobs")
+    url = url or os.environ.get(DATABASE_VARIABLE) or _project_setting("database")
+    if not url:
+        raise ConfigurationError(
+            f"no job store is named; give --jobs or --app, set {JOBS_VARIABLE}, or write jobs under [tool.acemq] in "
             "pyproject.toml"
         )
     return url

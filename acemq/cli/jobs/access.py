@@ -1,0 +1,169 @@
+"""How a command reaches a job store, and the options that all such commands share."""
+
+from __future__ import annotations
+
+import asyncio
+import getpass
+import inspect
+import os
+import time
+from collections.abc import Awaitable, Callable, Generator, Mapping
+from contextlib import contextmanager
+from datetime import timedelta
+from pathlib import Path
+from typing import Annotated, Any, TypeVar
+
+import typer
+
+from acemq.cli.exit_codes import report_errors
+from acemq.cli.options import TEN_SECONDS, Json, Timeout, Wide
+from acemq.cli.output import Output
+from acemq.cli.programs import ImportFailed, load_object
+from acemq.cli.settings import jobs_url
+from acemq.errors import (
+    ConfigurationError,
+    ConnectionFailedError,
+    MissingExtraError,
+    StoreUnavailableError,
+    UnknownQueueError,
+)
+from acemq.jobs import Jobs
+from acemq.stores.job_values import Actor, JobRecord
+from acemq.stores.jobs import JobStore
+
+T = TypeVar("T")
+
+PREFIX = "acemq_"
+
+StoreUrl = Annotated[
+    str | None,
+    typer.Option(
+        "--jobs",
+        "--database",
+        metavar="URL",
+        help="URL of the job store. Default: ACEMQ_JOBS_URL, then ACEMQ_DATABASE_URL.",
+    ),
+]
+JobsName = Annotated[
+    str | None,
+    typer.Option("--app", metavar="MODULE:NAME", help="Your Jobs instead of a URL, such as shop.jobs:jobs."),
+]
+Prefix = Annotated[str, typer.Option("--prefix", metavar="TEXT", help="Prefix of the tables.")]
+Schema = Annotated[str | None, typer.Option("--schema", metavar="NAME", help="Schema of the tables, on PostgreSQL.")]
+JobId = Annotated[str, typer.Argument(metavar="ID", help="Id of a job.")]
+By = Annotated[
+    str | None,
+    typer.Option("--by", metavar="NAME", help="Your name in the audit. Default: ACEMQ_OPERATOR, then your login name."),
+]
+Note = Annotated[str, typer.Option("--note", metavar="TEXT", help="The reason, which is kept in the audit.")]
+Limit = Annotated[int, typer.Option("--limit", min=1, max=200, help="Number of rows, the newest first.")]
+
+
+class StoreAccess:
+    """The job store and the output of one command. The parameters are options of the command line."""
+
+    def __init__(
+        self,
+        url: StoreUrl = None,
+        app: JobsName = None,
+        prefix: Prefix = PREFIX,
+        schema: Schema = None,
+        timeout: Timeout = TEN_SECONDS,
+        as_json: Json = False,
+        wide: Wide = False,
+    ) -> None:
+        self._url, self._app, self._prefix, self._schema, self._timeout = url, app, prefix, schema, timeout
+        self._took = timedelta()
+        self.output = Output(as_json=as_json, wide=wide)
+
+    def run(self, work: Callable[[Jobs], Awaitable[T]], *, may_be_new: bool = False) -> T:
+        """Run `work` within the time limit, and close the store. `may_be_new`: a SQLite file need not exist."""
+        jobs, seconds = self._jobs(may_be_new), self._timeout.total_seconds()
+
+        async def run() -> T:
+            began = time.monotonic()
+            try:
+                async with asyncio.timeout(seconds):
+                    return await work(jobs)
+            except (TimeoutError, StoreUnavailableError) as error:
+                text = str(error) or f"the job store did not answer within {seconds:g} s"
+                raise ConnectionFailedError(text) from error
+            except UnknownQueueError as error:
+                raise ConfigurationError(str(error)) from error
+            finally:
+                self._took = timedelta(seconds=time.monotonic() - began)
+                await jobs.close()
+
+        return asyncio.run(run())
+
+    def acted(self, text: str, affected: int = 1, skipped: Mapping[str, int] | None = None, **more: object) -> None:
+        """Print the result of a change."""
+        self.output.json_result(affected, skipped=skipped or {}, took=self._took, **more)
+        self.output.line(text)
+
+    def _jobs(self, may_be_new: bool) -> Jobs:
+        if self._app is None:
+            return Jobs(_store(jobs_url(self._url), self._prefix, self._schema, may_be_new))
+        if (self._url, self._prefix, self._schema) != (None, PREFIX, None):
+            raise ConfigurationError("--app has its own job store; leave out --jobs, --prefix and --schema")
+        try:
+            return load_object(self._app, Jobs)
+        except ImportFailed as failure:
+            raise ConfigurationError(str(failure)) from failure
+
+
+def store_command(
+    group: typer.Typer, name: str, *, example: str, codes: str = "0, 1, 2, 4"
+) -> Callable[[Callable[..., None]], Callable[..., None]]:
+    """Register a function whose first parameter is a `StoreAccess`. The command gets the options of both."""
+
+    def register(function: Callable[..., None]) -> Callable[..., None]:
+        _, *own = inspect.signature(function, eval_str=True).parameters.values()
+
+        def command(**given: Any) -> None:
+            store = StoreAccess(**{each.name: given.pop(each.name) for each in _SHARED})
+            with report_errors(store.output):
+                function(store, **given)
+
+        vars(command)["__signature__"] = inspect.Signature([*own, *_SHARED])  # typer reads the options from it
+        group.command(name, help=function.__doc__, epilog=f"Example: {example}.  Exit codes: {codes}.")(command)
+        return function
+
+    return register
+
+
+_SHARED = tuple(inspect.signature(StoreAccess, eval_str=True).parameters.values())
+
+
+def _store(url: str, prefix: str, schema: str | None, may_be_new: bool) -> JobStore:
+    with needing_sql():
+        from acemq._sql.address import parse_database_url
+        from acemq.stores.sql import DbJobStore
+
+    must_be_file = url.startswith("sqlite") and not may_be_new  # opening it would create an empty database
+    if must_be_file and not Path(file := parse_database_url(url).database or "").is_file():
+        raise ConfigurationError(f"there is no file {file!r}; a SQLite job store is sqlite:///path/to/it.db")
+    return DbJobStore(url, prefix=prefix, schema=schema, create_schema=False, listen=False)  # works behind a pooler
+
+
+@contextmanager
+def needing_sql() -> Generator[None]:
+    try:
+        yield
+    except ModuleNotFoundError:
+        raise MissingExtraError("A job store in a database", "sql") from None
+
+
+def operator(by: str | None) -> Actor:
+    """Return the person who runs the command, for the audit."""
+    try:
+        return Actor(by=by or os.environ.get("ACEMQ_OPERATOR") or getpass.getuser(), via="cli")
+    except (KeyError, OSError):  # a container without users
+        return Actor(by="unknown", via="cli")
+
+
+async def find_job(jobs: Jobs, job_id: str) -> JobRecord:
+    job = await jobs.get(job_id)
+    if job is None:
+        raise ConfigurationError(f"there is no job {job_id!r}; ended jobs are deleted after a time")
+    return job

@@ -1,0 +1,70 @@
+"""Commands for what all processes of a job store share: `workers`, `breakers` and `audit`."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Annotated
+
+import typer
+
+from acemq.cli.jobs.access import By, Limit, StoreAccess, operator, store_command
+from acemq.errors import ConfigurationError
+from acemq.jobs import Jobs
+from acemq.stores.job_values import WorkerRecord
+
+commands = typer.Typer()
+
+
+@store_command(commands, "workers", example="acemq jobs workers")
+def list_workers(store: StoreAccess) -> None:
+    """List the workers as of their last heartbeat. A killed one stays in the list for a day."""
+
+    async def read(jobs: Jobs) -> tuple[list[WorkerRecord], datetime]:
+        return await jobs.workers.all(), await jobs.store.now()
+
+    def row(worker: WorkerRecord) -> tuple[object, ...]:
+        age, running = now - (worker.heartbeat_at or now), f"{worker.in_flight} of {worker.concurrency}"
+        return worker.id, worker.state, running, age, worker.longest_block, ", ".join(worker.queues)
+
+    output, (workers, now) = store.output, store.run(read)
+    output.json_items("jobs.workers", workers)
+    if not workers:
+        output.line("There are no workers. Start one: acemq jobs work MODULE:NAME QUEUE")
+        return
+    numbers = ("RUNNING", "HEARTBEAT AGE", "LONGEST BLOCK")
+    output.table(("WORKER", "STATE", *numbers, "QUEUES"), [row(worker) for worker in workers], right=numbers)
+
+
+@store_command(commands, "breakers", example="acemq jobs breakers --close mail.send.v1")
+def breakers(
+    store: StoreAccess,
+    to_open: Annotated[str | None, typer.Option("--open", metavar="TASK", help="Hold the jobs of a task.")] = None,
+    to_close: Annotated[str | None, typer.Option("--close", metavar="TASK", help="Let them run again.")] = None,
+    by: By = None,
+) -> None:
+    """List the circuit breakers of tasks, or open or close one."""
+    if to_open is not None and to_close is not None:
+        raise ConfigurationError("give --open or --close, not both")
+    if (task := to_close if to_open is None else to_open) is not None:
+        found = store.run(lambda jobs: (jobs.breakers.open if to_open else jobs.breakers.close)(task, by=operator(by)))
+        store.acted(f"The circuit breaker of {task} is {found.state}.", state=found.state)
+        return
+    output, states = store.output, store.run(lambda jobs: jobs.breakers.all())
+    output.json_items("jobs.breakers", states)
+    if not states:
+        output.line("No circuit breaker has counted a run.")
+        return
+    rows = [(each.task, each.state, each.until, each.forced_by) for each in states]
+    output.table(("TASK", "STATE", "UNTIL", "OPENED BY"), rows)
+
+
+@store_command(commands, "audit", example="acemq jobs audit --limit 50")
+def list_audit(store: StoreAccess, limit: Limit = 20) -> None:
+    """List the actions of operators."""
+    output, page = store.output, store.run(lambda jobs: jobs.audit.page(most=limit))
+    output.json_items("jobs.audit", page.rows, more=page.next is not None)
+    if not page.rows:
+        output.line("The audit has no records.")
+        return
+    rows = [(each.at, each.by, each.action, each.target, each.affected, each.detail or "") for each in page.rows]
+    output.table(("TIME", "BY", "ACTION", "TARGET", "AFFECTED", "DETAIL"), rows, right=("AFFECTED",))

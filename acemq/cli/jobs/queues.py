@@ -1,0 +1,129 @@
+"""Commands for the queues of a job store: `queues`, `pause`, `resume`, `cap` and `keep`."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from typing import Annotated, NamedTuple
+
+import typer
+from msgspec.structs import asdict
+
+from acemq.cli.jobs.access import By, Note, StoreAccess, operator, store_command
+from acemq.cli.options import duration
+from acemq.cli.output import counted, format_value
+from acemq.errors import ConfigurationError, UnknownQueueError
+from acemq.jobs import Jobs
+from acemq.jobs.reading import Lag, lag_of
+from acemq.stores.job_values import Count, JobFilter, Place, QueueView
+
+commands = typer.Typer()
+
+QueueName = Annotated[str, typer.Argument(metavar="QUEUE", help="Name of a queue, such as default.")]
+
+
+class _QueueReport(NamedTuple):
+    queue: QueueView
+    lag: Lag
+    dead: Count
+
+    def row(self) -> tuple[object, ...]:
+        queue, dead = self.queue, f"{self.dead.value:,}{'' if self.dead.exact else '+'}"
+        return queue.name, self.lag.runnable, queue.pending, queue.fetched + queue.running, queue.cap, dead, self.state
+
+    @property
+    def state(self) -> str:
+        queue = self.queue
+        if queue.paused_since is not None:
+            note = f": {queue.note}" if queue.note else ""
+            return f"paused by {queue.paused_by} at {format_value(queue.paused_since)}{note}"
+        return "" if queue.oldest_held is None else f"jobs are held for {format_value(self.lag.held)}"
+
+
+@store_command(commands, "queues", example="acemq jobs queues")
+def list_queues(store: StoreAccess) -> None:
+    """List the queues with their lag, their counts and their pauses."""
+
+    async def read(jobs: Jobs) -> list[_QueueReport]:
+        queues, now = await jobs.queues.all(), await jobs.store.now()
+        since = now - timedelta(days=1)
+        dead = [await jobs.read.count(Place.DEAD, JobFilter(queue=queue.name, since=since)) for queue in queues]
+        return [_QueueReport(queue, lag_of(queue, now), count) for queue, count in zip(queues, dead, strict=True)]
+
+    output, reports = store.output, store.run(read)
+    output.json_items("jobs.queues", [{**asdict(queue), "lag": lag, "dead_24h": dead} for queue, lag, dead in reports])
+    if not reports:
+        output.line("There are no queues. The first job or worker creates one.")
+        return
+    numbers = ("LAG", "PENDING", "RUNNING", "CAP", "DEAD 24H")
+    output.table(("QUEUE", *numbers, "STATE"), [report.row() for report in reports], right=numbers)
+
+
+@store_command(commands, "pause", example="acemq jobs pause mail --note 'provider is down'")
+def pause_queue(store: StoreAccess, queue: QueueName, note: Note = "", by: By = None) -> None:
+    """Start no more jobs of a queue, on any worker. Running jobs continue."""
+    is_new = store.run(lambda jobs: jobs.queues.pause(queue, by=operator(by), note=note))
+    store.acted(f"Queue {queue} {'is paused' if is_new else 'was paused already'}.", int(is_new))
+
+
+@store_command(commands, "resume", example="acemq jobs resume mail")
+def resume_queue(store: StoreAccess, queue: QueueName, by: By = None) -> None:
+    """End the pause of a queue."""
+    was_paused = store.run(lambda jobs: jobs.queues.resume(queue, by=operator(by)))
+    store.acted(f"Queue {queue} {'is resumed' if was_paused else 'was not paused'}.", int(was_paused))
+
+
+@store_command(commands, "cap", example="acemq jobs cap reports 4")
+def cap_queue(
+    store: StoreAccess,
+    queue: QueueName,
+    number: Annotated[str, typer.Argument(metavar="N|none", help="Most jobs that run at once; none removes the cap.")],
+    by: By = None,
+) -> None:
+    """Limit the running jobs of a queue over all workers. A lower cap cancels nothing."""
+    most = _number_or_none(number)
+
+    async def cap(jobs: Jobs) -> int:
+        return await jobs.queues.cap(queue, most, revision=(await _find(jobs, queue)).revision, by=operator(by))
+
+    effect = "has no cap" if most is None else f"runs at most {counted(most, 'job')} at once"
+    store.acted(f"Queue {queue} {effect}.", revision=store.run(cap))
+
+
+@store_command(commands, "keep", example="acemq jobs keep mail --done 1d --dead 90d")
+def keep_queue(
+    store: StoreAccess,
+    queue: QueueName,
+    done: Annotated[
+        timedelta | None, typer.Option(parser=duration, metavar="TIME", help="Retention of succeeded jobs.")
+    ] = None,
+    dead: Annotated[
+        timedelta | None, typer.Option(parser=duration, metavar="TIME", help="Retention of dead jobs.")
+    ] = None,
+    reset: Annotated[bool, typer.Option("--reset", help="Return to the retention of the workers.")] = False,
+    by: By = None,
+) -> None:
+    """Set how long the ended jobs of a queue are kept. Workers delete older ones."""
+    if reset == bool(done or dead):
+        raise ConfigurationError("give --done, --dead or both, or else --reset alone")
+
+    async def keep(jobs: Jobs) -> None:
+        view = await _find(jobs, queue)
+        kept = (None, None) if reset else (done or view.keep_done, dead or view.keep_dead)
+        await jobs.queues.keep(queue, done=kept[0], dead=kept[1], by=operator(by))
+
+    store.run(keep)
+    store.acted(f"The retention of queue {queue} is {'that of the workers' if reset else 'set'}.")
+
+
+def _number_or_none(text: str) -> int | None:
+    try:
+        return None if text == "none" else int(text)
+    except ValueError:
+        raise ConfigurationError(f"{text!r} must be a whole number, or none") from None
+
+
+async def _find(jobs: Jobs, name: str) -> QueueView:
+    for queue in await jobs.queues.all():
+        if queue.name == name:
+            return queue
+    raise UnknownQueueError(name)

@@ -1,0 +1,132 @@
+"""Commands that read jobs: `ls`, `faults`, `show` and `attempts`."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import msgspec
+import typer
+
+from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, find_job, operator, store_command
+from acemq.errors import ConfigurationError
+from acemq.jobs import JobEvent, Jobs
+from acemq.stores.job_values import AttemptRecord, DeadReason, JobFilter, JobRecord, JobState, Place
+
+commands = typer.Typer()
+
+OfQueue = Annotated[str | None, typer.Option("--queue", metavar="NAME", help="Only jobs of this queue.")]
+OfTask = Annotated[str | None, typer.Option("--task", metavar="NAME", help="Only jobs of this task.")]
+
+
+@store_command(commands, "ls", example="acemq jobs ls --dead --queue reports")
+def list_jobs(
+    store: StoreAccess,
+    dead: Annotated[bool, typer.Option("--dead", help="Dead jobs, with their reasons.")] = False,
+    done: Annotated[bool, typer.Option("--done", help="Jobs that have succeeded.")] = False,
+    queue: OfQueue = None,
+    task: OfTask = None,
+    tag: Annotated[str | None, typer.Option(metavar="TEXT", help="Only jobs with this tag.")] = None,
+    reason: Annotated[DeadReason | None, typer.Option(metavar="NAME", help="Only dead jobs with this reason.")] = None,
+    fault: Annotated[str | None, typer.Option(metavar="HASH", help="Only dead jobs with this fault.")] = None,
+    limit: Limit = 20,
+) -> None:
+    """List jobs. Without an option: those that wait or run."""
+    output, dead = store.output, dead or reason is not None or fault is not None
+    if dead and done:
+        raise ConfigurationError("--dead, --reason and --fault select dead jobs; leave out --done")
+    place = Place.DEAD if dead else Place.ARCHIVE if done else Place.ACTIVE
+    match = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault)
+    page = store.run(lambda jobs: jobs.read.page(place, match, most=limit))
+    output.json_items("jobs", page.rows, more=page.next is not None)
+    if not page.rows:
+        output.line("There are no such jobs.")
+        return
+    output.table(
+        ("ID", "TASK", "QUEUE", "STATE", "ATTEMPT", "LAST ERROR"),
+        [(job.id, job.task, job.queue, _state(job), job.attempt, job.last_error or "") for job in page.rows],
+        right=("ATTEMPT",),
+        one_line_each=True,
+    )
+    if page.next is not None:
+        output.line("There are older ones; raise --limit, or select with --queue and --task.")
+
+
+def _state(job: JobRecord) -> str:
+    return f"dead: {job.reason}" if job.state is JobState.DEAD else str(job.view or job.outcome or job.state)
+
+
+@store_command(commands, "faults", example="acemq jobs faults --queue reports")
+def list_faults(store: StoreAccess, queue: OfQueue = None, task: OfTask = None) -> None:
+    """Group the newest 5,000 dead jobs by their cause."""
+    output, faults = store.output, store.run(lambda jobs: jobs.dead.faults(JobFilter(queue=queue, task=task)))
+    output.json_items("jobs.faults", faults)
+    if not faults:
+        output.line("There are no such dead jobs.")
+        return
+    output.table(
+        ("FAULT", "JOBS", "REASON", "LAST", "ERROR"),
+        [(each.fault or None, each.count, each.reason, each.last, each.text or "") for each in faults],
+        right=("JOBS",),
+        one_line_each=True,
+    )
+    output.line()
+    output.table(("REASON", "NEXT STEP"), list({each.reason: each.reason.next_step for each in faults}.items()))
+
+
+@store_command(commands, "show", example="acemq jobs show 01a2a25e-c449-7186-932a-228ddae5f607")
+def show_job(
+    store: StoreAccess,
+    id: JobId,
+    reveal: Annotated[bool, typer.Option("--reveal", help="Show redacted arguments. The audit records this.")] = False,
+    by: By = None,
+) -> None:
+    """Show one job: its state, its arguments, its history, and the next step if it is dead."""
+
+    async def read(jobs: Jobs) -> tuple[JobRecord, list[JobEvent]]:
+        revealed = await jobs.read.reveal(id, by=operator(by)) if reveal else None
+        return revealed or await find_job(jobs, id), await jobs.read.explain(id)
+
+    output, (job, history) = store.output, store.run(read)
+    next_step = job.reason.next_step if job.reason and job.state is JobState.DEAD else None
+    output.json_items("job", [job], history=history, next_step=next_step)
+    facts: list[tuple[str, object]] = [
+        ("task", job.task),
+        ("queue", job.queue),
+        ("state", _state(job)),
+        ("next step", next_step),
+        ("due", job.due_at),
+        ("priority", job.priority or None),
+        ("tags", ", ".join(job.tags) or None),
+        ("attempt", f"{job.attempt} of {job.max_attempts or 'any number'}"),
+        ("worker", job.worker),
+        ("progress", job.progress_note if job.progress is None else f"{job.progress} % {job.progress_note or ''}"),
+        ("cancelled by", job.cancel_requested_by),
+        ("error", job.last_error),
+        ("fault", job.fault or None),
+        ("arguments", job.payload if job.arguments is None else msgspec.json.encode(job.arguments).decode()),
+    ]
+    output.table(("JOB", job.id), [fact for fact in facts if fact[1] is not None])
+    output.line()
+    output.table(("TIME", "EVENT", "BY", "DETAIL"), [(e.at, e.kind, e.by, e.detail) for e in history])
+    if job.traceback:
+        output.line()
+        output.line(job.traceback)
+
+
+@store_command(commands, "attempts", example="acemq jobs attempts ID")
+def list_attempts(store: StoreAccess, id: JobId) -> None:
+    """List the runs of a job that did not succeed: the newest 50."""
+
+    async def read(jobs: Jobs) -> list[AttemptRecord]:
+        return await jobs.read.attempts((await find_job(jobs, id)).id)
+
+    output, runs = store.output, store.run(read)
+    output.json_items("jobs.attempts", runs)
+    if not runs:
+        output.line("No run of this job has failed.")
+        return
+    output.table(
+        ("ATTEMPT", "FENCE", "ENDED", "OUTCOME", "WORKER", "ERROR"),
+        [(run.attempt, run.fence, run.ended_at, run.outcome, run.worker, run.text or "") for run in runs],
+        right=("ATTEMPT", "FENCE"),
+    )

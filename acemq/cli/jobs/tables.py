@@ -1,0 +1,55 @@
+"""Commands for the tables of a job store: `schema`, `create` and `check`."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import typer
+
+from acemq.cli.exit_codes import report_errors
+from acemq.cli.jobs.access import PREFIX, Prefix, Schema, StoreAccess, needing_sql, store_command
+from acemq.cli.output import Output
+from acemq.jobs import Jobs
+
+commands = typer.Typer()
+
+
+@commands.command("schema", epilog="Example: acemq jobs schema postgresql | psql shop.  Exit codes: 0, 2.")
+def print_schema(
+    database: Annotated[str, typer.Argument(help="postgresql, mariadb, mysql or sqlite.")],
+    prefix: Prefix = PREFIX,
+    schema: Schema = None,
+) -> None:
+    """Print the SQL statements that create the tables, for a user who may create none."""
+    with report_errors(Output(as_json=False)), needing_sql():
+        from acemq.stores.sql.jobs.ddl import job_tables_sql
+
+        print(job_tables_sql(database, prefix=prefix, schema=schema))
+
+
+@store_command(commands, "create", example="acemq jobs create --jobs postgresql://owner@db/shop")
+def create_tables(store: StoreAccess) -> None:
+    """Create the tables, or add what this version needs. Safe to repeat."""
+
+    async def create(jobs: Jobs) -> bool:
+        try:
+            return await jobs.store.create()
+        finally:
+            await jobs.store.close()  # `jobs` has not opened it, as that needs the tables
+
+    is_changed = store.run(create, may_be_new=True)
+    store.acted("The job store is set up." if is_changed else "The job store was set up already.", int(is_changed))
+
+
+@store_command(commands, "check", example="acemq jobs check")
+def check_tables(store: StoreAccess) -> None:
+    """Check that the job store responds and has all its tables."""
+
+    async def check(jobs: Jobs) -> str:
+        async with jobs:
+            await jobs.store.check()
+        return jobs.store.name
+
+    name = store.run(check)
+    store.output.json_items("jobs.check", [{"store": name}])
+    store.output.line(f"The job store {name} is ready.")
