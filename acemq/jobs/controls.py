@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from datetime import timedelta
 
 import msgspec
 
@@ -10,7 +11,7 @@ from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError
 from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.limits import actor_of, check_count, check_job_name, check_note
 from acemq.jobs.records import encode_edit
-from acemq.stores.job_values import Actor, BreakerState, JobEdit, QueueView
+from acemq.stores.job_values import Actor, BreakerState, JobEdit, QueueView, Retention
 
 
 class Queues:
@@ -42,6 +43,15 @@ class Queues:
             check_count("most", most, least=0)
         checked = check_job_name("queue", name), most, check_count("revision", revision), actor_of(by)
         return await (await self._jobs.opened()).cap(*checked)
+
+    async def keep(self, name: str, *, done: timedelta | None, dead: timedelta | None, by: str | Actor) -> None:
+        """Set how long the succeeded and the dead jobs of a queue are kept, at most 100 years.
+
+        `None` returns to the `Retention` of the workers.
+        """
+        Retention(done=dead if done is None else done, dead=dead)  # refuses the same times as for the whole store
+        checked = check_job_name("queue", name), done, dead, actor_of(by)
+        await (await self._jobs.opened()).keep(*checked)
 
 
 class Breakers:

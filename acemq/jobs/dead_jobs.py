@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
 
+from acemq.errors import ConfigurationError
 from acemq.jobs.controls import with_arguments
 from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.limits import (
@@ -13,12 +15,14 @@ from acemq.jobs.limits import (
     check_due,
     check_id,
     check_ids,
+    check_job_name,
     check_kind,
     check_note,
     check_priority,
 )
-from acemq.jobs.reading import ALL, PAGE_SIZE, JobReader, check_filter
+from acemq.jobs.reading import ALL, EXACT_COUNT, PAGE_SIZE, JobReader, check_filter
 from acemq.jobs.records import readable
+from acemq.stores.job_rules import PAGE_LIMIT
 from acemq.stores.job_values import (
     Acted,
     Actor,
@@ -32,6 +36,10 @@ from acemq.stores.job_values import (
     Place,
     Requeue,
 )
+from acemq.stores.jobs import JobStore
+
+JOBS_PER_REQUEUE = 100
+SLOWEST_PER_SECOND = 0.001
 
 
 class DeadJobs:
@@ -108,7 +116,50 @@ class DeadJobs:
         checked = check_ids(ids), how, actor_of(by)
         return await (await self._jobs.opened()).requeue(*checked)
 
+    async def requeue_fault(
+        self,
+        fault: str,
+        *,
+        by: str | Actor,
+        inspected: bool = False,
+        most: int = 1_000,
+        per_second: float | None = None,
+    ) -> Acted:
+        """Requeue the newest `most` dead jobs with one fault of `faults()`, at most 10,000, in the order of enqueue.
+
+        Older ones are skipped as `over_cap`, which counts up to 10,000. `per_second` spreads the due times, to spare a
+        service that has just recovered. Each 100 jobs are one transaction, so repeat a call that was interrupted.
+        """
+        match, actor = JobFilter(fault=check_job_name("fault", fault)), actor_of(by)
+        check_kind("inspected", inspected, bool)
+        check_count("most", most, most=EXACT_COUNT)
+        if per_second is not None and not (type(per_second) in (int, float) and per_second >= SLOWEST_PER_SECOND):
+            raise ConfigurationError(f"per_second={per_second!r} must be a number of at least {SLOWEST_PER_SECOND}")
+        store = await self._jobs.opened()
+        # All ids are read first: a job that fails again meanwhile is not requeued twice.
+        ids = sorted(await _newest_ids(store, match, most))
+        skipped = Counter(over_cap=(await store.count(Place.DEAD, match, most + EXACT_COUNT)).value - most)
+        affected, sample = 0, tuple[str, ...]()
+        for start in range(0, len(ids), JOBS_PER_REQUEUE):
+            delay = timedelta(seconds=affected / per_second if per_second else 0)
+            how = Requeue(inspected=inspected, delay=delay, per_second=per_second)
+            acted = await store.requeue(ids[start : start + JOBS_PER_REQUEUE], how, actor)
+            affected, sample = affected + acted.affected, sample or acted.sample
+            skipped.update(acted.skipped)
+        return Acted(affected=affected, skipped=dict(+skipped), sample=sample)
+
     async def purge(self, what: Sequence[str], *, by: str | Actor) -> Acted:
         """Delete up to 1,000 dead jobs by their ids, for good."""
         checked = check_ids(what), actor_of(by)
         return await (await self._jobs.opened()).purge(Place.DEAD, *checked)
+
+
+async def _newest_ids(store: JobStore, match: JobFilter, most: int) -> list[str]:
+    ids: list[str] = []
+    after: Cursor | None = None
+    while len(ids) < most:
+        page = await store.page(Place.DEAD, match, after, min(most - len(ids), PAGE_LIMIT))
+        ids += [job.id for job in page.rows]
+        if (after := page.next) is None:
+            break
+    return ids

@@ -22,6 +22,10 @@ RECOVERED_AT_ONCE, PURGED_AT_ONCE = 100, 1_000
 PURGE_PAUSE_SECONDS = 0.1
 FIRST_PAUSE = timedelta(minutes=1)
 """Longest wait for the first round: a worker may be replaced more often than the retention is due."""
+RETENTION_LEASE = timedelta(seconds=30)
+"""After this time another worker continues the deletion of a killed one."""
+LONGEST_RETENTION_LEASE = timedelta(hours=1)
+"""A worker with a very long `Retention.every` must not block the workers that replace it."""
 LAG_INTERVAL = timedelta(seconds=10)
 
 
@@ -44,8 +48,8 @@ class Maintenance:
     async def recover(self) -> None:
         await self._every(self._settings.recovery_interval, self._recover, "recover the jobs of lost workers")
 
-    async def purge(self) -> None:
-        await self._every(self._retention.every, self._purge, "delete old jobs")
+    async def purge(self, worker: str) -> None:
+        await self._every(self._retention.every, lambda: self._purge(worker), "delete old jobs")
 
     async def read_lag(self) -> None:
         await self._every(LAG_INTERVAL, self._read_lag, "read the lag")
@@ -68,9 +72,18 @@ class Maintenance:
             if recovered.total < RECOVERED_AT_ONCE:
                 return
 
-    async def _purge(self) -> None:
-        while (await self._store.purge_expired(self._retention, PURGED_AT_ONCE)).total >= PURGED_AT_ONCE:
-            await sleep(self._clock, PURGE_PAUSE_SECONDS)
+    async def _purge(self, worker: str) -> None:
+        """Wait for the lease, and delete all that has expired. The lease then keeps others from repeating that."""
+        every = self._retention.every
+        while True:
+            if left := await self._store.lease_retention(worker, RETENTION_LEASE):
+                await sleep(self._clock, min(left, every).total_seconds())
+            elif (await self._store.purge_expired(self._retention, PURGED_AT_ONCE)).total >= PURGED_AT_ONCE:
+                await sleep(self._clock, PURGE_PAUSE_SECONDS)
+            else:
+                # The lease expires before this worker's next round, so that the others are watching that round.
+                await self._store.lease_retention(worker, min(every * min(JITTER), LONGEST_RETENTION_LEASE))
+                return
 
     async def _read_lag(self) -> None:
         queues, now = await self._store.queues(), await self._store.now()

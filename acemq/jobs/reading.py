@@ -10,10 +10,20 @@ from acemq.clock import check_duration
 from acemq.errors import ConfigurationError, UnknownQueueError
 from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.history import JobEvent, history_of
-from acemq.jobs.limits import NAME_LIMIT, check_choice, check_count, check_id, check_instant, check_job_name, check_text
-from acemq.jobs.records import readable
+from acemq.jobs.limits import (
+    NAME_LIMIT,
+    actor_of,
+    check_choice,
+    check_count,
+    check_id,
+    check_instant,
+    check_job_name,
+    check_text,
+)
+from acemq.jobs.records import readable, revealed
 from acemq.stores.job_rules import PAGE_LIMIT
 from acemq.stores.job_values import (
+    Actor,
     AttemptRecord,
     AuditRecord,
     Count,
@@ -51,7 +61,7 @@ def lag_of(queue: QueueView, now: datetime) -> Lag:
 
 
 class JobReader:
-    """`Jobs.read`: lists, counts and histories. No call changes anything."""
+    """`Jobs.read`: lists, counts and histories. No call changes a job."""
 
     def __init__(self, jobs: Enqueuer) -> None:
         self._jobs = jobs
@@ -91,6 +101,12 @@ class JobReader:
         if queue is not None:
             check_job_name("queue", queue)
         return await (await self._jobs.opened()).series(since, step, queue)
+
+    async def reveal(self, job_id: str, *, by: str | Actor) -> JobRecord | None:
+        """Return a job with the arguments that its task redacts. The audit records each such call."""
+        checked = check_id(job_id), actor_of(by)
+        record = await (await self._jobs.opened()).reveal(*checked)
+        return None if record is None else revealed(record, self._jobs.tasks)
 
     async def explain(self, job_id: str) -> list[JobEvent]:
         """Return what has happened to a job, in the order of time. Empty: the store does not have the job."""

@@ -27,6 +27,11 @@ def readable(record: JobRecord, tasks: Mapping[str, Task[..., Any]]) -> JobRecor
     return msgspec.structs.replace(record, arguments=arguments, payload=REDACTED, original_payload=original)
 
 
+def revealed(record: JobRecord, tasks: Mapping[str, Task[..., Any]]) -> JobRecord:
+    """Return the record with all its arguments decoded."""
+    return msgspec.structs.replace(record, arguments=_decoded(record, tasks.get(record.task)))
+
+
 def encode_edit(
     record: JobRecord, arguments: Mapping[str, object], task: Task[..., Any] | None, *, unchecked: bool
 ) -> tuple[str, str]:

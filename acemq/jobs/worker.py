@@ -112,7 +112,7 @@ class Worker(Closable):
             "sends heartbeats": self._heartbeats.send_repeatedly,
             "looks for cancel requests": self._heartbeats.watch,
             "recovers jobs": self._maintenance.recover,
-            "deletes old jobs": self._maintenance.purge,
+            "deletes old jobs": lambda: self._maintenance.purge(self.id),
         }
         if self._settings.on_heartbeat_lost == "cancel":
             loops["cancels jobs without a lease"] = self._heartbeats.cancel_expired

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
+from datetime import timedelta
 from hashlib import sha256
 
 from acemq.errors import ConfigurationError, JobRefusedError
@@ -66,6 +67,11 @@ def audited(
     if affected:
         write_audit(ids[0] if len(ids) == 1 else place.value, affected=affected, skipped=skipped.total())
     return Acted(affected=len(affected), skipped=dict(+skipped), sample=tuple(affected[:SAMPLE_SIZE]))
+
+
+def describe_keep(done: timedelta | None, dead: timedelta | None) -> str:
+    """Detail of a queue's new retention in the audit."""
+    return f"done: {done or 'default'}; dead: {dead or 'default'}"
 
 
 def describe_edit(before: str, after: str, note: str) -> str:

@@ -202,9 +202,29 @@ class JobMaintenance(Protocol):
         """
         ...
 
-    async def purge_expired(self, retention: Retention, most: int) -> Purged: ...
+    async def reveal(self, job_id: str, actor: Actor) -> JobRecord | None:
+        """Return a job as `get` does, and record in the audit that the actor reads its redacted arguments."""
+        ...
+
     async def audit(self, after: Cursor | None, most: int, target: str | None = None) -> Page[AuditRecord]: ...
     async def workers(self) -> list[WorkerRecord]: ...
+
+
+class JobRetention(Protocol):
+    async def keep(self, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
+        """Set how long the succeeded and the dead jobs of a queue are kept. `None`: as long as `Retention` says."""
+        ...
+
+    async def lease_retention(self, worker: str, lease: timedelta) -> timedelta:
+        """Take or renew the store's one lease for deleting expired rows.
+
+        Returns zero if the worker has it, and otherwise the time until the lease of the other worker expires.
+        """
+        ...
+
+    async def purge_expired(self, retention: Retention, most: int) -> Purged:
+        """Delete at most `most` expired rows of each kind. Safe without the lease, which only avoids repeated work."""
+        ...
 
 
 class JobStoreSetup(Protocol):
@@ -233,6 +253,7 @@ class JobStore(
     JobControls,
     DeadJobControl,
     JobMaintenance,
+    JobRetention,
     JobStoreSetup,
     Protocol,
 ):

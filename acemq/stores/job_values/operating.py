@@ -65,8 +65,7 @@ class AuditRecord(msgspec.Struct, frozen=True, kw_only=True):
     via: str
     request: str | None = None
     action: str
-    """The method of the store: `pause`, `resume`, `cap`, `cancel`, `edit`, `force_breaker`, `edit_dead`, `requeue` or
-    `purge`."""
+    """The method of the store: `pause`, `resume`, `cap`, `cancel`, `edit`, `requeue`, `purge`, `reveal` and so on."""
     target: str
     """A queue, a task or the id of a job. Of several jobs, the place where they were."""
     affected: int = 0

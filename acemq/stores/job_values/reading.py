@@ -158,6 +158,9 @@ class QueueView(msgspec.Struct, frozen=True, kw_only=True):
     paused_by: str | None = None
     note: str | None = None
     cap: int | None = None
+    keep_done: timedelta | None = None
+    """Retention of its succeeded jobs. `None`: that of `Retention`."""
+    keep_dead: timedelta | None = None
     revision: int = 1
 
 

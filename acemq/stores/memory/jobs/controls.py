@@ -10,7 +10,7 @@ from itertools import islice
 from typing import TypeVar
 
 from acemq.errors import ConfigurationError, StaleRevisionError, UnknownQueueError
-from acemq.stores.job_rules import SAMPLE_SIZE, audited, describe_edit, storable
+from acemq.stores.job_rules import SAMPLE_SIZE, audited, describe_edit, describe_keep, storable
 from acemq.stores.job_values import (
     Acted,
     Actor,
@@ -230,6 +230,18 @@ class Controls:
 
     # Retention
 
+    async def keep(self, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
+        now, name = self._data.now(), self._queue(queue).name
+        self._data.keep_done[name], self._data.keep_dead[name] = done, dead
+        self._write_audit(actor, "keep", name, now, detail=describe_keep(done, dead))
+
+    async def lease_retention(self, worker: str, lease: timedelta) -> timedelta:
+        now, (holder, until) = self._data.now(), self._data.retention_lease
+        if holder != worker and until > now:
+            return until - now
+        self._data.retention_lease = worker, now + lease
+        return timedelta()
+
     async def purge_expired(self, retention: Retention, most: int) -> Purged:
         data, now = self._data, self._data.now()
 
@@ -248,14 +260,20 @@ class Controls:
             data.audit.popleft()
             old_records += 1
         return Purged(
-            done=delete(data.archive, retention.done, lambda _, row: row.finished_at),
-            dead=delete(data.dead, retention.dead, lambda _, row: row.finished_at),
+            done=delete(
+                data.archive, none, lambda _, row: _expiry(row, data.keep_done.get(row.queue) or retention.done)
+            ),
+            dead=delete(data.dead, none, lambda _, row: _expiry(row, data.keep_dead.get(row.queue) or retention.dead)),
             keys=delete(data.dedupe_keys, none, lambda _, key: key.expires_at)
             + delete(data.claims, none, lambda _, claim: claim.completed_until),
             other=old_records
             + delete(data.series, retention.series, lambda key, _: key[0])
             + delete(data.workers, WORKER_KEPT, lambda _, worker: worker.record.heartbeat_at),
         )
+
+
+def _expiry(row: JobRow, kept: timedelta | None) -> datetime | None:
+    return None if kept is None or row.finished_at is None else row.finished_at + kept
 
 
 def _key_is_held(data: JobData, row: JobRow, now: datetime) -> bool:

@@ -82,6 +82,10 @@ class JobData:
         self.workers: dict[str, KnownWorker] = {}
         self.audit: deque[AuditRecord] = deque(maxlen=AUDIT_KEPT)
         self.audit_ids = count(1)
+        self.keep_done: dict[str, timedelta | None] = {}
+        self.keep_dead: dict[str, timedelta | None] = {}
+        self.retention_lease = "", clock.now()
+        """The worker that deletes expired rows, and until when."""
         self.changes = Changes(clock)
 
     def now(self) -> datetime:

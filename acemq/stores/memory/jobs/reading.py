@@ -184,6 +184,8 @@ class Reading:
             paused_by=queue.paused_by,
             note=queue.note,
             cap=queue.cap,
+            keep_done=self._data.keep_done.get(queue.name),
+            keep_dead=self._data.keep_dead.get(queue.name),
             revision=queue.revision,
         )
 

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 
 from acemq.clock import SYSTEM, Clock
 from acemq.errors import ConfigurationError
-from acemq.stores.job_values import JobStoreCapabilities
+from acemq.stores.job_values import Actor, JobRecord, JobStoreCapabilities
 from acemq.stores.memory.jobs.controls import Controls
 from acemq.stores.memory.jobs.data import JobData
 from acemq.stores.memory.jobs.reading import Reading
@@ -52,6 +52,11 @@ class MemoryJobStore(WorkerSteps, Reading, Controls):
 
     async def now(self) -> datetime:
         return self._data.now()
+
+    async def reveal(self, job_id: str, actor: Actor) -> JobRecord | None:
+        if (record := await self.get(job_id)) is not None:
+            self._write_audit(actor, "reveal", job_id, self._data.now(), affected=(job_id,))
+        return record
 
     async def wait(self, queues: Sequence[str], timeout: timedelta, *, since: int | None = None) -> bool:
         self._data.now()

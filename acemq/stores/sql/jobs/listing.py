@@ -152,7 +152,9 @@ def queues(tx: JobTransaction) -> list[QueueView]:
         counts[queue][state] = found
     free, held = _oldest(tx)
     names = sa.union(sa.select(q.c.name), sa.select(tx.tables.subqueue_rows.c.queue)).subquery()
-    known = sa.select(names, *q.c["paused_at", "paused_by", "note", "cap", "revision"]).order_by(names.c.name)
+    known = sa.select(
+        names, *q.c["paused_at", "paused_by", "note", "cap", "keep_done", "keep_dead", "revision"]
+    ).order_by(names.c.name)
     rows = tx.all(known.outerjoin_from(names, q, q.c.name == names.c.name))
     return [_queue_view(row, counts[row["name"]], free, held) for row in rows]
 
@@ -173,6 +175,8 @@ def _queue_view(
         paused_by=row["paused_by"],
         note=row["note"],
         cap=row["cap"],
+        keep_done=row["keep_done"] and timedelta(microseconds=row["keep_done"]),
+        keep_dead=row["keep_dead"] and timedelta(microseconds=row["keep_dead"]),
         revision=row["revision"] or 1,
     )
 

@@ -102,5 +102,18 @@ class Operating:
     async def purge(self, place: Place, ids: Sequence[str], actor: Actor) -> Acted:
         return await self._runner.run(partial(dead.purge, place=place, ids=ids, actor=actor))
 
+    async def reveal(self, job_id: str, actor: Actor) -> JobRecord | None:
+        if (record := await self.get(job_id)) is not None:
+            await self._runner.run(lambda tx: controls.write_audit(tx, actor, "reveal", job_id, affected=[job_id]))
+        return record
+
+    # Retention
+
+    async def keep(self, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
+        await self._runner.run(partial(retaining.keep, queue=queue, done=done, dead=dead, actor=actor))
+
+    async def lease_retention(self, worker: str, lease: timedelta) -> timedelta:
+        return await self._runner.run(partial(retaining.take_lease, worker=worker, lease=lease))
+
     async def purge_expired(self, retention: Retention, most: int) -> Purged:
         return await self._runner.run(partial(retaining.purge_expired, retention=retention, most=most))

@@ -7,7 +7,9 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from acemq.stores.job_values import Purged, Retention
+from acemq.stores.job_rules import describe_keep
+from acemq.stores.job_values import Actor, Purged, Retention
+from acemq.stores.sql.jobs.controls import lock_queue, write_audit
 from acemq.stores.sql.jobs.dead import delete_ended
 from acemq.stores.sql.jobs.ending import MINUTE
 from acemq.stores.sql.jobs.rows import to_microseconds
@@ -15,6 +17,26 @@ from acemq.stores.sql.jobs.transaction import JobTransaction
 
 WORKER_KEPT = timedelta(days=1)
 """How long a worker is listed after its last heartbeat."""
+
+
+def keep(tx: JobTransaction, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
+    q = tx.tables.queues
+    lock_queue(tx, queue)
+    keep_done, keep_dead = (None if kept is None else to_microseconds(kept) for kept in (done, dead))
+    tx.change(sa.update(q).where(q.c.name == queue).values(keep_done=keep_done, keep_dead=keep_dead))
+    write_audit(tx, actor, "keep", queue, detail=describe_keep(done, dead))
+
+
+def take_lease(tx: JobTransaction, worker: str, lease: timedelta) -> timedelta:
+    """Return zero, or the time that the lease of another worker has left."""
+    m = tx.tables.maintenance
+    own = {"name": "retention", "worker": worker, "lease_until": tx.now + to_microseconds(lease)}
+    tx.upsert(m, own, {"name": own["name"]})  # creates the row, or only locks it
+    row = tx.lock(sa.select(m).where(m.c.name == own["name"]))[0]
+    if row["worker"] != worker and row["lease_until"] > tx.now:
+        return timedelta(microseconds=row["lease_until"] - tx.now)
+    tx.upsert(m, own)
+    return timedelta()
 
 
 def purge_expired(tx: JobTransaction, retention: Retention, most: int) -> Purged:

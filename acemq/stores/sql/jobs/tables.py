@@ -388,6 +388,9 @@ class JobTables:
             _maybe("detail", LONG_TEXT),
         )
         self._index(self.audit, "at id", "target at")
+        self.maintenance = self._table(
+            "job_maintenance", _key("name", _name()), _set("worker", _short_text(128)), _set("lease_until", BIG)
+        )
 
     def _table(self, name: str, *columns: Column, **options: Any) -> sa.Table:
         for dialect in MYSQL:

@@ -21,6 +21,7 @@ from acemq.testing.conformance.jobs.interruptions import FailureScenarios
 from acemq.testing.conformance.jobs.lost_workers import LostWorkerScenarios
 from acemq.testing.conformance.jobs.random_steps import RandomScenarios
 from acemq.testing.conformance.jobs.reading import ReadingScenarios
+from acemq.testing.conformance.jobs.retention import RetentionScenarios
 from acemq.testing.conformance.jobs.settling import OutcomeScenarios
 
 
@@ -34,6 +35,7 @@ class JobStoreConformance(
     DeadJobScenarios,
     KeyScenarios,
     ReadingScenarios,
+    RetentionScenarios,
     RandomScenarios,
     FailureScenarios,
 ):
