@@ -21,6 +21,7 @@ from acemq.stores.job_values import (
     CancelResult,
     Count,
     Cursor,
+    EncodedResult,
     Fault,
     FencedId,
     Fetched,
@@ -41,11 +42,13 @@ from acemq.stores.job_values import (
     Point,
     Purged,
     QueueView,
+    Rate,
     Recovered,
     Requeue,
     Retention,
     Start,
     Succeed,
+    TaskResult,
     Watched,
     WorkerRecord,
 )
@@ -92,6 +95,7 @@ class JobFetching(Protocol):
     async def start(self, starts: Sequence[Start]) -> list[bool]:
         """Count the attempts, and begin the leases. `False`: cancelled, paused or recovered meanwhile.
 
+        `False` too for the last jobs of the batch that exceed the rate limit of their task or queue. They stay fetched.
         Safe to repeat: a job that already runs under this token is `True`.
         """
         ...
@@ -140,6 +144,28 @@ class JobSettling(Protocol):
 
     async def report(self, reports: Sequence[BreakerReport]) -> list[BreakerState]:
         """Count how runs ended for the circuit breakers."""
+        ...
+
+
+class JobResults(Protocol):
+    """Results and steps are deleted with their job. A retry and a requeue keep the steps."""
+
+    async def results(self, ids: Sequence[str]) -> dict[str, TaskResult]:
+        """Return the results that `Succeed` has stored for these jobs, without those whose time is over."""
+        ...
+
+    async def record_step(self, job: FencedId, name: str, result: EncodedResult) -> bool:
+        """Store the result of a step of a running job. Safe to repeat: the first result for a name stays."""
+        ...
+
+    async def steps(self, job_id: str) -> dict[str, EncodedResult]:
+        """Return the recorded steps of a job, by name."""
+        ...
+
+
+class JobRates(Protocol):
+    async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
+        """Set or remove the rate limit of a queue, with the audit record `limit`. `False`: it had that rate already."""
         ...
 
 
@@ -249,6 +275,8 @@ class JobStore(
     JobFetching,
     JobHeartbeats,
     JobSettling,
+    JobResults,
+    JobRates,
     JobReading,
     JobControls,
     DeadJobControl,

@@ -16,6 +16,7 @@ from acemq.stores.job_values.outcomes import (
     Snooze,
     Succeed,
 )
+from acemq.stores.job_values.rates import Rate, RateLimit, queue_rate_key, task_rate_key
 from acemq.stores.job_values.reading import (
     AttemptRecord,
     Count,
@@ -28,6 +29,7 @@ from acemq.stores.job_values.reading import (
     Point,
     QueueView,
 )
+from acemq.stores.job_values.results import MAX_RESULT_BYTES, STEP_NAME_LIMIT, EncodedResult, KeptResult, TaskResult
 from acemq.stores.job_values.retention import LONGEST_RETENTION, Purged, Retention
 from acemq.stores.job_values.running import (
     FencedId,
@@ -48,6 +50,8 @@ from acemq.stores.job_values.states import CancelResult, DeadReason, JobState, J
 __all__ = [
     "DEDUPE_KEY_LIMIT",
     "LONGEST_RETENTION",
+    "MAX_RESULT_BYTES",
+    "STEP_NAME_LIMIT",
     "Acted",
     "Actor",
     "AttemptRecord",
@@ -62,6 +66,7 @@ __all__ = [
     "Cursor",
     "DeadReason",
     "Dedupe",
+    "EncodedResult",
     "FailureText",
     "Fault",
     "FencedId",
@@ -80,6 +85,7 @@ __all__ = [
     "JobState",
     "JobStoreCapabilities",
     "JobView",
+    "KeptResult",
     "NewJob",
     "Page",
     "Place",
@@ -87,6 +93,8 @@ __all__ = [
     "Progress",
     "Purged",
     "QueueView",
+    "Rate",
+    "RateLimit",
     "Recovered",
     "Requeue",
     "Retention",
@@ -96,7 +104,10 @@ __all__ = [
     "StartPermit",
     "Succeed",
     "TaskLimits",
+    "TaskResult",
     "Until",
     "Watched",
     "WorkerRecord",
+    "queue_rate_key",
+    "task_rate_key",
 ]

@@ -7,6 +7,7 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from acemq.stores.job_values.results import KeptResult
 from acemq.stores.job_values.running import (
     FencedId,
 )
@@ -36,6 +37,7 @@ class Succeed(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     duplicate_of: str | None = None
     """The job that had completed the idempotency key. This one did not run."""
     note: str = ""
+    result: KeptResult | None = None
 
 
 class Retry(msgspec.Struct, frozen=True, kw_only=True):

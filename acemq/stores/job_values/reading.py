@@ -9,6 +9,7 @@ from typing import Generic, Literal, TypeVar
 
 import msgspec
 
+from acemq.stores.job_values.rates import Rate
 from acemq.stores.job_values.states import DeadReason, JobState, JobView
 
 T = TypeVar("T")
@@ -149,15 +150,16 @@ class QueueView(msgspec.Struct, frozen=True, kw_only=True):
     fetched: int = 0
     running: int = 0
     oldest_due: datetime | None = None
-    """Due time of the oldest job that could run now."""
+    """Due time of the oldest job that could run now. After a hold by a rate limit, the end of that hold."""
     oldest_paused: datetime | None = None
     """Due time of the oldest job that waits because the queue is paused."""
     oldest_held: datetime | None = None
-    """Due time of the oldest job that waits for a circuit breaker."""
+    """Due time of the oldest job that waits for a circuit breaker or a rate limit."""
     paused_since: datetime | None = None
     paused_by: str | None = None
     note: str | None = None
     cap: int | None = None
+    rate: Rate | None = None
     keep_done: timedelta | None = None
     """Retention of its succeeded jobs. `None`: that of `Retention`."""
     keep_dead: timedelta | None = None

@@ -8,6 +8,8 @@ from typing import Literal
 
 import msgspec
 
+from acemq.stores.job_values.rates import RateLimit
+
 
 class FencedId(msgspec.Struct, frozen=True, order=True, gc=False):
     """One run of a job: its id, and the fencing token of the fetch."""
@@ -51,6 +53,8 @@ class JobFetchRequest(msgspec.Struct, frozen=True, kw_only=True):
     lease: timedelta
     rotation: int = 0
     """Index of the queue that comes first among those of equal priority."""
+    rates: Mapping[str, RateLimit] = {}
+    """Rate limits by task name. A fetch takes no more jobs than could start now, but counts none."""
     start: StartPermit | None = None
 
 
@@ -81,7 +85,7 @@ class FetchedJob(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 class Fetched(msgspec.Struct, frozen=True, kw_only=True):
     jobs: tuple[FetchedJob, ...] = ()
     next_due: datetime | None = None
-    """When the next job of these queues and tasks is due, if the store knows."""
+    """When the next job of these queues and tasks is due, or allowed by its rate limit, if the store knows."""
     contended: bool = False
     """Another worker is counting the running jobs of a queue with a cap: fetch again in 20 to 60 ms."""
     now: datetime
@@ -97,6 +101,7 @@ class Start(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     max_attempts: int | None
     max_age: timedelta | None
     retry_after_crash: bool
+    rate: RateLimit | None = None
 
 
 class Progress(msgspec.Struct, frozen=True):

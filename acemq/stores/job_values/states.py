@@ -30,7 +30,7 @@ class JobView(StrEnum):
     BUSY = "busy"
     """Due later, without a failure: its idempotency key is in use, or its handler released it."""
     HELD = "held"
-    """The circuit breaker of its task is open."""
+    """The circuit breaker of its task is open, or a rate limit is used up."""
     PAUSED = "paused"
     """Its queue is paused."""
     UNSERVED = "unserved"

@@ -24,11 +24,15 @@ from acemq.stores.job_values import (
     JobView,
     Place,
     Purged,
+    Rate,
+    RateLimit,
     Requeue,
     Retention,
     Until,
+    queue_rate_key,
 )
 from acemq.stores.memory.jobs.data import JobData
+from acemq.stores.memory.jobs.results import purge_results
 from acemq.stores.memory.jobs.rows import JobQueueRow, JobRow
 
 K = TypeVar("K")
@@ -71,6 +75,17 @@ class Controls:
         self._write_audit(actor, "cap", queue, now, detail="no cap" if most is None else str(most))
         self._data.changes.notify((queue,))
         return row.revision
+
+    async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
+        now, row = self._data.now(), self._queue(queue)
+        limit = None if rate is None else RateLimit(queue_rate_key(queue), rate)
+        if row.limit == limit:
+            return False
+        row.limit = limit
+        self._data.starts.limit_changed(row, now)
+        self._write_audit(actor, "limit", queue, now, detail=str(rate or "no limit"))
+        self._data.changes.notify((queue,))
+        return True
 
     def _queue(self, name: str) -> JobQueueRow:
         queue = self._data.active.queues.get(name)
@@ -267,6 +282,7 @@ class Controls:
             keys=delete(data.dedupe_keys, none, lambda _, key: key.expires_at)
             + delete(data.claims, none, lambda _, claim: claim.completed_until),
             other=old_records
+            + purge_results(data, now, most)
             + delete(data.series, retention.series, lambda key, _: key[0])
             + delete(data.workers, WORKER_KEPT, lambda _, worker: worker.record.heartbeat_at),
         )

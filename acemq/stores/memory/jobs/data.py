@@ -28,6 +28,7 @@ from acemq.stores.job_values import (
 )
 from acemq.stores.memory.jobs.breakers import BreakerRows
 from acemq.stores.memory.jobs.order import JobOrder
+from acemq.stores.memory.jobs.rates import StartTimes
 from acemq.stores.memory.jobs.rows import ActiveJobs, JobRow
 
 ATTEMPTS_KEPT = 50
@@ -78,6 +79,7 @@ class JobData:
         self.dedupe_keys: dict[tuple[str, str], DedupeEntry] = {}
         self.claims: dict[tuple[str, str], ClaimEntry] = {}
         self.breakers = BreakerRows()
+        self.starts = StartTimes()
         self.series: defaultdict[tuple[datetime, str, str, End], SeriesEntry] = defaultdict(SeriesEntry)
         self.workers: dict[str, KnownWorker] = {}
         self.audit: deque[AuditRecord] = deque(maxlen=AUDIT_KEPT)

@@ -153,6 +153,8 @@ class Reading:
             return row.waiting or JobView.DELAYED, row.due_at
         if data.breakers.most_in_flight(row.task, now) == 0:
             return JobView.HELD, data.breakers.row(row.task).until
+        if (until := data.starts.runnable_from(row.queue, row.task, row.due_at)) > now:
+            return JobView.HELD, until
         if data.active.queues[row.queue].paused_at is not None:
             return JobView.PAUSED, None
         is_served = any(
@@ -167,8 +169,11 @@ class Reading:
         held: list[datetime] = []
         for subqueue, row in self._data.active.firsts(queue):
             if row.due_at <= now:
-                is_held = self._data.breakers.most_in_flight(subqueue.task, now) == 0
-                (held if is_held else free).append(row.due_at)
+                runnable = self._data.starts.runnable_from(row.queue, row.task, row.due_at)
+                if runnable > now or self._data.breakers.most_in_flight(subqueue.task, now) == 0:
+                    held.append(row.due_at)
+                else:
+                    free.append(runnable)
         is_paused = queue.paused_at is not None
         return QueueView(
             name=queue.name,
@@ -184,6 +189,7 @@ class Reading:
             paused_by=queue.paused_by,
             note=queue.note,
             cap=queue.cap,
+            rate=None if queue.limit is None else queue.limit.rate,
             keep_done=self._data.keep_done.get(queue.name),
             keep_dead=self._data.keep_dead.get(queue.name),
             revision=queue.revision,

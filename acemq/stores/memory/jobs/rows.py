@@ -15,11 +15,14 @@ from acemq.stores.job_values import (
     AttemptRecord,
     DeadReason,
     Dedupe,
+    EncodedResult,
     FencedId,
     JobRecord,
     JobState,
     JobView,
+    KeptResult,
     NewJob,
+    RateLimit,
 )
 
 _COMPACT_FROM = 64
@@ -87,6 +90,8 @@ class JobRow(msgspec.Struct, kw_only=True):
     original_payload: str | None = None
     revision: int = 1
     attempts: list[AttemptRecord] = msgspec.field(default_factory=list[AttemptRecord])
+    result: KeptResult | None = None
+    recorded_steps: dict[str, EncodedResult] | None = None
     ticket: int = 0
     """Number of the job's entry in the heap of its sub-queue. Entries with another number are outdated."""
 
@@ -97,6 +102,9 @@ class JobRow(msgspec.Struct, kw_only=True):
     @property
     def run(self) -> FencedId:
         return FencedId(self.id, self.fence)
+
+    def has_expired_result(self, now: datetime) -> bool:
+        return self.result is not None and self.finished_at is not None and self.finished_at + self.result.keep <= now
 
     def record(self, view: JobView | None, until: datetime | None) -> JobRecord:
         shared: dict[str, Any] = {name: getattr(self, name) for name in _SHARED}
@@ -150,11 +158,12 @@ class Subqueue:
 class JobQueueRow:
     """A queue: its controls, and how many jobs it has in each state."""
 
-    __slots__ = ("cap", "counts", "name", "note", "paused_at", "paused_by", "revision", "subqueues")
+    __slots__ = ("cap", "counts", "limit", "name", "note", "paused_at", "paused_by", "revision", "subqueues")
 
     def __init__(self, name: str) -> None:
         self.name = name
         self.cap: int | None = None
+        self.limit: RateLimit | None = None
         self.paused_at: datetime | None = None
         self.paused_by: str | None = None
         self.note: str | None = None

@@ -41,6 +41,7 @@ from acemq.stores.job_values import (
     Watched,
 )
 from acemq.stores.memory.jobs.data import JobData, KnownWorker
+from acemq.stores.memory.jobs.rates import FetchAllowance, limits_of
 from acemq.stores.memory.jobs.rows import JobQueueRow, JobRow, Subqueue, new_row
 
 NODE_TIMEOUT = timedelta(days=1)
@@ -105,9 +106,13 @@ class WorkerSteps:
                 if row.due_at <= now and self._is_for(request, subqueue):
                     by_priority[subqueue.priority].setdefault(queue.name, []).append(_entry(row, subqueue))
         jobs: list[FetchedJob] = []
+        rates = FetchAllowance(data.starts, request.rates, now)
         for _, ready in sorted(by_priority.items(), reverse=True):
-            jobs += [self._fetch(row, request, now) for row in self._in_turn(ready, now, most=request.most - len(jobs))]
-        return Fetched(jobs=tuple(jobs), next_due=self._next_due(request, queues, now), now=now, seen=seen)
+            jobs += [
+                self._fetch(row, request, now)
+                for row in self._in_turn(ready, rates, now, most=request.most - len(jobs))
+            ]
+        return Fetched(jobs=tuple(jobs), next_due=self._next_due(request, queues, rates, now), now=now, seen=seen)
 
     def _is_for(self, request: JobFetchRequest, subqueue: Subqueue) -> bool:
         return subqueue.task in request.tasks and subqueue.node in ("", request.node)
@@ -116,7 +121,7 @@ class WorkerSteps:
         most = self._data.breakers.most_in_flight(task, now)
         return queue.has_room and (most is None or self._data.active.of_task.get(task, 0) < most)
 
-    def _in_turn(self, ready: _Ready, now: datetime, *, most: int) -> Iterator[JobRow]:
+    def _in_turn(self, ready: _Ready, rates: FetchAllowance, now: datetime, *, most: int) -> Iterator[JobRow]:
         """Take one job from each queue in turn, so that the backlog of one delays no other.
 
         Each job has to be moved before the next one is taken.
@@ -126,7 +131,7 @@ class WorkerSteps:
             heapq.heapify(firsts)
         while ready and most > 0:
             for name, firsts in list(ready.items()):
-                subqueue = self._next_open(active.queues[name], firsts, now)
+                subqueue = self._next_open(active.queues[name], firsts, rates, now)
                 if subqueue is None:
                     del ready[name]
                     continue
@@ -137,10 +142,12 @@ class WorkerSteps:
                 if not most:
                     return
 
-    def _next_open(self, queue: JobQueueRow, firsts: list[_Entry], now: datetime) -> Subqueue | None:
+    def _next_open(
+        self, queue: JobQueueRow, firsts: list[_Entry], rates: FetchAllowance, now: datetime
+    ) -> Subqueue | None:
         while firsts:
             subqueue = heapq.heappop(firsts)[3]
-            if self._may_take(queue, subqueue.task, now):
+            if self._may_take(queue, subqueue.task, now) and rates.take(queue, subqueue.task):
                 return subqueue
         return None
 
@@ -152,10 +159,12 @@ class WorkerSteps:
         row.breaker = self._data.breakers.generation(row.task)
         return _fetched_job(row)
 
-    def _next_due(self, request: JobFetchRequest, queues: Sequence[JobQueueRow], now: datetime) -> datetime | None:
+    def _next_due(
+        self, request: JobFetchRequest, queues: Sequence[JobQueueRow], rates: FetchAllowance, now: datetime
+    ) -> datetime | None:
         return min(
             (
-                row.due_at
+                rates.next_start(queue, subqueue.task, row.due_at)
                 for queue in queues
                 for subqueue, row in self._data.active.firsts(queue)
                 if self._is_for(request, subqueue) and self._may_take(queue, subqueue.task, now)
@@ -180,7 +189,10 @@ class WorkerSteps:
         row = active.fenced(start.job, JobState.FETCHED, JobState.RUNNING)
         if row is None or row.state is JobState.RUNNING:
             return row is not None
-        if active.queues[row.queue].paused_at is not None:
+        queue = active.queues[row.queue]
+        if queue.paused_at is not None:
+            return False
+        if (queue.limit or start.rate) and not self._data.starts.admit(limits_of(queue, start.rate), now):
             return False
         active.move(row, JobState.RUNNING)
         row.attempt += 1
@@ -276,6 +288,7 @@ class WorkerSteps:
     def _succeed(self, row: JobRow, done: Succeed, now: datetime) -> None:
         row.outcome = "succeeded" if done.duplicate_of is None else "duplicate"
         row.note = storable(done.note) or (f"done by {done.duplicate_of}" if done.duplicate_of else None)
+        row.result = done.result
         if done.completed is not None:
             self._data.complete_claim(row, done.completed, now)
         self._data.end_run(row, row.outcome, now, attempt=None)

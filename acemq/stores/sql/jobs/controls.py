@@ -10,10 +10,11 @@ import sqlalchemy as sa
 
 from acemq.errors import ConfigurationError, StaleRevisionError, UnknownQueueError
 from acemq.stores.job_rules import SAMPLE_SIZE, describe_edit, storable
-from acemq.stores.job_values import Actor, CancelResult, DeadReason, JobEdit, JobRecord, Place
+from acemq.stores.job_values import Actor, CancelResult, DeadReason, JobEdit, JobRecord, Place, Rate
 from acemq.stores.sql.jobs.ending import DECIDING, Ends
 from acemq.stores.sql.jobs.fetching import to_pending
 from acemq.stores.sql.jobs.inserting import ensure_subqueues, stored_ids
+from acemq.stores.sql.jobs.rates import limit_changed, queue_rate
 from acemq.stores.sql.jobs.reading import records
 from acemq.stores.sql.jobs.rows import DELAYED, FETCHED, PENDING, RUNNING, Row, Values, to_microseconds, to_text
 from acemq.stores.sql.jobs.transaction import JobTransaction
@@ -60,6 +61,15 @@ def cap(tx: JobTransaction, queue: str, most: int | None, revision: int, actor: 
     _change_queue(tx, queue, {"cap": most, "revision": revision + 1})
     write_audit(tx, actor, "cap", queue, detail="no cap" if most is None else str(most))
     return revision + 1
+
+
+def limit(tx: JobTransaction, queue: str, rate: Rate | None, actor: Actor) -> bool:
+    if queue_rate(lock_queue(tx, queue)) == rate:
+        return False
+    _change_queue(tx, queue, {"rate_starts": rate and rate.starts, "rate_per": rate and to_microseconds(rate.per)})
+    limit_changed(tx, queue, rate)
+    write_audit(tx, actor, "limit", queue, detail=str(rate or "no limit"))
+    return True
 
 
 def lock_queue(tx: JobTransaction, name: str) -> Row:

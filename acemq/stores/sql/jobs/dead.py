@@ -108,6 +108,12 @@ def purge(tx: JobTransaction, place: Place, ids: Sequence[str], actor: Actor) ->
 
 
 def delete_ended(tx: JobTransaction, table: sa.Table, ids: Sequence[str]) -> None:
-    """Delete jobs that have ended, with their attempts and tags."""
-    for column in (table.c.id, tx.tables.attempts.c.job_id, tx.tables.tags.c.job_id):
+    """Delete jobs that have ended, with their attempts, tags, results and steps."""
+    for column in (
+        table.c.id,
+        tx.tables.attempts.c.job_id,
+        tx.tables.tags.c.job_id,
+        tx.tables.results.c.job_id,
+        tx.tables.steps.c.job_id,
+    ):
         tx.delete(column, ids)

@@ -9,11 +9,12 @@ from typing import Any, Literal, TypeAlias
 from zlib import crc32
 
 import sqlalchemy as sa
+from msgspec.structs import asdict
 
 from acemq.stores.job_rules import storable
-from acemq.stores.job_values import DeadReason, FailureText
+from acemq.stores.job_values import DeadReason, FailureText, KeptResult
 from acemq.stores.sql.jobs.leases import free_keys
-from acemq.stores.sql.jobs.rows import PENDING, Row, Values
+from acemq.stores.sql.jobs.rows import PENDING, Row, Values, to_microseconds
 from acemq.stores.sql.jobs.tables import KEPT, MYSQL
 from acemq.stores.sql.jobs.transaction import JobTransaction, chunks
 
@@ -42,6 +43,7 @@ class Ends:
         self._archived: defaultdict[tuple[str, str | None], list[Row]] = defaultdict(list)
         self._dead: list[tuple[Row, Values]] = []
         self._pending: list[Values] = []
+        self._results: list[Values] = []
         self._unclaimed: list[str] = []
 
     def end_run(
@@ -86,6 +88,10 @@ class Ends:
     def archive(self, row: Row, outcome: Literal["succeeded", "duplicate"], note: str | None) -> None:
         self._archived[outcome, note].append(row)
 
+    def keep(self, row: Row, result: KeptResult) -> None:
+        until = self._tx.now + to_microseconds(result.keep)
+        self._results.append({"job_id": row["id"], "task": row["task"], "expires_at": until, **asdict(result.value)})
+
     def bury(
         self, row: Row, reason: DeadReason, failure: FailureText | None = None, *, abandoned: bool = False
     ) -> None:
@@ -113,6 +119,7 @@ class Ends:
         for chunk in chunks(self._attempts):
             tx.insert(tables.attempts, chunk)
         self._trim_attempts()
+        tx.insert(tables.results, self._results)
         self._move()
         if self._pending:
             tx.change(self._to_pending(), sorted(self._pending, key=lambda each: each["moved"]))

@@ -16,7 +16,8 @@ from typing import Any
 import msgspec
 import sqlalchemy as sa
 
-from acemq.stores.job_values import FencedId, Fetched, FetchedJob, JobFetchRequest
+from acemq.stores.job_values import FencedId, Fetched, FetchedJob, JobFetchRequest, RateLimit
+from acemq.stores.sql.jobs.rates import allowance, queue_limit
 from acemq.stores.sql.jobs.rows import (
     FETCHED,
     PENDING,
@@ -54,12 +55,14 @@ class Subqueue(msgspec.Struct, frozen=True):
     """Of the task's circuit breaker."""
     probes: int | None
     """How many jobs of the task may run at once, while its breaker is half-open."""
+    rates: tuple[RateLimit, ...]
+    """Of its queue and of its task."""
 
 
 def fetch(tx: JobTransaction, request: JobFetchRequest) -> Fetched:
-    subqueues, limits = open_subqueues(tx, request), _Limits(tx)
+    subqueues, limits = open_subqueues(tx, request), _Limits(tx, request.most)
     firsts = _first_jobs(tx, subqueues, 1)
-    next_due = min((row["due_at"] for row in firsts if row["due_at"] > tx.now), default=None)
+    due_later = [row["due_at"] for row in firsts if row["due_at"] > tx.now]
     ready = [row["subqueue"] for row in firsts if row["due_at"] <= tx.now]
     taken: list[Row] = []
     started: set[str] = set()
@@ -79,7 +82,7 @@ def fetch(tx: JobTransaction, request: JobFetchRequest) -> Fetched:
         jobs=tuple(
             [to_fetched(row, generations[row["task"]], row["id"] in started) for row in in_order(taken, request)]
         ),
-        next_due=maybe_time(next_due),
+        next_due=maybe_time(min(due_later + limits.next_starts, default=None)),
         contended=limits.contended or (is_locked and not taken),
         now=to_time(tx.now),
     )
@@ -109,7 +112,8 @@ def open_subqueues(tx: JobTransaction, request: JobFetchRequest) -> list[Subqueu
         half_open = row["state"] == OPEN and row["until"] is not None and row["until"] <= tx.now
         if row["task"] in request.tasks and (not row["state"] or half_open) and row["cap"] != 0:
             key = (row["queue"], row["task"], row["node"], row["rank_key"])
-            made.append(Subqueue(*key, row["cap"], row["generation"], row["probes"] if half_open else None))
+            rates = tuple(filter(None, (queue_limit(row["queue"], row), request.rates.get(row["task"]))))
+            made.append(Subqueue(*key, row["cap"], row["generation"], row["probes"] if half_open else None, rates))
     return made
 
 
@@ -163,7 +167,7 @@ def _keys(subqueues: Sequence[Subqueue]) -> Values:
 def _select_subqueues(tables: JobTables) -> sa.Executable:
     s, q, b = tables.subqueues, tables.queues, tables.breakers
     return (
-        sa.select(s, q.c.cap, b.c.state, b.c.until, b.c.generation, b.c.probes)
+        sa.select(s, q.c.cap, q.c.rate_starts, q.c.rate_per, b.c.state, b.c.until, b.c.generation, b.c.probes)
         .select_from(s.outerjoin(q, q.c.name == s.c.queue).outerjoin(b, b.c.task == s.c.task))
         .where(s.c.queue.in_(sa.bindparam("queues")), (s.c.node == "") | (s.c.node == sa.bindparam("node")))
         .where(q.c.paused_at.is_(None))
@@ -201,20 +205,26 @@ def _select_pending(tables: JobTables, number: int, *columns: sa.ColumnElement[A
 class _Limits:
     """Counts the running jobs of queues with a cap and of tasks with a half-open breaker.
 
-    The row of the queue or breaker stays locked until the commit, so that the count stays right.
+    The row of the queue or breaker stays locked until the commit, so that the count stays right. A rate limit is
+    only read here, so that the worker fetches no jobs that it would have to release.
     """
 
-    def __init__(self, tx: JobTransaction) -> None:
-        self._tx = tx
+    def __init__(self, tx: JobTransaction, wanted: int) -> None:
+        self._tx, self._wanted = tx, wanted
+        self._starts: dict[str, int] = {}
+        self.next_starts: list[int] = []
+        """When the rate limits allow more."""
         self._room: dict[tuple[str, str], int] = {}
         self.contended = False
         """Another worker is counting. Its queue or task has no room for this one."""
 
     def apply_to(self, subqueue: Subqueue) -> bool:
-        return bool(self._limits_of(subqueue))
+        return bool(subqueue.rates or self._limits_of(subqueue))
 
     def room_in(self, subqueue: Subqueue, quota: int) -> int:
         """Return how many of `quota` jobs may be taken."""
+        for rate in subqueue.rates:
+            quota = min(quota, self._starts_left(rate))
         for key, most in self._limits_of(subqueue):
             if key not in self._room:
                 self._room[key] = self._count(*key, most)
@@ -224,6 +234,16 @@ class _Limits:
     def use(self, subqueue: Subqueue, jobs: int) -> None:
         for key, _ in self._limits_of(subqueue):
             self._room[key] -= jobs
+        for rate in subqueue.rates:
+            self._starts[rate.key] -= jobs
+
+    def _starts_left(self, rate: RateLimit) -> int:
+        if rate.key not in self._starts:
+            allowed = allowance(self._tx, rate, self._wanted)
+            self._starts[rate.key] = allowed.starts
+            if allowed.next_start is not None:
+                self.next_starts.append(allowed.next_start)
+        return self._starts[rate.key]
 
     def _limits_of(self, subqueue: Subqueue) -> list[tuple[tuple[str, str], int]]:
         limits = [(("queue", subqueue.queue), subqueue.cap), (("task", subqueue.task), subqueue.probes)]

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import sqlalchemy as sa
 
 from acemq.stores.job_rules import storable
 from acemq.stores.job_values import FencedId, Heartbeat, HeartbeatResult, Start, Watched, WorkerRecord
+from acemq.stores.sql.jobs.rates import admit, queue_limit
 from acemq.stores.sql.jobs.rows import (
     FETCHED,
     RUNNING,
@@ -25,21 +26,19 @@ from acemq.stores.sql.jobs.transaction import JobTransaction
 
 
 def start(tx: JobTransaction, starts: Sequence[Start]) -> list[bool]:
-    j, q = tx.tables.jobs, tx.tables.queues
+    j = tx.tables.jobs
     locked = tx.lock(
         sa.select(j.c.id, j.c.fence, j.c.state, j.c.queue, j.c.dedupe_until)
         .where(tx.by_id(j, sorted_ids([start.job.id for start in starts])))
         .order_by(j.c.id)
     )
     rows = {FencedId(row["id"], row["fence"]): row for row in locked}
-    # Read after the jobs are locked: a pause that has returned by then is seen.
-    names = {row["queue"] for row in locked}
-    paused = set(tx.connection.scalars(sa.select(q.c.name).where(q.c.name.in_(names), q.c.paused_at.is_not(None))))
+    started = _allowed(tx, starts, {job: row["queue"] for job, row in rows.items() if row["state"] == FETCHED})
     groups: defaultdict[tuple[int | None, ...], list[str]] = defaultdict(list)
     results: list[bool] = []
     for each in starts:
         row = rows.get(each.job)
-        allowed = row is not None and row["state"] == FETCHED and row["queue"] not in paused
+        allowed = row is not None and row["id"] in started
         if allowed:
             terms = (to_microseconds(each.lease), each.max_attempts, maybe_microseconds(each.max_age))
             groups[*terms, int(each.retry_after_crash)].append(each.job.id)
@@ -55,9 +54,23 @@ def start(tx: JobTransaction, starts: Sequence[Start]) -> list[bool]:
             "retry_after_crash": retry_after_crash,
         }
         tx.change(sa.update(j).where(tx.by_id(j, ids)).values(changes))
-    started = {job_id for ids in groups.values() for job_id in ids}
     free_keys(tx, [row["id"] for row in locked if row["dedupe_until"] == UNTIL_STARTED and row["id"] in started])
     return results
+
+
+def _allowed(tx: JobTransaction, starts: Sequence[Start], queues: Mapping[FencedId, str]) -> set[str]:
+    """Return the jobs that no pause and no rate limit stops. `queues`: those of the fetched jobs."""
+    q = tx.tables.queues.c
+    # Read after the jobs are locked: a pause that has returned by then is seen.
+    rows = tx.all(sa.select(q.name, q.paused_at, q.rate_starts, q.rate_per).where(q.name.in_(set(queues.values()))))
+    paused = {row["name"] for row in rows if row["paused_at"] is not None}
+    rates = {row["name"]: queue_limit(row["name"], row) for row in rows}
+    limits = {
+        each.job.id: tuple(filter(None, (rates.get(queue), each.rate)))
+        for each in starts
+        if (queue := queues.get(each.job)) and queue not in paused
+    }
+    return admit(tx, limits) if any(limits.values()) else set(limits)
 
 
 def free_keys(tx: JobTransaction, ids: Sequence[str]) -> None:

@@ -27,6 +27,7 @@ from acemq.stores.job_values import (
 )
 from acemq.stores.sql.jobs.ending import MINUTE
 from acemq.stores.sql.jobs.fetching import CLOSED, SUBQUEUES_PER_STATEMENT
+from acemq.stores.sql.jobs.rates import RateHolds, queue_rate
 from acemq.stores.sql.jobs.reading import records
 from acemq.stores.sql.jobs.rows import (
     FETCHED,
@@ -153,7 +154,8 @@ def queues(tx: JobTransaction) -> list[QueueView]:
     free, held = _oldest(tx)
     names = sa.union(sa.select(q.c.name), sa.select(tx.tables.subqueue_rows.c.queue)).subquery()
     known = sa.select(
-        names, *q.c["paused_at", "paused_by", "note", "cap", "keep_done", "keep_dead", "revision"]
+        names,
+        *q.c["paused_at", "paused_by", "note", "cap", "rate_starts", "rate_per", "keep_done", "keep_dead", "revision"],
     ).order_by(names.c.name)
     rows = tx.all(known.outerjoin_from(names, q, q.c.name == names.c.name))
     return [_queue_view(row, counts[row["name"]], free, held) for row in rows]
@@ -175,6 +177,7 @@ def _queue_view(
         paused_by=row["paused_by"],
         note=row["note"],
         cap=row["cap"],
+        rate=queue_rate(row),
         keep_done=row["keep_done"] and timedelta(microseconds=row["keep_done"]),
         keep_dead=row["keep_dead"] and timedelta(microseconds=row["keep_dead"]),
         revision=row["revision"] or 1,
@@ -182,13 +185,14 @@ def _queue_view(
 
 
 def _oldest(tx: JobTransaction) -> tuple[dict[str, datetime], dict[str, datetime]]:
-    """Return the due time of the oldest job of each queue: of those that may run, and of those held by a breaker.
+    """Return the due time of the oldest job of each queue: of those that may run, and of those that are held.
 
     It reads the first job of each sub-queue.
     """
     j, s, b = tx.tables.jobs, tx.tables.subqueues, tx.tables.breakers
     is_open = (b.c.state != CLOSED) & (b.c.until.is_(None) | (b.c.until > tx.now))
     open_tasks = set(tx.connection.scalars(sa.select(b.c.task).where(is_open)))
+    holds = RateHolds(tx)
     free: dict[str, datetime] = {}
     held: dict[str, datetime] = {}
     for chunk in chunks(tx.all(sa.select(s)), SUBQUEUES_PER_STATEMENT):
@@ -202,8 +206,10 @@ def _oldest(tx: JobTransaction) -> tuple[dict[str, datetime], dict[str, datetime
         ]
         for row in tx.all(sa.union_all(*(sa.select(each) for each in first))):
             if row["due_at"] is not None and row["due_at"] <= tx.now:
-                subqueue, due = chunk[int(row["number"])], to_time(row["due_at"])
-                place = held if subqueue["task"] in open_tasks else free
+                subqueue = chunk[int(row["number"])]
+                runnable = holds.runnable_from(subqueue["queue"], subqueue["task"], row["due_at"])
+                is_held = runnable > tx.now or subqueue["task"] in open_tasks
+                place, due = (held, to_time(row["due_at"])) if is_held else (free, to_time(runnable))
                 place[subqueue["queue"]] = min(due, place.get(subqueue["queue"], due))
     return free, held
 

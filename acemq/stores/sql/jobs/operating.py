@@ -24,6 +24,7 @@ from acemq.stores.job_values import (
     Point,
     Purged,
     QueueView,
+    Rate,
     Requeue,
     Retention,
     WorkerRecord,
@@ -83,6 +84,9 @@ class Operating:
 
     async def cap(self, queue: str, most: int | None, revision: int, actor: Actor) -> int:
         return await self._runner.run(partial(controls.cap, queue=queue, most=most, revision=revision, actor=actor))
+
+    async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
+        return await self._runner.run(partial(controls.limit, queue=queue, rate=rate, actor=actor))
 
     async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult:
         return await self._runner.run(partial(controls.cancel, job_id=job_id, actor=actor, note=note))

@@ -81,7 +81,9 @@ class FastSteps:
         bookmarks = self._bookmarks.to_text()
         where = (rotated(request), list(request.tasks), request.node, bookmarks)
         values = (request.most, request.worker, request.fetch_id, to_microseconds(request.lease))
-        rows = await self._fetching.fetch(self._fetch, now, *where, *values, *_permit(request.start))
+        rows = await self._fetching.fetch(
+            self._fetch, now, *where, *values, *_permit(request.start), list(request.rates)
+        )
         first = rows[0]
         taken = [] if first["id"] is None else in_order(rows, request)
         if len(taken) == request.most and now is None:
@@ -100,6 +102,8 @@ class FastSteps:
 
     async def start(self, now: int | None, starts: Sequence[Start]) -> list[bool] | None:
         """`None`: some of them were not started, for whatever reason. It is safe to start all again."""
+        if any(each.rate for each in starts):
+            return None
         rows = [
             (each.job.id, each.job.fence, *_terms(each.lease, each.max_attempts, each.max_age, each.retry_after_crash))
             for each in starts
@@ -110,7 +114,8 @@ class FastSteps:
 
     async def settle(self, now: int | None, outcomes: Sequence[JobOutcome]) -> list[bool] | None:
         if not all(
-            type(each) is Succeed and not (each.completed or each.duplicate_of or each.note) for each in outcomes
+            type(each) is Succeed and not (each.completed or each.duplicate_of or each.note or each.result)
+            for each in outcomes
         ):
             return None
         # In order. Otherwise a heartbeat and a settlement would wait for each other.

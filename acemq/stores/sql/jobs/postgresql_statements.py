@@ -45,7 +45,8 @@ _PERMITTED = f"""(
 
 FETCH = f"""
 WITH open AS MATERIALIZED (
-  SELECT s.*, subqueue, b.generation, q.cap IS NOT NULL OR coalesce(b.state, 0) <> 0 AS is_limited,
+  SELECT s.*, subqueue, b.generation, q.cap IS NOT NULL OR coalesce(b.state, 0) <> 0
+      OR q.rate_starts IS NOT NULL OR s.task = ANY ($13::text[]) AS is_limited,
     coalesce((mark ->> 0)::bigint, 0) AS from_due, coalesce((mark ->> 1)::bigint, 0) AS from_created,
     coalesce(mark ->> 2, '') AS from_id
   FROM (SELECT DISTINCT queue, task, node, rank_key FROM {{subqueue_rows}}) s
@@ -85,7 +86,7 @@ SELECT taken.*, {_NOW} AS now, (SELECT count(*) FROM ready) AS ready,
     SELECT min((SELECT due_at FROM {_PENDING} AND due_at > {_NOW} ORDER BY due_at LIMIT 1)) FROM open o) END AS next_due
 FROM (SELECT) one LEFT JOIN taken ON true"""
 """Returns one row at least. It takes nothing if a cap or a half-open breaker limits a sub-queue with due jobs: the
-count of running jobs needs a snapshot from after the lock.
+count of running jobs needs a snapshot from after the lock. A rate limit has the same effect; `$13` has its tasks.
 
 `$5` says where to begin in each sub-queue. A row that changed before it was locked is missed, and fetched next time."""
 
@@ -99,7 +100,7 @@ WITH started AS (
   FROM unnest($2::text::text[], $3::text::bigint[], $4::text::bigint[], $5::text::int[], $6::text::bigint[],
     $7::text::smallint[]) AS b (id, fence, lease, max_attempts, max_age, again)
   WHERE {_IS_RUN} AND j.state + 0 = 1
-    AND j.queue <> ALL (ARRAY(SELECT name FROM {{queues}} WHERE paused_at IS NOT NULL))
+    AND j.queue <> ALL (ARRAY(SELECT name FROM {{queues}} WHERE paused_at IS NOT NULL OR rate_starts IS NOT NULL))
   RETURNING j.id, j.dedupe_until),
 freed AS (DELETE FROM {{dedupe_keys}} WHERE job_id = ANY (ARRAY(SELECT id FROM started WHERE dedupe_until = 1)))
 SELECT count(*) FROM started"""

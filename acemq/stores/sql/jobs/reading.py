@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import datetime
+from functools import cached_property
 from typing import Any
 
 import sqlalchemy as sa
@@ -11,6 +12,7 @@ import sqlalchemy as sa
 from acemq.stores.job_values import AttemptRecord, DeadReason, JobRecord, JobView, Place
 from acemq.stores.sql.jobs.ending import ATTEMPTS_KEPT
 from acemq.stores.sql.jobs.fetching import CLOSED
+from acemq.stores.sql.jobs.rates import RateHolds
 from acemq.stores.sql.jobs.rows import BUSY, PENDING, RETRYING, Row, maybe_time, to_record, to_time
 from acemq.stores.sql.jobs.transaction import JobTransaction
 
@@ -74,6 +76,8 @@ class _Views:
         paused, held, workers = self._read()
         if row["task"] in held:
             return JobView.HELD, maybe_time(held[row["task"]])
+        if (until := self._holds.runnable_from(row["queue"], row["task"], row["due_at"])) > self._tx.now:
+            return JobView.HELD, to_time(until)
         if row["queue"] in paused:
             return JobView.PAUSED, None
         is_served = any(
@@ -82,6 +86,10 @@ class _Views:
             if row["node"] in ("", worker["node"])
         )
         return JobView.READY if is_served else JobView.UNSERVED, None
+
+    @cached_property
+    def _holds(self) -> RateHolds:
+        return RateHolds(self._tx)
 
     def _read(self) -> tuple[set[str], dict[str, int | None], Sequence[Any]]:
         if self._surroundings is None:

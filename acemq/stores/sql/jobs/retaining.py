@@ -48,6 +48,8 @@ def purge_expired(tx: JobTransaction, retention: Retention, most: int) -> Purged
         (tables.audit, tables.audit.c.at, retention.audit),
         (tables.occurrences, tables.occurrences.c.made_at, retention.occurrences),
         (tables.workers, tables.workers.c.heartbeat_at, WORKER_KEPT),
+        (tables.results, tables.results.c.expires_at, timedelta()),
+        (tables.starts, tables.starts.c.expires_at, timedelta()),
     )
     return Purged(
         done=_purge_ended(tx, tables.done, tables.done.c.finished_at, tables.queues.c.keep_done, retention.done, most),

@@ -80,6 +80,8 @@ def _settle(tx: JobTransaction, ends: Ends, row: Row, outcome: JobOutcome) -> bo
 
 
 def _succeed(tx: JobTransaction, ends: Ends, row: Row, done: Succeed) -> None:
+    if done.result is not None:
+        ends.keep(row, done.result)
     if done.completed is not None:
         _complete(tx, row, done.completed)
     outcome: Literal["succeeded", "duplicate"] = "succeeded" if done.duplicate_of is None else "duplicate"

@@ -18,6 +18,7 @@ from acemq.stores.job_rules import check_new_jobs
 from acemq.stores.job_values import (
     BreakerReport,
     BreakerState,
+    EncodedResult,
     FencedId,
     Fetched,
     FetchedJob,
@@ -32,10 +33,12 @@ from acemq.stores.job_values import (
     Recovered,
     Start,
     Succeed,
+    TaskResult,
     Watched,
 )
 from acemq.stores.sql.jobs import breakers, fetching, frozen, inserting, leases, settling, start_permits
 from acemq.stores.sql.jobs.operating import Operating
+from acemq.stores.sql.jobs.results import read_results, read_steps, record_step
 from acemq.stores.sql.jobs.rows import to_time
 from acemq.stores.sql.jobs.sharing import SharedInserts
 from acemq.stores.sql.jobs.step_runner import Runner
@@ -172,6 +175,17 @@ class DbJobStore(Operating):
 
     async def unregister(self, worker: str) -> None:
         await self._runner.run(partial(leases.unregister, worker=worker))
+
+    # Results and steps
+
+    async def results(self, ids: Sequence[str]) -> dict[str, TaskResult]:
+        return await self._runner.read(partial(read_results, ids=ids))
+
+    async def record_step(self, job: FencedId, name: str, result: EncodedResult) -> bool:
+        return await self._runner.run(partial(record_step, job=job, name=name, result=result))
+
+    async def steps(self, job_id: str) -> dict[str, EncodedResult]:
+        return await self._runner.read(partial(read_steps, job_id=job_id))
 
     # Ends of runs
 

@@ -196,6 +196,8 @@ class JobTables:
         self._add_queues()
         self._add_order()
         self._add_keys()
+        self._add_results()
+        self._add_rates()
         self._add_schedules()
         self._add_records()
 
@@ -247,6 +249,8 @@ class JobTables:
             "job_queues",
             _key("name", _name()),
             _maybe("cap", INT),
+            _maybe("rate_starts", INT),
+            _maybe("rate_per", BIG),
             _maybe("paused_at", BIG),
             _maybe("paused_by", _short_text(128)),
             _maybe("note", LONG_TEXT),
@@ -359,6 +363,33 @@ class JobTables:
             _set("made_at", BIG),
         )
         self._index(self.occurrences, "name due_at")
+
+    def _add_results(self) -> None:
+        self.results = self._table(
+            "job_results",
+            _key("job_id", _name(36)),
+            _set("task", _name()),
+            _set("payload", LONG_TEXT),
+            _set("content_type", _short_text(100)),
+            _set("expires_at", BIG),
+        )
+        self._index(self.results, "expires_at")
+        self.steps = self._table(
+            "job_steps",
+            _key("job_id", _name(36)),
+            _key("name", KeyText(128)),
+            _set("payload", LONG_TEXT),
+            _set("content_type", _short_text(100)),
+        )
+
+    def _add_rates(self) -> None:
+        self.rates = self._table(
+            "job_rates", _key("rate_key", _name(140)), _set("started", BIG, "0"), _maybe("held_until", BIG)
+        )
+        self.starts = self._table(
+            "job_starts", _key("rate_key", _name(140)), _key("number", BIG), _set("at", BIG), _set("expires_at", BIG)
+        )
+        self._index(self.starts, "expires_at")
 
     def _add_records(self) -> None:
         self.series = self._table(
