@@ -15,6 +15,7 @@ from acemq.errors import CapabilityError, JobRefusedError, LoopError, StoreUnava
 from acemq.jobs.ids import new_job_ids
 from acemq.jobs.limits import BATCH_LIMIT, JobLimits, actor_of, check_id, check_note
 from acemq.jobs.records import readable
+from acemq.jobs.shared_store import SharedStore
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.task import Call, Task
 from acemq.jobs.telemetry import JobTelemetry
@@ -78,7 +79,7 @@ class Enqueuer:
         """By name and by alias."""
         self.on_open: Callable[[], None] = lambda: None
         self._opening: asyncio.Task[None] | None = None
-        self._closing: asyncio.Task[None] | None = None
+        self._shared = SharedStore.of(store)
 
     @property
     def is_open(self) -> bool:
@@ -89,25 +90,19 @@ class Enqueuer:
         opening = self._opening
         if opening is None or (opening.done() and (opening.cancelled() or opening.exception() is not None)):
             self.on_open()
-            opening = self._opening = asyncio.ensure_future(self._open(after=self._closing))
+            self.telemetry.begin()
+            self._shared = SharedStore.of(self.store)
+            self._shared.users.add(self)
+            opening = self._opening = asyncio.ensure_future(self._shared.open())
         elif opening.get_loop() is not asyncio.get_running_loop():
             raise LoopError("these jobs are open in another event loop; close them there first: `async with jobs:`")
         if not opening.done():
             await asyncio.shield(opening)
         return self.store
 
-    async def _open(self, after: asyncio.Task[None] | None) -> None:
-        if after is not None and not after.done():
-            await asyncio.wait((after,))
-        self.telemetry.begin()
-        await self.store.open()
-
     async def close(self) -> None:
-        """A cancelled caller only stops waiting: half a close would leave connections and threads."""
-        if self._opening is not None:
-            self._opening, self._closing = None, asyncio.create_task(self.store.close())
-        if self._closing is not None and not self._closing.done():
-            await asyncio.shield(self._closing)
+        self._opening = None
+        await self._shared.leave(self)
 
     async def get(self, job_id: str) -> JobRecord | None:
         check_id(job_id)

@@ -338,7 +338,7 @@ class Jobs:
         return self._enqueuer.store
 
     async def close(self) -> None:
-        """Drain the workers that are still open, and close the store. The next call opens it again."""
+        """Drain open workers, and close the store unless other open `Jobs` use it. The next call opens it again."""
         for worker in self._workers:
             worker.stop()
         if any(worker.runs_caller for worker in self._workers):  # which cannot wait for its own end
