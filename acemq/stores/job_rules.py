@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
-from datetime import timedelta
+from datetime import datetime, timedelta
 from hashlib import sha256
+from typing import TypedDict, Unpack
 
-from acemq.errors import ConfigurationError, JobRefusedError
-from acemq.stores.job_values import Acted, NewJob, Place
+from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError
+from acemq.stores.job_values import Acted, Actor, AuditRecord, DeadReason, JobEdit, NewJob, Place
 
 PAGE_LIMIT = 200
 """Most rows of a page."""
@@ -58,6 +59,56 @@ def storable(text: str) -> str:
 def check_page(most: int) -> None:
     if not 0 < most <= PAGE_LIMIT:
         raise ConfigurationError(f"most={most} must be 1 to {PAGE_LIMIT}; read further pages with after=")
+
+
+def check_cap(most: int | None) -> None:
+    if most is not None and most < 0:
+        raise ConfigurationError(f"most={most} must be 0 or more, or None for no cap")
+
+
+def check_revision(what: str, *, seen: int, found: int) -> None:
+    if seen != found:
+        raise StaleRevisionError(what, seen=seen, found=found)
+
+
+def check_edit_of_dead(edit: JobEdit) -> None:
+    if edit.run_at is not None:
+        raise ConfigurationError("a dead job has no due time; give one to requeue()")
+
+
+def check_ended(place: Place) -> None:
+    if place is Place.ACTIVE:
+        raise ConfigurationError("only jobs that have ended can be deleted; cancel the others")
+
+
+def needs_inspection(reason: str | None, *, abandoned: bool, retry_after_crash: bool) -> bool:
+    """Whether a person must check what a dead job has done, before it runs again."""
+    return not retry_after_crash and (reason == DeadReason.ZOMBIE or abandoned)
+
+
+class AuditDetails(TypedDict, total=False):
+    affected: Sequence[str]
+    skipped: int
+    detail: str
+
+
+def audit_record(
+    id: str, at: datetime, actor: Actor, action: str, target: str, **details: Unpack[AuditDetails]
+) -> AuditRecord:
+    affected, skipped = details.get("affected", ()), details.get("skipped", 0)
+    return AuditRecord(
+        id=id,
+        at=at,
+        by=actor.by,
+        via=actor.via,
+        request=actor.request,
+        action=action,
+        target=target,
+        affected=len(affected) or int(not skipped),
+        skipped=skipped,
+        sample=tuple(affected[:SAMPLE_SIZE]),
+        detail=storable(details.get("detail", "")) or None,
+    )
 
 
 def audited(

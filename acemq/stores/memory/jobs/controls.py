@@ -7,14 +7,25 @@ from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from functools import partial
 from itertools import islice
-from typing import TypeVar
+from typing import TypeVar, Unpack
 
-from acemq.errors import ConfigurationError, StaleRevisionError, UnknownQueueError
-from acemq.stores.job_rules import SAMPLE_SIZE, audited, describe_edit, describe_keep, storable
+from acemq.errors import StaleRevisionError, UnknownQueueError
+from acemq.stores.job_rules import (
+    AuditDetails,
+    audit_record,
+    audited,
+    check_cap,
+    check_edit_of_dead,
+    check_ended,
+    check_revision,
+    describe_edit,
+    describe_keep,
+    needs_inspection,
+    storable,
+)
 from acemq.stores.job_values import (
     Acted,
     Actor,
-    AuditRecord,
     BreakerState,
     CancelResult,
     DeadReason,
@@ -65,11 +76,9 @@ class Controls:
         return True
 
     async def cap(self, queue: str, most: int | None, revision: int, actor: Actor) -> int:
-        if most is not None and most < 0:
-            raise ConfigurationError(f"most={most} must be 0 or more, or None for no cap")
+        check_cap(most)
         now, row = self._data.now(), self._queue(queue)
-        if row.revision != revision:
-            raise StaleRevisionError(f"the cap of queue {queue!r}", seen=revision, found=row.revision)
+        check_revision(f"the cap of queue {queue!r}", seen=revision, found=row.revision)
         row.cap = most
         row.revision += 1
         self._write_audit(actor, "cap", queue, now, detail="no cap" if most is None else str(most))
@@ -129,7 +138,7 @@ class Controls:
         row = data.active.rows.get(edit.id)
         if row is None or row.state is not JobState.PENDING:
             raise StaleRevisionError(f"job {edit.id}", seen=edit.revision, found=None)
-        self._check_revision(row, edit)
+        check_revision(f"job {edit.id}", seen=edit.revision, found=row.revision)
         data.active.take(row)
         self._change(row, edit, actor, now, "edit")
         if edit.run_at is not None:
@@ -139,10 +148,6 @@ class Controls:
         data.active.put(row, JobState.PENDING)
         data.changes.notify((row.queue,))
         return row.record(None, None)
-
-    def _check_revision(self, row: JobRow, edit: JobEdit) -> None:
-        if row.revision != edit.revision:
-            raise StaleRevisionError(f"job {edit.id}", seen=edit.revision, found=row.revision)
 
     def _change(self, row: JobRow, edit: JobEdit, actor: Actor, now: datetime, action: str) -> None:
         before = row.payload
@@ -160,11 +165,10 @@ class Controls:
 
     async def edit_dead(self, edit: JobEdit, actor: Actor) -> JobRecord:
         now, row = self._data.now(), self._data.dead.get(edit.id)
-        if edit.run_at is not None:
-            raise ConfigurationError("a dead job has no due time; give one to requeue()")
+        check_edit_of_dead(edit)
         if row is None:
             raise StaleRevisionError(f"dead job {edit.id}", seen=edit.revision, found=None)
-        self._check_revision(row, edit)
+        check_revision(f"job {edit.id}", seen=edit.revision, found=row.revision)
         if edit.payload is not None and row.original_payload is None:
             row.original_payload = row.payload
         self._change(row, edit, actor, now, "edit_dead")
@@ -180,7 +184,9 @@ class Controls:
         rows.sort(key=lambda row: (row.created_at, row.id) if row.after else ())  # each after its dependencies
         with data.order.changes(now):
             for row in rows:
-                is_half_done = not row.retry_after_crash and (row.reason is DeadReason.ZOMBIE or row.abandoned)
+                is_half_done = needs_inspection(
+                    row.reason, abandoned=row.abandoned, retry_after_crash=row.retry_after_crash
+                )
                 if is_half_done and not how.inspected:
                     skipped["needs_inspection"] += 1
                 elif data.order.has_dead_dependency(row):
@@ -209,39 +215,17 @@ class Controls:
         data.changes.notify((row.queue,))
 
     async def purge(self, place: Place, ids: Sequence[str], actor: Actor) -> Acted:
-        if place is Place.ACTIVE:
-            raise ConfigurationError("only jobs that have ended can be deleted; cancel the others")
+        check_ended(place)
         now, rows = self._data.now(), self._data.dead if place is Place.DEAD else self._data.archive
         affected = [job_id for job_id in ids if rows.pop(job_id, None) is not None]
         skipped = Counter({"gone": len(ids) - len(affected)})
         return audited(partial(self._write_audit, actor, "purge", now=now), place, ids, affected, skipped)
 
     def _write_audit(
-        self,
-        actor: Actor,
-        action: str,
-        target: str,
-        now: datetime,
-        *,
-        affected: Sequence[str] = (),
-        skipped: int = 0,
-        detail: str = "",
+        self, actor: Actor, action: str, target: str, now: datetime, **details: Unpack[AuditDetails]
     ) -> None:
-        self._data.audit.append(
-            AuditRecord(
-                id=f"{next(self._data.audit_ids):012}",
-                at=now,
-                by=actor.by,
-                via=actor.via,
-                request=actor.request,
-                action=action,
-                target=target,
-                affected=len(affected) or int(not skipped),
-                skipped=skipped,
-                sample=tuple(affected[:SAMPLE_SIZE]),
-                detail=storable(detail) or None,
-            )
-        )
+        id = f"{next(self._data.audit_ids):012}"
+        self._data.audit.append(audit_record(id, now, actor, action, target, **details))
 
     # Retention
 

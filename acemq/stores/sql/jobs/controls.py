@@ -3,20 +3,38 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
 from secrets import token_hex
+from typing import Unpack
 
 import sqlalchemy as sa
+from msgspec.structs import asdict
 
-from acemq.errors import ConfigurationError, StaleRevisionError, UnknownQueueError
-from acemq.stores.job_rules import SAMPLE_SIZE, describe_edit, storable
+from acemq.errors import StaleRevisionError, UnknownQueueError
+from acemq.stores.job_rules import (
+    AuditDetails,
+    audit_record,
+    check_cap,
+    check_revision,
+    describe_edit,
+    storable,
+)
 from acemq.stores.job_values import Actor, CancelResult, DeadReason, JobEdit, JobRecord, Place, Rate
 from acemq.stores.sql.jobs.ending import DECIDING, Ends
 from acemq.stores.sql.jobs.fetching import to_pending
 from acemq.stores.sql.jobs.inserting import ensure_subqueues, stored_ids
 from acemq.stores.sql.jobs.rates import limit_changed, queue_rate
 from acemq.stores.sql.jobs.reading import records
-from acemq.stores.sql.jobs.rows import DELAYED, FETCHED, PENDING, RUNNING, Row, Values, to_microseconds, to_text
+from acemq.stores.sql.jobs.rows import (
+    DELAYED,
+    FETCHED,
+    PENDING,
+    RUNNING,
+    Row,
+    Values,
+    to_microseconds,
+    to_text,
+    to_time,
+)
 from acemq.stores.sql.jobs.transaction import JobTransaction
 
 # Queues
@@ -53,11 +71,9 @@ def resume(tx: JobTransaction, queue: str, actor: Actor) -> bool:
 
 
 def cap(tx: JobTransaction, queue: str, most: int | None, revision: int, actor: Actor) -> int:
-    if most is not None and most < 0:
-        raise ConfigurationError(f"most={most} must be 0 or more, or None for no cap")
+    check_cap(most)
     row = lock_queue(tx, queue)
-    if row["revision"] != revision:
-        raise StaleRevisionError(f"the cap of queue {queue!r}", seen=revision, found=row["revision"])
+    check_revision(f"the cap of queue {queue!r}", seen=revision, found=row["revision"])
     _change_queue(tx, queue, {"cap": most, "revision": revision + 1})
     write_audit(tx, actor, "cap", queue, detail="no cap" if most is None else str(most))
     return revision + 1
@@ -130,8 +146,7 @@ def edit(tx: JobTransaction, edit: JobEdit, actor: Actor) -> JobRecord:
 
 def edit_row(tx: JobTransaction, row: Row, edit: JobEdit, actor: Actor, action: str) -> Values:
     """Check the revision and write the audit record. Returns the changes of a pending or dead job."""
-    if row["revision"] != edit.revision:
-        raise StaleRevisionError(f"job {edit.id}", seen=edit.revision, found=row["revision"])
+    check_revision(f"job {edit.id}", seen=edit.revision, found=row["revision"])
     given = {"payload": edit.payload, "content_type": edit.content_type}
     changes: Values = {name: value for name, value in given.items() if value is not None}
     if edit.priority is not None:
@@ -145,27 +160,7 @@ def edit_row(tx: JobTransaction, row: Row, edit: JobEdit, actor: Actor, action: 
 # Audit
 
 
-def write_audit(
-    tx: JobTransaction,
-    actor: Actor,
-    action: str,
-    target: str,
-    *,
-    affected: Sequence[str] = (),
-    skipped: int = 0,
-    detail: str = "",
-) -> None:
-    row: Values = {
-        "id": f"{time.time_ns():020}-{token_hex(7)}",  # in order, as several may have one time
-        "at": tx.now,
-        "by": actor.by,
-        "via": actor.via,
-        "request": actor.request,
-        "action": action,
-        "target": target,
-        "affected": len(affected) or int(not skipped),
-        "skipped": skipped,
-        "sample": to_text(list(affected[:SAMPLE_SIZE])),
-        "detail": storable(detail) or None,
-    }
-    tx.insert(tx.tables.audit, [row])
+def write_audit(tx: JobTransaction, actor: Actor, action: str, target: str, **details: Unpack[AuditDetails]) -> None:
+    id = f"{time.time_ns():020}-{token_hex(7)}"  # in order, as several may have one time
+    record = audit_record(id, to_time(tx.now), actor, action, target, **details)
+    tx.insert(tx.tables.audit, [{**asdict(record), "at": tx.now, "sample": to_text(record.sample)}])

@@ -8,12 +8,26 @@ from functools import partial
 
 import sqlalchemy as sa
 
-from acemq.errors import ConfigurationError, StaleRevisionError
-from acemq.stores.job_rules import audited
-from acemq.stores.job_values import Acted, Actor, DeadReason, JobEdit, JobRecord, Place, Requeue
+from acemq.errors import StaleRevisionError
+from acemq.stores.job_rules import (
+    audited,
+    check_edit_of_dead,
+    check_ended,
+    needs_inspection,
+)
+from acemq.stores.job_values import Acted, Actor, JobEdit, JobRecord, Place, Requeue
 from acemq.stores.sql.jobs.controls import edit_row, write_audit
 from acemq.stores.sql.jobs.inserting import ensure_subqueues, take_key
-from acemq.stores.sql.jobs.rows import DELAYED, PENDING, UNTIL_DONE, Row, Values, sorted_ids, to_microseconds, to_record
+from acemq.stores.sql.jobs.rows import (
+    DELAYED,
+    PENDING,
+    UNTIL_DONE,
+    Row,
+    Values,
+    sorted_ids,
+    to_microseconds,
+    to_record,
+)
 from acemq.stores.sql.jobs.tables import KEPT
 from acemq.stores.sql.jobs.transaction import JobTransaction, chunks
 
@@ -25,8 +39,7 @@ _ANEW = {
 
 
 def edit_dead(tx: JobTransaction, edit: JobEdit, actor: Actor) -> JobRecord:
-    if edit.run_at is not None:
-        raise ConfigurationError("a dead job has no due time; give one to requeue()")
+    check_edit_of_dead(edit)
     d = tx.tables.dead
     rows = tx.lock(sa.select(d).where(d.c.id == edit.id))
     if not rows:
@@ -51,7 +64,9 @@ def requeue(tx: JobTransaction, ids: Sequence[str], how: Requeue, actor: Actor) 
         row = rows.pop(job_id, None)
         if row is None:
             skipped["gone"] += 1
-        elif _needs_inspection(row) and not how.inspected:
+        elif not how.inspected and needs_inspection(
+            row["reason"], abandoned=row["abandoned"], retry_after_crash=row["retry_after_crash"]
+        ):
             skipped["needs_inspection"] += 1
         elif row["dedupe_until"] == UNTIL_DONE and not _has_key(tx, row):
             skipped["key_held"] += 1
@@ -60,10 +75,6 @@ def requeue(tx: JobTransaction, ids: Sequence[str], how: Requeue, actor: Actor) 
             _requeue(tx, row, how, tx.now + to_microseconds(how.delay) + spread, actor)
             affected.append(job_id)
     return audited(partial(write_audit, tx, actor, "requeue"), Place.DEAD, ids, affected, skipped)
-
-
-def _needs_inspection(row: Row) -> bool:
-    return not row["retry_after_crash"] and (row["reason"] == DeadReason.ZOMBIE or bool(row["abandoned"]))
 
 
 def _has_key(tx: JobTransaction, row: Row) -> bool:
@@ -93,8 +104,7 @@ def _requeue(tx: JobTransaction, row: Row, how: Requeue, due: int, actor: Actor)
 
 
 def purge(tx: JobTransaction, place: Place, ids: Sequence[str], actor: Actor) -> Acted:
-    if place is Place.ACTIVE:
-        raise ConfigurationError("only jobs that have ended can be deleted; cancel the others")
+    check_ended(place)
     table = tx.tables.dead if place is Place.DEAD else tx.tables.done
     there: set[str] = set()
     for chunk in chunks(sorted_ids(ids)):
