@@ -143,6 +143,8 @@ class QueueView(msgspec.Struct, frozen=True, kw_only=True):
 
     name: str
     pending: int = 0
+    is_exact: bool = True
+    """False: at least so many jobs are pending. A database stops counting at 10,000."""
     locked: int = 0
     """Of the pending jobs, those behind another with their lock. They cause no lag."""
     waiting: int = 0

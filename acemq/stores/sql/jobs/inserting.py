@@ -36,7 +36,7 @@ def ensure_subqueues(tx: JobTransaction, wanted: Iterable[tuple[str, str, str, i
     """Create the sub-queues that are missing. No other transaction waits for that: this one may be a caller's."""
     t, missing = tx.tables.subqueue_rows, set(wanted)
     for chunk in chunks({queue for queue, *_ in missing}):
-        found = tx.all(sa.select(t).where(t.c.queue.in_(chunk)))
+        found = tx.all(sa.select(t).where(t.c.queue.in_(chunk), t.c.nonce >= 0))
         missing -= {(row["queue"], row["task"], row["node"], row["rank_key"]) for row in found}
     tx.insert(t, [dict(zip(t.c.keys(), (*each, secrets.randbits(63)), strict=True)) for each in missing])
 

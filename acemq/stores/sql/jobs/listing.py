@@ -41,6 +41,9 @@ from acemq.stores.sql.jobs.rows import (
 )
 from acemq.stores.sql.jobs.transaction import JobTransaction, chunks
 
+MAX_COUNTED_JOBS = 10_000
+"""Of one queue. Health checks and metrics read the queues every few seconds."""
+
 # Jobs
 
 
@@ -145,9 +148,6 @@ def _is_before(at: sa.Column[Any], id_: sa.Column[Any], cursor: Cursor) -> sa.Co
 def queues(tx: JobTransaction) -> list[QueueView]:
     j, q = tx.tables.jobs, tx.tables.queues
     counts: defaultdict[str, dict[int, int]] = defaultdict(dict)
-    pending = sa.select(j.c.queue, sa.func.count()).where(j.c.state == sa.literal_column(str(PENDING)))
-    for queue, found in tx.connection.execute(pending.group_by(j.c.queue)):
-        counts[queue][PENDING] = found
     taken = sa.select(j.c.queue, j.c.state, sa.func.count()).where(j.c.state > sa.literal_column("0"))
     for queue, state, found in tx.connection.execute(taken.group_by(j.c.queue, j.c.state)):
         counts[queue][state] = found
@@ -158,7 +158,17 @@ def queues(tx: JobTransaction) -> list[QueueView]:
         *q.c["paused_at", "paused_by", "note", "cap", "rate_starts", "rate_per", "keep_done", "keep_dead", "revision"],
     ).order_by(names.c.name)
     rows = tx.all(known.outerjoin_from(names, q, q.c.name == names.c.name))
+    for row in rows:
+        counts[row["name"]][PENDING] = _count_pending(tx, row["name"])
     return [_queue_view(row, counts[row["name"]], free, held) for row in rows]
+
+
+def _count_pending(tx: JobTransaction, queue: str) -> int:
+    c = tx.tables.jobs.c
+    pending = sa.select(c.task).where(c.state == sa.literal_column(str(PENDING)), c.queue == queue)
+    # In the order of the index. Otherwise PostgreSQL may search the table for them.
+    some = pending.order_by(c.task, c.node, c.rank_key, c.due_at).limit(MAX_COUNTED_JOBS + 1).subquery()
+    return tx.connection.execute(sa.select(sa.func.count()).select_from(some)).scalar_one()
 
 
 def _queue_view(
@@ -167,7 +177,8 @@ def _queue_view(
     name, is_paused = row["name"], row["paused_at"] is not None
     return QueueView(
         name=name,
-        pending=counts.get(PENDING, 0),
+        pending=min(counts[PENDING], MAX_COUNTED_JOBS),
+        is_exact=counts[PENDING] <= MAX_COUNTED_JOBS,
         fetched=counts.get(FETCHED, 0),
         running=counts.get(2, 0),
         oldest_due=None if is_paused else free.get(name),

@@ -29,12 +29,13 @@ from acemq.stores.job_values import (
     Retention,
     WorkerRecord,
 )
-from acemq.stores.sql.jobs import breakers, controls, dead, listing, reading, retaining, start_permits
+from acemq.stores.sql.jobs import breakers, controls, dead, listing, reading, retaining, start_permits, subqueues
 from acemq.stores.sql.jobs.step_runner import Runner
 
 
 class Operating:
     _runner: Runner
+    _next_repair = 0
 
     # Readers
 
@@ -120,4 +121,9 @@ class Operating:
         return await self._runner.run(partial(retaining.take_lease, worker=worker, lease=lease))
 
     async def purge_expired(self, retention: Retention, most: int) -> Purged:
-        return await self._runner.run(partial(retaining.purge_expired, retention=retention, most=most))
+        purged = await self._runner.run(partial(retaining.purge_expired, retention=retention, most=most))
+        if (now := await self._runner.read(lambda tx: tx.now)) >= self._next_repair:
+            self._next_repair = now + subqueues.REPAIR_INTERVAL
+            used = await self._runner.read(subqueues.in_use)  # apart, so that SQLite's writers need not wait
+            await self._runner.run(partial(subqueues.repair, used=used))
+        return purged

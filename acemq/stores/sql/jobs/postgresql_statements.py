@@ -22,7 +22,7 @@ new_subqueue AS (
   INSERT INTO {{subqueue_rows}} (queue, task, node, rank_key, nonce)
   SELECT queue, task, node, rank_key, random() * 2 ^ 62 FROM kind k
   WHERE (SELECT 1 FROM {{subqueue_rows}}
-    WHERE (queue, task, node, rank_key) = (k.queue, k.task, k.node, k.rank_key) LIMIT 1) IS NULL
+    WHERE (queue, task, node, rank_key) = (k.queue, k.task, k.node, k.rank_key) AND nonce >= 0 LIMIT 1) IS NULL
   GROUP BY queue, task, node, rank_key),
 tag AS (INSERT INTO {{tags}} (tag, job_id) SELECT * FROM unnest($6::text[], $7::text[])),
 stored AS (

@@ -263,7 +263,8 @@ class Bench:
         assert sum(found.values()) == wanted, f"{len(self.accepted)} accepted, {self.purged} purged, found {found}"
         views = await store.queues()
         active = sum(view.pending + view.fetched + view.running for view in views)
-        assert active == found[Place.ACTIVE], f"the queues have {active} jobs, and {found} were found"
+        agree = active == found[Place.ACTIVE] if all(view.is_exact for view in views) else active < found[Place.ACTIVE]
+        assert agree, f"the queues have {active} jobs, and {found} were found"
         for id, fence in itertools.islice(self._fences.items(), _CENSUS_SAMPLE):
             record = await store.get(id)
             assert record is None or record.fence >= fence, f"the fence of {id} fell from {fence} to {record.fence}"
