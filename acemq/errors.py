@@ -210,6 +210,36 @@ class JobRefusedError(ConfigurationError):
         super().__init__(f"{field} {shown if len(shown) <= 100 else shown[:97] + '…'} {rule}")
 
 
+class ScheduleError(ConfigurationError):
+    """A CRON expression or its time zone is wrong. `position` is the wrong character, counted from 1, or `None`."""
+
+    def __init__(self, text: str, *, expression: str, position: int | None = None) -> None:
+        self.expression, self.position = expression, position
+        super().__init__(text)
+
+
+class ScheduleConflictError(ConfigurationError):
+    """The declaration of a schedule has changed, and its version has not."""
+
+    def __init__(self, schedule: str, version: int) -> None:
+        self.schedule, self.version = schedule, version
+        super().__init__(
+            f"schedule {schedule!r} is stored with another declaration of version {version}; "
+            f"to replace it, declare it with version={version + 1}"
+        )
+
+
+class NodeIdRequiredError(ConfigurationError):
+    """A schedule runs on each node, and this program has no node name."""
+
+    def __init__(self, schedule: str) -> None:
+        self.schedule = schedule
+        super().__init__(
+            f"schedule {schedule!r} runs per node, and no node is named; "
+            "give Jobs(node=…) or ACEMQ_NODE a name that stays the same over restarts"
+        )
+
+
 class WrongDatabaseError(ConfigurationError):
     """The caller's transaction is on another database than the job store."""
 
@@ -415,6 +445,22 @@ class UnknownQueueError(JobError):
     def __init__(self, queue: str) -> None:
         self.queue = queue
         super().__init__(f"there is no queue {queue!r}; the first job or worker creates it")
+
+
+class UnknownScheduleError(JobError):
+    """The store has no schedule with that name."""
+
+    def __init__(self, schedule: str) -> None:
+        self.schedule = schedule
+        super().__init__(f"there is no schedule {schedule!r}; the first worker that declares it stores it")
+
+
+class ScheduleBusyError(JobError):
+    """A schedule without overlap was triggered while one of its jobs had not ended."""
+
+    def __init__(self, schedule: str, job_id: str) -> None:
+        self.schedule, self.job_id = schedule, job_id
+        super().__init__(f"job {job_id} of schedule {schedule!r} has not ended; wait for it, or force a second run")
 
 
 class StaleRevisionError(JobError):

@@ -67,6 +67,11 @@ ERRORS = {
     "JobStoppedError": "The job was told to stop while its function ran. The text has the reason.",
     "StaleRevisionError": "The job or the queue has changed since the program read it. Read it again.",
     "ThrottledError": "Another service limits the rate of its calls. The job runs again after the time in the text.",
+    "ScheduleError": "A CRON expression or time zone is wrong. The text has the position, and what was expected.",
+    "ScheduleConflictError": "The program has changed a schedule. Raise its `version`, and start the worker again.",
+    "NodeIdRequiredError": "A schedule runs on each node. Set `ACEMQ_NODE` to a stable name of this machine.",
+    "UnknownScheduleError": "The store has no such schedule. Check its name, or start a worker that declares it.",
+    "ScheduleBusyError": "An earlier job of the schedule has not ended. Wait for it, or trigger with `--force`.",
     "UnknownQueueError": "No job and no worker has ever used this queue. Check its name.",
     "UnknownTaskError": "The program has no task with this name. Import the module that defines it, or add the name to "
     "`aliases=` of the renamed task.",
@@ -120,6 +125,11 @@ DIAGNOSTICS = {
         "info",
         "The stop of a worker has interrupted a job. It runs again, and has lost no attempt.",
     ),
+    telemetry.JOB_SCHEDULE_MISSED: (
+        "warning",
+        "Occurrences of a schedule got no job, as no worker saw them in time. Trigger the schedule if needed.",
+    ),
+    telemetry.JOB_SCHEDULE_SKIPPED: ("info", "An occurrence got no job, as an earlier job of its schedule is active."),
     telemetry.JOB_WORKER_STARTED: ("info", "A worker has begun to fetch jobs."),
     telemetry.JOB_WORKER_STOPPED: ("info", "A worker has drained."),
     telemetry.MOVE_FAILED: (

@@ -1,5 +1,6 @@
 """Durable jobs: functions that a store remembers until they have succeeded or are dead with a reason."""
 
+from acemq.cron import Cron
 from acemq.jobs.blocking import BlockingJobs
 from acemq.jobs.context import CancelReason, JobContext, current_job
 from acemq.jobs.controls import Breakers, Queues
@@ -12,6 +13,7 @@ from acemq.jobs.jobs import Jobs
 from acemq.jobs.limits import JobLimits
 from acemq.jobs.options import WorkerOptions
 from acemq.jobs.reading import Audit, JobReader, Lag, WorkerReader
+from acemq.jobs.schedules.controls import Schedules
 from acemq.jobs.task import Call, ConfiguredTask, JobIdempotency, Register, Task
 from acemq.jobs.worker import Worker, WorkerDrainResult
 from acemq.stores.job_values import (
@@ -39,6 +41,7 @@ from acemq.stores.job_values import (
     Until,
     WorkerRecord,
 )
+from acemq.stores.job_values.schedules import Misfire, Occurrence, Overlap, ScheduledCall, ScheduleRecord, Scope
 
 __all__ = [
     "Acted",
@@ -55,6 +58,7 @@ __all__ = [
     "CancelResult",
     "ConfiguredTask",
     "Count",
+    "Cron",
     "Cursor",
     "DeadJobs",
     "DeadReason",
@@ -74,6 +78,9 @@ __all__ = [
     "Jobs",
     "Lag",
     "Middleware",
+    "Misfire",
+    "Occurrence",
+    "Overlap",
     "Page",
     "Place",
     "Point",
@@ -81,6 +88,10 @@ __all__ = [
     "Queues",
     "Register",
     "Retention",
+    "ScheduleRecord",
+    "ScheduledCall",
+    "Schedules",
+    "Scope",
     "Task",
     "Until",
     "Worker",

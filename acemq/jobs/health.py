@@ -1,4 +1,4 @@
-"""Whether jobs are worked off: the store, the workers of this process, the lag of queues, and circuit breakers."""
+"""Whether jobs are worked off: the store, the workers of this process, lag, circuit breakers and schedules."""
 
 from __future__ import annotations
 
@@ -7,22 +7,27 @@ from collections.abc import Collection
 from datetime import datetime, timedelta
 
 from acemq.connection.health import PROBE_LIMIT, Health, HealthPart, Status, without_secrets
-from acemq.errors import StoreError
+from acemq.errors import ScheduleError, StoreError
 from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.limits import DEFAULT_LAG
 from acemq.jobs.reading import lag_of
+from acemq.jobs.schedules.declaring import DeclaredSchedules
+from acemq.jobs.schedules.planning import cron_of
 from acemq.jobs.worker import Worker
 from acemq.stores.job_values import QueueView
+from acemq.stores.job_values.schedules import ScheduleRecord
 
 _ORDER: tuple[Status, ...] = ("up", "degraded", "down")
+_SCHEDULE_LAG = timedelta(seconds=60)
 
 
-async def health_of(jobs: Enqueuer, workers: Collection[Worker]) -> Health:
+async def health_of(jobs: Enqueuer, workers: Collection[Worker], declared: DeclaredSchedules) -> Health:
     parts = [worker.health() for worker in workers]
     try:
         async with asyncio.timeout(PROBE_LIMIT.total_seconds()):
             store = await jobs.opened()
             queues, breakers, now = await store.queues(), await store.breakers(), await store.now()
+            schedules = await declared.read_served()
     except (StoreError, TimeoutError) as error:
         text = without_secrets(str(error)) or f"no response within {PROBE_LIMIT.total_seconds():g} s"
         return Health("down", (HealthPart("jobs.store", "down", text), *parts))
@@ -34,6 +39,9 @@ async def health_of(jobs: Enqueuer, workers: Collection[Worker]) -> Health:
         for each in breakers
         if each.state == "open" and each.task in jobs.tasks
     ]
+    if schedules:
+        faults = "; ".join(f"{each.name}: {fault}" for each in schedules if (fault := _schedule_fault(each, now)))
+        parts.append(HealthPart("jobs.schedules", "degraded" if faults else "up", faults))
     return Health(max(parts, key=lambda part: _ORDER.index(part.status)).status, tuple(parts))
 
 
@@ -45,6 +53,14 @@ def _queue(queue: QueueView, now: datetime, limits: tuple[timedelta, timedelta])
     status: Status = _ORDER[sum(lag > limit for limit in limits)]
     detail = "" if status == "up" else f"the oldest job is due for {lag.total_seconds():.0f} s"
     return HealthPart(f"jobs.lag {queue.name}", status, detail)
+
+
+def _schedule_fault(schedule: ScheduleRecord, now: datetime) -> str:
+    try:
+        lag = now - next(cron_of(schedule).between(schedule.checked_until or now, now), now)
+    except ScheduleError as error:
+        return str(error)
+    return f"an occurrence has waited {lag.total_seconds():.0f} s for a worker" if lag > _SCHEDULE_LAG else ""
 
 
 def as_one_part(health: Health) -> HealthPart:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 from contextlib import suppress
+from datetime import datetime, timedelta
 from math import inf
 
 from acemq.clock import sleep
@@ -42,8 +43,13 @@ class Heartbeats:
         """When the last successful heartbeat was sent, by the worker's clock."""
         self._steady_since = inf
         """When the first heartbeat succeeded after the last failure or gap."""
+        self._store_ahead = timedelta()
         self._tasks = jobs.tasks
         self.start_permit: StartPermit | None = None
+
+    def store_time(self) -> datetime:
+        """Estimate the time of the store from the last heartbeat."""
+        return self._clock.now() + self._store_ahead
 
     @property
     def fault(self) -> str:
@@ -66,7 +72,7 @@ class Heartbeats:
         )
         if self.fault or self._steady_since == inf:
             self._steady_since = self._clock.monotonic()
-        self._sent_at = sent_at
+        self._sent_at, self._store_ahead = sent_at, answer.now - self._clock.now()
         if self._store.capabilities.starts_at_fetch:
             self.start_permit = StartPermit(heartbeat_at=answer.now, lease=self._lease, tasks=self._task_limits())
         for job, run in runs.items():

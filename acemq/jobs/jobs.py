@@ -48,12 +48,15 @@ from acemq.jobs.limits import (
 from acemq.jobs.options import WorkerOptions, WorkerSettings
 from acemq.jobs.reading import Audit, JobReader, WorkerReader
 from acemq.jobs.records import readable
+from acemq.jobs.schedules.controls import Schedules
+from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.signals import check_kill_after, run_until_signal
 from acemq.jobs.task import Call, JobIdempotency, Register, Task, TaskOptions
 from acemq.jobs.worker import Worker, WorkerDrainResult
 from acemq.message import callable_name
 from acemq.retry import RetryPolicy, check_retry
 from acemq.stores.job_values import Actor, Breaker, CancelResult, JobEdit, JobRecord, Retention
+from acemq.stores.job_values.schedules import NODE_TIMEOUT, Misfire, Overlap, ScheduleRecord, Scope
 from acemq.stores.jobs import JobStore
 from acemq.telemetry import Diagnostic, Reporter
 
@@ -108,6 +111,8 @@ class Jobs:
         self.workers: WorkerReader = WorkerReader(self._enqueuer)
         self.read: JobReader = JobReader(self._enqueuer)
         self.audit: Audit = Audit(self._enqueuer)
+        self._declared = DeclaredSchedules(self._enqueuer, self._node)
+        self.schedules: Schedules = Schedules(self._enqueuer, self._declared)
         self._tasks = self._enqueuer.tasks
         self._middlewares: list[Middleware] = []
         self._workers: list[Worker] = []
@@ -212,6 +217,36 @@ class Jobs:
 
         return cast("Register", register)
 
+    def schedule(
+        self,
+        name: str,
+        cron: str,
+        call: Call,
+        *,
+        zone: str = "UTC",
+        misfire: Misfire = Misfire.LATEST,
+        window: timedelta = timedelta(days=1),
+        tolerance: timedelta = timedelta(seconds=60),
+        overlap: Overlap = Overlap.SKIP,
+        scope: Scope = Scope.CLUSTER,
+        node_timeout: timedelta = NODE_TIMEOUT,
+        version: int = 1,
+        enabled: bool = True,
+    ) -> None:
+        """Declare a schedule: `jobs.schedule("nightly", "0 2 * * *", report.call(), zone="Europe/Paris")`.
+
+        Workers store it when they start, and together enqueue at most one job for each occurrence. `misfire` and
+        `window` decide on occurrences that are more than `tolerance` late. Raise `version` with each change.
+
+        Raises `ScheduleError` for an expression that is wrong or never due, and for an unknown zone.
+        """
+        record = ScheduleRecord(
+            name=name, cron=cron, zone=zone, call=self._declared.call_of(call), misfire=misfire, window=window,
+            tolerance=tolerance, overlap=overlap, scope=scope, node_timeout=node_timeout, version=version,
+            enabled=enabled,
+        )  # fmt: skip
+        self._declared.add(record)
+
     def use(self, middleware: Middleware) -> None:
         """Add a function around each run: `async def middleware(job, proceed): …`. The first added is the outermost."""
         check_function("middleware", middleware, "job", "proceed")
@@ -280,6 +315,7 @@ class Jobs:
             self._middlewares,
             settings,
             node=self._node,
+            schedules=self._declared,
             retention=self.retention,
             report=self._report,
             on_end=self._worker_ended,
@@ -320,7 +356,7 @@ class Jobs:
 
     async def health(self) -> Health:
         """Ask the store and the workers of this `Jobs` how they are."""
-        return await health_of(self._enqueuer, self._workers)
+        return await health_of(self._enqueuer, self._workers, self._declared)
 
     def add_health_to(self, runtime: Runtime) -> str:
         """Make the health of these jobs the part `jobs` of a connection's. Return the name of the part."""

@@ -155,7 +155,7 @@ def check_filter(match: object) -> JobFilter:
     for field, value in msgspec.structs.asdict(match).items():
         if value is None:
             continue
-        if field in ("queue", "task", "fault"):
+        if field in ("queue", "task", "fault", "schedule"):
             check_job_name(field, value)
         elif field in ("tag", "created_by"):
             check_text(field, value, NAME_LIMIT)

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 import msgspec
 
 from acemq import telemetry as names
+from acemq.clock import utc_timestamp
 from acemq.jobs.job_run import JobRun
 from acemq.jobs.telemetry import JobTelemetry
 from acemq.stores.job_values import (
@@ -20,6 +21,7 @@ from acemq.stores.job_values import (
     Snooze,
     Succeed,
 )
+from acemq.stores.job_values.schedules import Occurrence, ScheduledCall
 from acemq.telemetry import Diagnostic, Reporter
 from acemq.telemetry.diagnostics import Level
 from acemq.telemetry.spans import end_span, fail_span
@@ -96,6 +98,19 @@ class JobReporter:
             self._count("recovered", count, outcome=name)
         if what := ", ".join(f"{count} {name}" for name, count in counts.items()):
             self._report(Diagnostic(names.JOB_RECOVERED, "warning", f"jobs of lost workers: {what}"))
+
+    def occurred(self, occurrence: Occurrence, call: ScheduledCall) -> None:
+        name, at = occurrence.name, occurrence.due_at
+        self._count("tick", occurrence.count, schedule=name, outcome=occurrence.outcome)
+        match occurrence.outcome:
+            case "made":
+                self._telemetry.enqueued(call.queue, call.task, is_new=True)
+            case "skipped":
+                text = f"schedule {name} skips {utc_timestamp(at)}, as its job {occurrence.job_id} has not ended"
+                self._report(Diagnostic(names.JOB_SCHEDULE_SKIPPED, "info", text, call.queue))
+            case "missed":
+                text = f"schedule {name} has missed {occurrence.count:,} of its occurrences, from {utc_timestamp(at)}"
+                self._report(Diagnostic(names.JOB_SCHEDULE_MISSED, "warning", text, call.queue))
 
     def breaker_opened(self, breaker: BreakerState) -> None:
         self._count("breaker", task=breaker.task, event="opened")

@@ -24,7 +24,7 @@ MAX_QUEUES, MAX_TASKS = 100, 500
 """Names in the tags of metrics. Further ones count as `other`."""
 COUNTERS = (
     *("enqueued", "duplicate", "run", "dead", "conflict", "recovered", "breaker", "idempotency"),
-    *("heartbeat.failed", "lease.lost", "abandoned"),
+    *("heartbeat.failed", "lease.lost", "abandoned", "tick"),
 )
 _ENQUEUE = {"messaging.system": "acemq_jobs", **operation("publish", "send")}
 _RUN = {"messaging.system": "acemq_jobs", **operation("process", "process")}
@@ -71,7 +71,11 @@ class JobTelemetry:
         self.tracing = self.metering = self._has_begun = False
         self.workers: dict[str, Callable[[], WorkerGauges]] = {}
         """What the gauges read, by the id of a worker."""
-        self._limited = {"queue": LimitedNames(MAX_QUEUES), "task": LimitedNames(MAX_TASKS)}
+        self._limited = {
+            "queue": LimitedNames(MAX_QUEUES),
+            "task": LimitedNames(MAX_TASKS),
+            "schedule": LimitedNames(MAX_TASKS),
+        }
 
     def begin(self) -> None:
         """Look for an SDK, and create the instruments."""

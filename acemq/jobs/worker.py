@@ -27,6 +27,8 @@ from acemq.jobs.maintenance import Maintenance
 from acemq.jobs.options import WorkerSettings
 from acemq.jobs.reporting import JobReporter
 from acemq.jobs.running import Runs
+from acemq.jobs.schedules.declaring import DeclaredSchedules
+from acemq.jobs.schedules.ticker import Ticker
 from acemq.jobs.store_calls import Outages
 from acemq.jobs.telemetry import WorkerGauges
 from acemq.jobs.watchdog import Watchdog
@@ -72,6 +74,7 @@ class Worker(Closable):
         settings: WorkerSettings,
         *,
         node: str,
+        schedules: DeclaredSchedules,
         retention: Retention,
         report: Reporter,
         on_end: Callable[[Worker], None],
@@ -88,6 +91,7 @@ class Worker(Closable):
         self._heartbeats = Heartbeats(jobs, runs, settings, reporter, outages.of("heartbeat"), self._describe)
         self._fetcher = JobFetcher(jobs, runs, self._heartbeats, reporter, outages.of("fetch"), self._describe)
         self._maintenance = Maintenance(jobs, self._heartbeats, settings, retention, reporter)
+        self._ticker = Ticker(jobs, schedules, reporter)
         self._watchdog = Watchdog(report, runs.task_names)
         self._interrupted, self._abandoned = set[str](), set[str]()
         self._drain_limit, self._drained_by = settings.drain, 0.0
@@ -98,6 +102,7 @@ class Worker(Closable):
         store = await self._jobs.opened()
         if not store.capabilities.durable:
             log.warning("jobs are lost when this process ends, as the job store %s does not keep them", store.name)
+        await self._ticker.refresh()
         await self._heartbeats.send()
         self._watchdog.begin()
         self._start_loops()
@@ -112,6 +117,7 @@ class Worker(Closable):
             "sends heartbeats": self._heartbeats.send_repeatedly,
             "looks for cancel requests": self._heartbeats.watch,
             "recovers jobs": self._maintenance.recover,
+            "ticks schedules": lambda: self._ticker.run(self._heartbeats, self._settings.heartbeat),
             "deletes old jobs": lambda: self._maintenance.purge(self.id),
         }
         if self._settings.on_heartbeat_lost == "cancel":
@@ -220,6 +226,7 @@ class Worker(Closable):
             self._drained_by = self._clock.monotonic() + self._drain_limit.total_seconds()
             self._told_to_stop.set()
             self._fetcher.stop()
+            self._ticker.stop()
             self._outages.try_now()
 
     def _check_loop(self) -> None:

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Sequence
 from datetime import datetime, timedelta
 from hashlib import sha256
 from typing import TypedDict, Unpack
 
+from msgspec.structs import replace
+
 from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError
 from acemq.stores.job_values import Acted, Actor, AuditRecord, DeadReason, JobEdit, NewJob, Place
+from acemq.stores.job_values.schedules import NewOccurrence, Overlap, Tick
 
 PAGE_LIMIT = 200
 """Most rows of a page."""
@@ -54,6 +57,18 @@ def storable(text: str) -> str:
     """Return a text that every database can store. It is for notes and errors, which must not be refused."""
     text = text.replace("\0", "\ufffd")
     return text if text.isascii() else text.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
+
+
+def decide_overlap(tick: Tick, known: Container[str], active: str | None) -> list[NewOccurrence]:
+    """Return what a tick stores. `known` has the ids of stored occurrences, and `active` is a job of its scope."""
+    due: list[NewOccurrence] = []
+    for each in (each for each in tick.due if each.occurrence.id not in known):
+        if each.job is not None and active is not None and tick.overlap is Overlap.SKIP:
+            due.append(NewOccurrence(replace(each.occurrence, outcome="skipped", job_id=active), None))
+        else:
+            due.append(each)
+            active = active or each.occurrence.job_id
+    return due
 
 
 def check_page(most: int) -> None:

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
+from acemq.stores.job_schedules import JobSchedules
 from acemq.stores.job_values import (
     Acted,
     Actor,
@@ -279,6 +280,7 @@ class JobStore(
     JobRates,
     JobReading,
     JobControls,
+    JobSchedules,
     DeadJobControl,
     JobMaintenance,
     JobRetention,

@@ -68,6 +68,8 @@ JOB_LOOP_BLOCKED = "acemq.job.loop.blocked"
 JOB_RECOVERED = "acemq.job.recovered"
 JOB_BREAKER = "acemq.job.breaker"
 JOB_GIVEN_BACK = "acemq.job.given.back"
+JOB_SCHEDULE_MISSED = "acemq.job.schedule.missed"
+JOB_SCHEDULE_SKIPPED = "acemq.job.schedule.skipped"
 JOB_WORKER_STARTED = "acemq.job.worker.started"
 JOB_WORKER_STOPPED = "acemq.job.worker.stopped"
 

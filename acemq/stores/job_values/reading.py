@@ -110,6 +110,7 @@ class JobFilter(msgspec.Struct, frozen=True, kw_only=True):
     fault: str | None = None
     tag: str | None = None
     created_by: str | None = None
+    schedule: str | None = None
     since: datetime | None = None
     until: datetime | None = None
     state: JobState | None = None

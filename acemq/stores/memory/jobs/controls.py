@@ -42,6 +42,7 @@ from acemq.stores.job_values import (
     Until,
     queue_rate_key,
 )
+from acemq.stores.job_values.schedules import NODE_KEPT, Scope
 from acemq.stores.memory.jobs.data import JobData
 from acemq.stores.memory.jobs.results import purge_results
 from acemq.stores.memory.jobs.rows import JobQueueRow, JobRow
@@ -268,6 +269,8 @@ class Controls:
             other=old_records
             + purge_results(data, now, most)
             + delete(data.series, retention.series, lambda key, _: key[0])
+            + delete(data.occurrences, retention.occurrences, lambda _, occurrence: occurrence.made_at)
+            + delete(data.checked_until, NODE_KEPT, lambda key, at: None if key[1] == Scope.CLUSTER else at)
             + delete(data.workers, WORKER_KEPT, lambda _, worker: worker.record.heartbeat_at),
         )
 

@@ -26,6 +26,7 @@ from acemq.stores.job_values import (
     Until,
     WorkerRecord,
 )
+from acemq.stores.job_values.schedules import Occurrence, ScheduleRecord
 from acemq.stores.memory.jobs.breakers import BreakerRows
 from acemq.stores.memory.jobs.order import JobOrder
 from acemq.stores.memory.jobs.rates import StartTimes
@@ -82,6 +83,10 @@ class JobData:
         self.starts = StartTimes()
         self.series: defaultdict[tuple[datetime, str, str, End], SeriesEntry] = defaultdict(SeriesEntry)
         self.workers: dict[str, KnownWorker] = {}
+        self.schedules: dict[str, ScheduleRecord] = {}
+        self.checked_until: dict[tuple[str, str], datetime] = {}
+        """By schedule and scope."""
+        self.occurrences: OrderedDict[str, Occurrence] = OrderedDict()
         self.audit: deque[AuditRecord] = deque(maxlen=AUDIT_KEPT)
         self.audit_ids = count(1)
         self.keep_done: dict[str, timedelta | None] = {}

@@ -129,7 +129,7 @@ class Reading:
         }[place].values()
         same = [
             (field, value)
-            for field in ("queue", "task", "reason", "fault", "created_by", "state")
+            for field in ("queue", "task", "reason", "fault", "created_by", "schedule", "state")
             if (value := getattr(match, field)) is not None
         ]
         return (

@@ -45,6 +45,9 @@ class JobRow(msgspec.Struct, kw_only=True):
     created_at: datetime
     eligible_since: datetime
     scheduled_for: datetime
+    schedule: str | None = None
+    scope: str = ""
+    occurrence: str | None = None
     started_at: datetime | None = None
     finished_at: datetime | None = None
     fence: int = 0
@@ -190,6 +193,8 @@ class ActiveJobs:
         """Fetched and running jobs."""
         self.of_task: defaultdict[str, int] = defaultdict(int)
         """Number of fetched and running jobs of each task."""
+        self.of_schedule: defaultdict[tuple[str, str], set[str]] = defaultdict(set)
+        """Ids of jobs, by schedule and scope."""
         self._tickets = itertools.count(1)
 
     def queue(self, name: str) -> JobQueueRow:
@@ -203,6 +208,8 @@ class ActiveJobs:
         queue = self.queue(row.queue)
         row.state = state
         self.rows[row.id] = row
+        if row.schedule is not None:
+            self.of_schedule[row.schedule, row.scope].add(row.id)
         queue.counts[state] += 1
         if row.blocked is not None:
             queue.counts[row.blocked] += 1
@@ -249,12 +256,19 @@ class ActiveJobs:
     def remove(self, row: JobRow) -> None:
         self.take(row)
         del self.rows[row.id]
+        if row.schedule is not None:
+            self.of_schedule[row.schedule, row.scope].remove(row.id)
+            if not self.of_schedule[row.schedule, row.scope]:
+                del self.of_schedule[row.schedule, row.scope]
 
     def first(self, subqueue: Subqueue) -> JobRow:
         """Return the job of a sub-queue that is due first. A sub-queue without jobs does not exist."""
         while not self._is_current(subqueue.heap[0]):
             heapq.heappop(subqueue.heap)
         return self.rows[subqueue.heap[0][2]]
+
+    def rows_of(self, subqueue: Subqueue) -> list[JobRow]:
+        return [self.rows[entry[2]] for entry in sorted(subqueue.heap) if self._is_current(entry)]
 
     def firsts(self, queue: JobQueueRow) -> Iterator[tuple[Subqueue, JobRow]]:
         return ((subqueue, self.first(subqueue)) for subqueue in queue.subqueues.values())

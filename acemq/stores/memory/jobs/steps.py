@@ -40,12 +40,10 @@ from acemq.stores.job_values import (
     Until,
     Watched,
 )
+from acemq.stores.job_values.schedules import NODE_TIMEOUT
 from acemq.stores.memory.jobs.data import JobData, KnownWorker
 from acemq.stores.memory.jobs.rates import FetchAllowance, limits_of
 from acemq.stores.memory.jobs.rows import JobQueueRow, JobRow, Subqueue, new_row
-
-NODE_TIMEOUT = timedelta(days=1)
-"""Time after which a due job for a node that no worker serves is dead."""
 
 _Entry: TypeAlias = tuple[datetime, datetime, str, Subqueue]
 """Due time, age and id of the first job of a sub-queue."""
@@ -376,12 +374,13 @@ class WorkerSteps:
         return reason.value
 
     def _of_missing_nodes(self, now: datetime) -> Iterator[JobRow]:
-        """Return jobs, of which each has to leave its sub-queue before the next one is taken."""
         active = self._data.active
         for queue in active.queues.values():
             for subqueue in [each for each in queue.subqueues.values() if each.node]:
-                while subqueue.size and (row := active.first(subqueue)).due_at + NODE_TIMEOUT <= now:
-                    yield row
+                for row in active.rows_of(subqueue):
+                    schedule = self._data.schedules.get(row.schedule or "")
+                    if row.due_at + (NODE_TIMEOUT if schedule is None else schedule.node_timeout) <= now:
+                        yield row
 
 
 def _entry(row: JobRow, subqueue: Subqueue) -> _Entry:
@@ -403,6 +402,7 @@ def _fetched_job(row: JobRow) -> FetchedJob:
         due_at=row.due_at,
         created_at=row.created_at,
         scheduled_for=row.scheduled_for,
+        occurrence=row.occurrence,
         payload=row.payload,
         content_type=row.content_type,
         headers=row.headers,

@@ -110,7 +110,7 @@ def _place(tx: JobTransaction, place: Place) -> tuple[sa.Table, sa.Column[Any]]:
 
 def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.ColumnElement[bool]]:
     table, at = _place(tx, place)
-    same: dict[str, object] = {name: getattr(match, name) for name in ("queue", "task", "created_by")}
+    same: dict[str, object] = {name: getattr(match, name) for name in ("queue", "task", "created_by", "schedule")}
     same["reason" if place is Place.DEAD else "last_reason"] = match.reason
     if any(isinstance(text, str) and storable(text) != text for text in (*same.values(), match.tag, match.fault)):
         return [sa.false()]  # no job has such a text, and the database would refuse it

@@ -9,6 +9,7 @@ import sqlalchemy as sa
 
 from acemq.stores.job_rules import describe_keep
 from acemq.stores.job_values import Actor, Purged, Retention
+from acemq.stores.job_values.schedules import NODE_KEPT, Scope
 from acemq.stores.sql.jobs.controls import lock_queue, write_audit
 from acemq.stores.sql.jobs.dead import delete_ended
 from acemq.stores.sql.jobs.ending import MINUTE
@@ -44,6 +45,8 @@ def purge_expired(tx: JobTransaction, retention: Retention, most: int) -> Purged
     tables = tx.tables
     t = tables.claims.c
     is_orphan = t.expires_at.is_(None) & ~sa.exists().where(tables.jobs.c.id == t.job_id)
+    ticks = tables.ticks.c
+    is_gone_node = (ticks.scope != Scope.CLUSTER.value) & (ticks.checked_until <= tx.now - to_microseconds(NODE_KEPT))
     old = (
         (tables.audit, tables.audit.c.at, retention.audit),
         (tables.occurrences, tables.occurrences.c.made_at, retention.occurrences),
@@ -58,6 +61,7 @@ def purge_expired(tx: JobTransaction, retention: Retention, most: int) -> Purged
         + _purge(tx, tables.claims, t.expires_at, timedelta(), most)
         + _delete(tx, tables.claims, is_orphan, most),
         other=sum(_purge(tx, table, at, kept, most) for table, at, kept in old)
+        + _delete(tx, tables.ticks, is_gone_node, most)
         + _purge(tx, tables.series, tables.series.c.minute, retention.series, most, unit=MINUTE),
     )
 

@@ -22,13 +22,12 @@ from acemq.stores.job_values import (
     Snooze,
     Succeed,
 )
+from acemq.stores.job_values.schedules import NODE_TIMEOUT
 from acemq.stores.sql.jobs.ending import DECIDING, Ends, lock_runs
 from acemq.stores.sql.jobs.rows import BUSY, FETCHED, PENDING, RETRYING, RUNNING, Row, to_microseconds
 from acemq.stores.sql.jobs.transaction import JobTransaction
 
 SECOND = 1_000_000
-NODE_TIMEOUT = 86_400 * SECOND
-"""Time after which a due job for a node that no worker serves is dead."""
 
 
 def settle(tx: JobTransaction, outcomes: Sequence[JobOutcome]) -> list[bool]:
@@ -156,12 +155,14 @@ def _recover(tx: JobTransaction, ends: Ends, row: Row) -> str:
 
 def _of_missing_nodes(tx: JobTransaction, most: int) -> Sequence[Row]:
     j, s = tx.tables.jobs, tx.tables.subqueues
+    of_schedule = sa.select(tx.tables.schedules.c.node_timeout).where(tx.tables.schedules.c.name == j.c.schedule)
+    timeout = sa.func.coalesce(of_schedule.scalar_subquery(), to_microseconds(NODE_TIMEOUT))
     found: list[Row] = []
     for subqueue in tx.all(sa.select(s).where(s.c.node != "").order_by(s.c.queue, s.c.task, s.c.node, s.c.rank_key)):
         if len(found) >= most:
             break
         is_in = [j.c[name] == value for name, value in subqueue.items()]
-        is_old = (j.c.state == sa.literal_column(str(PENDING)), j.c.due_at <= tx.now - NODE_TIMEOUT)
+        is_old = (j.c.state == sa.literal_column(str(PENDING)), j.c.due_at <= tx.now - timeout)
         wanted = sa.select(*(j.c[name] for name in DECIDING)).where(*is_old, *is_in)
         found += tx.lock(wanted.order_by(j.c.due_at).limit(most - len(found)), skip=True)
     return found

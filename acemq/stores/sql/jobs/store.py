@@ -40,12 +40,13 @@ from acemq.stores.sql.jobs import breakers, fetching, frozen, inserting, leases,
 from acemq.stores.sql.jobs.operating import Operating
 from acemq.stores.sql.jobs.results import read_results, read_steps, record_step
 from acemq.stores.sql.jobs.rows import to_time
+from acemq.stores.sql.jobs.schedules import DbSchedules
 from acemq.stores.sql.jobs.sharing import SharedInserts
 from acemq.stores.sql.jobs.step_runner import Runner
 from acemq.stores.sql.jobs.transaction import JobTransaction
 
 
-class DbJobStore(Operating):
+class DbJobStore(Operating, DbSchedules):
     """Keeps jobs in PostgreSQL, MariaDB, MySQL or a SQLite file.
 
         store = DbJobStore("sqlite:///jobs.db")

@@ -347,6 +347,7 @@ class JobTables:
             _set("revision", INT),
             _maybe("edited_by", _short_text(128)),
             _maybe("edited_at", BIG),
+            _maybe("job_options", LONG_TEXT),
         )
         self.ticks = self._table(
             "job_ticks", _key("name", _name()), _key("scope", _name(70)), _set("checked_until", BIG)
@@ -361,8 +362,9 @@ class JobTables:
             _maybe("job_id", _name(36)),
             _set("count", INT),
             _set("made_at", BIG),
+            _maybe("triggered_by", _short_text(128)),
         )
-        self._index(self.occurrences, "name due_at")
+        self._index(self.occurrences, "name due_at", "made_at")
 
     def _add_results(self) -> None:
         self.results = self._table(

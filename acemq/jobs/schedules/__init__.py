@@ -1,0 +1,1 @@
+"""Schedules: jobs that workers enqueue by a CRON expression."""

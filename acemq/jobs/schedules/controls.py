@@ -1,0 +1,152 @@
+"""What operators read and change of schedules."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+
+from msgspec.structs import replace
+
+from acemq.errors import (
+    ConfigurationError,
+    NodeIdRequiredError,
+    StaleRevisionError,
+    StoreUnavailableError,
+    UnknownScheduleError,
+    UnknownTaskError,
+)
+from acemq.jobs.enqueueing import Enqueuer, JobHandle
+from acemq.jobs.limits import NODE_LIMIT, actor_of, check_count, check_instant, check_job_name, check_kind
+from acemq.jobs.records import REDACTED
+from acemq.jobs.schedules.declaring import DeclaredSchedules, change_of, check_comes_due, check_schedule
+from acemq.jobs.schedules.planning import cron_of, plan_manual_run
+from acemq.jobs.store_calls import try_again
+from acemq.jobs.task import REDACT_HEADER
+from acemq.stores.job_rules import PAGE_LIMIT
+from acemq.stores.job_values import Actor, Cursor, Page
+from acemq.stores.job_values.schedules import Misfire, Occurrence, Overlap, ScheduleRecord, Scope
+
+
+class Schedules:
+    """`Jobs.schedules`. The first worker that starts with a declaration stores the schedule."""
+
+    def __init__(self, jobs: Enqueuer, declared: DeclaredSchedules) -> None:
+        self._jobs, self._declared = jobs, declared
+
+    async def all(self, after: str | None = None, most: int = 100) -> list[ScheduleRecord]:
+        """Return at most 200 schedules, by name. Pass the last name as `after` for the next ones."""
+        if after is not None:
+            check_job_name("after", after)
+        check_count("most", most, most=PAGE_LIMIT)
+        records = await (await self._jobs.opened()).schedules(after, most, self._declared.node)
+        return [self._redacted(record) for record in records]
+
+    async def get(self, name: str) -> ScheduleRecord:
+        """Return a schedule. Raises `UnknownScheduleError`."""
+        return self._redacted(await self._stored(name))
+
+    async def edit(
+        self,
+        name: str,
+        *,
+        revision: int,
+        by: str | Actor,
+        cron: str | None = None,
+        zone: str | None = None,
+        enabled: bool | None = None,
+        misfire: Misfire | None = None,
+        window: timedelta | None = None,
+        overlap: Overlap | None = None,
+    ) -> ScheduleRecord:
+        """Change a schedule until a program declares a higher version of it. Existing jobs stay as they are.
+
+        Another expression or zone, and enabling, count from now. Raises `StaleRevisionError` if the schedule has
+        changed since `revision`.
+        """
+        given = {
+            "cron": cron,
+            "zone": zone,
+            "enabled": enabled,
+            "misfire": misfire,
+            "window": window,
+            "overlap": overlap,
+        }
+        changed = {option: value for option, value in given.items() if value is not None}
+        if not changed:
+            raise ConfigurationError(f"this edit changes nothing; give one of {'=, '.join(given)}=")
+        check_count("revision", revision)
+        actor, old, now = actor_of(by), await self._stored(name), await self._jobs.store.now()
+        new = check_schedule(replace(old, **changed, edited_by=actor.by, edited_at=now))
+        if cron is not None or zone is not None:
+            check_comes_due(new, now)
+        detail = "; ".join(f"{option}: {getattr(old, option)} → {value}" for option, value in changed.items())
+        change = replace(change_of(old, new), actor=actor, detail=detail)
+        if old.revision != revision or not await self._jobs.store.save_schedule(change):
+            raise await self._stale(name, revision)
+        self._declared.changed()
+        return await self.get(name)
+
+    async def remove(self, name: str, *, revision: int, by: str | Actor) -> None:
+        """Delete a schedule. Its jobs and occurrences stay. The next worker that declares it stores it anew."""
+        checked = check_job_name("schedule", name), check_count("revision", revision), actor_of(by)
+        if not await (await self._jobs.opened()).remove_schedule(*checked):
+            raise await self._stale(name, revision)
+        self._declared.changed()
+
+    async def trigger(
+        self, name: str, *, by: str | Actor, force: bool = False, node: str | None = None, unchecked: bool = False
+    ) -> JobHandle:
+        """Enqueue a job of the schedule now, even if it is disabled.
+
+        With `Overlap.SKIP` it raises `ScheduleBusyError` while a job of the schedule has not ended, unless `force`.
+        `node` is for a schedule per node. Default: this program's. `unchecked` allows a task that this program lacks.
+        """
+        check_kind("force", force, bool)
+        target = self._declared.node if node is None else check_job_name("node", node, NODE_LIMIT)
+        actor, record, store = actor_of(by), await self._stored(name), self._jobs.store
+        if record.call.task not in self._jobs.tasks and not unchecked:
+            raise UnknownTaskError(record.call.task)
+        if record.scope is Scope.NODE and not target:
+            raise NodeIdRequiredError(name)
+        if record.scope is Scope.CLUSTER and node is not None:
+            raise ConfigurationError(f"schedule {name!r} does not run per node; leave out the node")
+        run = plan_manual_run(record, target, await store.now(), actor.by)
+        job, overlap = run.job, Overlap.ALLOW if force else record.overlap
+        assert job is not None
+        try:
+            await try_again(lambda: store.trigger(run, overlap, actor), self._jobs.clock)
+        except StoreUnavailableError as error:
+            raise StoreUnavailableError(str(error), transient=error.transient, job_ids=[job.id]) from error
+        self._jobs.telemetry.enqueued(job.queue, job.task, is_new=True)
+        return JobHandle(self._jobs, job.id, job.task, job.queue, was_new=True)
+
+    async def occurrences(self, name: str, after: Cursor | None = None, most: int = 100) -> Page[Occurrence]:
+        """Return at most 200 occurrences, the newest first. Pass `page.next` as `after` for the next ones."""
+        if after is not None:
+            check_kind("after", after, Cursor)
+        checked = check_job_name("schedule", name), after, check_count("most", most, most=PAGE_LIMIT)
+        return await (await self._jobs.opened()).occurrences(*checked)
+
+    def next(self, record: ScheduleRecord, count: int = 5, *, after: datetime | None = None) -> list[datetime]:
+        """Return at most 200 due times to come, in UTC, also of a disabled schedule. Default of `after`: now."""
+        check_kind("record", record, ScheduleRecord)
+        check_count("count", count, most=PAGE_LIMIT)
+        times = [self._jobs.clock.now() if after is None else check_instant("after", after)]
+        while len(times) <= count and (due := cron_of(record).next(times[-1])) is not None:
+            times.append(due)
+        return times[1:]
+
+    async def _stored(self, name: str) -> ScheduleRecord:
+        check_job_name("schedule", name)
+        record = await (await self._jobs.opened()).schedule(name, self._declared.node)
+        if record is None:
+            raise UnknownScheduleError(name)
+        return record
+
+    async def _stale(self, name: str, seen: int) -> StaleRevisionError:
+        return StaleRevisionError(f"schedule {name!r}", seen=seen, found=(await self._stored(name)).revision)
+
+    def _redacted(self, record: ScheduleRecord) -> ScheduleRecord:
+        task = self._jobs.tasks.get(record.call.task)
+        if REDACT_HEADER in record.call.headers or (task is not None and task.defaults.redact):
+            return replace(record, call=replace(record.call, payload=REDACTED))
+        return record

@@ -1,0 +1,85 @@
+"""Decides which occurrences of a schedule get a job. It needs no store and no clock."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from functools import lru_cache
+from itertools import islice
+
+from msgspec.structs import asdict, replace
+
+from acemq.cron import Cron
+from acemq.jobs.ids import new_job_id
+from acemq.stores.job_values import NewJob
+from acemq.stores.job_values.schedules import Misfire, NewOccurrence, Occurrence, Overlap, ScheduleRecord, Scope, Tick
+
+MAX_JOBS_PER_TICK = 100
+MAX_TICK_INTERVAL = timedelta(days=1)
+"""A tick without an occurrence shows the retention that a node still exists."""
+_MICROSECOND = timedelta.resolution
+_parsed = lru_cache(maxsize=1_024)(Cron)
+
+
+def cron_of(record: ScheduleRecord) -> Cron:
+    return _parsed(record.cron, record.zone)
+
+
+def next_tick(record: ScheduleRecord, after: datetime) -> datetime:
+    latest = after + MAX_TICK_INTERVAL
+    return next(cron_of(record).between(after, latest), latest)
+
+
+def plan_tick(record: ScheduleRecord, node: str, now: datetime) -> Tick:
+    """Return the tick that records all occurrences until `now`, or until the 100th job."""
+    cron, seen = cron_of(record), record.checked_until or now
+    missed_until = _missed_until(record, seen, now)
+    wanted = list(islice(cron.between(missed_until, now), MAX_JOBS_PER_TICK))
+    due = [_with_job(record, node, _occurrence(record, node, at, now)) for at in wanted]
+    if missed_until > seen and (first := next(cron.between(seen, missed_until), None)):
+        missed = replace(_occurrence(record, node, first, now), outcome="missed", count=cron.count(seen, missed_until))
+        due.insert(0, NewOccurrence(missed, None))
+    return Tick(
+        name=record.name,
+        scope=record.scope.on(node),
+        revision=record.revision,
+        seen=record.checked_until,
+        until=wanted[-1] if len(wanted) == MAX_JOBS_PER_TICK else max(seen, now),
+        overlap=record.overlap,
+        due=tuple(due),
+    )
+
+
+def plan_manual_run(record: ScheduleRecord, node: str, now: datetime, by: str) -> NewOccurrence:
+    job = replace(_job(record, node), created_by=by)
+    occurrence = _occurrence(record, node, now, now)
+    return NewOccurrence(replace(occurrence, id=f"{record.name}:manual:{job.id}", job_id=job.id, triggered_by=by), job)
+
+
+def _missed_until(record: ScheduleRecord, seen: datetime, now: datetime) -> datetime:
+    """Return the instant after which each occurrence gets a job."""
+    late_until = max(seen, now - record.tolerance - _MICROSECOND)
+    too_old_until = max(seen, now - record.window - _MICROSECOND)
+    if record.misfire is Misfire.SKIP or too_old_until >= late_until:
+        return late_until
+    if record.misfire is Misfire.ALL:
+        return too_old_until
+    cron = cron_of(record)
+    if record.overlap is Overlap.SKIP and cron.count(late_until, now):
+        return late_until  # the job of a late occurrence would displace that of the punctual one
+    newest = cron.last(too_old_until, late_until)
+    return late_until if newest is None else newest - _MICROSECOND
+
+
+def _occurrence(record: ScheduleRecord, node: str, at: datetime, now: datetime) -> Occurrence:
+    scope = record.scope.on(node)
+    id = f"{record.name}:{at:%Y%m%d%H%M%S}:{scope}"
+    return Occurrence(id=id, name=record.name, scope=scope, due_at=at, outcome="made", made_at=now)
+
+
+def _with_job(record: ScheduleRecord, node: str, occurrence: Occurrence) -> NewOccurrence:
+    job = _job(record, node)
+    return NewOccurrence(replace(occurrence, job_id=job.id), job)
+
+
+def _job(record: ScheduleRecord, node: str) -> NewJob:
+    return NewJob(id=new_job_id(), node=node if record.scope is Scope.NODE else "", **asdict(record.call))

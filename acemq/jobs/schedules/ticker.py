@@ -1,0 +1,127 @@
+"""Enqueues the jobs of due schedules. Every worker does so, and the store lets one of them win."""
+
+from __future__ import annotations
+
+import logging
+from datetime import UTC, datetime, timedelta
+from math import inf
+
+from msgspec.structs import replace
+
+from acemq.clock import InterruptibleSleep
+from acemq.errors import ConfigurationError, ScheduleError, StoreError
+from acemq.jobs.enqueueing import Enqueuer
+from acemq.jobs.heartbeats import Heartbeats
+from acemq.jobs.reporting import JobReporter
+from acemq.jobs.schedules.declaring import DeclaredSchedules
+from acemq.jobs.schedules.planning import next_tick, plan_tick
+from acemq.stores.job_values.schedules import ScheduleRecord
+
+log = logging.getLogger("acemq")
+
+HEARTBEATS_PER_REFRESH = 2
+"""How often a worker reads the schedules, which other programs may change."""
+_FIRST_BACK_OFF_SECONDS = 1.0
+_AGAIN_SECONDS = 0.1
+"""Pause when a schedule is still due after a tick."""
+_AT_ONCE = datetime.min.replace(tzinfo=UTC)
+
+
+class Ticker:
+    """The schedules of one worker. Between two reads, it calls the store only when one of them is due."""
+
+    def __init__(self, jobs: Enqueuer, declared: DeclaredSchedules, reporter: JobReporter) -> None:
+        self._store, self._clock, self._declared, self._reporter = jobs.store, jobs.clock, declared, reporter
+        self._due: dict[str, tuple[datetime, ScheduleRecord]] = {}
+        self._applied, self._unreadable = set[str](), set[str]()
+        self._changes_seen, self._read_at = -1, -inf
+        self._sleep, self._is_stopped = InterruptibleSleep(self._clock), False
+        declared.pauses.add(self._sleep)
+
+    @property
+    def next_due(self) -> datetime | None:
+        """When `tick` has work next, by the store's clock. It may be in the past. `None`: there is no schedule."""
+        return _AT_ONCE if self._is_outdated else min((at for at, _ in self._due.values()), default=None)
+
+    @property
+    def _is_outdated(self) -> bool:
+        return self._changes_seen != self._declared.changes
+
+    async def refresh(self) -> None:
+        """Apply the program's new declarations, and read the schedules."""
+        changes = self._declared.changes
+        for name in sorted(self._declared.records.keys() - self._applied):
+            try:
+                await self._declared.apply(self._declared.records[name])
+            except ConfigurationError:
+                self._applied.add(name)  # a worker that runs already goes on with the others
+                raise
+            self._applied.add(name)
+        records = await self._declared.read_served()
+        self._due.clear()
+        for record in records:
+            self._remember(record)
+        self._changes_seen, self._read_at = changes, self._clock.monotonic()
+
+    async def tick(self) -> None:
+        """Tick each due schedule once. A schedule with more than 100 jobs to catch up on stays due."""
+        if self._is_outdated:
+            await self.refresh()
+        now = await self._store.now()
+        for record in [record for at, record in self._due.values() if at <= now]:
+            if not self._is_stopped:
+                await self._tick(record, now)
+
+    async def _tick(self, record: ScheduleRecord, now: datetime) -> None:
+        tick = plan_tick(record, self._declared.node, now)
+        recorded = await self._store.tick(tick)
+        if recorded is not None:
+            self._remember(replace(record, checked_until=tick.until))
+            for occurrence in recorded:
+                self._reporter.occurred(occurrence, record.call)
+            return
+        # Another worker has won, or the schedule was changed.
+        current = await self._store.schedule(record.name, self._declared.node)
+        del self._due[record.name]
+        if current is not None and self._declared.is_served(current):
+            self._remember(current)
+
+    def _remember(self, record: ScheduleRecord) -> None:
+        try:
+            due = next_tick(record, record.checked_until or self._clock.now())
+        except ScheduleError as error:  # for example a zone that only the host of the editor has
+            if record.name not in self._unreadable:
+                self._unreadable.add(record.name)
+                log.warning("this worker leaves out schedule %r: %s", record.name, error)
+        else:
+            self._due[record.name] = _AT_ONCE if record.checked_until is None else due, record
+
+    def stop(self) -> None:
+        """Begin no further tick, and let `run` return."""
+        self._is_stopped = True
+        self._sleep.end()
+
+    async def run(self, heartbeats: Heartbeats, heartbeat: timedelta) -> None:
+        """Tick until the stop. The heartbeats tell the store's time."""
+        refresh, back_off = HEARTBEATS_PER_REFRESH * heartbeat.total_seconds(), _FIRST_BACK_OFF_SECONDS
+        while not self._is_stopped:
+            try:
+                pause, back_off = await self._turn(heartbeats, refresh), _FIRST_BACK_OFF_SECONDS
+            except (StoreError, ConfigurationError) as error:
+                pause, back_off = back_off, min(2 * back_off, refresh)
+                if isinstance(error, ConfigurationError) or not heartbeats.fault:  # a long outage is in the log already
+                    log.warning("the worker could not tick its schedules, and goes on in %g s: %s", pause, error)
+            await self._sleep.pause(pause)
+
+    async def _turn(self, heartbeats: Heartbeats, refresh: float) -> float:
+        """Return the seconds until the next turn."""
+        if self._clock.monotonic() >= self._read_at + refresh:
+            await self.refresh()
+        if self._seconds_left(heartbeats) <= 0:
+            await self.tick()
+        left = min(self._seconds_left(heartbeats), self._read_at + refresh - self._clock.monotonic())
+        return left if left > 0 else _AGAIN_SECONDS
+
+    def _seconds_left(self, heartbeats: Heartbeats) -> float:
+        due = self.next_due
+        return inf if due is None else (due - heartbeats.store_time()).total_seconds()
