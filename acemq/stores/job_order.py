@@ -14,13 +14,13 @@ that due time. A store may leave these changes to its next fetches, if it has re
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator
 
 from acemq.errors import JobRefusedError
 from acemq.stores.job_values import FailureText, NewJob
 
 
-def stored_dependencies(jobs: Sequence[NewJob]) -> Iterator[str]:
+def stored_dependencies(jobs: Iterable[NewJob]) -> Iterator[str]:
     """Return the dependencies that must be in the store: all but those that come earlier in the batch."""
     earlier: set[str] = set()
     for job in jobs:

@@ -63,8 +63,8 @@ class WorkerSteps:
         rows: list[JobRow] = []
         keys: dict[tuple[str, str], str] = {}
         duplicates: dict[str, str] = {}
-        for job_id in stored_dependencies(jobs):
-            if data.find(job_id) is None and not repeated:
+        for job_id in stored_dependencies([job for job in jobs if data.find(job.id) is None] if repeated else jobs):
+            if data.find(job_id) is None:
                 raise unknown_dependency(job_id)
         for job in jobs:
             if repeated and data.find(job.id) is not None:

@@ -129,7 +129,7 @@ def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelRe
 def edit(tx: JobTransaction, edit: JobEdit, actor: Actor) -> JobRecord:
     j = tx.tables.jobs
     rows = tx.lock(sa.select(j).where(j.c.id == edit.id))
-    if not rows or rows[0]["state"] != PENDING:
+    if not rows or rows[0]["state"] > PENDING:
         raise StaleRevisionError(f"job {edit.id}", seen=edit.revision, found=None)
     row = rows[0]
     changes = edit_row(tx, row, edit, actor, "edit")

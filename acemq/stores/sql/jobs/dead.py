@@ -16,12 +16,11 @@ from acemq.stores.job_rules import (
     needs_inspection,
 )
 from acemq.stores.job_values import Acted, Actor, JobEdit, JobRecord, Place, Requeue
+from acemq.stores.sql.jobs import waits
 from acemq.stores.sql.jobs.controls import edit_row, write_audit
-from acemq.stores.sql.jobs.inserting import ensure_subqueues, take_key
+from acemq.stores.sql.jobs.inserting import ensure_subqueues, retake_key
 from acemq.stores.sql.jobs.rows import (
     DELAYED,
-    PENDING,
-    UNTIL_DONE,
     Row,
     Values,
     sorted_ids,
@@ -54,32 +53,30 @@ def edit_dead(tx: JobTransaction, edit: JobEdit, actor: Actor) -> JobRecord:
 def requeue(tx: JobTransaction, ids: Sequence[str], how: Requeue, actor: Actor) -> Acted:
     d = tx.tables.dead
     names = ("id", "queue", "task", "node", "rank_key", "reason", "abandoned", "retry_after_crash", "error")
-    columns = [d.c[name] for name in (*names, "dedupe_key", "dedupe_until")]
+    columns = [
+        d.c[name] for name in (*names, "dedupe_key", "dedupe_until", "created_at", "lock_key", "after_end", "awaited")
+    ]
     rows: dict[str, Row] = {}
     for chunk in chunks(sorted_ids(ids)):
         rows |= {row["id"]: row for row in tx.lock(sa.select(*columns).where(tx.by_id(d, chunk)).order_by(d.c.id))}
-    skipped: Counter[str] = Counter()
+    skipped = Counter({"gone": len(ids) - len(rows)})
     affected: list[str] = []
-    for job_id in ids:
-        row = rows.pop(job_id, None)
-        if row is None:
-            skipped["gone"] += 1
-        elif not how.inspected and needs_inspection(
+    found = [rows[job_id] for job_id in dict.fromkeys(ids) if job_id in rows]
+    # Each after its dependencies.
+    for row in sorted(found, key=lambda row: () if row["after_end"] is None else (row["created_at"], row["id"])):
+        if not how.inspected and needs_inspection(
             row["reason"], abandoned=row["abandoned"], retry_after_crash=row["retry_after_crash"]
         ):
             skipped["needs_inspection"] += 1
-        elif row["dedupe_until"] == UNTIL_DONE and not _has_key(tx, row):
+        elif waits.has_dead_dependency(tx, row):
+            skipped["dependency"] += 1
+        elif not retake_key(tx, row):
             skipped["key_held"] += 1
         else:
             spread = round(len(affected) / how.per_second * 1_000_000) if how.per_second else 0
             _requeue(tx, row, how, tx.now + to_microseconds(how.delay) + spread, actor)
-            affected.append(job_id)
+            affected.append(row["id"])
     return audited(partial(write_audit, tx, actor, "requeue"), Place.DEAD, ids, affected, skipped)
-
-
-def _has_key(tx: JobTransaction, row: Row) -> bool:
-    key = {"task": row["task"], "dedupe_key": row["dedupe_key"], "job_id": row["id"]}
-    return bool(take_key(tx, {**key, "until": UNTIL_DONE, "expires_at": None}) == row["id"])
 
 
 def _requeue(tx: JobTransaction, row: Row, how: Requeue, due: int, actor: Actor) -> None:
@@ -94,7 +91,8 @@ def _requeue(tx: JobTransaction, row: Row, how: Requeue, due: int, actor: Actor)
         "last_error": row["error"],
         "last_reason": row["reason"],
     }
-    more: Values = {"state": PENDING, "waiting": DELAYED if due > tx.now else 0}
+    waits.forget_deleted(tx, row)
+    more: Values = {"state": waits.come_back(tx, row), "waiting": DELAYED if due > tx.now else 0}
     ensure_subqueues(tx, [(row["queue"], row["task"], row["node"], rank_key)])
     tx.wakes.add(row["queue"])
     kept = [sa.literal(changes[name], j.c[name].type) if name in changes else d.c[name] for name in KEPT]
@@ -118,12 +116,13 @@ def purge(tx: JobTransaction, place: Place, ids: Sequence[str], actor: Actor) ->
 
 
 def delete_ended(tx: JobTransaction, table: sa.Table, ids: Sequence[str]) -> None:
-    """Delete jobs that have ended, with their attempts, tags, results and steps."""
+    """Delete jobs that have ended, with their attempts, tags, results, steps and waits."""
     for column in (
         table.c.id,
         tx.tables.attempts.c.job_id,
         tx.tables.tags.c.job_id,
         tx.tables.results.c.job_id,
         tx.tables.steps.c.job_id,
+        tx.tables.waits.c.job_id,
     ):
         tx.delete(column, ids)

@@ -28,7 +28,7 @@ End: TypeAlias = Literal["succeeded", "duplicate", "retried", "given_back", "sno
 
 DECIDING = (
     *("id", "queue", "task", "fence", "state", "attempt", "interruptions", "worker", "started_at", "eligible_since"),
-    *("max_attempts", "max_age", "retry_after_crash", "cancel_at", "due_at", "dedupe_key"),
+    *("max_attempts", "max_age", "retry_after_crash", "cancel_at", "due_at", "dedupe_key", "lock_key", "awaited"),
 )
 """Columns on which the end of a run depends."""
 
@@ -148,6 +148,11 @@ class Ends:
         ended = [row for rows in self._archived.values() for row in rows] + [row for row, _ in self._dead]
         free_keys(tx, [row["id"] for row in ended if row["dedupe_key"] is not None])
         tx.delete(j.c.id, (row["id"] for row in ended))
+        for row in ended:
+            if row["lock_key"] is not None:
+                tx.followups["lock"].add(row["lock_key"])
+            if row["awaited"]:
+                tx.followups["parent"].add(row["id"])
 
     def _to_pending(self) -> sa.Update:
         j = self._tx.tables.jobs

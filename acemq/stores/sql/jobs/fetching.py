@@ -17,6 +17,7 @@ import msgspec
 import sqlalchemy as sa
 
 from acemq.stores.job_values import FencedId, Fetched, FetchedJob, JobFetchRequest, RateLimit
+from acemq.stores.sql.jobs import followups
 from acemq.stores.sql.jobs.rates import allowance, queue_limit
 from acemq.stores.sql.jobs.rows import (
     FETCHED,
@@ -40,7 +41,7 @@ CLOSED, OPEN = 0, 1
 _KEY = ("queue", "task", "node", "rank_key")
 _FETCHED_COLUMNS = (
     *("id", "queue", "rank_key", "due_at", "created_at", "scheduled_for", *PERMIT_COLUMNS),
-    *("occurrence", "payload", "content_type", "headers", "tags", "created_by"),
+    *("occurrence", "payload", "content_type", "headers", "tags", "created_by", "after_ids"),
 )
 _order_in_queue = itemgetter("rank_key", "due_at", "created_at", "id")
 
@@ -60,7 +61,19 @@ class Subqueue(msgspec.Struct, frozen=True):
 
 
 def fetch(tx: JobTransaction, request: JobFetchRequest) -> Fetched:
-    subqueues, limits = open_subqueues(tx, request), _Limits(tx, request.most)
+    found = _read_subqueues(tx, request)
+    if not found[0]["has_followups"]:
+        return _fetch(tx, request, found)
+    has_more = followups.catch_up(tx)
+    done = _fetch(tx, request, _read_subqueues(tx, request))
+    soon = to_time(tx.now + followups.RETRY_MICROSECONDS)  # some may have met a locked row
+    return msgspec.structs.replace(
+        done, next_due=min(soon, done.next_due or soon), contended=done.contended or has_more
+    )
+
+
+def _fetch(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row]) -> Fetched:
+    subqueues, limits = _open_subqueues(tx, request, found), _Limits(tx, request.most)
     firsts = _first_jobs(tx, subqueues, 1)
     due_later = [row["due_at"] for row in firsts if row["due_at"] > tx.now]
     ready = [row["subqueue"] for row in firsts if row["due_at"] <= tx.now]
@@ -105,10 +118,14 @@ def in_order(rows: Sequence[Row], request: JobFetchRequest) -> list[Row]:
     )
 
 
-def open_subqueues(tx: JobTransaction, request: JobFetchRequest) -> list[Subqueue]:
+def _read_subqueues(tx: JobTransaction, request: JobFetchRequest) -> Sequence[Row]:
+    return tx.all(_select_subqueues(tx.tables), {"queues": request.queues, "node": request.node})
+
+
+def _open_subqueues(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row]) -> list[Subqueue]:
     """Return the sub-queues from which the worker may fetch."""
     made: list[Subqueue] = []
-    for row in tx.all(_select_subqueues(tx.tables), {"queues": request.queues, "node": request.node}):
+    for row in found:
         half_open = row["state"] == OPEN and row["until"] is not None and row["until"] <= tx.now
         if row["task"] in request.tasks and (not row["state"] or half_open) and row["cap"] != 0:
             key = (row["queue"], row["task"], row["node"], row["rank_key"])
@@ -165,13 +182,16 @@ def _keys(subqueues: Sequence[Subqueue]) -> Values:
 
 @lru_cache(maxsize=8)
 def _select_subqueues(tables: JobTables) -> sa.Executable:
+    """Returns one row at least, which also says whether follow-ups are stored."""
     s, q, b = tables.subqueues, tables.queues, tables.breakers
-    return (
+    one = sa.select(sa.select(tables.followups.c.at).exists().label("has_followups")).subquery()
+    found = (
         sa.select(s, q.c.cap, q.c.rate_starts, q.c.rate_per, b.c.state, b.c.until, b.c.generation, b.c.probes)
         .select_from(s.outerjoin(q, q.c.name == s.c.queue).outerjoin(b, b.c.task == s.c.task))
         .where(s.c.queue.in_(sa.bindparam("queues")), (s.c.node == "") | (s.c.node == sa.bindparam("node")))
         .where(q.c.paused_at.is_(None))
-    )
+    ).subquery()
+    return sa.select(one, found).outerjoin_from(one, found, sa.true())
 
 
 @lru_cache(maxsize=128)

@@ -8,13 +8,17 @@ from collections.abc import Iterable, Sequence
 import sqlalchemy as sa
 
 from acemq.stores.job_values import Inserted, NewJob, Until
-from acemq.stores.sql.jobs.rows import UNTIL_STARTED, Values, dedupe_until, new_row, to_microseconds
+from acemq.stores.sql.jobs import waits
+from acemq.stores.sql.jobs.rows import UNTIL_DONE, UNTIL_STARTED, Row, Values, dedupe_until, new_row, to_microseconds
 from acemq.stores.sql.jobs.tables import MYSQL
 from acemq.stores.sql.jobs.transaction import JobTransaction, chunks
 
 
 def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -> list[Inserted]:
     there = stored_ids(tx, [job.id for job in jobs]) if repeated else set[str]()
+    is_ordered = any(job.lock is not None or job.after for job in jobs)
+    # Before any write, since a caller may commit in spite of the error.
+    dependencies = waits.check_dependencies(tx, jobs, there) if is_ordered else {}
     owners = _take_keys(tx, [job for job in jobs if job.dedupe is not None and job.id not in there])
     rows: list[Values] = []
     for job in jobs:
@@ -22,6 +26,8 @@ def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -
             rows.append(new_row(job, tx.now))
             there.add(job.id)  # a batch may name one twice
     ensure_subqueues(tx, {(row["queue"], row["task"], row["node"], row["rank_key"]) for row in rows})
+    if is_ordered:
+        waits.link(tx, jobs, rows, dependencies, owners)
     stored = {row["id"] for row in rows}
     tags = [{"tag": tag, "job_id": job.id} for job in jobs if job.id in stored for tag in set(job.tags)]
     for chunk in chunks(rows):
@@ -74,6 +80,12 @@ def _key_row(job: NewJob, now: int) -> Values:
         "until": dedupe_until(job),
         "expires_at": None if isinstance(until, Until) else now + to_microseconds(until),
     }
+
+
+def retake_key(tx: JobTransaction, dead: Row) -> bool:
+    """Take the dedupe key that a dead job needs to come back. `False`: another job has it."""
+    key = {"task": dead["task"], "dedupe_key": dead["dedupe_key"], "job_id": dead["id"], "until": UNTIL_DONE}
+    return bool(dead["dedupe_until"] != UNTIL_DONE or take_key(tx, {**key, "expires_at": None}) == dead["id"])
 
 
 def take_key(tx: JobTransaction, row: Values) -> str:

@@ -31,8 +31,10 @@ from acemq.stores.sql.jobs.rates import RateHolds, queue_rate
 from acemq.stores.sql.jobs.reading import records
 from acemq.stores.sql.jobs.rows import (
     FETCHED,
+    LOCKED,
     PENDING,
     STATES,
+    WAITING,
     Row,
     maybe_time,
     to_microseconds,
@@ -131,6 +133,8 @@ def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.Col
 
 def _has_state(table: sa.Table, place: Place, state: JobState) -> sa.ColumnElement[bool]:
     if place is Place.ACTIVE:
+        if state is JobState.PENDING:
+            return table.c.state <= PENDING
         numbers = {of: number for number, of in STATES.items()}
         return table.c.state == numbers[state] if state in numbers else sa.false()
     is_there = state is (JobState.DEAD if place is Place.DEAD else JobState.SUCCEEDED)
@@ -159,16 +163,23 @@ def queues(tx: JobTransaction) -> list[QueueView]:
     ).order_by(names.c.name)
     rows = tx.all(known.outerjoin_from(names, q, q.c.name == names.c.name))
     for row in rows:
-        counts[row["name"]][PENDING] = _count_pending(tx, row["name"])
+        counts[row["name"]] |= _count_pending(tx, row["name"])
     return [_queue_view(row, counts[row["name"]], free, held) for row in rows]
 
 
-def _count_pending(tx: JobTransaction, queue: str) -> int:
+def _count_pending(tx: JobTransaction, queue: str) -> dict[int, int]:
+    """Return the counts by state. That of `PENDING` includes the blocked jobs."""
     c = tx.tables.jobs.c
     pending = sa.select(c.task).where(c.state == sa.literal_column(str(PENDING)), c.queue == queue)
     # In the order of the index. Otherwise PostgreSQL may search the table for them.
-    some = pending.order_by(c.task, c.node, c.rank_key, c.due_at).limit(MAX_COUNTED_JOBS + 1).subquery()
-    return tx.connection.execute(sa.select(sa.func.count()).select_from(some)).scalar_one()
+    pending = pending.order_by(c.task, c.node, c.rank_key, c.due_at)
+    blocked = sa.select(c.task).where(c.state < sa.literal_column("0"), c.queue == queue).order_by(c.task)
+    counts = (
+        sa.select(sa.func.count()).select_from(each.limit(MAX_COUNTED_JOBS + 1).subquery()).scalar_subquery()
+        for each in (pending, blocked.where(c.state == LOCKED), blocked.where(c.state == WAITING))
+    )
+    free, locked, waiting = tx.connection.execute(sa.select(*counts)).one()
+    return {PENDING: free + locked + waiting, LOCKED: locked, WAITING: waiting}
 
 
 def _queue_view(
@@ -178,6 +189,8 @@ def _queue_view(
     return QueueView(
         name=name,
         pending=min(counts[PENDING], MAX_COUNTED_JOBS),
+        locked=min(counts[LOCKED], MAX_COUNTED_JOBS),
+        waiting=min(counts[WAITING], MAX_COUNTED_JOBS),
         is_exact=counts[PENDING] <= MAX_COUNTED_JOBS,
         fetched=counts.get(FETCHED, 0),
         running=counts.get(2, 0),

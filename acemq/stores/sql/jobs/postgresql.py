@@ -69,7 +69,7 @@ class FastSteps:
         end = 0
         for _, alike in groupby(jobs, _kind_of):
             begin, end = end, end + len(list(alike))
-            if jobs[begin].dedupe is not None:
+            if jobs[begin].dedupe is not None or jobs[begin].lock is not None or jobs[begin].after:
                 return None
             kinds.append({"first": begin + 1, "last": end, **_common_values(jobs[begin])})
         ids, payloads = [job.id for job in jobs], [job.payload for job in jobs]
@@ -94,7 +94,7 @@ class FastSteps:
             generations = msgspec.json.decode(first["generations"] or "{}")
             jobs = tuple([to_fetched(row, generations.get(row["task"]), row["is_started"]) for row in taken])
             return Fetched(jobs=jobs, now=to_time(first["now"]))
-        if first["is_limited"] or first["ready"] > 1:  # the chosen jobs were locked, and must not hide others
+        if first["is_declined"] or first["ready"] > 1:  # the chosen jobs were locked, and must not hide others
             return None
         if bookmarks:
             return await self.fetch(now, request)
@@ -112,17 +112,20 @@ class FastSteps:
         ((started,),) = await self._fetching.fetch(self._start, now, *map(_array, _columns(rows, 6)))
         return [True] * started if started == len(starts) else None
 
-    async def settle(self, now: int | None, outcomes: Sequence[JobOutcome]) -> list[bool] | None:
+    async def settle(self, now: int | None, outcomes: Sequence[JobOutcome]) -> list[bool | None]:
+        """`None` for each outcome that is left to the general step."""
         if not all(
             type(each) is Succeed and not (each.completed or each.duplicate_of or each.note or each.result)
             for each in outcomes
         ):
-            return None
+            return [None] * len(outcomes)
         # In order. Otherwise a heartbeat and a settlement would wait for each other.
         runs = sorted([(each.job.id, each.job.fence, place) for place, each in enumerate(outcomes)])
         ids, fences, places = _columns(runs, 3)
-        ((numbers,),) = await self._settling.fetch(self._succeed, now, _array(ids), _array(fences), self._stripe)
-        written = [False] * len(outcomes)
+        ((numbers, has_more),) = await self._settling.fetch(
+            self._succeed, now, _array(ids), _array(fences), self._stripe, len(ids)
+        )
+        written: list[bool | None] = [None if has_more else False] * len(outcomes)
         for number in numbers:
             written[places[number - 1]] = True
         return written

@@ -56,6 +56,7 @@ WITH open AS MATERIALIZED (
   WHERE s.queue = ANY ($2::text[]) AND s.task = ANY ($3::text[]) AND s.node IN ('', $4) AND q.paused_at IS NULL
     AND q.cap IS DISTINCT FROM 0 AND (coalesce(b.state, 0) = 0 OR b.until <= {_NOW})),
 ready AS MATERIALIZED (SELECT o.* FROM open o, LATERAL (SELECT FROM {_DUE} LIMIT 1) j),
+declined AS MATERIALIZED (SELECT FROM ready WHERE is_limited UNION ALL (SELECT FROM {{followups}} ORDER BY at LIMIT 1)),
 chosen AS MATERIALIZED (
   SELECT subqueue FROM ready o, LATERAL (SELECT due_at, created_at, id FROM {_DUE} LIMIT $6) j
   ORDER BY rank_key, row_number() OVER (PARTITION BY rank_key, queue ORDER BY due_at, created_at, id),
@@ -75,18 +76,19 @@ taken AS (
       LIMIT CASE (SELECT count(*) FROM ready) WHEN 1 THEN $6
         ELSE (SELECT count(*) FROM chosen WHERE subqueue = o.subqueue) END
       FOR UPDATE SKIP LOCKED) j
-    WHERE NOT EXISTS (SELECT FROM ready WHERE is_limited)))
+    WHERE NOT EXISTS (SELECT FROM declined)))
   RETURNING id, fence, task, queue, node, rank_key, max_attempts, due_at, created_at, scheduled_for,
     state = 2 AS is_started, attempt - (state = 2)::int AS attempt,
-    occurrence, payload, content_type, headers, tags, created_by)
+    occurrence, payload, content_type, headers, tags, created_by, after_ids)
 SELECT taken.*, {_NOW} AS now, (SELECT count(*) FROM ready) AS ready,
-  (SELECT bool_or(is_limited) FROM ready) AS is_limited,
+  EXISTS (SELECT FROM declined) AS is_declined,
   (SELECT json_object_agg(task, generation)::text FROM ready WHERE generation IS NOT NULL) AS generations,
   CASE WHEN id IS NULL THEN (
     SELECT min((SELECT due_at FROM {_PENDING} AND due_at > {_NOW} ORDER BY due_at LIMIT 1)) FROM open o) END AS next_due
 FROM (SELECT) one LEFT JOIN taken ON true"""
 """Returns one row at least. It takes nothing if a cap or a half-open breaker limits a sub-queue with due jobs: the
 count of running jobs needs a snapshot from after the lock. A rate limit has the same effect; `$13` has its tasks.
+So have stored follow-ups, which the general fetch handles.
 
 `$5` says where to begin in each sub-queue. A row that changed before it was locked is missed, and fetched next time."""
 
@@ -108,7 +110,7 @@ SELECT count(*) FROM started"""
 SUCCEED = f"""
 WITH gone AS (
   DELETE FROM {{jobs}} j USING unnest($2::text::text[], $3::text::bigint[]) WITH ORDINALITY AS b (id, fence, number)
-  WHERE {_IS_RUN} AND j.state + 0 = 2
+  WHERE {_IS_RUN} AND j.state + 0 = 2 AND j.lock_key IS NULL AND j.awaited IS NULL
   RETURNING number, greatest(0, {_NOW} - started_at) AS duration, j.*),
 freed AS (DELETE FROM {{dedupe_keys}} WHERE job_id = ANY (ARRAY(SELECT id FROM gone WHERE dedupe_until = 0))),
 counted AS (
@@ -120,5 +122,8 @@ counted AS (
 archived AS (
   INSERT INTO {{done}} ({", ".join(KEPT)}, finished_at, duration, outcome)
   SELECT {", ".join(KEPT)}, {_NOW}, duration, 'succeeded' FROM gone)
-SELECT ARRAY(SELECT number FROM gone)"""
-"""Returns the numbers of the archived runs, from 1."""
+SELECT ARRAY(SELECT number FROM gone), (SELECT count(*) FROM gone) < $5 AND (SELECT count(*) FROM gone) < (
+  SELECT count(*) FROM {{jobs}} WHERE id = ANY ($2::text::text[]))"""
+"""Returns the numbers of the archived runs, from 1, and whether others of the `$5` jobs are still active.
+
+It leaves out jobs with a lock or with dependants. What follows their end needs a snapshot from after the row's lock."""

@@ -13,7 +13,7 @@ from acemq.stores.job_values import AttemptRecord, DeadReason, JobRecord, JobVie
 from acemq.stores.sql.jobs.ending import ATTEMPTS_KEPT
 from acemq.stores.sql.jobs.fetching import CLOSED
 from acemq.stores.sql.jobs.rates import RateHolds
-from acemq.stores.sql.jobs.rows import BUSY, PENDING, RETRYING, Row, maybe_time, to_record, to_time
+from acemq.stores.sql.jobs.rows import BUSY, LOCKED, PENDING, RETRYING, Row, maybe_time, to_record, to_time
 from acemq.stores.sql.jobs.transaction import JobTransaction
 
 _WAITING = {BUSY: JobView.BUSY, RETRYING: JobView.RETRYING}
@@ -59,7 +59,7 @@ def records(tx: JobTransaction, place: Place, rows: Sequence[Row]) -> list[JobRe
     if place is not Place.ACTIVE:
         return [to_record(place, row) for row in rows]
     views = _Views(tx)
-    return [to_record(place, row, *(views.of(row) if row["state"] == PENDING else (None, None))) for row in rows]
+    return [to_record(place, row, *(views.of(row) if row["state"] <= PENDING else (None, None))) for row in rows]
 
 
 class _Views:
@@ -71,6 +71,8 @@ class _Views:
 
     def of(self, row: Row) -> tuple[JobView, datetime | None]:
         """Return why the job does not run, and until when. Of several reasons, the first counts."""
+        if row["state"] < PENDING:
+            return JobView.LOCKED if row["state"] == LOCKED else JobView.WAITING, None
         if row["due_at"] > self._tx.now:
             return _WAITING.get(row["waiting"], JobView.DELAYED), to_time(row["due_at"])
         paused, held, workers = self._read()

@@ -25,6 +25,8 @@ from acemq.stores.job_values import (
 )
 
 PENDING, FETCHED, RUNNING = 0, 1, 2
+LOCKED, WAITING = -1, -2
+"""States of a pending job that is blocked: behind a lock, or by a dependency."""
 DELAYED, RETRYING, BUSY = 1, 2, 3
 """Why a pending job is due later: the column `waiting`. 0: for no reason of its own."""
 UNTIL_DONE, UNTIL_STARTED, FOR_A_TIME = 0, 1, 2
@@ -137,6 +139,7 @@ def to_fetched(row: Row, breaker: int | None, is_started: bool = False) -> Fetch
         headers=to_headers(row["headers"]),
         tags=to_tags(row["tags"]),
         created_by=row["created_by"],
+        after=to_tags(row["after_ids"]),
         breaker=breaker,
         is_started=is_started,
     )
@@ -175,6 +178,9 @@ def to_record(place: Place, row: Row, view: JobView | None = None, until: dateti
         max_age=None if row["max_age"] is None else timedelta(microseconds=row["max_age"]),
         retry_after_crash=bool(row["retry_after_crash"]),
         cancel_requested_by=row["cancel_by"],
+        lock=row["lock_key"],
+        after=to_tags(row["after_ids"]),
+        after_end=bool(row["after_end"]),
         tags=to_tags(row["tags"]),
         headers=to_headers(row["headers"]),
     )

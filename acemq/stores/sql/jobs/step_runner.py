@@ -19,6 +19,7 @@ from acemq._sql.joining import AsyncTransaction, CallerTransactions, SyncTransac
 from acemq._sql.sqlite_file import Durability, SqliteFile
 from acemq.clock import Clock
 from acemq.errors import AcemqError, ConfigurationError, StoreUnavailableError
+from acemq.stores.sql.jobs import followups
 from acemq.stores.sql.jobs import schema as versions
 from acemq.stores.sql.jobs.caller_check import CallerCheck
 from acemq.stores.sql.jobs.connecting import check_server
@@ -136,9 +137,13 @@ class Runner:
         self.notifications.changes.notify(wakes)
         return result
 
-    def _work(self, work: Callable[[JobTransaction], R], connection: sa.Connection) -> tuple[R, set[str]]:
-        tx = JobTransaction(connection, self.tables, self.given_now())
+    def _work(
+        self, work: Callable[[JobTransaction], R], connection: sa.Connection, *, is_callers: bool = False
+    ) -> tuple[R, set[str]]:
+        tx = JobTransaction(connection, self.tables, self.given_now(), is_callers=is_callers)
         result = work(tx)
+        if tx.followups:
+            followups.conclude(tx)
         self.notifications.send(tx)
         return result, tx.wakes
 
@@ -182,7 +187,7 @@ class Runner:
         self, work: Callable[[JobTransaction], R], connection: sa.Connection, session: Session | None
     ) -> R:
         self._caller_check.prepare(connection)
-        result, wakes = self._work(work, connection)
+        result, wakes = self._work(work, connection, is_callers=True)
         if wakes:
             self.notifications.commits.notify_after_commit(session or connection)
         return result

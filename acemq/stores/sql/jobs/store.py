@@ -192,8 +192,13 @@ class DbJobStore(Operating, DbSchedules):
 
     async def settle(self, outcomes: Sequence[JobOutcome]) -> list[bool]:
         fast = self._runner.fast if outcomes else None
-        done = None if fast is None else await self._runner.run_fast(partial(fast.settle, outcomes=outcomes))
-        settled = await self._runner.run(partial(settling.settle, outcomes=outcomes)) if done is None else done
+        if fast is None:
+            settled = await self._runner.run(partial(settling.settle, outcomes=outcomes))
+        else:
+            done = await self._runner.run_fast(partial(fast.settle, outcomes=outcomes))
+            left = [outcome for outcome, each in zip(outcomes, done, strict=True) if each is None]
+            rest = iter(await self._runner.run(partial(settling.settle, outcomes=left)) if left else ())
+            settled = [next(rest) if each is None else each for each in done]
         self._notifications.wake()  # a cap or a half-open breaker has room again
         return settled
 

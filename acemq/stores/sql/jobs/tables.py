@@ -229,6 +229,7 @@ class JobTables:
             "leased": (c.state > 0, c.queue, c.task),
             "cancelled": (c.cancel_at.is_not(None), c.worker),
             "blocked": (c.state < 0, c.lock_key, c.created_at, c.id),
+            "blocked_in": (c.state < 0, c.queue, c.state, c.task),
             "scheduled": (c.schedule.is_not(None), c.schedule, c.scope),
         }
         for name, (where, *columns_) in partial.items():

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import time
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import islice
-from typing import Any, TypeVar, cast
+from typing import Any, Literal, TypeAlias, TypeVar, cast
 
 import sqlalchemy as sa
 from sqlalchemy.dialects import mysql, postgresql, sqlite
@@ -16,6 +17,8 @@ from acemq.stores.sql.jobs.rows import Row, Values, to_text
 from acemq.stores.sql.jobs.tables import MYSQL, JobTables
 
 T = TypeVar("T")
+Followup: TypeAlias = Literal["lock", "parent", "dependant"]
+"""What has to be looked at: a lock, the waits for a job, or the waits of a job."""
 
 ROWS_PER_STATEMENT = 999
 """Databases limit the parameters of a statement. MariaDB turns a list of 1,000 into a join."""
@@ -26,12 +29,17 @@ _BY_PRIMARY_KEY = "FORCE INDEX (PRIMARY)"
 class JobTransaction:
     """Runs statements on a connection that is in a transaction. Whoever began that ends it."""
 
-    def __init__(self, connection: sa.Connection, tables: JobTables, now: int | None) -> None:
+    def __init__(
+        self, connection: sa.Connection, tables: JobTables, now: int | None, *, is_callers: bool = False
+    ) -> None:
         """`now`: the time, unless that of the database counts."""
         self.connection, self.tables = connection, tables
         self.dialect = connection.dialect.name
         self.wakes: set[str] = set()
         """Queues whose workers are to fetch after the commit."""
+        self.followups: defaultdict[Followup, set[str]] = defaultdict(set)
+        self.is_callers = is_callers
+        """Whether the application has begun the transaction."""
         self._given_now = now
 
     @cached_property

@@ -14,10 +14,12 @@ from __future__ import annotations
 from acemq.testing.conformance.jobs.breakers_and_claims import KeyScenarios
 from acemq.testing.conformance.jobs.controls import ControlScenarios
 from acemq.testing.conformance.jobs.dead import DeadJobScenarios
+from acemq.testing.conformance.jobs.dependencies import DependencyScenarios
 from acemq.testing.conformance.jobs.enqueueing import EnqueueScenarios
 from acemq.testing.conformance.jobs.fencing import FencingScenarios
 from acemq.testing.conformance.jobs.fetching import FetchScenarios
 from acemq.testing.conformance.jobs.interruptions import FailureScenarios
+from acemq.testing.conformance.jobs.locks import JobLockScenarios
 from acemq.testing.conformance.jobs.lost_workers import LostWorkerScenarios
 from acemq.testing.conformance.jobs.random_steps import RandomScenarios
 from acemq.testing.conformance.jobs.reading import ReadingScenarios
@@ -34,6 +36,8 @@ class JobStoreConformance(
     ControlScenarios,
     DeadJobScenarios,
     KeyScenarios,
+    JobLockScenarios,
+    DependencyScenarios,
     ReadingScenarios,
     RetentionScenarios,
     RandomScenarios,

@@ -1,0 +1,101 @@
+"""Writes what a new or requeued job waits for."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+
+import sqlalchemy as sa
+
+from acemq.stores.job_order import stored_dependencies, unknown_dependency
+from acemq.stores.job_values import NewJob, Place
+from acemq.stores.sql.jobs.rows import LOCKED, PENDING, WAITING, Row, Values, to_text
+from acemq.stores.sql.jobs.transaction import JobTransaction, chunks
+
+
+def find_jobs(tx: JobTransaction, ids: Iterable[str]) -> dict[str, Row]:
+    """Return place and creation time of those that are in the store. One statement sees a job that moves once."""
+    places = {Place.ACTIVE: tx.tables.jobs, Place.ARCHIVE: tx.tables.done, Place.DEAD: tx.tables.dead}
+    found: dict[str, Row] = {}
+    for chunk in chunks(ids):
+        parts = (
+            sa.select(t.c.id, t.c.created_at, sa.literal_column(f"'{place}'", sa.Text).label("place")).where(
+                tx.by_id(t, chunk)
+            )
+            for place, t in places.items()
+        )
+        found |= {row["id"]: row for row in tx.all(sa.union_all(*parts))}
+    return found
+
+
+def check_dependencies(tx: JobTransaction, jobs: Sequence[NewJob], stored: set[str]) -> dict[str, Row]:
+    """Return the stored jobs that new ones name. Raises `JobRefusedError` for one that is missing."""
+    named = set(stored_dependencies(job for job in jobs if job.id not in stored))
+    found = find_jobs(tx, named)
+    if (missing := named - found.keys()) and not _may_miss_jobs(tx):
+        raise unknown_dependency(min(missing))
+    return found
+
+
+def _may_miss_jobs(tx: JobTransaction) -> bool:
+    """Whether the transaction reads from a snapshot. The follow-up then finds out whether a dependency exists."""
+    return tx.is_callers and tx.dialect != "sqlite" and tx.connection.get_isolation_level() != "READ COMMITTED"
+
+
+def link(
+    tx: JobTransaction,
+    jobs: Sequence[NewJob],
+    rows: Sequence[Values],
+    found: Mapping[str, Row],
+    owners: Mapping[str, str],
+) -> None:
+    """Block the rows of a batch, before they are stored. `owners`: which job has the dedupe key of which."""
+    known: dict[str, Row] = {**found, **{row["id"]: row for row in rows}}
+    known |= find_jobs(tx, set(owners.values()) - known.keys())
+    waits: list[Values] = []
+    by_id = {job.id: job for job in jobs}
+    for row in rows:
+        job = by_id[row["id"]]
+        after = list(dict.fromkeys(owners.get(each, each) for each in job.after))
+        unmet = [each for each in after if each not in known or known[each].get("place") != Place.ARCHIVE]
+        for each in unmet:
+            waits.append({"job_id": row["id"], "parent": each, "failed": 0})
+            tx.followups["parent"].add(each)
+            if each in known:  # the clock may have gone back
+                row["created_at"] = max(row["created_at"], known[each]["created_at"] + (each > row["id"]))
+        row.update(lock_key=job.lock, after_ids=to_text(after), after_end=int(job.after_end) if after else None)
+        row["state"] = WAITING if unmet else join_lock(tx, row)
+    tx.insert_missing(tx.tables.waits, waits)
+
+
+def join_lock(tx: JobTransaction, row: Row) -> int:
+    """Return the state of a job that waits for no dependency."""
+    if row["lock_key"] is None:
+        return PENDING
+    tx.followups["lock"].add(row["lock_key"])
+    return LOCKED
+
+
+def has_dead_dependency(tx: JobTransaction, row: Row) -> bool:
+    if row["after_end"] != 0:  # null without dependencies
+        return False
+    w, d = tx.tables.waits, tx.tables.dead
+    dead = sa.select(d.c.id).join_from(w, d, d.c.id == w.c.parent).where(w.c.job_id == row["id"])
+    return tx.first(dead.limit(1)) is not None
+
+
+def forget_deleted(tx: JobTransaction, row: Row) -> None:
+    """Let a job no longer wait for the dependencies that were deleted."""
+    if row["after_end"] is not None:
+        w = tx.tables.waits
+        parents = set(tx.connection.scalars(sa.select(w.c.parent).where(w.c.job_id == row["id"])))
+        tx.delete_each(w, [{"job_id": row["id"], "parent": each} for each in parents - find_jobs(tx, parents).keys()])
+
+
+def come_back(tx: JobTransaction, row: Row) -> int:
+    """Return the state in which a dead job becomes active again."""
+    if row["awaited"]:
+        tx.followups["parent"].add(row["id"])
+    if row["after_end"] is None:
+        return join_lock(tx, row)
+    tx.followups["dependant"].add(row["id"])
+    return WAITING
