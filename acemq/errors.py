@@ -41,6 +41,8 @@ AcemqError
 │   ├── UnknownTaskError                this program has no such task        .task
 │   ├── UnknownQueueError               no job and no worker has used it     .queue
 │   ├── StaleRevisionError              changed by another caller since      .seen .found
+│   ├── JobFailedError                  the job is dead, and has no result   .job_id .reason
+│   ├── UnreadableResultError           a stored result does not decode
 │   ├── JobStoppedError                 the job is to stop: raised in it     .reason
 │   └── ThrottledError                  handlers raise it: try again then    .retry_after
 ├── StoreError
@@ -80,6 +82,7 @@ __all__ = [
     "HandlerTypeError",
     "IdempotencyConflictError",
     "JobError",
+    "JobFailedError",
     "JobRefusedError",
     "JobStoppedError",
     "LeaseLostError",
@@ -108,6 +111,7 @@ __all__ = [
     "TopologyError",
     "UnknownQueueError",
     "UnknownTaskError",
+    "UnreadableResultError",
     "UnroutableError",
     "WrongDatabaseError",
 ]
@@ -470,6 +474,19 @@ class StaleRevisionError(JobError):
         self.what, self.seen, self.found = what, seen, found
         now = "it cannot be changed any more" if found is None else f"it has revision {found} now"
         super().__init__(f"{what} was changed after revision {seen}: {now}; read it again")
+
+
+class JobFailedError(JobError):
+    """The job whose result was asked for is dead. `reason` is its `DeadReason`."""
+
+    def __init__(self, job_id: str, reason: str, last_error: str | None = None) -> None:
+        self.job_id, self.reason = job_id, reason
+        detail = f": {last_error}" if last_error else ""
+        super().__init__(f"job {job_id} is dead ({reason}){detail}; it has no result unless it is requeued")
+
+
+class UnreadableResultError(JobError, FatalError):
+    """The result of a job or step does not decode. In a handler, it makes the job dead with the reason `unreadable`."""
 
 
 class JobStoppedError(JobError):

@@ -38,7 +38,7 @@ SUBJECTS = {
     "outbox": "Outbox BoundOutbox BoundSyncOutbox OutboxRelay RelayCounters RelayState RelaySweep UnitOfWork",
     "jobs": "Jobs Task ConfiguredTask Register JobHandle Dedupe Until JobContext current_job CancelReason Failure "
     "JobIdempotency Breaker Middleware Worker WorkerOptions WorkerDrainResult Call JobRecord JobState CancelResult "
-    "JobLimits Retention BlockingJobs",
+    "JobLimits Rate Retention BlockingJobs",
     "job-operations": "Misfire Overlap Scope Schedules ScheduleRecord ScheduledCall Occurrence Cron "
     "DeadJobs DeadReason Fault Acted Queues QueueView Breakers BreakerState WorkerReader "
     "WorkerRecord JobReader Place JobFilter JobView Page Cursor Count Lag Point AttemptRecord JobEvent "

@@ -64,6 +64,9 @@ ERRORS = {
     "names.",
     "TaskDefinitionError": "The function cannot be a task, or another task has its name. Correct what the text names.",
     "WrongDatabaseError": "The transaction and the job store are on different databases. Use the same engine for both.",
+    "JobFailedError": "The job is dead, so it has no result. The text has the reason and the last error.",
+    "UnreadableResultError": "A stored result does not fit the return annotation of its function. Correct the "
+    "annotation, then requeue the job.",
     "JobStoppedError": "The job was told to stop while its function ran. The text has the reason.",
     "StaleRevisionError": "The job or the queue has changed since the program read it. Read it again.",
     "ThrottledError": "Another service limits the rate of its calls. The job runs again after the time in the text.",

@@ -87,19 +87,11 @@ class Arguments:
             self._reader.read(body, content_type)
         except DecodeError as error:
             raise JobRefusedError("arguments", list(arguments), f"do not fit task {self._task!r}: {error}") from error
-        try:
-            if 0 not in body:  # a database cannot store NUL in a text
-                return body.decode(), content_type
-        except UnicodeDecodeError:
-            pass
-        return base64.b64encode(body).decode(), content_type + _BASE64
+        return to_stored(body, content_type)
 
     def decode(self, payload: str, content_type: str) -> dict[str, object]:
         """Return the arguments by name. Raises `DecodeError` if they do not fit the function."""
-        if content_type.endswith(_BASE64):
-            body, content_type = _from_base64(payload), content_type.removesuffix(_BASE64)
-        else:
-            body = payload.encode(errors="surrogatepass")
+        body, content_type = from_stored(payload, content_type)
         read = self._reader.read(body, content_type)
         arguments = msgspec.structs.asdict(read)
         for name in self._optional:
@@ -166,8 +158,20 @@ def _reader_of(parameters: Iterable[inspect.Parameter], codecs: Codecs) -> Reade
     return Reader(codecs, into)
 
 
-def _from_base64(text: str) -> bytes:
+def to_stored(body: bytes, content_type: str) -> tuple[str, str]:
+    """Return the output of a codec as text, and the content type of that text."""
     try:
-        return base64.b64decode(text, validate=True)
+        if 0 not in body:  # a database cannot store NUL in a text
+            return body.decode(), content_type
+    except UnicodeDecodeError:
+        pass
+    return base64.b64encode(body).decode(), content_type + _BASE64
+
+
+def from_stored(payload: str, content_type: str) -> tuple[bytes, str]:
+    if not content_type.endswith(_BASE64):
+        return payload.encode(errors="surrogatepass"), content_type
+    try:
+        return base64.b64decode(payload, validate=True), content_type.removesuffix(_BASE64)
     except ValueError as error:
-        raise DecodeError(f"the arguments are no base64: {error}") from error
+        raise DecodeError(f"the payload is not base64: {error}") from error

@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import inspect
+from collections.abc import Awaitable, Callable, Generator, Mapping
+from contextlib import contextmanager
 from contextvars import ContextVar
 from datetime import datetime
 from enum import StrEnum
+from functools import partial
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, ParamSpec, Protocol, TypeVar, overload
 
-from acemq.errors import ConfigurationError, JobStoppedError
+from msgspec import UNSET
+
+from acemq.consuming.annotations import is_async
+from acemq.errors import ConfigurationError, FatalError, JobRefusedError, JobStoppedError
 from acemq.jobs.ids import new_job_id
-from acemq.jobs.limits import NOTE_LIMIT, check_kind, cut
-from acemq.stores.job_values import FencedId, FetchedJob, Progress
+from acemq.jobs.limits import NOTE_LIMIT, check_kind, check_text, cut
+from acemq.stores.job_values import STEP_NAME_LIMIT, FencedId, FetchedJob, Progress
 
 if TYPE_CHECKING:
     from sqlalchemy import Connection
@@ -20,6 +26,11 @@ if TYPE_CHECKING:
     from sqlalchemy.orm import Session
 
     from acemq.jobs.task import Task
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+_CURRENT_STEP: ContextVar[str | None] = ContextVar("acemq_current_step", default=None)
 
 
 class CancelReason(StrEnum):
@@ -32,6 +43,11 @@ class CancelReason(StrEnum):
     LEASE_LOST = "lease_lost"
 
 
+class StepControl(Protocol):
+    async def run(self, name: str, call: Callable[[], Any]) -> Any: ...
+    def run_sync(self, name: str, call: Callable[[], Any]) -> Any: ...
+
+
 class RunControl(Protocol):
     """What a context needs of the worker."""
 
@@ -41,9 +57,11 @@ class RunControl(Protocol):
 
     @property
     def has_lease(self) -> bool: ...
+    @property
+    def steps(self) -> StepControl: ...
     def report_progress(self, progress: Progress) -> None: ...
-    async def finish_in(self, within: AsyncSession | AsyncConnection) -> None: ...
-    def finish_in_sync(self, within: Session | Connection) -> None: ...
+    async def finish_in(self, within: AsyncSession | AsyncConnection, result: object) -> None: ...
+    def finish_in_sync(self, within: Session | Connection, result: object) -> None: ...
 
 
 class JobContext:
@@ -143,19 +161,87 @@ class JobContext:
             check_kind("note", note, str)
         self._run.report_progress(Progress(None if percent is None else int(percent), note and cut(note, NOTE_LIMIT)))
 
-    async def finish_in(self, within: AsyncSession | AsyncConnection) -> None:
+    @overload
+    async def step(self, name: str, call: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
+    @overload
+    async def step(self, name: str, call: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T: ...
+    async def step(self, name: str, call: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+        """Make a call, and record its result. A later attempt of this job gets that result without the call.
+
+        `name` is unique within the job. The result has at most 64 KiB, and is decoded by the return annotation of
+        `call`. A plain function runs in a thread. Raises `LeaseLostError` if another worker has the job.
+        """
+        with _within_step(name, call):
+            return await self._run.steps.run(name, partial(call, *args, **kwargs))
+
+    def step_sync(self, name: str, call: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+        """The same for a handler that is a plain function. The call runs in the handler's thread."""
+        if is_async(call):
+            raise FatalError(f"step {name!r} must be awaited; make the handler async, and use `await job.step(…)`")
+        with _within_step(name, call):
+            result: T = self._run.steps.run_sync(name, partial(call, *args, **kwargs))
+            return result
+
+    @property
+    def step_key(self) -> str:
+        """`{job id}/{name}` of the running step: an idempotency key for the service that the step calls."""
+        if (name := _CURRENT_STEP.get()) is None:
+            raise LookupError("no step runs here; read step_key inside the function that step() calls")
+        return f"{self.id}/{name}"
+
+    async def finish_in(self, within: AsyncSession | AsyncConnection, *, result: object = UNSET) -> None:
         """Record the job as succeeded in your own transaction, so that its work and its end commit together.
 
+        A task with `keep_result` gives its `result` here, as the handler returns after the commit.
         Raises `LeaseLostError` if another worker has the job: let the transaction roll back.
         """
-        await self._run.finish_in(within)
+        await self._run.finish_in(within, result)
 
-    def finish_in_sync(self, within: Session | Connection) -> None:
+    def finish_in_sync(self, within: Session | Connection, *, result: object = UNSET) -> None:
         """The same for a plain function."""
-        self._run.finish_in_sync(within)
+        self._run.finish_in_sync(within, result)
 
     def __repr__(self) -> str:
         return f"<JobContext {self.task} {self.id}, attempt {self.attempt}>"
+
+
+@contextmanager
+def _within_step(name: str, call: object) -> Generator[None]:
+    try:
+        check_text("step name", name, STEP_NAME_LIMIT)
+    except JobRefusedError as error:
+        raise FatalError(str(error)) from None
+    if not callable(call):
+        raise FatalError(f"step {name!r} got a {type(call).__name__}; pass the function, and then its arguments")
+    token = _CURRENT_STEP.set(name)
+    try:
+        yield
+    finally:
+        _CURRENT_STEP.reset(token)
+
+
+class _UnrecordedSteps:
+    """Makes the calls of steps, in which `current_job()` must work for the step's key."""
+
+    def __init__(self, job: JobContext) -> None:
+        self._job = job
+
+    async def run(self, name: str, call: Callable[[], Any]) -> Any:
+        with self._as_current():
+            value = call()
+            return await value if inspect.isawaitable(value) else value
+
+    def run_sync(self, name: str, call: Callable[[], Any]) -> Any:
+        with self._as_current():
+            return call()
+
+    @contextmanager
+    def _as_current(self) -> Generator[None]:
+        token = CURRENT_JOB.set(self._job)
+        try:
+            yield
+        finally:
+            CURRENT_JOB.reset(token)
 
 
 class DirectCall:
@@ -163,6 +249,7 @@ class DirectCall:
 
     cancelled: CancelReason | None = None
     has_lease = True
+    steps: StepControl
 
     def __init__(self, task: Task[..., Any], arguments: Mapping[str, object]) -> None:
         self.task, self.arguments = task, arguments
@@ -174,11 +261,13 @@ class DirectCall:
             attempt=0, max_attempts=None, due_at=now, created_at=now, scheduled_for=now,
             payload="", content_type="", headers={}, tags=(), created_by=None,
         )  # fmt: skip
-        return JobContext(job, self, now)
+        context = JobContext(job, self, now)
+        self.steps = _UnrecordedSteps(context)
+        return context
 
     def report_progress(self, progress: Progress) -> None: ...
-    async def finish_in(self, within: AsyncSession | AsyncConnection) -> None: ...
-    def finish_in_sync(self, within: Session | Connection) -> None: ...
+    async def finish_in(self, within: AsyncSession | AsyncConnection, result: object) -> None: ...
+    def finish_in_sync(self, within: Session | Connection, result: object) -> None: ...
 
 
 CURRENT_JOB: ContextVar[JobContext | None] = ContextVar("acemq_current_job", default=None)

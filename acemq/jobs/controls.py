@@ -9,9 +9,9 @@ import msgspec
 
 from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError
 from acemq.jobs.enqueueing import Enqueuer
-from acemq.jobs.limits import actor_of, check_count, check_job_name, check_note
+from acemq.jobs.limits import actor_of, check_count, check_job_name, check_note, check_rate
 from acemq.jobs.records import encode_edit
-from acemq.stores.job_values import Actor, BreakerState, JobEdit, QueueView, Retention
+from acemq.stores.job_values import Actor, BreakerState, JobEdit, QueueView, Rate, Retention
 
 
 class Queues:
@@ -43,6 +43,14 @@ class Queues:
             check_count("most", most, least=0)
         checked = check_job_name("queue", name), most, check_count("revision", revision), actor_of(by)
         return await (await self._jobs.opened()).cap(*checked)
+
+    async def limit(self, name: str, rate: Rate | None, *, by: str | Actor = "code") -> bool:
+        """Limit how many jobs of the queue all workers together start in a period. `None` removes the limit.
+
+        Returns `False` if the queue had this rate already. Starts before its first limit do not count.
+        """
+        checked = check_job_name("queue", name), check_rate(rate), actor_of(by)
+        return await (await self._jobs.opened()).limit(*checked)
 
     async def keep(self, name: str, *, done: timedelta | None, dead: timedelta | None, by: str | Actor) -> None:
         """Set how long the succeeded and the dead jobs of a queue are kept, at most 100 years.

@@ -7,11 +7,19 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager
 from datetime import timedelta
 from itertools import count
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
 from acemq.clock import Clock, check_duration, sleep
 from acemq.codec import Codecs
-from acemq.errors import CapabilityError, JobRefusedError, LoopError, StoreUnavailableError
+from acemq.errors import (
+    CapabilityError,
+    ConfigurationError,
+    JobFailedError,
+    JobRefusedError,
+    LoopError,
+    StoreUnavailableError,
+    UnknownTaskError,
+)
 from acemq.jobs.ids import new_job_ids
 from acemq.jobs.limits import BATCH_LIMIT, JobLimits, actor_of, check_id, check_note
 from acemq.jobs.records import readable
@@ -19,19 +27,24 @@ from acemq.jobs.shared_store import SharedStore
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.task import Call, Task
 from acemq.jobs.telemetry import JobTelemetry
-from acemq.stores.job_values import Actor, CancelResult, Inserted, JobRecord, JobState, NewJob
+from acemq.stores.job_values import Actor, CancelResult, Inserted, JobRecord, JobState, NewJob, RateLimit
 from acemq.stores.jobs import JobStore, TransactionalJobWriter
 
 if TYPE_CHECKING:
+    import typing_extensions
     from sqlalchemy import Connection
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
     from sqlalchemy.orm import Session
+
+    R_co = typing_extensions.TypeVar("R_co", covariant=True, default=Any)  # `typing` has defaults from Python 3.13
+else:
+    R_co = TypeVar("R_co", covariant=True)
 
 _POLL_SECONDS = (0.02, 1.0)
 """First and longest pause between two looks at a job that somebody waits for."""
 
 
-class JobHandle:
+class JobHandle(Generic[R_co]):
     """A stored job."""
 
     __slots__ = ("_enqueuer", "id", "queue", "task", "was_new")
@@ -65,6 +78,30 @@ class JobHandle:
                 await sleep(self._enqueuer.clock, pause)
                 pause = min(pause * 1.5, longest)
 
+    async def result(self, timeout: timedelta | None = None) -> R_co:
+        """Wait for the end of the job, and return what its handler has returned. The task needs `keep_result`.
+
+        Raises `JobFailedError` if the job is dead, `LookupError` if the store has no result, and `TimeoutError`.
+        """
+        tasks = self._enqueuer.tasks
+        if (task := tasks.get(self.task)) is None:
+            raise UnknownTaskError(self.task)
+        if task.result_codec is None:
+            raise ConfigurationError(f"task {self.task!r} keeps no result; give it keep_result=, or use wait()")
+        async with asyncio.timeout(None if timeout is None else check_duration("timeout", timeout).total_seconds()):
+            record = await self.wait()
+            if tasks.get(record.task) is not task:
+                raise LookupError(f"job {self.id} belongs to task {record.task!r}, not to {self.task!r}")
+            if record.state is JobState.DEAD and record.reason is not None:
+                raise JobFailedError(self.id, record.reason, record.last_error)
+            found = await (await self._enqueuer.opened()).results([self.id])
+        if not found:
+            raise LookupError(
+                f"job {self.id} has succeeded, but the store has no result: keep_result={task.defaults.keep_result} "
+                "is over, or the run kept none"
+            )
+        return cast("R_co", task.result_codec.decode(found[self.id].value, f"the result of job {self.id}"))
+
     def __repr__(self) -> str:
         return f"<job {self.id} of {self.task!r}>"
 
@@ -77,6 +114,8 @@ class Enqueuer:
         self.telemetry = JobTelemetry()
         self.tasks: dict[str, Task[..., Any]] = {}
         """By name and by alias."""
+        self.rates: dict[str, RateLimit] = {}
+        """Of the tasks that have one, by the same names."""
         self.on_open: Callable[[], None] = lambda: None
         self._opening: asyncio.Task[None] | None = None
         self._shared = SharedStore.of(store)
@@ -108,6 +147,9 @@ class Enqueuer:
         check_id(job_id)
         record = await (await self.opened()).get(job_id)
         return None if record is None else readable(record, self.tasks)
+
+    def handle(self, job_id: str, task: str, queue: str) -> JobHandle:
+        return JobHandle(self, check_id(job_id), task, queue, was_new=False)
 
     async def cancel(self, job_id: str, by: str | Actor, note: str) -> CancelResult:
         checked = check_id(job_id), actor_of(by), check_note(note)

@@ -14,7 +14,7 @@ import msgspec
 from acemq.ack import Ack, Verdict
 from acemq.clock import check_duration
 from acemq.consuming.outcomes import contains_error, flatten_errors, reason_text
-from acemq.errors import ConfigurationError, HandlerTimeoutError
+from acemq.errors import ConfigurationError, HandlerTimeoutError, UnreadableResultError
 from acemq.jobs.context import CancelReason
 from acemq.jobs.limits import ERROR_LIMIT, LONGEST_DELAY, TRACEBACK_LIMIT, cut
 from acemq.jobs.task import Task
@@ -97,6 +97,8 @@ def decide(
     failure = Failure.TRANSIENT if isinstance(result, Ack) and result.delay else classify(error, task)
     if cancelled is CancelReason.CANCELLED:
         return Bury(job=job, reason=DeadReason.CANCELLED, failure=describe("cancelled", error))
+    if isinstance(error, BaseException) and contains_error(error, UnreadableResultError):
+        return Bury(job=job, reason=DeadReason.UNREADABLE, failure=describe("unreadable", error))
     if failure.kind == "fatal":
         return Bury(job=job, reason=DeadReason.FATAL, failure=describe("fatal", error))
     if cancelled is CancelReason.SHUTDOWN:

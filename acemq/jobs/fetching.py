@@ -44,6 +44,7 @@ class JobFetcher:
         self._store, self._clock, self._tasks = jobs.store, jobs.clock, jobs.tasks
         self._runs, self._settings, self._reporter, self._outage = runs, runs.settings, reporter, outage
         self._heartbeats, self._describe = heartbeats, describe
+        self._rates = jobs.rates
         self._rotation = 0
         self._is_stopped = False
         self._open_fetch: JobFetchRequest | None = None
@@ -91,6 +92,7 @@ class JobFetcher:
             most=min(self._room, MAX_JOBS_PER_FETCH),
             lease=self._settings.fetch_lease,
             rotation=self._rotation,
+            rates=self._rates,
             start=self._heartbeats.start_permit,
         )
         try:
@@ -187,6 +189,7 @@ class JobFetcher:
                 max_attempts=(options := run.task.defaults).retry.max_attempts,
                 max_age=options.max_age,
                 retry_after_crash=options.retry_after_crash,
+                rate=options.rate,
             )
             for run in ready
         ]

@@ -11,6 +11,8 @@ from functools import partial
 from hashlib import sha256
 from typing import TYPE_CHECKING, Any, Protocol, cast
 
+from msgspec import UNSET
+
 from acemq._aio import shield_from_anyio, start_eagerly
 from acemq.ack import Ack
 from acemq.clock import Timer
@@ -18,10 +20,11 @@ from acemq.errors import CapabilityError, FatalError, LeaseLostError, StoreError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.failures import BUSY_DELAY, Abandoned
 from acemq.jobs.limits import KEY_LIMIT
+from acemq.jobs.steps import RecordedSteps
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.task import JobIdempotency, Task
 from acemq.stores.job_rules import storable
-from acemq.stores.job_values import Bury, CompletedKey, FetchedJob, JobClaim, Progress, Snooze, Succeed
+from acemq.stores.job_values import Bury, CompletedKey, FetchedJob, JobClaim, KeptResult, Progress, Snooze, Succeed
 from acemq.stores.jobs import TransactionalJobWriter
 from acemq.telemetry import within_span
 
@@ -63,6 +66,8 @@ class JobRun:
     """The idempotency key that its success completes."""
     progress: Progress | None = None
     stored_progress: Progress | None = None
+    result: KeptResult | None = None
+    _steps: RecordedSteps | None = None
     transaction: _Transaction | None = None
     """The handler's own transaction, in which it has recorded the end of the job."""
     span: Span | None = None
@@ -107,6 +112,9 @@ class JobRun:
         self.is_over, self.ended_at = True, self._runs.clock.monotonic()
         self._stop_timer()
         self._task = None  # its context refers to the run, and would keep the arguments in memory
+        if self._steps is not None:
+            self._steps.abandon_threads()
+            self._steps = None  # they refer to the run, too
         if self._thread is not None:
             self._runs.threads.abandon(self._thread, self.job.task)
             if self._left is not None:
@@ -158,8 +166,15 @@ class JobRun:
             return instead
         first = (context,) if task.arguments.takes_context else ()
         if task.is_async:
-            return await task.function(*first, **self.arguments)
-        self._thread = thread = self._runs.threads.start(partial(task.function, *first, **self.arguments))
+            value = await task.function(*first, **self.arguments)
+        else:
+            value = await self._call_in_thread(partial(task.function, *first, **self.arguments))
+        if task.result_codec is not None and not isinstance(value, Ack | BaseException):
+            self.result = task.kept(value)
+        return value
+
+    async def _call_in_thread(self, call: Callable[[], object]) -> object:
+        self._thread = thread = self._runs.threads.start(call)
         try:
             result = await asyncio.shield(thread)
         except asyncio.CancelledError:  # by a middleware or the event loop. A retry would run beside the thread.
@@ -185,6 +200,8 @@ class JobRun:
             return None
         try:
             self.claim = await try_again(lambda: self._runs.store.claim(self.job.task, key, job), self._runs.clock)
+            if self.claim.answer == "duplicate" and self.claim.job_id is not None:
+                await self._share_result_of(self.claim.job_id)
         except StoreError:  # which is no failure of the job
             return Snooze(job=job, delay=BUSY_DELAY)
         match self.claim.answer:
@@ -196,7 +213,20 @@ class JobRun:
                 self.completed = CompletedKey(key, idempotency.retention)
                 return None
 
+    async def _share_result_of(self, other: str) -> None:
+        keep = self.task.defaults.keep_result
+        if keep is not None and (found := await self._runs.store.results([other])):
+            self.result = KeptResult(found[other].value, keep)
+
     # For the context and the heartbeats
+
+    @property
+    def steps(self) -> RecordedSteps:
+        # Atomic, as two threads of a handler may ask at once.
+        steps = self._steps or vars(self).setdefault("_steps", RecordedSteps(self, self._runs))
+        if steps is None:
+            raise self._lost()
+        return steps
 
     @property
     def lease_left(self) -> float:
@@ -219,17 +249,25 @@ class JobRun:
         """Whether the handler's transaction locks the job: a heartbeat would wait for it, and recovery skips it."""
         return self._is_writing_end or (self.transaction is not None and self.transaction.is_active)
 
-    async def finish_in(self, within: AsyncSession | AsyncConnection) -> None:
+    async def finish_in(self, within: AsyncSession | AsyncConnection, result: object) -> None:
         with self._writing_end("finish_in") as store:
-            if not await store.finish_in(within, Succeed(job=self.job.job, completed=self.completed)):
+            if not await store.finish_in(within, self._success(result)):
                 raise self._lost()
             self.transaction = _transaction_of(within)
 
-    def finish_in_sync(self, within: Session | Connection) -> None:
+    def finish_in_sync(self, within: Session | Connection, result: object) -> None:
         with self._writing_end("finish_in_sync") as store:
-            if not store.finish_in_sync(within, Succeed(job=self.job.job, completed=self.completed)):
+            if not store.finish_in_sync(within, self._success(result)):
                 raise self._lost()
             self.transaction = _transaction_of(within)
+
+    def _success(self, result: object) -> Succeed:
+        name, keeps = self.task.name, self.task.result_codec is not None
+        if keeps and result is UNSET:
+            raise FatalError(f"task {name!r} keeps its result, which must commit with its end; give finish_in result=")
+        if not keeps and result is not UNSET:
+            raise FatalError(f"task {name!r} keeps no result; give it keep_result=, or call finish_in without result=")
+        return Succeed(job=self.job.job, completed=self.completed, result=self.task.kept(result) if keeps else None)
 
     @contextmanager
     def _writing_end(self, call: str) -> Generator[TransactionalJobWriter]:

@@ -40,9 +40,11 @@ from acemq.jobs.limits import (
     check_function,
     check_id,
     check_job_name,
+    check_keep_result,
     check_kind,
     check_list,
     check_priority,
+    check_rate,
     check_span,
 )
 from acemq.jobs.options import WorkerOptions, WorkerSettings
@@ -55,7 +57,17 @@ from acemq.jobs.task import Call, JobIdempotency, Register, Task, TaskOptions
 from acemq.jobs.worker import Worker, WorkerDrainResult
 from acemq.message import callable_name
 from acemq.retry import RetryPolicy, check_retry
-from acemq.stores.job_values import Actor, Breaker, CancelResult, JobEdit, JobRecord, Retention
+from acemq.stores.job_values import (
+    Actor,
+    Breaker,
+    CancelResult,
+    JobEdit,
+    JobRecord,
+    Rate,
+    RateLimit,
+    Retention,
+    task_rate_key,
+)
 from acemq.stores.job_values.schedules import NODE_TIMEOUT, Misfire, Overlap, ScheduleRecord, Scope
 from acemq.stores.jobs import JobStore
 from acemq.telemetry import Diagnostic, Reporter
@@ -155,6 +167,8 @@ class Jobs:
         classify: Callable[[Exception], Failure | None] | None = None,
         breaker: Breaker | None = None,
         idempotency: JobIdempotency | None = None,
+        rate: Rate | None = None,
+        keep_result: timedelta | None = None,
         aliases: Sequence[str] = (),
         redact: Sequence[str] = (),
     ) -> Register:
@@ -163,6 +177,8 @@ class Jobs:
 
         A job is retried by `retry`, at most for `max_age` after it was first due. `retry_after_crash=True` says that
         running it twice does no harm: otherwise a job whose worker was lost is dead, for a person to look at.
+
+        `rate` limits the starts of all workers together. `keep_result` keeps the return value for `JobHandle.result`.
         """
         if callable(name):
             raise TaskDefinitionError(f"a task needs a name: write @jobs.task({callable_name(name)!r})")
@@ -171,6 +187,8 @@ class Jobs:
             lambda: [check_job_name("task", each) for each in names],
             lambda: check_job_name("queue", queue),
             lambda: check_priority(priority),
+            lambda: check_rate(rate),
+            lambda: check_keep_result(keep_result, self.retention),
             lambda: max_age is None or check_span("max_age", max_age),
             lambda: timeout is None or check_span("timeout", timeout),
             lambda: check_kind("retry_after_crash", retry_after_crash, bool),
@@ -200,6 +218,8 @@ class Jobs:
             classify=classify,
             breaker=breaker,
             idempotency=idempotency,
+            rate=None if rate is None else RateLimit(task_rate_key(name), rate),
+            keep_result=keep_result,
             redact=check_list("redact", redact),
         )
 
@@ -213,6 +233,8 @@ class Jobs:
                 )
             task: Task[..., Any] = Task(name, function, options, self._enqueuer)
             self._tasks.update(dict.fromkeys(names, task))
+            if options.rate is not None:
+                self._enqueuer.rates.update(dict.fromkeys(names, options.rate))
             return task
 
         return cast("Register", register)

@@ -15,7 +15,7 @@ from acemq.clock import check_duration
 from acemq.errors import ConfigurationError, JobRefusedError
 from acemq.retry import RetryPolicy
 from acemq.stores.job_rules import storable
-from acemq.stores.job_values import Actor, Breaker
+from acemq.stores.job_values import Actor, Breaker, Rate, Retention
 
 E = TypeVar("E", bound=StrEnum)
 
@@ -139,6 +139,19 @@ def check_breaker(breaker: Breaker) -> None:
     check_kind("breaker", breaker, Breaker)
     check_span("within", breaker.within)
     check_span("open_for", breaker.open_for)
+
+
+def check_rate(rate: object) -> Rate | None:
+    if rate is not None and not isinstance(rate, Rate):
+        raise ConfigurationError(f"rate={rate!r} must be a Rate, for example Rate(100, per=timedelta(minutes=1))")
+    return rate
+
+
+def check_keep_result(keep: timedelta | None, retention: Retention) -> None:
+    if keep is not None and check_span("keep_result", keep) > (retention.done or keep):
+        raise ConfigurationError(
+            f"keep_result={keep} is longer than Retention.done={retention.done}, and a result is deleted with its job"
+        )
 
 
 def check_instant(option: str, at: object) -> datetime:

@@ -52,7 +52,7 @@ class Lag(msgspec.Struct, frozen=True):
     paused: timedelta
     """Of those that wait for the end of a pause."""
     held: timedelta
-    """Of those that wait for a circuit breaker."""
+    """Of those that wait for a circuit breaker or a rate limit."""
 
 
 def lag_of(queue: QueueView, now: datetime) -> Lag:

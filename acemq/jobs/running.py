@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import threading
 from collections.abc import Callable, Coroutine, Sequence
 from contextlib import suppress
 from contextvars import copy_context
@@ -64,6 +65,7 @@ class Runs:
         self.loop, self._context = asyncio.get_running_loop(), copy_context()
         self._tasks, self._telemetry, self._reporter = jobs.tasks, jobs.telemetry, reporter
         self._outage, self._stop_worker = outage, stop_worker
+        self.codecs, self.loop_thread = jobs.codecs, threading.get_ident()
         self.concurrency = settings.concurrency
         self.leased: dict[FencedId, JobRun] = {}
         """Heartbeats renew all of them: a finished job must not be recovered while its end waits for the store."""
@@ -138,7 +140,7 @@ class Runs:
         """Record how a run has ended. `result` is what its handler returned or raised."""
         job = run.job
         if result is None and run.cancelled is None:
-            outcome: JobOutcome | None = Succeed(job=job.job, completed=run.completed)
+            outcome: JobOutcome | None = Succeed(job=job.job, completed=run.completed, result=run.result)
         else:
             outcome = self._decide(run, result)
         if outcome is None:
@@ -168,7 +170,9 @@ class Runs:
         except Exception as error:  # without an outcome, heartbeats would keep the job running for ever
             run.error = error
             return _dead(run.job, DeadReason.FATAL, error)
-        return replace(outcome, completed=run.completed) if isinstance(outcome, Succeed) else outcome
+        if isinstance(outcome, Succeed):
+            return replace(outcome, completed=run.completed, result=run.result)
+        return outcome
 
     def _settle(self, run: JobRun, outcome: JobOutcome) -> None:
         self._settling += 1

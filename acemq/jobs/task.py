@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import copy
 import inspect
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, overload
 
 import msgspec
 
 from acemq.consuming.annotations import is_async
-from acemq.errors import ConfigurationError, FatalError, JobRefusedError, TaskDefinitionError
+from acemq.errors import ConfigurationError, FatalError, HandlerTypeError, JobRefusedError, TaskDefinitionError
 from acemq.jobs.arguments import Arguments
 from acemq.jobs.context import DirectCall, JobContext
 from acemq.jobs.limits import (
@@ -27,8 +27,9 @@ from acemq.jobs.limits import (
     check_span,
     check_text,
 )
+from acemq.jobs.results import ResultCodec
 from acemq.retry import RetryPolicy
-from acemq.stores.job_values import Breaker, Dedupe, NewJob
+from acemq.stores.job_values import Breaker, Dedupe, KeptResult, NewJob, RateLimit
 
 if TYPE_CHECKING:
     from sqlalchemy import Connection
@@ -73,6 +74,8 @@ class TaskOptions(msgspec.Struct, frozen=True, kw_only=True):
     breaker: Breaker | None = None
     idempotency: JobIdempotency | None = None
     redact: tuple[str, ...] = ()
+    rate: RateLimit | None = None
+    keep_result: timedelta | None = None
 
 
 class EnqueueOptions(msgspec.Struct, frozen=True, kw_only=True):
@@ -172,19 +175,53 @@ class ConfiguredTask(Generic[P, R_co]):
             defaults=self.defaults,
         )
 
+    # The first overload of each pair is for an `async def`, whose result is what `await` gives.
+
+    @overload
+    async def enqueue(self: ConfiguredTask[P, Awaitable[R]], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R]: ...
+    @overload
+    async def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R_co]: ...
     async def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """Store a call of the task. Returns once the store has committed it."""
         return await self._jobs.enqueue(self.call(*args, **kwargs))
 
+    @overload
+    async def enqueue_in(
+        self: ConfiguredTask[P, Awaitable[R]],
+        within: AsyncSession | AsyncConnection,
+        /,
+        *args: P.args,
+        **kwargs: P.kwargs,
+    ) -> JobHandle[R]: ...
+    @overload
+    async def enqueue_in(
+        self, within: AsyncSession | AsyncConnection, /, *args: P.args, **kwargs: P.kwargs
+    ) -> JobHandle[R_co]: ...
     async def enqueue_in(
         self, within: AsyncSession | AsyncConnection, /, *args: P.args, **kwargs: P.kwargs
     ) -> JobHandle:
         """Store a call in your own transaction. The job exists once that commits."""
         return await self._jobs.enqueue_in(within, self.call(*args, **kwargs))
 
+    @overload
+    def enqueue_in_sync(
+        self: ConfiguredTask[P, Awaitable[R]], within: Session | Connection, /, *args: P.args, **kwargs: P.kwargs
+    ) -> JobHandle[R]: ...
+    @overload
+    def enqueue_in_sync(
+        self, within: Session | Connection, /, *args: P.args, **kwargs: P.kwargs
+    ) -> JobHandle[R_co]: ...
     def enqueue_in_sync(self, within: Session | Connection, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """The same for a synchronous session. It needs no event loop."""
         return self._jobs.enqueue_in_sync(within, self.call(*args, **kwargs))
+
+    @overload
+    def handle(self: ConfiguredTask[P, Awaitable[R]], job_id: str) -> JobHandle[R]: ...
+    @overload
+    def handle(self, job_id: str) -> JobHandle[R_co]: ...
+    def handle(self, job_id: str) -> JobHandle:
+        """Return a handle for a job of this task that was enqueued elsewhere. It does not ask the store."""
+        return self._jobs.handle(job_id, self.name, self._options.queue or self.defaults.queue)
 
     def __repr__(self) -> str:
         return f"<task {self.name!r}>"
@@ -207,6 +244,19 @@ class Task(ConfiguredTask[P, R_co]):
             if unknown := [each for each in names if each not in self.arguments.names]:
                 known = ", ".join(self.arguments.names) or "none"
                 raise TaskDefinitionError(f"task {name!r}: {option} names {unknown[0]!r}; its parameters are: {known}")
+        try:
+            self.result_codec = None if defaults.keep_result is None else ResultCodec(function, jobs.codecs)
+        except HandlerTypeError as error:
+            raise TaskDefinitionError(f"task {name!r} cannot keep its result: {error}") from error
+
+    def kept(self, value: object) -> KeptResult | None:
+        """Encode a return value, if the task keeps it. Refuses one that a caller could not decode."""
+        if self.result_codec is None or self.defaults.keep_result is None:
+            return None
+        what = f"the result of task {self.name!r}"
+        encoded = self.result_codec.encode(value, what)
+        self.result_codec.read_back(value, encoded, what)
+        return KeptResult(encoded, self.defaults.keep_result)
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R_co:
         function: Callable[..., R_co] = self._function

@@ -69,7 +69,10 @@ class DeadReason(StrEnum):
 _EXPLAINED = {
     "fatal": ("an error that no retry can repair", "correct the arguments or the code, then requeue"),
     "rejected": ("the handler refused the job", "read its reason in the error"),
-    "unreadable": ("the arguments do not fit the function", "edit them or deploy a version that reads them; requeue"),
+    "unreadable": (
+        "the arguments or a stored result do not fit the function",
+        "edit the arguments or deploy a version that reads them; requeue",
+    ),
     "transient": ("every attempt failed", "repair what the task needs, then requeue all jobs with this fault"),
     "throttled": ("the last attempt met a rate limit", "wait, then requeue a few at a time"),
     "timeout": ("the last attempt took too long", "raise the limit or split the work; if abandoned, check its effects"),
