@@ -22,7 +22,9 @@ from acemq.testing.conformance.jobs.interruptions import FailureScenarios
 from acemq.testing.conformance.jobs.locks import JobLockScenarios
 from acemq.testing.conformance.jobs.lost_workers import LostWorkerScenarios
 from acemq.testing.conformance.jobs.random_steps import RandomScenarios
+from acemq.testing.conformance.jobs.rates import RateScenarios
 from acemq.testing.conformance.jobs.reading import ReadingScenarios
+from acemq.testing.conformance.jobs.results import ResultScenarios
 from acemq.testing.conformance.jobs.retention import RetentionScenarios
 from acemq.testing.conformance.jobs.settling import OutcomeScenarios
 
@@ -36,6 +38,8 @@ class JobStoreConformance(
     ControlScenarios,
     DeadJobScenarios,
     KeyScenarios,
+    ResultScenarios,
+    RateScenarios,
     JobLockScenarios,
     DependencyScenarios,
     ReadingScenarios,
