@@ -1,0 +1,135 @@
+"""A worker without loops of its own: it ticks, fetches and runs jobs only when a test asks."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from collections.abc import Sequence
+from contextlib import suppress
+from datetime import datetime, timedelta
+
+from msgspec.structs import replace
+
+from acemq.jobs.context import CancelReason
+from acemq.jobs.enqueueing import Enqueuer
+from acemq.jobs.fetching import JobFetcher
+from acemq.jobs.heartbeats import Heartbeats
+from acemq.jobs.job_run import Middleware
+from acemq.jobs.options import WorkerSettings
+from acemq.jobs.reporting import JobReporter
+from acemq.jobs.running import Runs
+from acemq.jobs.schedules.declaring import DeclaredSchedules
+from acemq.jobs.schedules.ticker import Ticker
+from acemq.jobs.store_calls import Outages
+from acemq.stores.job_values import FencedId, WorkerRecord
+from acemq.telemetry import Reporter
+
+MAX_RUNS_PER_INSTANT = 100_000
+_SETTINGS = WorkerSettings(heartbeat_timeout=timedelta(days=3_650))
+"""No lease expires, however far the clock moves without a heartbeat."""
+
+
+class SteppedWorker:
+    """Made of the parts of a real worker, so that jobs end as they do in production."""
+
+    def __init__(
+        self,
+        jobs: Enqueuer,
+        middlewares: Sequence[Middleware],
+        schedules: DeclaredSchedules,
+        report: Reporter,
+        patience: timedelta,
+    ) -> None:
+        self._jobs, self._patience = jobs, patience.total_seconds()
+        self._record = WorkerRecord(
+            id="harness", node=schedules.node, host="harness", pid=os.getpid(), version="", queues=(), tasks=(),
+            concurrency=_SETTINGS.concurrency, in_flight=0, started_at=jobs.clock.now(),
+        )  # fmt: skip
+        reporter, self._outages = JobReporter(report, jobs.telemetry), Outages(jobs.store.name, jobs.clock, report)
+        outage = self._outages.of("step")
+        self._runs = runs = Runs(jobs, middlewares, _SETTINGS, reporter, outage, _interrupt_test)
+        self._heartbeats = Heartbeats(jobs, runs, _SETTINGS, reporter, outage, lambda: self._record)
+        self._fetcher = JobFetcher(jobs, runs, self._heartbeats, reporter, outage, lambda: self._record)
+        self._ticker = Ticker(jobs, schedules, reporter)
+        self._slow: set[tuple[FencedId, CancelReason | None]] = set()
+        """Runs that have used up the patience. A cancelled one gets it once more, to clean up."""
+        runs.life = asyncio.create_task(runs.settler.run(), name="acemq harness records ends")
+
+    async def open(self) -> None:
+        await self._serve_new_queues()
+        await self._ticker.refresh()
+
+    async def run_due(self) -> datetime | None:
+        """Run all that is due at this instant. Returns when the next job or occurrence is due."""
+        now, started = self._jobs.clock.now(), 0
+        while True:
+            while (occurrence := self._ticker.next_due) is not None and occurrence <= now:
+                await self._ticker.tick()
+            found = await self._fetcher.fetch_and_start(self._record)
+            if (started := started + len(found.jobs)) > MAX_RUNS_PER_INSTANT:
+                raise AssertionError(
+                    f"{MAX_RUNS_PER_INSTANT:,} jobs have run while the clock stood, the last of task "
+                    f"{found.jobs[-1].task!r}; give a delay to a job that repeats itself"
+                )
+            if self._slow:
+                await self._heartbeats.send()  # stores their progress, and brings cancel requests
+            if not (await self._wait_for_runs() or found.jobs or found.contended or await self._serve_new_queues()):
+                return min((at for at in (occurrence, found.next_due) if at is not None and at > now), default=None)
+
+    async def _serve_new_queues(self) -> bool:
+        """Return whether there were any. A job can name another queue than that of its task."""
+        tasks = self._jobs.tasks
+        queues = {queue.name for queue in await self._jobs.store.queues()}
+        queues.update(task.defaults.queue for task in tasks.values())
+        if queues.issubset(self._record.queues) and len(tasks) == len(self._record.tasks):
+            return False
+        self._record = replace(self._record, queues=tuple(sorted(queues)), tasks=tuple(tasks))
+        await self._heartbeats.send()
+        return True
+
+    async def _wait_for_runs(self) -> bool:
+        """Wait in real time until the handlers have ended, and their ends are stored. `False`: there were none."""
+        runs = self._runs
+        if not self._is_busy():
+            return False
+        while self._is_busy():
+            runs.changed.clear()
+            try:
+                async with asyncio.timeout(self._patience):
+                    await runs.changed.wait()
+            except TimeoutError:
+                self._check_settler()
+                self._slow.update((run.job.job, run.cancelled) for run in runs.unfinished())
+        await runs.breakers.flush()
+        return True
+
+    def _is_busy(self) -> bool:
+        return any(
+            (run.is_over and not run.is_finishing) or (not run.is_over and (job, run.cancelled) not in self._slow)
+            for job, run in self._runs.leased.items()
+        )
+
+    def _check_settler(self) -> None:
+        if self._runs.life.done():
+            self._runs.life.result()
+        if fault := self._outages.fault:
+            raise AssertionError(f"the end of a job could not be stored: {fault}")
+
+    async def close(self) -> None:
+        """Cancel the handlers that still run."""
+        runs = self._runs
+        try:
+            runs.interrupt()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(self._patience):
+                    await runs.all_settled()
+        finally:
+            runs.leave()
+            runs.close()
+            runs.life.cancel()
+            await asyncio.wait((runs.life,))
+
+
+def _interrupt_test() -> None:
+    """Ctrl-C has hit a handler."""
+    raise KeyboardInterrupt
