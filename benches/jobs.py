@@ -20,6 +20,9 @@ OLD_SNAPSHOT, BURST = "acemq beside an old transaction", "acemq after a burst in
 TEN_TASKS = "acemq with ten tasks"
 FEW_ROWS, MANY_ROWS = "1,000 of each", "1,000,000 waiting and 1,000,000 archived"
 
+BEHIND_LOCK, AFTER_JOB = "100,000 behind one lock", "100,000 waiting for another job"
+NONE_BLOCKED, FETCH_BLOCKED = "no blocked jobs", "fetch 10 jobs beside blocked ones"
+
 MANY, TEN = "work off a backlog, 200 at once", "work off a backlog, 10 at once"
 ENQUEUE, BATCHES = "enqueue one by one, 64 callers", "enqueue in batches of 100"
 WAKING, FETCH, IDLE = "from the enqueue to the handler", "fetch 10 jobs", "idle worker"
@@ -42,6 +45,17 @@ TARGETS: Sequence[Target] = (
     *(
         Target(name=f"{MANY}, {ours}, of {OURS}", measure=MANY, ours=ours, peer=OURS, at_least=least)
         for ours, least in ((ON_SQLITE, 0.5), (OLD_SNAPSHOT, 0.7), (BURST, 0.7), (TEN_TASKS, None))
+    ),
+    *(
+        Target(
+            name=f"{FETCH}, p50 with {ours}, of {NONE_BLOCKED}",
+            measure=FETCH_BLOCKED,
+            ours=ours,
+            peer=NONE_BLOCKED,
+            figure="p50_ms",
+            at_most=1.2,
+        )
+        for ours in (BEHIND_LOCK, AFTER_JOB)
     ),
     Target(name=f"{IDLE}, queries a second", measure=IDLE, ours=OURS, figure="queries", at_most=1),
     Target(name=f"{WAKING}, p50, of {NOTIFY}", measure=WAKING, ours=OURS, peer=NOTIFY, figure="p50_ms", at_most=8),
@@ -114,6 +128,15 @@ def measures(places: Places, *, quick: bool = False) -> Sequence[Measure]:
                 MANY_ROWS: run("acemq_jobs", replace(fetching, waiting=some(100_000, 1_000_000))),
             },
             most_rounds=1,
+        ),
+        Measure(
+            name=FETCH_BLOCKED,
+            candidates={
+                NONE_BLOCKED: run("acemq_jobs", replace(fetching, job="fetch_by_lock", waiting=0)),
+                BEHIND_LOCK: run("acemq_jobs", replace(fetching, job="fetch_by_lock", waiting=100_000)),
+                AFTER_JOB: run("acemq_jobs", replace(fetching, job="fetch_by_dependants", waiting=100_000)),
+            },
+            most_rounds=3,
         ),
         Measure(name=IDLE, candidates=beside(idling), most_rounds=1),
     )

@@ -54,6 +54,7 @@ class RunControl(Protocol):
     task: Task[..., Any]
     arguments: Mapping[str, object]
     cancelled: CancelReason | None
+    results: Mapping[str, Any]
 
     @property
     def has_lease(self) -> bool: ...
@@ -133,6 +134,16 @@ class JobContext:
     def occurrence(self) -> str | None:
         """Id of the schedule's occurrence that made the job."""
         return self._job.occurrence
+
+    @property
+    def after(self) -> tuple[str, ...]:
+        """Ids of the jobs that this one has waited for, in the order of `after=`."""
+        return self._job.after
+
+    @property
+    def results(self) -> Mapping[str, Any]:
+        """Kept results of the jobs in `after`, by id. Those of dead jobs and those past `keep_result` are missing."""
+        return self._run.results
 
     @property
     def headers(self) -> Mapping[str, str]:
@@ -249,6 +260,7 @@ class DirectCall:
 
     cancelled: CancelReason | None = None
     has_lease = True
+    results: Mapping[str, Any] = MappingProxyType({})
     steps: StepControl
 
     def __init__(self, task: Task[..., Any], arguments: Mapping[str, object]) -> None:

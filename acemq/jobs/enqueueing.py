@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager
 from datetime import timedelta
 from itertools import count
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
 from acemq.clock import Clock, check_duration, sleep
@@ -20,6 +21,7 @@ from acemq.errors import (
     StoreUnavailableError,
     UnknownTaskError,
 )
+from acemq.jobs.graphs import jobs_of_graph
 from acemq.jobs.ids import new_job_ids
 from acemq.jobs.limits import BATCH_LIMIT, JobLimits, actor_of, check_id, check_note
 from acemq.jobs.records import readable
@@ -173,7 +175,12 @@ class Enqueuer:
     async def enqueue_all(self, calls: Sequence[Call]) -> list[JobHandle]:
         with self._span(calls[0]):
             jobs = self._jobs(calls)
-            return self._handles(jobs, await self._insert(await self.opened(), jobs))
+            ordered = sorted(jobs, key=attrgetter("id"))  # differs if a call waits for a later one
+            stored = await self._insert(await self.opened(), ordered)
+            if ordered != jobs:
+                by_id = {job.id: each for job, each in zip(ordered, stored, strict=True)}
+                stored = [by_id[job.id] for job in jobs]
+            return self._handles(jobs, stored)
 
     async def enqueue_in(self, within: AsyncSession | AsyncConnection, call: Call) -> JobHandle:
         with self._span(call):
@@ -195,7 +202,10 @@ class Enqueuer:
 
     def _jobs(self, calls: Sequence[Call]) -> list[NewJob]:
         headers = self.telemetry.headers()
-        jobs = [call.job(id, headers) for call, id in zip(calls, new_job_ids(len(calls)), strict=True)]
+        if any(call.options.after for call in calls):
+            jobs = jobs_of_graph(calls, headers)
+        else:
+            jobs = [call.job(id, headers) for call, id in zip(calls, new_job_ids(len(calls)), strict=True)]
         around = sum(len(name) + len(value) for name, value in headers.items())
         most = min(self.limits.payload, self.store.capabilities.max_payload)
         for number, job in enumerate(jobs):

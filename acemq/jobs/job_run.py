@@ -9,6 +9,7 @@ from contextlib import contextmanager, suppress
 from contextvars import Context
 from functools import partial
 from hashlib import sha256
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Protocol, cast
 
 from msgspec import UNSET
@@ -18,6 +19,7 @@ from acemq.ack import Ack
 from acemq.clock import Timer
 from acemq.errors import CapabilityError, FatalError, LeaseLostError, StoreError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, JobContext
+from acemq.jobs.dependency_results import DependencyResults
 from acemq.jobs.failures import BUSY_DELAY, Abandoned
 from acemq.jobs.limits import KEY_LIMIT
 from acemq.jobs.steps import RecordedSteps
@@ -67,6 +69,8 @@ class JobRun:
     progress: Progress | None = None
     stored_progress: Progress | None = None
     result: KeptResult | None = None
+    results: Mapping[str, Any] = MappingProxyType({})
+    """Of its dependencies."""
     _steps: RecordedSteps | None = None
     transaction: _Transaction | None = None
     """The handler's own transaction, in which it has recorded the end of the job."""
@@ -137,12 +141,23 @@ class JobRun:
             if self.cancelled is not None:
                 context.raise_if_cancelled()
             is_wrapped = self._runs.middlewares or self.span is not None
-            result = await (self._call_wrapped(context) if is_wrapped else self._call(context))
+            if self.job.after and not await self._read_results():
+                result: object = Snooze(job=self.job.job, delay=BUSY_DELAY)
+            else:
+                result = await (self._call_wrapped(context) if is_wrapped else self._call(context))
         except BaseException as error:
             if not self._runs.loop.is_closed():  # or the garbage collector ends a handler that was left behind
                 self._end(error)
         else:
             self._end(result)
+
+    async def _read_results(self) -> bool:
+        try:
+            kept = await try_again(lambda: self._runs.store.results(self.job.after), self._runs.clock)
+        except StoreError:  # which is no failure of the job
+            return False
+        self.results = DependencyResults(self.job.after, kept, self._runs.jobs)
+        return True
 
     async def _call_wrapped(self, context: JobContext) -> object:
         decided = cast("object", None)

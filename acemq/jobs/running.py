@@ -66,6 +66,7 @@ class Runs:
         self._tasks, self._telemetry, self._reporter = jobs.tasks, jobs.telemetry, reporter
         self._outage, self._stop_worker = outage, stop_worker
         self.codecs, self.loop_thread = jobs.codecs, threading.get_ident()
+        self.jobs = jobs
         self.concurrency = settings.concurrency
         self.leased: dict[FencedId, JobRun] = {}
         """Heartbeats renew all of them: a finished job must not be recovered while its end waits for the store."""

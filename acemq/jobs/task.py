@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import copy
 import inspect
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, overload
 
@@ -15,11 +15,13 @@ from acemq.errors import ConfigurationError, FatalError, HandlerTypeError, JobRe
 from acemq.jobs.arguments import Arguments
 from acemq.jobs.context import DirectCall, JobContext
 from acemq.jobs.limits import (
+    BATCH_LIMIT,
     CREATED_BY_LIMIT,
     KEY_LIMIT,
     TAG_LIMIT,
     JobLimits,
     check_due,
+    check_id,
     check_job_name,
     check_kind,
     check_list,
@@ -86,6 +88,10 @@ class EnqueueOptions(msgspec.Struct, frozen=True, kw_only=True):
     tags: tuple[str, ...] = ()
     created_by: str | None = None
     queue: str | None = None
+    lock: str | None = None
+    after: tuple[str | int, ...] = ()
+    """Ids of jobs, and positions in a batch."""
+    after_end: bool = False
 
 
 class Call(msgspec.Struct, frozen=True, kw_only=True):
@@ -112,6 +118,7 @@ class Call(msgspec.Struct, frozen=True, kw_only=True):
             tags=options.tags,
             created_by=options.created_by,
             dedupe=options.dedupe,
+            lock=options.lock,
             max_attempts=defaults.retry.max_attempts,
             max_age=defaults.max_age,
             retry_after_crash=defaults.retry_after_crash,
@@ -138,12 +145,22 @@ class ConfiguredTask(Generic[P, R_co]):
         tags: Sequence[str] | None = None,
         created_by: str | None = None,
         queue: str | None = None,
+        lock: str | None = None,
+        after: Iterable[JobHandle | str | int] | None = None,
+        after_end: bool | None = None,
     ) -> ConfiguredTask[P, R_co]:
         """Return the task with these options for the jobs that are enqueued through it.
 
         `delay` counts from the enqueue, by the store's clock. `run_at` in the past means now. Of jobs with the same
         `dedupe` key, only the first is stored. Options of an earlier call stay, unless this one gives them.
+
+        Jobs with one `lock` run one at a time, in the order of enqueue. A job waits until all jobs in `after` have
+        succeeded, or with `after_end` have ended. Name them by handle, by id, or by position in `enqueue_many`.
         """
+        if after_end is not None:
+            check_kind("after_end", after_end, bool)
+            if after_end and after is None and not self._options.after:
+                raise ConfigurationError("after_end=True names no job to wait for; give after= with it")
         check_due(delay, run_at)
         if dedupe is not None:
             check_kind("dedupe", dedupe, Dedupe)
@@ -161,6 +178,9 @@ class ConfiguredTask(Generic[P, R_co]):
             tags=old.tags if tags is None else _check_tags(check_list("tags", tags), self._jobs.limits),
             created_by=old.created_by if created_by is None else check_text("created_by", created_by, CREATED_BY_LIMIT),
             queue=old.queue if queue is None else check_job_name("queue", queue),
+            lock=old.lock if lock is None else check_text("lock", lock, KEY_LIMIT),
+            after=old.after if after is None else _check_after(after),
+            after_end=old.after_end if after_end is None else after_end,
         )
         return changed
 
@@ -288,6 +308,23 @@ def _key_parameters(task: str, key: Callable[..., str]) -> tuple[str, ...]:
             f"task {task!r}: key={key!r} must take parameters of the task by name, for example lambda order: order.id"
         ) from None
     return tuple(signature.parameters)
+
+
+def _check_after(after: Iterable[object]) -> tuple[str | int, ...]:
+    if isinstance(after, str | bytes) or not hasattr(after, "__iter__"):
+        raise ConfigurationError(f"after= must be a list, also for one job, not {type(after).__name__}: after=[handle]")
+    named: dict[str | int, None] = {}
+    for each in after:
+        if isinstance(job_id := getattr(each, "id", each), str):
+            named[check_id(job_id)] = None
+        elif isinstance(each, int) and not isinstance(each, bool) and each >= 0:
+            named[each] = None
+        else:
+            shown = each if isinstance(each, int) else type(each).__name__  # a call would show its arguments
+            raise JobRefusedError("after", shown, "must be a handle, a job id, or a position in enqueue_many() from 0")
+        if len(named) > BATCH_LIMIT:
+            raise JobRefusedError("after", len(named), f"jobs are too many; one job waits for at most {BATCH_LIMIT:,}")
+    return tuple(named)
 
 
 def _check_tags(tags: Sequence[str], limits: JobLimits) -> tuple[str, ...]:

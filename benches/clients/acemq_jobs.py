@@ -158,17 +158,36 @@ async def idle(task: Task) -> Figures:
 
 async def fetch(task: Task) -> Figures:
     """Ten jobs at a time, while `task.waiting` wait and as many are archived. Half of those that wait are delayed."""
-    took: list[float] = []
     async with _jobs(task) as jobs:
         handle = _define(jobs, task)
         await _fill(jobs, _BATCH, handle)
         await _pass_through(jobs, task, _BATCH)
         await _fill(jobs, _BATCH, handle, handle.options(delay=timedelta(hours=1)))
         await asyncio.gather(*(_multiply(task, table) for table in ("acemq_jobs", "acemq_jobs_done")))
-        await _execute(task, "CHECKPOINT")
-        for _ in range(task.count):
-            took.append(await _pass_through(jobs, task, 10))
-            await _fill(jobs, 10, handle)
+        return await _time_fetches(jobs, task, handle)
+
+
+async def fetch_by_lock(task: Task, *, is_lock: bool = True) -> Figures:
+    """The same beside `task.waiting` older jobs of the same task, which one delayed job blocks."""
+    async with _jobs(task) as jobs:
+        handle = _define(jobs, task)
+        first = await handle.options(lock="one", delay=timedelta(hours=1)).enqueue(new_order())
+        await _fill(jobs, task.waiting, handle.options(lock="one") if is_lock else handle.options(after=[first]))
+        await _fill(jobs, _BATCH, handle)
+        await _execute(task, "VACUUM ANALYZE")
+        return await _time_fetches(jobs, task, handle)
+
+
+async def fetch_by_dependants(task: Task) -> Figures:
+    return await fetch_by_lock(task, is_lock=False)
+
+
+async def _time_fetches(jobs: Jobs, task: Task, handle: Any) -> Figures:
+    took: list[float] = []
+    await _execute(task, "CHECKPOINT")
+    for _ in range(task.count):
+        took.append(await _pass_through(jobs, task, 10))
+        await _fill(jobs, 10, handle)
     hundredths = quantiles(took, n=100)
     return {"p50_ms": round(hundredths[49] * 1_000, 3), "p99_ms": round(hundredths[98] * 1_000, 3)}
 
@@ -201,4 +220,20 @@ async def _multiply(task: Task, table: str) -> None:
 
 
 if __name__ == "__main__":
-    serve({job.__name__: job for job in (work, ten_tasks, old_snapshot, burst, enqueue, wake, idle, fetch)})
+    serve(
+        {
+            job.__name__: job
+            for job in (
+                work,
+                ten_tasks,
+                old_snapshot,
+                burst,
+                enqueue,
+                wake,
+                idle,
+                fetch,
+                fetch_by_lock,
+                fetch_by_dependants,
+            )
+        }
+    )

@@ -20,6 +20,8 @@ async def check(store: JobStore) -> None:
 
     assert_type(await report.enqueue("a", month="b"), JobHandle)
     assert_type(plain(1), str)
+    plain.options(lock="a", after=[await plain.enqueue(1), await report.enqueue("a", month="b"), "id", 0])
+    plain.options(after=await plain.enqueue(1))  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     await plain.options(delay=timedelta(seconds=1), dedupe=Dedupe("key", until=Until.DONE)).enqueue(number=1)
     await jobs.enqueue_many([report.call("a", month="b"), plain.call(1)])
     assert_type(await report("a", month="b"), int)

@@ -27,6 +27,7 @@ Delay = Annotated[
 
 _SKIPPED = {
     "gone": "not dead, or not in this store",
+    "dependency": "a job that it waits for is dead; requeue that one",
     "key_held": "another job holds the dedupe key",
     "needs_inspection": "the work may be half done; check its effects, then add --inspected",
 }

@@ -36,7 +36,10 @@ class _QueueReport(NamedTuple):
         if queue.paused_since is not None:
             note = f": {queue.note}" if queue.note else ""
             return f"paused by {queue.paused_by} at {format_value(queue.paused_since)}{note}"
-        return "" if queue.oldest_held is None else f"jobs are held for {format_value(self.lag.held)}"
+        if queue.oldest_held is not None:
+            return f"jobs are held for {format_value(self.lag.held)}"
+        blocked = {"locked": queue.locked, "waiting": queue.waiting}
+        return ", ".join(f"{count:,} {view}" for view, count in blocked.items() if count)
 
 
 @store_command(commands, "queues", example="acemq jobs queues")

@@ -14,6 +14,8 @@ from acemq.stores.job_values import AttemptRecord, DeadReason, JobFilter, JobRec
 
 commands = typer.Typer()
 
+MAX_SHOWN_DEPENDENCIES = 5
+
 OfQueue = Annotated[str | None, typer.Option("--queue", metavar="NAME", help="Only jobs of this queue.")]
 OfTask = Annotated[str | None, typer.Option("--task", metavar="NAME", help="Only jobs of this task.")]
 
@@ -49,6 +51,11 @@ def list_jobs(
     )
     if page.next is not None:
         output.line("There are older ones; raise --limit, or select with --queue and --task.")
+
+
+def _dependencies(job: JobRecord) -> str:
+    more = len(job.after) - MAX_SHOWN_DEPENDENCIES
+    return ", ".join(job.after[:MAX_SHOWN_DEPENDENCIES]) + (f" and {more:,} more; see --json" if more > 0 else "")
 
 
 def _state(job: JobRecord) -> str:
@@ -95,6 +102,8 @@ def show_job(
         ("state", _state(job)),
         ("next step", next_step),
         ("due", job.due_at),
+        ("lock", job.lock),
+        ("after end of" if job.after_end else "after", _dependencies(job) or None),
         ("priority", job.priority or None),
         ("tags", ", ".join(job.tags) or None),
         ("attempt", f"{job.attempt} of {job.max_attempts or 'any number'}"),

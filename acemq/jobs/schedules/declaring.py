@@ -22,7 +22,7 @@ from acemq.stores.job_values.schedules import Misfire, Overlap, ScheduleChange, 
 log = logging.getLogger("acemq")
 
 MAX_WINDOW = timedelta(days=31)
-_OPTIONS_OF_ONE_JOB = ("delay", "run_at", "dedupe")
+_OPTIONS_OF_ONE_JOB = ("delay", "run_at", "dedupe", "after")
 
 
 class DeclaredSchedules:
