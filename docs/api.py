@@ -61,7 +61,7 @@ SUBJECTS = {
     "codecs": "Codec AsyncCodec AnyCodec Codecs JsonCodec MsgpackCodec TextCodec BytesCodec ClaimCheckCodec "
     "EncryptedCodec Keyring",
     "clocks": "Clock MovableClock SystemClock",
-    "harness": "testing.MessageHarness testing.Sent testing.Handling testing.message",
+    "harness": "testing.MessageHarness testing.JobsHarness testing.Sent testing.Handling testing.message",
     "conformance": "testing.conformance.TransportConformance testing.conformance.SmallConformance "
     "testing.conformance.JobStoreConformance "
     "testing.conformance.Hooks testing.conformance.Faults testing.conformance.TcpFaults testing.conformance.Timing "

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import AsyncGenerator, Callable, Iterable, Sequence
+from contextlib import AbstractContextManager, asynccontextmanager
 from datetime import timedelta
 from itertools import count
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
+from acemq._aio import Portal
 from acemq.clock import Clock, check_duration, sleep
 from acemq.codec import Codecs
 from acemq.errors import (
@@ -121,6 +122,8 @@ class Enqueuer:
         self.on_open: Callable[[], None] = lambda: None
         self._opening: asyncio.Task[None] | None = None
         self._shared = SharedStore.of(store)
+        self.portal: Portal | None = None
+        """Makes the calls of other threads on the event loop in which the store is open."""
 
     @property
     def is_open(self) -> bool:
@@ -134,6 +137,7 @@ class Enqueuer:
             self.telemetry.begin()
             self._shared = SharedStore.of(self.store)
             self._shared.users.add(self)
+            self.portal = Portal(asyncio.get_running_loop(), f"the job store {self.store.name}")
             opening = self._opening = asyncio.ensure_future(self._shared.open())
         elif opening.get_loop() is not asyncio.get_running_loop():
             raise LoopError("these jobs are open in another event loop; close them there first: `async with jobs:`")
@@ -142,8 +146,21 @@ class Enqueuer:
         return self.store
 
     async def close(self) -> None:
-        self._opening = None
+        self._opening = self.portal = None
         await self._shared.leave(self)
+
+    @asynccontextmanager
+    async def replaced(self, store: JobStore, clock: Clock) -> AsyncGenerator[None]:
+        """Use another store and clock within the block. The own store stays as it is, open or closed."""
+        own = self.store, self.clock, self._opening, self._shared, self.portal
+        shared = SharedStore.of(store)
+        self.store, self.clock, self._opening = store, clock, None
+        try:
+            await self.opened()
+            yield
+        finally:
+            self.store, self.clock, self._opening, self._shared, self.portal = own
+            await shared.leave(self)
 
     async def get(self, job_id: str) -> JobRecord | None:
         check_id(job_id)

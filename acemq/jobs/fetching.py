@@ -66,12 +66,10 @@ class JobFetcher:
                 continue
             runs.may_be_due.clear()
             try:
-                asked_at = self._clock.monotonic()
-                found = await self._fetch(worker)
-                self._outage.responded()
+                found = await self.fetch_and_start(worker)
                 if found.jobs:
-                    await self._start(found, asked_at)
-                elif found.contended:
+                    continue
+                if found.contended:
                     await self._idle(sleep(self._clock, random.uniform(0.02, 0.06)))
                 else:
                     await self._idle(self._store.wait(worker.queues, self._longest_wait(found), since=found.seen))
@@ -79,6 +77,14 @@ class JobFetcher:
                 await self._idle(self._outage.pause(error))
         if self._open_fetch is not None:
             await self._give_back(self._open_fetch)
+
+    async def fetch_and_start(self, worker: WorkerRecord) -> Fetched:
+        asked_at = self._clock.monotonic()
+        found = await self._fetch(worker)
+        self._outage.responded()
+        if found.jobs:
+            await self._start(found, asked_at)
+        return found
 
     async def _fetch(self, worker: WorkerRecord) -> Fetched:
         if self._open_fetch is not None and (lost := await self._read_back(self._open_fetch)):

@@ -1,4 +1,4 @@
-"""Commands for the queues of a job store: `queues`, `pause`, `resume`, `cap` and `keep`."""
+"""Commands for the queues of a job store: `queues`, `pause`, `resume`, `cap`, `limit` and `keep`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from acemq.cli.output import counted, format_value
 from acemq.errors import ConfigurationError, UnknownQueueError
 from acemq.jobs import Jobs
 from acemq.jobs.reading import Lag, lag_of
-from acemq.stores.job_values import Count, JobFilter, Place, QueueView
+from acemq.stores.job_values import Count, JobFilter, Place, QueueView, Rate
 
 commands = typer.Typer()
 
@@ -90,6 +90,23 @@ def cap_queue(
 
     effect = "has no cap" if most is None else f"runs at most {counted(most, 'job')} at once"
     store.acted(f"Queue {queue} {effect}.", revision=store.run(cap))
+
+
+@store_command(commands, "limit", example="acemq jobs limit mail 100 --per 1m")
+def limit_queue(
+    store: StoreAccess,
+    queue: QueueName,
+    number: Annotated[str, typer.Argument(metavar="N|none", help="Most starts in a period; none removes the limit.")],
+    per: Annotated[
+        timedelta | None, typer.Option(parser=duration, metavar="TIME", help="The period. Default: 1s.")
+    ] = None,
+    by: By = None,
+) -> None:
+    """Limit the rate at which all workers together start the jobs of a queue."""
+    starts = _number_or_none(number)
+    rate = None if starts is None else Rate(starts, per=per or timedelta(seconds=1))
+    is_changed = store.run(lambda jobs: jobs.queues.limit(queue, rate, by=operator(by)))
+    store.acted(f"The rate limit of queue {queue} is {rate or 'removed'}.", int(is_changed))
 
 
 @store_command(commands, "keep", example="acemq jobs keep mail --done 1d --dead 90d")
