@@ -35,6 +35,7 @@ nav:
   - Patterns:
       - Commands and events: patterns/commands-and-events.md
       - Jobs: patterns/jobs.md
+      - Schedules: patterns/schedules.md
       - Locks and dependencies: patterns/job-order.md
       - Outbox: patterns/outbox.md
       - Idempotency: patterns/idempotency.md

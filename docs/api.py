@@ -39,8 +39,8 @@ SUBJECTS = {
     "jobs": "Jobs Task ConfiguredTask Register JobHandle Dedupe Until JobContext current_job CancelReason Failure "
     "JobIdempotency Breaker Middleware Worker WorkerOptions WorkerDrainResult Call JobRecord JobState CancelResult "
     "JobLimits Rate Retention BlockingJobs",
-    "job-operations": "Misfire Overlap Scope Schedules ScheduleRecord ScheduledCall Occurrence Cron "
-    "DeadJobs DeadReason Fault Acted Queues QueueView Breakers BreakerState WorkerReader "
+    "schedules": "Misfire Overlap Scope Schedules ScheduleRecord ScheduledCall Occurrence Cron",
+    "job-operations": "DeadJobs DeadReason Fault Acted Queues QueueView Breakers BreakerState WorkerReader "
     "WorkerRecord JobReader Place JobFilter JobView Page Cursor Count Lag Point AttemptRecord JobEvent "
     "Audit AuditRecord Actor",
     "job-stores": "DbJobStore MemoryJobStore",

@@ -18,6 +18,7 @@ from acemq.cli.options import TEN_SECONDS, Json, Names, OldLimit, Timeout, Topol
 from acemq.cli.outbox import outbox
 from acemq.cli.output import Output, counted, format_body, progress_bar
 from acemq.cli.run import EPILOG, run_app
+from acemq.cli.schedules import schedules
 from acemq.cli.settings import broker_url, find_topology, require_topology
 from acemq.connection.health import without_secrets
 from acemq.errors import AcemqError, ConnectionFailedError, ReplayError
@@ -49,6 +50,7 @@ topology_app = typer.Typer(
 )
 app.add_typer(dlq, name="dlq")
 app.add_typer(jobs, name="jobs")
+app.add_typer(schedules, name="schedules")
 app.add_typer(outbox, name="outbox")
 app.add_typer(topology_app, name="topology")
 

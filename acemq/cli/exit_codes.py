@@ -17,7 +17,15 @@ import typer
 
 from acemq.cli.logs import PrintableFormatter, printable
 from acemq.connection.health import without_secrets
-from acemq.errors import AcemqError, ConfigurationError, ConnectionFailedError, DriftError, ReplayError
+from acemq.errors import (
+    AcemqError,
+    ConfigurationError,
+    ConnectionFailedError,
+    DriftError,
+    ReplayError,
+    ScheduleBusyError,
+    UnknownScheduleError,
+)
 
 
 class ExitCode(IntEnum):
@@ -30,7 +38,7 @@ class ExitCode(IntEnum):
     USAGE = 2
     """Wrong usage: an unknown command, option, queue, record or filter. Nothing was done."""
     REFUSED = 3
-    """Refused: not confirmed, or an object on the broker differs from the topology. Nothing was done."""
+    """Refused: not confirmed, a schedule is busy, or the broker differs from the topology. Nothing was done."""
     UNREACHABLE = 4
     """The broker or the database does not answer, or refuses the credentials."""
     PARTLY = 5
@@ -136,9 +144,9 @@ def _exit_code(error: AcemqError) -> ExitCode:
     match error:
         case ReplayError():
             return ExitCode.PARTLY
-        case DriftError():
+        case DriftError() | ScheduleBusyError():
             return ExitCode.REFUSED
-        case ConfigurationError():
+        case ConfigurationError() | UnknownScheduleError():
             return ExitCode.USAGE
         case ConnectionFailedError():
             return ExitCode.UNREACHABLE

@@ -8,6 +8,7 @@ import sqlalchemy as sa
 from acemq import DbJobStore
 from acemq.stores.job_values import DeadReason, Dedupe, JobFilter, Place, Requeue, Retention, Until
 from acemq.testing.conformance import JobStoreConformance
+from acemq.testing.conformance.jobs import schedule_steps
 from acemq.testing.conformance.jobs.bench import HOUR, OPERATOR, Bench
 from tests.jobs.databases import DATABASES, new_database, sync_engine
 
@@ -57,6 +58,9 @@ async def make_every_step(bench):
     await store.fetched("lost")
     await store.release([first.job])
     await store.pause("q", OPERATOR)
+    await schedule_steps.save(bench)
+    await schedule_steps.next_minute(bench)
+    await bench.add(node="web-1")
     await bench.forward(HOUR)
     await store.recover(100)
     await store.requeue([dead.id], Requeue(), OPERATOR)

@@ -30,6 +30,7 @@ async def test_metrics_have_the_names_and_tags_of_the_manual(reader, sim):
 
     for task in (fail, fail, hang):
         await task.options(queue="x", dedupe=Dedupe("k", until=Until.DONE)).enqueue()
+    sim.jobs.schedule("s", "1 0 * * * *", hang.call())
     await sim.jobs.work("x")
     await sim.program().work("y")
     await sim.advance(1)
@@ -39,6 +40,7 @@ async def test_metrics_have_the_names_and_tags_of_the_manual(reader, sim):
     sim.link.refused.clear()
     await sim.advance(30)
     measured = points(reader)
+    assert measured["acemq.job.tick.total"] == [({"schedule": "s", "outcome": "made"}, 1)]
     assert measured["acemq.job.dead.total"] == [({"queue": "x", "task": "fail", "reason": "transient"}, 1)]
     documented = dict(re.findall(r"^\| `(acemq\.job\.\S+)` \| (.+?) \|", PAGE.read_text(), re.MULTILINE))
     assert {name: ", ".join(values[0][0]) for name, values in measured.items()} == documented

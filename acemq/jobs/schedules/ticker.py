@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 from datetime import UTC, datetime, timedelta
 from math import inf
@@ -23,7 +24,7 @@ HEARTBEATS_PER_REFRESH = 2
 """How often a worker reads the schedules, which other programs may change."""
 _FIRST_BACK_OFF_SECONDS = 1.0
 _AGAIN_SECONDS = 0.1
-"""Pause when a schedule is still due after a tick."""
+"""Pause after a tick that came too early by the store's clock."""
 _AT_ONCE = datetime.min.replace(tzinfo=UTC)
 
 
@@ -111,16 +112,18 @@ class Ticker:
                 pause, back_off = back_off, min(2 * back_off, refresh)
                 if isinstance(error, ConfigurationError) or not heartbeats.fault:  # a long outage is in the log already
                     log.warning("the worker could not tick its schedules, and goes on in %g s: %s", pause, error)
-            await self._sleep.pause(pause)
+            await (self._sleep.pause(pause) if pause > 0 else asyncio.sleep(0))  # a store in memory never yields
 
     async def _turn(self, heartbeats: Heartbeats, refresh: float) -> float:
         """Return the seconds until the next turn."""
-        if self._clock.monotonic() >= self._read_at + refresh:
+        if self._clock.monotonic() >= self._read_at + refresh or self._is_outdated:
             await self.refresh()
         if self._seconds_left(heartbeats) <= 0:
+            due = self.next_due
             await self.tick()
-        left = min(self._seconds_left(heartbeats), self._read_at + refresh - self._clock.monotonic())
-        return left if left > 0 else _AGAIN_SECONDS
+            if self.next_due == due:
+                return _AGAIN_SECONDS
+        return min(self._seconds_left(heartbeats), self._read_at + refresh - self._clock.monotonic())
 
     def _seconds_left(self, heartbeats: Heartbeats) -> float:
         due = self.next_due

@@ -26,7 +26,9 @@ from acemq.testing.conformance.jobs.rates import RateScenarios
 from acemq.testing.conformance.jobs.reading import ReadingScenarios
 from acemq.testing.conformance.jobs.results import ResultScenarios
 from acemq.testing.conformance.jobs.retention import RetentionScenarios
+from acemq.testing.conformance.jobs.schedules import ScheduleScenarios
 from acemq.testing.conformance.jobs.settling import OutcomeScenarios
+from acemq.testing.conformance.jobs.ticks import TickScenarios
 
 
 class JobStoreConformance(
@@ -37,6 +39,8 @@ class JobStoreConformance(
     LostWorkerScenarios,
     ControlScenarios,
     DeadJobScenarios,
+    ScheduleScenarios,
+    TickScenarios,
     KeyScenarios,
     ResultScenarios,
     RateScenarios,

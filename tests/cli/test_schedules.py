@@ -1,0 +1,83 @@
+"""`acemq schedules` on a SQLite file."""
+
+import asyncio
+
+import pytest
+from typer.testing import CliRunner
+
+from acemq import DbJobStore, Jobs, Scope
+from acemq.cli.commands import app
+from acemq.cli.exit_codes import ExitCode
+from tests.cli.conftest import Ended
+
+
+async def run(*words, code=ExitCode.DONE):
+    result = await asyncio.to_thread(CliRunner().invoke, app, ("schedules", *words), catch_exceptions=False)
+    assert result.exit_code == code, result.output
+    assert "hunter2" not in result.output
+    return Ended(result.exit_code, result.stdout, result.stderr)
+
+
+@pytest.fixture(autouse=True)
+async def jobs(tmp_path, monkeypatch):
+    monkeypatch.setenv("ACEMQ_JOBS_URL", url := f"sqlite:///{tmp_path}/jobs.db")
+    async with Jobs(DbJobStore(url), node="web-1") as jobs:
+
+        @jobs.task("send", redact=["token"])
+        async def send(token: str): ...
+
+        jobs.schedule("leap", "0 2 29 2 *", send.call("hunter2"), zone="Asia/Tokyo")
+        jobs.schedule("local", "@daily", send.call("hunter2"), scope=Scope.NODE, enabled=False)
+        await (await jobs.work("default")).drain()
+        yield jobs
+
+
+async def test_schedules_are_shown_with_their_next_times():
+    _, leap, local = (await run("ls")).out.splitlines()
+    assert "0 2 29 2 *  Asia/Tokyo" in leap
+    assert local.split() == ["local", "@daily", "UTC", "disabled", "send"]
+    assert "•••" in (await run("show", "leap")).out
+    assert (await run("next", "leap", "--count", "3")).out.count("-02-29 02:00:00+0900") == 3
+    assert "is disabled" in (await run("next", "local")).out
+    listed, shown, due = [
+        (await run(*each.split(), "--json")).json["items"][0] for each in ("ls", "show leap", "next leap")
+    ]
+    assert listed == shown
+    assert shown["next_due"] == due
+    assert " ".join(shown) == (
+        "name cron zone call misfire window tolerance overlap scope node_timeout enabled version declared revision "
+        "edited_by edited_at checked_until next_due"
+    )
+
+
+async def test_a_second_manual_run_needs_force():
+    assert "no recorded occurrences" in (await run("history", "leap")).out
+    (job,) = (await run("trigger", "leap", "--by", "amy", "--json")).json["sample"]
+    assert job in (await run("trigger", "leap", code=ExitCode.REFUSED)).err
+    await run("trigger", "leap", "--force")
+    assert f"job {job}, triggered by amy" in (await run("history", "leap")).out
+    newest, _ = (await run("history", "leap", "--json")).json["items"]
+    assert " ".join(newest) == "id name scope due_at outcome job_id count made_at triggered_by"
+
+
+async def test_only_a_schedule_per_node_is_triggered_for_a_node(jobs):
+    assert "--node" in (await run("trigger", "local", code=ExitCode.USAGE)).err
+    await run("trigger", "leap", "--node", "web-2", code=ExitCode.USAGE)
+    (job,) = (await run("trigger", "local", "--node", "web-2", "--json")).json["sample"]
+    assert (await jobs.get(job)).node == "web-2"
+
+
+async def test_changes_are_audited(jobs):
+    changed = [(await run(each, "leap", "--json")).json["affected"] for each in ("disable", "disable", "enable")]
+    assert changed == [1, 0, 1]
+    assert "position 3" in (await run("edit", "leap", "--cron", "0 24 * * *", code=ExitCode.USAGE)).err
+    assert "'0 4 * * *' in Asia/Tokyo" in (await run("edit", "leap", "--cron", "0 4 * * *")).out
+    await run("remove", "leap", code=ExitCode.REFUSED)
+    await run("remove", "leap", "--yes")
+    audit = [(each.action, each.via) for each in (await jobs.audit.page()).rows]
+    assert audit == [("remove_schedule", "cli"), *[("edit_schedule", "cli")] * 3]
+
+
+@pytest.mark.parametrize("command", ["show", "next", "history", "trigger", "enable", "remove"])
+async def test_an_unknown_name_is_wrong_usage(command):
+    assert "no schedule 'nope'" in (await run(command, "nope", code=ExitCode.USAGE)).err
