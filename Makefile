@@ -10,10 +10,13 @@ ARGS ?=
 # Tests and benchmarks start hundreds of programs. Without cached bytecode, each would compile acemq again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo test test-quick test-slow fuzz check bench bench-quick bench-peers docs docs-update screens clean
+.PHONY: demo demo-jobs test test-quick test-slow fuzz check bench bench-quick bench-peers docs docs-update screens clean
 
 demo: $(VENV)/demo.stamp
 	@$(BIN)/python -m examples.flights $(ARGS)
+
+demo-jobs: $(VENV)/demo.stamp
+	@$(BIN)/python -m examples.nightly
 
 # Most of what tests do is wait for servers, so more of them run at once than there are cores. In the order of their
 # names: xdist's own, most tests of a file first, would leave the files of few and long ones to the end, one after another.

@@ -26,6 +26,7 @@ NONE_BLOCKED, FETCH_BLOCKED = "no blocked jobs", "fetch 10 jobs beside blocked o
 MANY, TEN = "work off a backlog, 200 at once", "work off a backlog, 10 at once"
 ENQUEUE, BATCHES = "enqueue one by one, 64 callers", "enqueue in batches of 100"
 WAKING, FETCH, IDLE = "from the enqueue to the handler", "fetch 10 jobs", "idle worker"
+HARNESS = "a day of a schedule per minute in JobsHarness"
 
 _MODULES = {PGQUEUER: "pgqueuer", PROCRASTINATE: "procrastinate", DBOS: "dbos"}
 
@@ -57,6 +58,7 @@ TARGETS: Sequence[Target] = (
         )
         for ours in (BEHIND_LOCK, AFTER_JOB)
     ),
+    Target(name=f"{HARNESS}, ms", measure=HARNESS, ours=OURS, figure="ms", at_most=500),
     Target(name=f"{IDLE}, queries a second", measure=IDLE, ours=OURS, figure="queries", at_most=1),
     Target(name=f"{WAKING}, p50, of {NOTIFY}", measure=WAKING, ours=OURS, peer=NOTIFY, figure="p50_ms", at_most=8),
     Target(
@@ -138,5 +140,6 @@ def measures(places: Places, *, quick: bool = False) -> Sequence[Measure]:
             },
             most_rounds=3,
         ),
+        Measure(name=HARNESS, candidates={OURS: run("acemq_harness", replace(base, job="day"), SQLITE)}),
         Measure(name=IDLE, candidates=beside(idling), most_rounds=1),
     )

@@ -57,7 +57,7 @@ class Queues:
 
         `None` returns to the `Retention` of the workers.
         """
-        Retention(done=dead if done is None else done, dead=dead)  # refuses the same times as for the whole store
+        Retention(done=timedelta.resolution if done is None else done, dead=dead)  # checks them as for the whole store
         checked = check_job_name("queue", name), done, dead, actor_of(by)
         await (await self._jobs.opened()).keep(*checked)
 

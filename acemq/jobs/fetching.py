@@ -66,11 +66,14 @@ class JobFetcher:
                 continue
             runs.may_be_due.clear()
             try:
+                was_idle = not runs.leased  # a job that ends during the fetch may make others due
                 found = await self.fetch_and_start(worker)
                 if found.jobs:
                     continue
                 if found.contended:
                     await self._idle(sleep(self._clock, random.uniform(0.02, 0.06)))
+                elif was_idle and self._settings.until_idle:
+                    runs.stop_worker()
                 else:
                     await self._idle(self._store.wait(worker.queues, self._longest_wait(found), since=found.seen))
             except StoreError as error:

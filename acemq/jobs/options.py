@@ -9,7 +9,7 @@ from typing import Literal, TypedDict
 import msgspec
 
 from acemq.errors import ConfigurationError
-from acemq.jobs.limits import check_all, check_count, check_span
+from acemq.jobs.limits import check_all, check_count, check_kind, check_span
 
 
 class WorkerOptions(TypedDict, total=False):
@@ -33,6 +33,8 @@ class WorkerOptions(TypedDict, total=False):
     """How often it looks for jobs of lost workers. Default: 15 s."""
     poll: timedelta | None
     """How often it looks for due jobs. Default: 1 s, or 5 s where the store notifies."""
+    until_idle: bool
+    """Whether it stops by itself when it runs no job and none can start now. Default: `False`."""
 
 
 class WorkerSettings(msgspec.Struct, frozen=True, kw_only=True):
@@ -47,6 +49,7 @@ class WorkerSettings(msgspec.Struct, frozen=True, kw_only=True):
     fetch_lease: timedelta = timedelta(seconds=15)
     recovery_interval: timedelta = timedelta(seconds=15)
     poll: timedelta | None = None
+    until_idle: bool = False
 
     def __post_init__(self) -> None:
         times = ["drain", "stop_grace", "heartbeat", "heartbeat_timeout", "fetch_lease", "recovery_interval"]
@@ -54,6 +57,7 @@ class WorkerSettings(msgspec.Struct, frozen=True, kw_only=True):
             times.append("poll")
         check_all(
             partial(check_count, "concurrency", self.concurrency, least=0),
+            partial(check_kind, "until_idle", self.until_idle, bool),
             *(partial(check_span, name, getattr(self, name), zero=name == "stop_grace") for name in times),
             *([self._check_together] if all(isinstance(getattr(self, name), timedelta) for name in times) else []),
         )

@@ -64,7 +64,7 @@ class Runs:
         self.store, self.clock, self.middlewares, self.settings = jobs.store, jobs.clock, middlewares, settings
         self.loop, self._context = asyncio.get_running_loop(), copy_context()
         self._tasks, self._telemetry, self._reporter = jobs.tasks, jobs.telemetry, reporter
-        self._outage, self._stop_worker = outage, stop_worker
+        self._outage, self.stop_worker = outage, stop_worker
         self.codecs, self.loop_thread = jobs.codecs, threading.get_ident()
         self.jobs = jobs
         self.concurrency = settings.concurrency
@@ -134,6 +134,8 @@ class Runs:
     def forget(self, run: JobRun) -> None:
         self.leased.pop(run.job.job, None)
         self.changed.set()
+        if not self.leased and self.settings.until_idle:
+            self.may_be_due.set()
 
     # Ending
 
@@ -158,7 +160,7 @@ class Runs:
 
     def _decide(self, run: JobRun, result: object) -> JobOutcome | None:
         if isinstance(result, KeyboardInterrupt):
-            self.loop.call_soon(self._stop_worker, context=self._context)
+            self.loop.call_soon(self.stop_worker, context=self._context)
             run.cancelled = run.cancelled or CancelReason.SHUTDOWN
         elif isinstance(result, Abandoned):
             self._reporter.abandoned(run)

@@ -103,6 +103,8 @@ class Worker(Closable):
         if not store.capabilities.durable:
             log.warning("jobs are lost when this process ends, as the job store %s does not keep them", store.name)
         await self._ticker.refresh()
+        if self._settings.until_idle:
+            await self._ticker.tick()  # otherwise the first fetch could stop the worker before the first tick
         await self._heartbeats.send()
         self._watchdog.begin()
         self._start_loops()

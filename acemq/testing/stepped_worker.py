@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import os
 from collections.abc import Sequence
-from contextlib import suppress
 from datetime import datetime, timedelta
 
 from msgspec.structs import replace
@@ -120,9 +119,7 @@ class SteppedWorker:
         runs = self._runs
         try:
             runs.interrupt()
-            with suppress(TimeoutError):
-                async with asyncio.timeout(self._patience):
-                    await runs.all_settled()
+            await self._wait_for_runs()
         finally:
             runs.leave()
             runs.close()

@@ -27,7 +27,8 @@ async def check(store: JobStore) -> None:
     assert_type(await report("a", month="b"), int)
     assert_type(await jobs.dead.page(), Page[JobRecord])
     assert_type(await jobs.work("default", concurrency=4), Worker)
-    assert_type(BlockingJobs(jobs).enqueue(report, "a", month="b"), JobHandle)
+    assert_type(BlockingJobs(jobs).enqueue(report, "a", month="b"), JobHandle[int])
+    assert_type(BlockingJobs(jobs).result(BlockingJobs(jobs).enqueue(plain, 1)), str)
     jobs.task("strict", classify=lambda error: Failure.FATAL if isinstance(error, KeyError) else None)
 
     BlockingJobs(jobs).enqueue(plain, "1")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]

@@ -27,19 +27,23 @@ class _QueueReport(NamedTuple):
     dead: Count
 
     def row(self) -> tuple[object, ...]:
-        queue, dead = self.queue, f"{self.dead.value:,}{'' if self.dead.exact else '+'}"
-        return queue.name, self.lag.runnable, queue.pending, queue.fetched + queue.running, queue.cap, dead, self.state
+        queue = self.queue
+        counts = Count(queue.pending, queue.is_exact), self.dead
+        pending, dead = (f"{count.value:,}{'' if count.exact else '+'}" for count in counts)
+        return queue.name, self.lag.runnable, pending, queue.fetched + queue.running, queue.cap, dead, self.state
 
     @property
     def state(self) -> str:
         queue = self.queue
-        if queue.paused_since is not None:
-            note = f": {queue.note}" if queue.note else ""
-            return f"paused by {queue.paused_by} at {format_value(queue.paused_since)}{note}"
-        if queue.oldest_held is not None:
-            return f"jobs are held for {format_value(self.lag.held)}"
-        blocked = {"locked": queue.locked, "waiting": queue.waiting}
-        return ", ".join(f"{count:,} {view}" for view, count in blocked.items() if count)
+        note = f": {queue.note}" if queue.note else ""
+        facts = (
+            (queue.paused_since, f"paused by {queue.paused_by} at {format_value(queue.paused_since)}{note}"),
+            (queue.rate, f"rate limit {queue.rate}"),
+            (queue.oldest_held, f"jobs are held for {format_value(self.lag.held)}"),
+            (queue.locked, f"{queue.locked:,} locked"),
+            (queue.waiting, f"{queue.waiting:,} waiting"),
+        )
+        return ", ".join(text for holds, text in facts if holds)
 
 
 @store_command(commands, "queues", example="acemq jobs queues")

@@ -10,7 +10,7 @@ import typer
 from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, find_job, operator, store_command
 from acemq.errors import ConfigurationError
 from acemq.jobs import JobEvent, Jobs
-from acemq.stores.job_values import AttemptRecord, DeadReason, JobFilter, JobRecord, JobState, Place
+from acemq.stores.job_values import AttemptRecord, DeadReason, JobFilter, JobRecord, JobState, JobView, Place
 
 commands = typer.Typer()
 
@@ -89,19 +89,22 @@ def show_job(
 ) -> None:
     """Show one job: its state, its arguments, its history, and the next step if it is dead."""
 
-    async def read(jobs: Jobs) -> tuple[JobRecord, list[JobEvent]]:
+    async def read(jobs: Jobs) -> tuple[JobRecord, list[JobEvent], list[str]]:
         revealed = await jobs.read.reveal(id, by=operator(by)) if reveal else None
-        return revealed or await find_job(jobs, id), await jobs.read.explain(id)
+        return revealed or await find_job(jobs, id), await jobs.read.explain(id), sorted(await jobs.store.steps(id))
 
-    output, (job, history) = store.output, store.run(read)
+    output, (job, history, steps) = store.output, store.run(read)
     next_step = job.reason.next_step if job.reason and job.state is JobState.DEAD else None
-    output.json_items("job", [job], history=history, next_step=next_step)
+    output.json_items("job", [job], history=history, next_step=next_step, steps=steps)
     facts: list[tuple[str, object]] = [
         ("task", job.task),
         ("queue", job.queue),
         ("state", _state(job)),
         ("next step", next_step),
         ("due", job.due_at),
+        ("held until", job.until if job.view is JobView.HELD else None),
+        ("schedule", job.schedule),
+        ("node", job.node or None),
         ("lock", job.lock),
         ("after end of" if job.after_end else "after", _dependencies(job) or None),
         ("priority", job.priority or None),
@@ -109,6 +112,7 @@ def show_job(
         ("attempt", f"{job.attempt} of {job.max_attempts or 'any number'}"),
         ("worker", job.worker),
         ("progress", job.progress_note if job.progress is None else f"{job.progress} % {job.progress_note or ''}"),
+        ("recorded steps", ", ".join(steps) or None),
         ("cancelled by", job.cancel_requested_by),
         ("error", job.last_error),
         ("fault", job.fault or None),

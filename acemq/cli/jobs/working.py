@@ -44,6 +44,9 @@ def work(
             help="When the system kills the process after SIGTERM. Refuses to start if that would cut off work.",
         ),
     ] = None,
+    until_idle: Annotated[
+        bool, typer.Option("--until-idle", help="End when no job runs and none can start now.")
+    ] = False,
     volatile: Annotated[
         bool, typer.Option("--volatile", help="Accept a store that loses its jobs when this process ends.")
     ] = False,
@@ -59,7 +62,7 @@ def work(
                 f"the job store {found.store.name} loses its jobs when this process ends, and no other process can "
                 "enqueue into it. Use a DbJobStore, or give --volatile"
             )
-        options: WorkerOptions = {"concurrency": concurrency}
+        options: WorkerOptions = {"concurrency": concurrency, "until_idle": until_idle}
         if drain is not None:
             options |= {"drain": drain, "stop_grace": min(WorkerSettings().stop_grace, drain / 4)}
 

@@ -20,7 +20,7 @@ from acemq.jobs.records import REDACTED
 from acemq.jobs.schedules.declaring import DeclaredSchedules, change_of, check_comes_due, check_schedule
 from acemq.jobs.schedules.planning import cron_of, plan_manual_run
 from acemq.jobs.store_calls import try_again
-from acemq.jobs.task import REDACT_HEADER
+from acemq.jobs.task import REDACT_HEADER, Call
 from acemq.stores.job_rules import PAGE_LIMIT
 from acemq.stores.job_values import Actor, Cursor, Page
 from acemq.stores.job_values.schedules import Misfire, Occurrence, Overlap, ScheduleRecord, Scope
@@ -43,6 +43,41 @@ class Schedules:
     async def get(self, name: str) -> ScheduleRecord:
         """Return a schedule. Raises `UnknownScheduleError`."""
         return self._redacted(await self._stored(name))
+
+    async def save(
+        self,
+        name: str,
+        cron: str,
+        call: Call,
+        *,
+        by: str | Actor,
+        zone: str = "UTC",
+        misfire: Misfire = Misfire.LATEST,
+        window: timedelta = timedelta(days=1),
+        tolerance: timedelta = timedelta(seconds=60),
+        overlap: Overlap = Overlap.SKIP,
+    ) -> ScheduleRecord:
+        """Store a schedule at run time, such as one for each customer, or replace and enable the one with this name.
+
+        The options are those of `Jobs.schedule`. Every worker that knows the task runs it, until `remove()`.
+        Refuses the name of a schedule that a program has declared.
+        """
+        record = ScheduleRecord(
+            name=name, cron=cron, zone=zone, call=self._declared.call_of(call), misfire=misfire, window=window,
+            tolerance=tolerance, overlap=overlap,
+        )  # fmt: skip
+        record, actor = check_schedule(record), actor_of(by)
+        check_comes_due(record, self._jobs.clock.now())
+        store = await self._jobs.opened()
+        record = replace(record, edited_by=actor.by, edited_at=await store.now())
+        while True:
+            old = await store.schedule(name)
+            if name in self._declared.records or (old is not None and old.declared):
+                raise ConfigurationError(f"schedule {name!r} is declared in a program; edit it, or choose another name")
+            change = replace(change_of(old, record), actor=actor, detail=f"saved: {cron}, {zone}, {call.task}")
+            if await store.save_schedule(change):
+                self._declared.changed()
+                return self._redacted(change.record)
 
     async def edit(
         self,

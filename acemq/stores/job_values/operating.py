@@ -52,7 +52,7 @@ class Acted(msgspec.Struct, frozen=True, kw_only=True):
 
     affected: int = 0
     skipped: Mapping[str, int] = {}
-    """How many jobs were left unchanged, by reason: `gone`, `key_held`, `dependency` or `needs_inspection`."""
+    """Unchanged jobs by reason: `gone`, `key_held`, `dependency`, `needs_inspection` or `over_cap`."""
     sample: tuple[str, ...] = ()
 
 
