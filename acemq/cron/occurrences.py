@@ -23,6 +23,7 @@ class Cron:
 
     A fixed time of day occurs once when clocks change: at the end of a gap, or the first time in a repeated hour. An
     expression with `*` in second, minute or hour occurs whenever the local clock shows a matching time.
+    `@every 90m` occurs at each multiple of its interval since 1970, in any zone.
 
     Results are in UTC. In every method, `after` is exclusive and `until` is inclusive.
     """
@@ -60,6 +61,10 @@ class Cron:
         Each step covers the time until the next local midnight or clock change.
         """
         start, stop, is_wall_clock = _seconds(after) + 1, _seconds(until) + 1, self._pattern.is_wall_clock
+        if interval := self._pattern.interval:
+            if instants := range(start + -start % interval, stop, interval):
+                yield instants[0], range(len(instants))
+            return
         before, _ = self._clock_at(start - 1)
         while start < stop:
             offset, is_repeated = clock = self._clock_at(start)

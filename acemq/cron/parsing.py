@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 from array import array
 from calendar import SATURDAY, SUNDAY, monthrange
 from collections.abc import Callable, Sequence
@@ -23,6 +24,8 @@ _MACROS = {
     "@midnight": "0 0 * * *",
     "@hourly": "0 * * * *",
 }
+_UNIT_SECONDS = {"S": 1, "M": 60, "H": 3_600, "D": 86_400}
+MAX_INTERVAL_DAYS = 366
 _ANY = ("*", "?")
 _DayTest: TypeAlias = Callable[[date], bool]
 
@@ -54,6 +57,8 @@ class CronPattern(msgspec.Struct, frozen=True, kw_only=True):
     weekdays: list[_DayTest]
     either_day: bool
     """Both day fields are restricted, and so one of them suffices, as in crontab(5)."""
+    interval: int | None = None
+    """Seconds of `@every`. It has no days, and its `times` are the multiples of the interval."""
 
     def matches(self, day: date) -> bool:
         if day.month not in self.months:
@@ -103,6 +108,8 @@ def parse(expression: object) -> CronPattern:
     if not isinstance(expression, str) or len(expression) > MAX_EXPRESSION_LENGTH:
         text = f"a CRON expression must be a text of at most {MAX_EXPRESSION_LENGTH} characters, such as '0 2 * * *'"
         raise ScheduleError(text, expression=str(expression))
+    if expression.isascii() and (every := re.fullmatch(r"\s*@every\b\s*(.*?)\s*", expression, re.IGNORECASE)):
+        return _every(CronToken(expression, *every.span(1)))
     second, minute, hour, day, month, weekday = _fields(expression)
     seconds, minutes, hours = _list(second, _SECOND), _list(minute, _MINUTE), _list(hour, _HOUR)
     return CronPattern(
@@ -115,6 +122,17 @@ def parse(expression: object) -> CronPattern:
     )
 
 
+def _every(token: CronToken) -> CronPattern:
+    number, unit = token.text[:-1], _UNIT_SECONDS.get(token.text[-1:], 0)
+    interval = int(number) * unit if number.isdigit() else 0
+    if not 0 < interval <= MAX_INTERVAL_DAYS * _UNIT_SECONDS["D"]:
+        raise token.error(f"a whole number with s, m, h or d, such as 90m, from 1s to {MAX_INTERVAL_DAYS}d")
+    times = range(0, sys.maxsize, interval)
+    return CronPattern(
+        interval=interval, times=times, is_wall_clock=False, months=set(), days=[], weekdays=[], either_day=False
+    )
+
+
 def _fields(expression: str) -> list[CronToken]:
     if foreign := re.search(r"[^\x00-\x7f]", expression):
         raise CronToken(expression, *foreign.span()).error("an ASCII character")
@@ -122,7 +140,7 @@ def _fields(expression: str) -> list[CronToken]:
         return _fields(macro)
     fields = [CronToken(expression, *found.span()) for found in re.finditer(r"\S+", expression)]
     if fields and fields[0].text.startswith("@"):
-        raise CronToken(expression, fields[0].start, fields[-1].end).error(f"one of {', '.join(_MACROS)}")
+        raise CronToken(expression, fields[0].start, fields[-1].end).error(f"one of {', '.join(_MACROS)}, @every")
     if len(fields) not in (5, 6):
         wrong = fields[6] if len(fields) > 6 else CronToken(expression, len(expression), len(expression))
         raise wrong.error("5 fields (minute, hour, day of the month, month, day of the week), or 6 with seconds first")
