@@ -5,6 +5,7 @@ Every public name is imported from here. A transport is loaded when a URL first 
 
 import sys
 from importlib import import_module
+from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
 
 from acemq import _released
@@ -216,6 +217,7 @@ if TYPE_CHECKING:
     from acemq.patterns.bus.class_routes import Routes
     from acemq.patterns.bus.handlers import Deliveries
     from acemq.stores.memory import MemoryIdempotencyStore, MemoryJobStore, MemoryOutboxStore
+    from acemq.stores.redis import RedisIdempotencyStore, RedisPayloadStore
     from acemq.stores.sql import DbIdempotencyStore, DbJobStore, DbOutboxStore, with_savepoints
 
 __version__ = "0.1.0"
@@ -392,6 +394,8 @@ __all__ = [
     "Queues",
     "Rate",
     "Receipt",
+    "RedisIdempotencyStore",
+    "RedisPayloadStore",
     "Register",
     "RelayCounters",
     "RelayState",
@@ -487,6 +491,8 @@ _LOADED_LATER = {
     "MemoryIdempotencyStore": "acemq.stores.memory",
     "MemoryJobStore": "acemq.stores.memory",
     "MemoryOutboxStore": "acemq.stores.memory",
+    "RedisIdempotencyStore": "acemq.stores.redis",
+    "RedisPayloadStore": "acemq.stores.redis",
     "Routes": "acemq.patterns.bus.class_routes",
     "with_savepoints": "acemq.stores.sql",
     **dict.fromkeys(
@@ -557,6 +563,8 @@ _LOADED_LATER = {
 _released.add_names()
 if not TYPE_CHECKING:  # type checkers would give released names the type `Any`
     __all__ = sorted((*__all__, *_released.NAMES))
+    if find_spec("redis") is None:  # `from acemq import *` must not need this extra
+        __all__ = [name for name in __all__ if not name.startswith("Redis")]
 
 
 def __getattr__(name: str) -> Any:

@@ -53,10 +53,10 @@ SUBJECTS = {
     "request-reply": "RequestOptions RequestHandler Responder RequestCounters",
     "saga": "Saga SagaStep SagaResult",
     "idempotency-stores": "Idempotency IdempotencyStore IdempotencyClaim DbIdempotencyStore MemoryIdempotencyStore "
-    "queue_and_id envelope_id body_fingerprint",
+    "RedisIdempotencyStore queue_and_id envelope_id body_fingerprint",
     "outbox-stores": "OutboxStore OutboxRecord OutboxBatch OutboxStatus DbOutboxStore MemoryOutboxStore "
     "with_savepoints",
-    "payload-stores": "PayloadStore FilePayloadStore MemoryPayloadStore",
+    "payload-stores": "PayloadStore FilePayloadStore RedisPayloadStore MemoryPayloadStore",
     "payloads": "Payload PayloadType one_of",
     "codecs": "Codec AsyncCodec AnyCodec Codecs JsonCodec MsgpackCodec TextCodec BytesCodec ClaimCheckCodec "
     "EncryptedCodec Keyring",

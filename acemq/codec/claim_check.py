@@ -25,7 +25,7 @@ DEFAULT_THRESHOLD_BYTES = 65_536
 INLINE, STORED = b"\xac\x01\x00", b"\xac\x01\x01"
 
 _PARTIAL = ".partial"
-_KEY = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}")
+PAYLOAD_KEY = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}")
 
 
 class PayloadStore(Protocol):
@@ -97,7 +97,7 @@ class FilePayloadStore:
         await asyncio.to_thread(path.unlink, missing_ok=True)
 
     def _path(self, key: str) -> Path:
-        if not _KEY.fullmatch(key) or key.endswith(_PARTIAL):
+        if not PAYLOAD_KEY.fullmatch(key) or key.endswith(_PARTIAL):
             raise KeyError(key)
         return self._folder / key
 

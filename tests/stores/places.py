@@ -18,14 +18,19 @@ from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, create_async_engin
 from acemq import (
     DbIdempotencyStore,
     DbOutboxStore,
+    IdempotencyStore,
     MemoryIdempotencyStore,
     MemoryOutboxStore,
     OutboxRecord,
+    RedisIdempotencyStore,
     with_savepoints,
 )
+from acemq._redis import LuaScript
 from acemq.clock import MovableClock
 from acemq.envelope import from_millis, to_millis
+from acemq.stores.redis import idempotency as redis_idempotency
 from acemq.stores.sql import store_engine
+from tests.services import RedisServer
 
 Outbox: TypeAlias = DbOutboxStore | MemoryOutboxStore
 DATABASES = ("sqlite", "postgresql", "mariadb")
@@ -78,7 +83,7 @@ class Place:
             warnings.simplefilter("ignore")
             return MemoryOutboxStore(clock=self.clock, **options)
 
-    async def claims(self) -> DbIdempotencyStore | MemoryIdempotencyStore:
+    async def claims(self) -> IdempotencyStore:
         return MemoryIdempotencyStore(clock=self.clock)
 
     async def add(self, store: Outbox, *records: OutboxRecord) -> list[bool]:
@@ -156,3 +161,39 @@ async def place_at(name: str, url: str, *, movable: bool = False) -> AsyncIterat
             yield place
     finally:
         await engine.dispose()
+
+
+class InRedis(Place):
+    """A Redis server on which the store reads the time from a list."""
+
+    name = "redis"
+
+    def __init__(self, server: RedisServer, store: RedisIdempotencyStore) -> None:
+        super().__init__()
+        self._server, self._store = server, store
+
+    async def claims(self) -> RedisIdempotencyStore:
+        return self._store
+
+    async def advance(self, by: timedelta) -> None:
+        await self.clock.advance(by)
+        seconds, milliseconds = divmod(to_millis(self.clock.now()), 1000)
+        self._server.execute("LPUSH", "test_clock", milliseconds * 1000, seconds)
+
+
+@asynccontextmanager
+async def movable_place(kind: str, request: pytest.FixtureRequest, folder: Path) -> AsyncIterator[Place]:
+    """A place for idempotency claims, with a clock that the test may move."""
+    if kind == "memory":
+        yield Place()
+    elif kind == "redis":
+        server = request.getfixturevalue("redis_server")
+        source = redis_idempotency._SCRIPT.source.decode().replace("'TIME'", "'LRANGE', 'test_clock', 0, 1")
+        with patch.object(redis_idempotency, "_SCRIPT", LuaScript(source)):
+            async with RedisIdempotencyStore(server.url) as store:
+                in_redis = InRedis(server, store)
+                await in_redis.advance(timedelta())
+                yield in_redis
+    else:
+        async with place_at(kind, url_for(kind, request, folder), movable=True) as place:
+            yield place

@@ -22,20 +22,16 @@ from acemq.clock import MovableClock
 from acemq.stores import ClaimKey, Fingerprint
 from acemq.stores.idempotency import claim_key
 from acemq.stores.sql import idempotency
-from tests.stores.places import DATABASES, Place, Sql, place_at, url_for
+from tests.stores.places import DATABASES, Place, Sql, movable_place
 
 LEASE = timedelta(seconds=30)
 KEPT = timedelta(hours=1)
 
 
-@pytest.fixture(params=["memory", *DATABASES])
+@pytest.fixture(params=["memory", "redis", *DATABASES])
 async def somewhere(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[Place]:
     """With a clock that a test may move."""
-    kind: str = request.param
-    if kind == "memory":
-        yield Place()
-        return
-    async with place_at(kind, url_for(kind, request, tmp_path), movable=True) as place:
+    async with movable_place(request.param, request, tmp_path) as place:
         yield place
 
 

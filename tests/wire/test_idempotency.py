@@ -14,7 +14,7 @@ from acemq import DbIdempotencyStore, Envelope, Idempotency, IdempotencyClaim, M
 from acemq import headers as h
 from acemq.patterns.pipeline import idempotency_of_step
 from acemq.transport import Outgoing, Settlement, Verb
-from tests.stores.places import DATABASES, Place, place_at, url_for
+from tests.stores.places import DATABASES, Place, movable_place
 from tests.wire.broker import arrived, bench
 from tests.wire.suite import Suite, Values
 
@@ -22,14 +22,10 @@ IDEMPOTENCY = Suite("idempotency")
 PLACE: ContextVar[Place] = ContextVar("place")
 
 
-@pytest.mark.parametrize("kind", ["memory", *DATABASES])
+@pytest.mark.parametrize("kind", ["memory", "redis", *DATABASES])
 @IDEMPOTENCY.parametrize
 async def test_idempotency(case: str, kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
-    if kind == "memory":
-        PLACE.set(Place())
-        await IDEMPOTENCY.check(case)
-        return
-    async with place_at(kind, url_for(kind, request, tmp_path), movable=True) as place:
+    async with movable_place(kind, request, tmp_path) as place:
         PLACE.set(place)
         await IDEMPOTENCY.check(case)
 

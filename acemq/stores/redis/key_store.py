@@ -1,0 +1,95 @@
+"""What the stores share that keep each entry under one Redis key."""
+
+from __future__ import annotations
+
+import asyncio
+from datetime import timedelta
+from functools import partial
+from math import ceil
+from typing import Self, TypedDict
+
+from acemq._redis import RedisClient, check_prefix, parse
+from acemq.clock import check_duration
+from acemq.errors import ConfigurationError
+from acemq.security import CredentialsSource, Tls
+
+_LONGEST_DURATION = timedelta(days=365_000)
+"""Longer times are cut to this one, so that the numbers of Lua hold them exactly."""
+_FLAGS = {"true": True, "false": False}
+
+
+class RedisKeyOptions(TypedDict, total=False):
+    prefix: str
+    """First part of all keys. Default: `acemq`."""
+    allow_eviction: bool
+    """Accept a server that deletes keys when its memory is full. Default: `False`."""
+    tls: Tls | None
+    credentials: CredentialsSource | None
+    sentinel_credentials: CredentialsSource | None
+
+
+class RedisKeyStore:
+    """Connects at the first call, and again after a loss. Each event loop gets connections of its own."""
+
+    def __init__(self, url: str, kind: str, options: RedisKeyOptions) -> None:
+        address, query = parse(url)
+        _refuse_unknown("option", set(options), set(RedisKeyOptions.__annotations__))
+        _refuse_unknown("query key", set(query), {"prefix", "allow_eviction"})
+        allow_eviction = options.get("allow_eviction", _FLAGS.get(query.get("allow_eviction", "false").lower()))
+        if not isinstance(allow_eviction, bool):
+            raise ConfigurationError("allow_eviction must be true or false")
+        self._prefix = f"{check_prefix(options.get('prefix', query.get('prefix', 'acemq')))}:{kind}:"
+        self._make_client = partial(
+            RedisClient,
+            address,
+            name=f"acemq-{kind}",
+            tls=options.get("tls"),
+            credentials=options.get("credentials"),
+            sentinel_credentials=options.get("sentinel_credentials"),
+            allow_eviction=allow_eviction,
+        )
+        self._endpoint = self._make_client().address.endpoint  # a client checks its options
+        self._clients: dict[asyncio.AbstractEventLoop, RedisClient] = {}
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self._endpoint} {self._prefix}>"
+
+    async def __aenter__(self) -> Self:
+        """Connect now, so that a wrong URL or an unsuitable server fails at the start of the program."""
+        try:
+            await self._client().open()
+        except BaseException:
+            await self.close()
+            raise
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Close the connections of the running event loop. A later call connects again."""
+        client = self._clients.pop(asyncio.get_running_loop(), None)
+        if client is not None:
+            await client.close()
+
+    def _client(self) -> RedisClient:
+        # A store is often a variable of a module, which threads and forked workers share.
+        loop = asyncio.get_running_loop()
+        if loop not in self._clients:
+            for other in tuple(self._clients):
+                if other.is_closed():
+                    self._clients.pop(other, None)
+            self._clients[loop] = self._make_client()
+        return self._clients[loop]
+
+
+def check_milliseconds(option: str, duration: timedelta) -> int:
+    """Return a positive duration in milliseconds, rounded up."""
+    return ceil(min(check_duration(option, duration), _LONGEST_DURATION) / timedelta(milliseconds=1))
+
+
+def _refuse_unknown(what: str, given: set[str], known: set[str]) -> None:
+    if unknown := given - known:
+        raise ConfigurationError(
+            f"{what} {min(unknown)!r} of this store is unknown; known are {', '.join(sorted(known))}"
+        )
