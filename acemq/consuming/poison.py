@@ -19,6 +19,9 @@ _MAX_RELEASED_IDS = 100
 _DELIVERIES_BEFORE_SUSPICION = 2
 """Deliveries after which a message is a suspect and is handled alone. One lost connection can explain two."""
 
+_DELIVERIES_IN_RESERVE = 3
+"""A stop during the start counts a delivery that no consumer sees. So the limit is near this many before it."""
+
 
 class PoisonDetector:
     """Finds the messages of one consumer that may crash the process."""
@@ -58,6 +61,14 @@ class PoisonDetector:
         return (delivery.deliveries or 0) > self._suspect_after and self._unsettled_deliveries(
             delivery
         ) > self._suspect_after
+
+    def is_near_limit(self, delivery: Delivery) -> bool:
+        """Whether a few more deliveries would make this suspect a dead letter."""
+        return (
+            self.max_deliveries is not None
+            and self.is_suspect(delivery)
+            and self._unsettled_deliveries(delivery) >= self.max_deliveries - _DELIVERIES_IN_RESERVE
+        )
 
     def note_release(self, delivery: Delivery, message_id: str) -> None:
         """Note that a handler has released a suspect, so that did not crash the process. Other messages come first."""

@@ -210,10 +210,11 @@ class Settlements:
 
     def give_back(self, deliveries: Iterable[Delivery]) -> None:
         """Return deliveries to the broker unhandled, by `requeue_given_back` or when the subscription closes."""
-        keeps_place = self._keeps_order or self._settler.in_place
+        # A copy goes to the end of the queue. Where order may matter, only a dead letter would be worse.
+        needs_copy = self._poison.is_near_limit if self._keeps_order else self._poison.is_suspect
         for delivery in deliveries:
             self.given_back += 1
-            if keeps_place or not self._poison.is_suspect(delivery):
+            if self._settler.in_place or not needs_copy(delivery):
                 self._unhandled.append(delivery)
             else:
                 # Otherwise a message that meets a stop each time would be given up as one that crashes its process.

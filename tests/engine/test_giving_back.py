@@ -63,7 +63,8 @@ async def test_what_waits_for_a_retry_goes_to_others_while_a_handler_still_runs(
 
 
 @pytest.mark.parametrize("url", ["memory", "rabbitmq"], indirect=True)
-async def test_no_number_of_stops_makes_a_message_a_dead_letter(url: str, name: str) -> None:
+@pytest.mark.parametrize("exclusive", [False, True])
+async def test_no_number_of_stops_makes_a_message_a_dead_letter(url: str, name: str, exclusive: bool) -> None:
     attempts: list[int] = []
 
     async def fail(message: Message[int]) -> None:
@@ -76,9 +77,25 @@ async def test_no_number_of_stops_makes_a_message_a_dead_letter(url: str, name: 
         await mq.send(name, 0)
         for stops in range(6):
             retry = RetryPolicy.fixed(2, timedelta(seconds=29))
-            async with mq.consume(name, int, fail, max_deliveries=3, retry=retry) as consumer:
+            async with mq.consume(name, int, fail, max_deliveries=3, retry=retry, exclusive=exclusive) as consumer:
                 await until(lambda: len(attempts) > stops and not consumer.in_flight)  # noqa: B023
         assert attempts == [1] * 6
         assert (await mq.depth(f"{name}.dlq")).ready == 0
         for queue in (name, f"{name}.dlq", f"{name}.parked"):
             await mq.delete(queue)
+
+
+@pytest.mark.parametrize("url", ["memory"], indirect=True)
+@pytest.mark.parametrize(("max_deliveries", "stops"), [(15, 11), (None, 17)])
+async def test_an_exclusive_consumer_keeps_the_order_far_from_the_limit(url, name, max_deliveries, stops):
+    async def fail(message):
+        raise ConnectionError("try again")
+
+    options = {"exclusive": True, "concurrency": 1, "prefetch": 1, "retry": RetryPolicy.fixed(2, timedelta(seconds=29))}
+    async with acemq.connect(url) as mq:
+        await mq.declare(Topology().queue(name))
+        await mq.send_many(name, range(30))
+        for _ in range(stops):
+            async with mq.consume(name, int, fail, max_deliveries=max_deliveries, **options) as consumer:
+                await until(lambda: consumer.held == 1 and not consumer.waiting)
+        assert [each.payload for each in await mq.pull_many(name, int, most=30)] == list(range(30))
