@@ -461,12 +461,20 @@ def doctor(
     timeout: Timeout = TEN_SECONDS,
     as_json: Json = False,
     wide: Wide = False,
+    workers: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--worker",
+            metavar="HOST:PORT",
+            help="Also ask a worker what its consumers wait for: its --health-port, or a URL. Can be repeated.",
+        ),
+    ] = None,
 ) -> None:
     """Check connection, topology and dead letters. Also shows what the transport can do. Nothing is changed."""
     output = Output(as_json=as_json, wide=wide)
     with report_errors(output):
         described = find_topology(topology)
-        found = asyncio.run(doctors.run_checks(broker_url(url), described, within=timeout))
+        found = asyncio.run(doctors.run_checks(broker_url(url), described, within=timeout, workers=workers or ()))
         output.json_items(
             "doctor", found.checks, answered=found.answered, abilities=found.capabilities, notes=found.notes
         )

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import time
+from collections.abc import Sequence
 from datetime import timedelta
 from typing import Literal
 from urllib.parse import urlsplit
 
 import msgspec
 
-from acemq.connection.health import without_secrets
+from acemq.connection.health import Status, without_secrets
 from acemq.errors import (
     AcemqError,
     AuthenticationError,
@@ -22,6 +23,7 @@ from acemq.errors import (
 from acemq.mq import AceMQ, connect
 from acemq.ops.capabilities import CAPABILITY_ROWS, format_capability
 from acemq.ops.queues import list_queues
+from acemq.ops.worker_health import HealthEndpoint
 from acemq.security import is_loopback
 from acemq.topology import Finding, Topology
 from acemq.transport import SchemaMissing
@@ -29,6 +31,7 @@ from acemq.transports.registry import TRANSPORTS
 
 Verdict = Literal["ok", "look", "wrong"]
 
+_VERDICTS: dict[Status, Verdict] = {"up": "ok", "degraded": "look", "down": "wrong"}
 _ABSENT_QUEUE = "acemq.doctor"
 """Name of a queue that does not exist. Asking for it makes the broker answer."""
 _BACKLOG_INTERVAL_SECONDS = 2
@@ -59,11 +62,23 @@ class DoctorReport(msgspec.Struct, frozen=True):
         return all(check.verdict == "ok" for check in self.checks)
 
 
-async def run_checks(url: str, topology: Topology | None = None, *, within: timedelta) -> DoctorReport:
+async def run_checks(
+    url: str, topology: Topology | None = None, *, within: timedelta, workers: Sequence[str] = ()
+) -> DoctorReport:
     """Connect, check the broker and the topology, if one is given, and disconnect.
 
     A failed check is part of the report and raises nothing. The report contains no password.
+
+    `workers`: addresses of processes to ask for their health, each `HOST:PORT` or a URL.
     """
+    endpoints = [HealthEndpoint(address) for address in workers]
+    report = await _check_broker(url, topology, within)
+    answers = await asyncio.gather(*(asyncio.to_thread(endpoint.read, within) for endpoint in endpoints))
+    checks = (DoctorCheck(part.name, _VERDICTS[part.status], part.detail) for parts in answers for part in parts)
+    return msgspec.structs.replace(report, checks=(*report.checks, *checks))
+
+
+async def _check_broker(url: str, topology: Topology | None, within: timedelta) -> DoctorReport:
     checks: list[DoctorCheck] = []
     try:
         opening = connect(url, connect_timeout=within, name="acemq doctor")
@@ -172,7 +187,7 @@ async def _check_backlogs(mq: AceMQ, ready: dict[str, int]) -> list[DoctorCheck]
         elif depth.ready >= before:
             detail = (
                 f"{waiting}, no fewer than {_BACKLOG_INTERVAL_SECONDS} s ago; check that its consumer runs; "
-                "if it does, its log and `await mq.health()` say what it waits for"
+                "if it does, its log and `acemq doctor --worker HOST:PORT` say what it waits for"
             )
             checks.append(DoctorCheck(f"queue {queue}", "ok", detail))
     return checks
