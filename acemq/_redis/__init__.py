@@ -10,13 +10,14 @@ if find_spec("redis") is None:
 from .address import RedisAddress, check_prefix, parse
 from .client import RedisClient
 from .connection import Argument, RedisConnection
-from .errors import CommandRefused, ReplyLost
+from .errors import CommandRefused, ForeignKeyFound, ReplyLost
 from .scripts import LuaScript
 from .server import RedisFacts
 
 __all__ = [
     "Argument",
     "CommandRefused",
+    "ForeignKeyFound",
     "LuaScript",
     "RedisAddress",
     "RedisClient",

@@ -7,6 +7,7 @@ connection for each concurrent command, and take no TLS context.
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Callable, Coroutine, Sequence
 from contextvars import Context
 from typing import Any
@@ -26,6 +27,9 @@ from .scripts import LuaScript
 from .server import RedisFacts, check_primary
 
 MAX_REDIRECTS = 20
+MAX_IDLE_CONNECTIONS = 16
+REFRESH_SECONDS = 0.5
+"""While a node of a cluster is down, the others are asked this often for its successor."""
 MIGRATION_PAUSE_SECONDS = 0.05
 """Pause while the keys of a script are on two nodes, because their slot is moving."""
 
@@ -62,17 +66,31 @@ class RedisClient:
         self._shared: dict[RedisNode, RedisConnection] = {}
         self._facts: dict[RedisNode, RedisFacts] = {}
         self._tasks: dict[RedisNode | str, asyncio.Task[Any]] = {}
+        self._idle: list[RedisConnection] = []
+        self._refreshed_at = 0.0
+        self._is_ended = False
+
+    @property
+    def is_connected(self) -> bool:
+        """Whether it has a connection to at least one primary."""
+        return any(connection.lost is None for connection in self._shared.values())
 
     async def open(self) -> RedisFacts:
-        """Connect to every primary, with one attempt. Returns the facts of the one that keeps the least."""
+        """Connect to the primaries that can be reached. Returns the facts of the one that keeps the least."""
         await self._once("refresh", self._primaries.refresh)
         nodes = set(self._primaries.nodes)
-        for node in nodes:
-            await self._connection_to(node)
+        for node in tuple(nodes):
+            try:
+                await self._connection_to(node)
+            except NotConnected:
+                nodes.remove(node)
+                if not nodes:
+                    raise
         return min((self._facts[node] for node in nodes), key=lambda facts: facts.safety)
 
-    async def close(self) -> None:
-        """End all connections and tasks. A later call connects again."""
+    async def close(self, *, for_good: bool = False) -> None:
+        """End all connections and tasks. A later call connects again, or with `for_good` raises `NotConnected`."""
+        self._is_ended = self._is_ended or for_good
         tasks = list(self._tasks.values())
         self._tasks.clear()
         self._shared.clear()
@@ -91,15 +109,26 @@ class RedisClient:
         return await self._execute(keys[0], script, (len(keys), *keys, *arguments))
 
     async def connect(self, key: str | bytes = "") -> RedisConnection:
-        """Open a connection for blocking commands to the primary of a key. The caller ends it with `abort`."""
-        return await self._connector.connect((await self._connection_for(key)).node)
+        """Return a connection for blocking commands to the primary of a key. `abort` it, or `put_back`."""
+        node = (await self.connection_for(key)).node
+        for connection in self._idle:
+            if connection.node == node and connection.lost is None:
+                self._idle.remove(connection)
+                return connection
+        return await self._connector.connect(node)
+
+    def put_back(self, connection: RedisConnection) -> None:
+        """Keep a connection that awaits no reply for the next `connect`."""
+        self._idle.append(connection)
+        if len(self._idle) > MAX_IDLE_CONNECTIONS:
+            self._idle.pop(0).abort()
 
     async def listen(self, channel: str, on_message: Callable[[bytes], None], on_ready: Callable[[], None]) -> None:
         """Subscribe, call `on_ready`, and pass on messages until the connection is lost, which raises."""
         await listen_on(await self.connect(channel), channel, on_message, on_ready)
 
     async def _execute(self, key: str | bytes, script: LuaScript | None, words: Sequence[Argument]) -> Any:
-        connection = await self._connection_for(key)
+        connection = await self.connection_for(key)
         redirects = 0
         while True:
             reply = await (connection.send(*words) if script is None else connection.send_script(script, words))
@@ -120,15 +149,18 @@ class RedisClient:
             if isinstance(reply, exceptions.AskError):  # also MOVED
                 connection = await self._connection_to(RedisNode(reply.host or connection.node.host, reply.port))
             else:
-                connection = await self._connection_for(key)
+                connection = await self.connection_for(key)
             if code == "ASK":
                 connection.send("ASKING")
 
-    async def _connection_for(self, key: str | bytes) -> RedisConnection:
+    async def connection_for(self, key: str | bytes) -> RedisConnection:
+        """Return the connection that all commands for the primary of a key share."""
         connection = self._shared.get(self._primaries.of(key))
         if connection is not None and connection.lost is None:
             return connection
-        await self._once("refresh", self._primaries.refresh)
+        if not self.is_connected or time.monotonic() >= self._refreshed_at + REFRESH_SECONDS:
+            self._refreshed_at = time.monotonic()
+            await self._once("refresh", self._primaries.refresh)
         return await self._connection_to(self._primaries.of(key))
 
     async def _connection_to(self, node: RedisNode) -> RedisConnection:
@@ -159,11 +191,14 @@ class RedisClient:
 
     async def _once(self, name: RedisNode | str, work: Callable[[], Coroutine[Any, Any, Any]]) -> Any:
         """Run work in one task for all concurrent callers."""
+        closed = NotConnected(f"the client of Redis at {self.address.endpoint} was closed")
+        if self._is_ended:
+            raise closed
         task = self._tasks.get(name)
         if task is None or task.done():
             task = self._tasks[name] = asyncio.create_task(work(), name=f"acemq redis {name}", context=Context())
             task.add_done_callback(lambda done: done.cancelled() or done.exception())  # all callers may have left
         await asyncio.wait([task])
         if task.cancelled() or name not in self._tasks:
-            raise NotConnected(f"the client of Redis at {self.address.endpoint} was closed")
+            raise closed
         return task.result()

@@ -20,9 +20,13 @@ class CommandRefused(TransportError):
     retryable = False
 
 
+class ForeignKeyFound(CommandRefused):
+    """A key under the prefix has another type or content than acemq gives it."""
+
+
 _UNAVAILABLE = {"LOADING", "READONLY", "CLUSTERDOWN", "MASTERDOWN", "TRYAGAIN", "BUSY", "MOVED", "ASK", "UNBLOCKED"}
 _BLOCKED = {
-    "OOM": "has used up its memory (OOM); work off or delete data, or raise maxmemory",
+    "OOM": "has used up its memory (OOM). Work off or delete data, or raise maxmemory",
     "MISCONF": "cannot write to its disk (MISCONF); see its log",
     "NOREPLICAS": "has fewer replicas than its min-replicas-to-write (NOREPLICAS)",
 }
@@ -42,6 +46,7 @@ def translate(error: exceptions.RedisError, endpoint: str) -> AcemqError:
     code, server = error_code(error), f"Redis at {endpoint}"
     # The reply may quote arguments, which hold people's data, and the user.
     text = re.sub(r"User \S+ has", "this user has", str(error).partition(", with args beginning")[0])
+    text = re.sub(r" script: [0-9a-f]{40}.*", "", text)
     if isinstance(error, exceptions.AuthenticationError):
         return AccessDenied(f"{server} refused the credentials: {text.rstrip('.')}. Correct user and password")
     if code == "NOPERM" or _DENIED_IN_SCRIPT.search(text):
@@ -49,7 +54,7 @@ def translate(error: exceptions.RedisError, endpoint: str) -> AcemqError:
     if code in _BLOCKED:
         return Blocked(f"{server} {_BLOCKED[code]}")
     if code == "WRONGTYPE":
-        return CommandRefused(
+        return ForeignKeyFound(
             f"{server} has a key of another program under the prefix of acemq: {text}. Delete the key, or use "
             "another prefix="
         )

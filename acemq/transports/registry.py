@@ -35,12 +35,11 @@ class Known(msgspec.Struct, frozen=True, kw_only=True):
 TRANSPORTS = {
     "memory": Known(schemes=("memory",), messaging_system="acemq_memory"),
     "rabbitmq": Known(schemes=("amqp", "amqps"), messaging_system="rabbitmq", tls_scheme="amqps", default_user="guest"),
-    "redis": Known(messaging_system="redis"),
+    "redis": Known(schemes=("redis", "rediss"), messaging_system="redis", tls_scheme="rediss"),
     "sql": Known(schemes=("sqlite", "postgresql", "mariadb", "mysql"), messaging_system="acemq_sql"),
     "aws": Known(messaging_system="aws_sqs"),
 }
-"""Transports by name. The folder, `Capabilities.transport` and `native=` use the same name. Redis and AWS have no
-folder yet."""
+"""Transports by name. The folder, `Capabilities.transport` and `native=` use the same name. AWS has no folder yet."""
 
 _GROUP = "acemq.transports"
 """Group of entry points by which other packages offer a transport."""

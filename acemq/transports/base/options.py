@@ -1,0 +1,110 @@
+"""Reads a transport's options from keywords and from the query of its URL."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from datetime import timedelta
+from typing import TypeVar
+
+import msgspec
+
+from acemq._urls import option_hint
+from acemq.clock import check_duration
+from acemq.errors import ConfigurationError
+from acemq.retry import Backoff
+from acemq.transport import LeaseTerms
+
+S = TypeVar("S", bound=msgspec.Struct)
+QueryParser = Callable[[str, str], object]
+OptionCheck = Callable[[str, object], object]
+
+SHORTEST_LEASE = timedelta(seconds=1)
+LONGEST_LEASE = timedelta(hours=12)
+
+
+def merge_options(
+    kind: type[S],
+    title: str,
+    query: Mapping[str, str],
+    given: Mapping[str, object],
+    *,
+    parsers: Mapping[str, QueryParser],
+    checks: Mapping[str, OptionCheck],
+) -> S:
+    """Return the checked options. Refuses unknown ones by name. `title` names the server in errors."""
+    known = kind.__struct_fields__
+    for option in given:
+        if option not in known:
+            raise ConfigurationError(f"option {option!r} of {title} is unknown; known are {', '.join(known)}")
+    values = dict(given)
+    for key, text in query.items():
+        if key not in parsers:
+            raise ConfigurationError(
+                f"query key {key!r} of a {title} URL is unknown; known are {', '.join(parsers)}{option_hint(key)}"
+            )
+        if key in values:
+            raise ConfigurationError(f"{key} is given in the URL and as an option; leave one of them out")
+        values[key] = parsers[key](key, text)
+    for option, check in checks.items():
+        if option in values:
+            check(option, values[option])
+    return kind(**values)
+
+
+def lease_terms(default: timedelta) -> LeaseTerms:
+    step = timedelta(milliseconds=1)
+    return LeaseTerms(default=default, shortest=SHORTEST_LEASE, longest=LONGEST_LEASE, step=step, renewable=True)
+
+
+def parse_bool(option: str, value: object) -> bool:
+    if isinstance(value, bool):
+        return value
+    words = {"true": True, "1": True, "yes": True, "false": False, "0": False, "no": False}
+    if not isinstance(value, str) or value.lower() not in words:
+        raise ConfigurationError(f"{option}={value!r} must be true or false")
+    return words[value.lower()]
+
+
+def parse_seconds(option: str, text: str) -> timedelta:
+    try:
+        return timedelta(seconds=float(text))
+    except (ValueError, OverflowError):
+        raise ConfigurationError(f"{option}={text!r} must be a number of seconds") from None
+
+
+def parse_number(option: str, text: str) -> int:
+    if not (text.isascii() and text.isdigit()):
+        raise ConfigurationError(f"{option}={text!r} must be a whole number")
+    return int(text)
+
+
+def keep_text(option: str, text: str) -> str:
+    return text
+
+
+def check_lease(option: str, value: object) -> timedelta:
+    lease = check_duration(option, value)
+    if not SHORTEST_LEASE <= lease <= LONGEST_LEASE:
+        raise ConfigurationError(f"{option}={lease} must be at least {SHORTEST_LEASE} and at most {LONGEST_LEASE}")
+    return lease
+
+
+def check_between(least: int, most: int) -> Callable[[str, object], None]:
+    def check(option: str, value: object) -> None:
+        if not isinstance(value, int) or not least <= value <= most:
+            raise ConfigurationError(f"{option}={value!r} must lie between {least:,} and {most:,}")
+
+    return check
+
+
+def _check_name(option: str, value: object) -> None:
+    if not isinstance(value, str) or not value:
+        raise ConfigurationError(f"{option}={value!r} must be text")
+
+
+def _check_reconnect(option: str, value: object) -> None:
+    if not isinstance(value, Backoff):
+        raise ConfigurationError(f"{option}={value!r} must be a Backoff")
+
+
+COMMON_CHECKS: dict[str, OptionCheck] = {"name": _check_name, "reconnect": _check_reconnect, "lease": check_lease}

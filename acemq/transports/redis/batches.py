@@ -1,0 +1,75 @@
+"""Joins concurrent calls for one queue into one script."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine, Mapping, Sequence
+from functools import partial
+from typing import Any, Generic, TypeVar
+
+from acemq.transports.base.coalescer import Coalescer
+
+from .keys import RedisQueue
+
+Item = TypeVar("Item")
+Answer = TypeVar("Answer")
+
+MAX_ITEMS_PER_SCRIPT = 500
+"""Redis serves no other client during a script, and Lua can pass only 8,000 values to a command."""
+MAX_IDLE_QUEUES = 256
+CONCURRENT_SCRIPTS = 2
+"""The server runs one batch while the client prepares the next."""
+
+
+class QueueBatches(Generic[Item, Answer]):
+    """Each queue has its own batches, so a failed node of a cluster does not delay queues on the others."""
+
+    def __init__(
+        self,
+        run: Callable[[RedisQueue, list[Item]], Coroutine[Any, Any, Sequence[Answer]]],
+        *,
+        unsent: Answer,
+        unanswered: Answer,
+    ) -> None:
+        """`unsent` and `unanswered` are the results of items whose time has run out."""
+        self._run, self._unsent, self._unanswered = run, unsent, unanswered
+        self._coalescers: dict[RedisQueue, Coalescer[Item, Answer]] = {}
+        self._prune_at = MAX_IDLE_QUEUES
+
+    async def submit(self, queue: RedisQueue, items: Sequence[Item], within: float) -> Sequence[Answer]:
+        """Return a result for each item. If the caller is cancelled, the items are still sent."""
+        coalescer = self._coalescers.get(queue) or self._add(queue)
+        request = coalescer.submit(items, within)
+        try:
+            return await coalescer.result(request)
+        except TimeoutError:
+            return [self._unsent if coalescer.withdraw(request) else self._unanswered] * len(items)
+
+    async def submit_all(self, groups: Mapping[RedisQueue, Sequence[Item]], within: float) -> list[Sequence[Answer]]:
+        """Return the results of each queue."""
+        calls = [self.submit(queue, items, within) for queue, items in groups.items()]
+        return [await calls[0]] if len(calls) == 1 else await asyncio.gather(*calls)
+
+    async def wait_idle(self) -> None:
+        for coalescer in list(self._coalescers.values()):
+            await coalescer.wait_idle()
+
+    def close(self) -> None:
+        """End the wait of all callers."""
+        for coalescer in self._coalescers.values():
+            for request in coalescer.withdraw_all():
+                request.answer_all(self._unsent)
+            coalescer.close()
+
+    def _add(self, queue: RedisQueue) -> Coalescer[Item, Answer]:
+        if len(self._coalescers) >= self._prune_at:
+            for idle in [each for each, coalescer in self._coalescers.items() if not coalescer.outstanding]:
+                self._coalescers.pop(idle).close()
+            self._prune_at = len(self._coalescers) + MAX_IDLE_QUEUES
+        self._coalescers[queue] = Coalescer(
+            partial(self._run, queue),
+            max_concurrent=CONCURRENT_SCRIPTS,
+            max_items=MAX_ITEMS_PER_SCRIPT,
+            may_send=lambda: True,
+        )
+        return self._coalescers[queue]

@@ -1,0 +1,232 @@
+"""Fetches messages for one consumer, and waits for them on a connection of its own.
+
+The wait and the fetch are sent together. The server runs the fetch as soon as a wake-up ends the wait, so a message
+reaches an idle consumer without another round trip.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import deque
+from contextlib import suppress
+from datetime import timedelta
+from secrets import token_urlsafe
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+
+from acemq._redis import Argument, RedisConnection, ReplyLost
+from acemq.errors import AcemqError
+from acemq.topology import dead_letter_queue_of
+from acemq.transport import ROUTED, Delivery, TransportError
+
+from . import scripts
+from .batches import MAX_ITEMS_PER_SCRIPT
+from .entries import EntryLease, FetchedEntry, LeaseHolder, NewEntry, milliseconds, to_delivery
+from .keys import RedisQueue
+from .reconnector import CALL_SECONDS, RETRY_SECONDS
+from .settle import REMOVE, UNDO_FETCH, log_missing
+
+if TYPE_CHECKING:
+    from .parts import RedisParts
+
+log = logging.getLogger("acemq.redis")
+
+MAX_WAIT_SECONDS = 5.0
+"""An idle consumer fetches this often, so a lost wake-up delays a message by at most this time."""
+EXCLUSIVE_LEASE_SECONDS = 15.0
+"""Each fetch of the active consumer renews it."""
+MAX_UNANSWERED_FETCHES = 16
+_MAX_CLOCK_ERROR_SECONDS = 0.25
+_SERVER_TICK_SECONDS = 0.1
+"""Redis ends a wait up to this much late. A shorter wait than the longest is therefore ended by the client."""
+
+Purpose = Literal["consume", "expired", "leave"]
+
+
+class FetchReply(NamedTuple):
+    now: int
+    """The server's time in milliseconds."""
+    wait: int
+    """Milliseconds until a fetch can find something without a wake-up."""
+    term: int
+    """Grows whenever another consumer becomes the active one. 0 on standby, and if not exclusive."""
+    first_fence: int
+    missing: int
+    entries: list[FetchedEntry]
+    expired: list[FetchedEntry]
+
+
+class RedisFetcher:
+    def __init__(
+        self,
+        parts: RedisParts,
+        queue: RedisQueue,
+        holder: LeaseHolder,
+        lease: timedelta | None,
+        *,
+        exclusive: bool = False,
+    ) -> None:
+        self._parts, self._server, self._holder = parts, parts.server, holder
+        self._clock = parts.server.options.clock
+        self._lease_milliseconds = milliseconds(lease or queue.queue.lease or parts.server.options.lease)
+        self.queue, self.is_exclusive = queue, exclusive
+        self.term = 0
+        self.repairs = 0
+        """How often the queue's keys were missing."""
+        self.has_found_expired = False
+        self._name, self._count = token_urlsafe(9).encode(), 0
+        self._unanswered: deque[bytes] = deque(maxlen=MAX_UNANSWERED_FETCHES)
+        self._due_at = 0.0
+        """Until this time of the event loop, a fetch finds something only after a wake-up."""
+        self._clock_offset = 0.0
+        """The transport's clock minus the server's, in seconds, or less."""
+        self._connection: RedisConnection | None = None
+        self._waiting_key: bytes | None = None
+        self._is_withdrawn = self._has_warned = False
+
+    @property
+    def is_standby(self) -> bool:
+        return self.is_exclusive and not self.term
+
+    async def fetch(self, most: int, wait: float = 0.0, purpose: Purpose = "consume") -> dict[EntryLease, Delivery]:
+        """Lease up to `most` messages. Can return none before `wait` has passed. Raises `TransportError`."""
+        self._is_withdrawn = False
+        wait, self._due_at = min(wait, self._due_at - self._server.time()), 0.0
+        connection = await self._own_connection() if wait > 0 else None
+        while True:
+            self._count += 1
+            queue, fetch_id, began = self.queue, b"%s:%d" % (self._name, self._count), self._clock.monotonic()
+            exclusive_lease = int(EXCLUSIVE_LEASE_SECONDS * 1000) if self.is_exclusive else 0
+            most = 0 if self._is_withdrawn else min(most, MAX_ITEMS_PER_SCRIPT)
+            arguments = (
+                *queue.arguments,
+                purpose,
+                most,
+                self._lease_milliseconds,
+                fetch_id,
+                exclusive_lease,
+                *self._unanswered,
+            )
+            try:
+                if connection is None or self._is_withdrawn:
+                    result = await self._server.run(scripts.FETCH, queue.keys, arguments)
+                else:
+                    result = await self._wait_and_fetch(connection, wait, fetch_id, arguments)
+            except ReplyLost:
+                self._unanswered.append(fetch_id)
+                raise
+            if result is None:
+                self.repairs, self.term = self.repairs + 1, 0
+                self.queue = await self._parts.topology.repair(queue.name)
+            elif not isinstance(result, Exception):
+                return await self._accept(FetchReply(*result), fetch_id, began, has_waited=connection is not None)
+            connection = None  # the shared connection loads scripts, follows redirects and explains errors
+
+    def withdraw(self) -> None:
+        """End the current fetch soon, without messages."""
+        if not self._is_withdrawn:
+            self._is_withdrawn = True
+            self._end_wait(1, 1)
+
+    async def close(self) -> None:
+        """Give up the exclusive queue and the messages of unanswered fetches. In an outage their leases run out."""
+        if self._connection is not None:
+            self._server.client.put_back(self._connection)
+            self._connection = None
+        if (self.term or self._unanswered) and self._server.is_connected:
+            with suppress(TransportError):
+                await self.fetch(0, purpose="leave")
+
+    async def _own_connection(self) -> RedisConnection | None:
+        if self._connection is None or self._connection.lost is not None:
+            try:
+                self._connection = await self._server.client.connect(self.queue.keys[0])
+            except AcemqError as error:
+                await self._poll_instead(error)
+                return None
+        return self._connection
+
+    async def _poll_instead(self, error: Exception) -> None:
+        await asyncio.sleep(RETRY_SECONDS)
+        if not self._server.is_connected:
+            await self._server.wait_connected(until=0)  # raises
+        if not self._has_warned:
+            self._has_warned = True
+            log.warning("the consumer of %r polls until it can wait on a connection: %s", self.queue.name, error)
+
+    async def _wait_and_fetch(
+        self, connection: RedisConnection, wait: float, fetch_id: bytes, arguments: tuple[Argument, ...]
+    ) -> Any:
+        """Return the script's result, or the error with which the server has refused it."""
+        queue, timer = self.queue, None
+        self._waiting_key = own_key = queue.key("i:") + fetch_id
+        wake_ups = queue.key("x" if self.is_standby else "b")
+        woken = connection.send(b"BLPOP", own_key, wake_ups, MAX_WAIT_SECONDS, blocks=MAX_WAIT_SECONDS)
+        fetched = connection.send_script(scripts.FETCH, (len(queue.keys) + 1, *queue.keys, own_key, *arguments))
+        if wait < MAX_WAIT_SECONDS - _SERVER_TICK_SECONDS:
+            timer = self._parts.own_loop.loop.call_later(wait, self._end_wait, 1)
+        try:
+            result = await fetched
+        finally:
+            self._waiting_key = None
+            if timer is not None:
+                timer.cancel()
+            if fetched.cancelled():
+                connection.abort()
+        if isinstance(result, TransportError):
+            raise result
+        if isinstance(result, Exception):
+            connection.abort()
+        elif isinstance(woken.result(), Exception):
+            await asyncio.sleep(RETRY_SECONDS)  # the server refuses to wait, and the consumer must not spin
+        return result
+
+    def _end_wait(self, *items: int) -> None:
+        if self._waiting_key is not None and self._server.is_connected:
+            self._server.track(self._server.run(scripts.INTERRUPT, (self.queue.keys[0], self._waiting_key), items))
+
+    async def _accept(
+        self, reply: FetchReply, fetch_id: bytes, began: float, *, has_waited: bool
+    ) -> dict[EntryLease, Delivery]:
+        self._unanswered.clear()
+        self._server.answered_at = self._server.time()
+        self._due_at = self._server.answered_at + reply.wait / 1000
+        self.term, self.has_found_expired = reply.term, bool(reply.expired)
+        log_missing(self.queue, reply.missing)
+        until = self._lease_start(reply, began, has_waited) + self._lease_milliseconds / 1000
+        if reply.expired:
+            await self._dead_letter(reply.expired, fetch_id)
+        fetched: dict[EntryLease, Delivery] = {}
+        for fence, entry in enumerate(reply.entries, reply.first_fence):
+            lease = EntryLease(self.queue, entry[0], fetch_id, until, self._holder)
+            fetched[lease] = to_delivery(entry, fence, lease)
+        if fetched and (self._is_withdrawn or until <= self._clock.monotonic()):
+            self._due_at = 0.0
+            if not await self._parts.settler.release(fetched, UNDO_FETCH):
+                self._unanswered.append(fetch_id)
+            return {}
+        return fetched
+
+    def _lease_start(self, reply: FetchReply, began: float, has_waited: bool) -> float:
+        """Return when the script ran, by the transport's clock. A suspended process reads its reply much later."""
+        ran_at = began
+        if has_waited:
+            now = self._clock.monotonic()
+            ran_at = min(max(reply.now / 1000 + self._clock_offset, began), now)
+            if now - ran_at > _MAX_CLOCK_ERROR_SECONDS:
+                self._due_at = 0.0  # a fetch without a wait compares the clocks again
+        self._clock_offset = ran_at - reply.now / 1000
+        return ran_at
+
+    async def _dead_letter(self, expired: list[FetchedEntry], fetch_id: bytes) -> None:
+        """Republish to the dead-letter queue, if there is one. After a failure, the end of the lease brings a retry."""
+        target = dead_letter_queue_of(self.queue.name)
+        copies = [
+            NewEntry("", target, False, None, (b"", headers, properties, body), len(headers) + len(body))
+            for _, _, headers, properties, body in expired
+        ]
+        results = await self._parts.publisher.publish(copies, CALL_SECONDS)
+        done = [entry[0] for entry, result in zip(expired, results, strict=True) if result is ROUTED]
+        await self._parts.settler.release(
+            (EntryLease(self.queue, each, fetch_id, 0, self._holder) for each in done), REMOVE
+        )

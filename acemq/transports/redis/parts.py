@@ -1,0 +1,114 @@
+"""The connections and tasks of an open transport, and the order in which they close."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import TypeVar
+
+from acemq._aio import OwnLoop, supervise
+from acemq._redis import RedisAddress
+from acemq.errors import AcemqError, ClosedError
+
+from .cleanup import keep_clean, keep_declarations
+from .entries import LeaseHolder
+from .options import RedisOptions
+from .publish import RedisPublisher
+from .pull import RedisPull
+from .reconnector import CALL_SECONDS, RedisReconnector
+from .settle import REQUEUE, RedisSettler
+from .subscription import RedisSubscription
+from .topology import RedisTopology
+
+T = TypeVar("T")
+
+RELEASE_SECONDS = 0.7
+"""Time after the grace period in which closing returns deliveries and private queues."""
+
+
+class RedisParts:
+    def __init__(self, address: RedisAddress, options: RedisOptions, on_change: Callable[[], None]) -> None:
+        self.own_loop = OwnLoop()
+        self.server: RedisReconnector = RedisReconnector(
+            address, options, on_change=self._connection_changed, probe=lambda: self.topology.refresh()
+        )
+        self.topology: RedisTopology = RedisTopology(self.server, self._topology_changed)
+        self.publisher = RedisPublisher(self.server, self.topology)
+        self.settler = RedisSettler(self.server)
+        self.subscriptions: set[RedisSubscription] = set()
+        self.pulls: set[RedisPull] = set()
+        self.pulled = LeaseHolder()
+        self.is_closing = False
+        self._on_change = on_change
+        self._background: list[asyncio.Task[None]] = []
+
+    async def open(self, within: float, /) -> None:
+        await self.server.open(within)
+        self._start_background()
+
+    def open_at_once(self) -> None:
+        self.server.open_at_once()
+        self._start_background()
+
+    async def call(self, work: Callable[[], Awaitable[T]]) -> T:
+        """Run work that can be repeated, once connected. A cancelled caller only stops waiting."""
+        until = self.server.time() + CALL_SECONDS
+        await self.server.wait_connected(until)
+        return await self.result_of(self.server.track(self.server.retry(work, until)))
+
+    async def result_of(self, task: asyncio.Task[T]) -> T:
+        """Wait for a task that closing may cancel."""
+        await asyncio.wait([task])
+        if task.cancelled():
+            raise ClosedError("the transport is closed")
+        return task.result()
+
+    async def close(self, grace: float, /) -> None:
+        until = self.server.time() + grace
+        self.is_closing = True
+        for task in self._background:
+            task.cancel()
+        for pull in self.pulls:
+            pull.withdraw()
+        for subscription in list(self.subscriptions):
+            await subscription.stop()
+        await self.server.stop()
+        with suppress(TimeoutError):
+            async with asyncio.timeout_at(until):
+                await self.publisher.wait_idle()
+                await self.settler.batches.wait_idle()
+        for subscription in self.subscriptions:
+            subscription.begin_closing()
+        with suppress(TimeoutError, AcemqError):  # what is left ends with its lease
+            async with asyncio.timeout_at(max(until, self.server.time()) + RELEASE_SECONDS):
+                await self.settler.release([each for each in self.pulled.held if not each.is_released], REQUEUE)
+                await self.server.finish_tasks()
+                if self.server.is_connected:
+                    await self.topology.leave()
+        await self.abandon()
+
+    async def abandon(self) -> None:
+        for batches in (self.publisher.batches, self.settler.batches):
+            batches.close()
+        await self.server.close()
+        await self.publisher.client.close(for_good=True)
+        for batches in (self.publisher.batches, self.settler.batches):
+            await batches.wait_idle()
+        if self._background:
+            await asyncio.wait(self._background)
+
+    def _start_background(self) -> None:
+        self._background = [
+            supervise(lambda: keep_declarations(self), "acemq keeps its declarations in Redis"),
+            supervise(lambda: keep_clean(self), "acemq cleans up Redis"),
+        ]
+
+    def _connection_changed(self) -> None:
+        self._on_change()
+        for subscription in list(self.subscriptions):
+            subscription.connection_changed()
+
+    def _topology_changed(self) -> None:
+        for subscription in self.subscriptions:
+            subscription.topology_changed()

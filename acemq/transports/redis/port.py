@@ -1,0 +1,207 @@
+"""The transport: implements `acemq.transport.Transport` on Redis."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping, Sequence
+from datetime import timedelta
+
+from msgspec.structs import replace
+
+from acemq._redis import RedisAddress
+from acemq.clock import check_duration
+from acemq.errors import CapabilityError, ConfigurationError
+from acemq.topology import Topology
+from acemq.transport import (
+    ApplyMode,
+    Capabilities,
+    Delivery,
+    Depth,
+    Finding,
+    Kind,
+    NotConnected,
+    Outgoing,
+    PublishResult,
+    Renewal,
+    Settled,
+    Settlement,
+    Sink,
+    TransportState,
+)
+from acemq.transports.base.arguments import check_mode, check_subscription
+from acemq.transports.base.life_cycle import LifeCycle
+from acemq.transports.base.options import check_lease
+from acemq.transports.base.topology import check_supported, with_dead_letter_queues
+
+from . import scripts
+from .capabilities import capabilities_for
+from .entries import NewEntry, refused, to_entry
+from .keys import RedisQueue
+from .options import RedisOptions
+from .parts import RedisParts
+from .pull import RedisPull
+from .reconnector import CALL_SECONDS
+from .settle import log_stale
+from .subscription import RedisSubscription
+
+log = logging.getLogger("acemq.redis")
+
+
+class RedisTransport(LifeCycle[RedisParts]):
+    """A `Transport` on Redis or Valkey."""
+
+    def __init__(self, address: RedisAddress, options: RedisOptions) -> None:
+        super().__init__(address.endpoint, options.clock, options.on_change, log)
+        self.address, self.options = address, options
+        self._capabilities = capabilities_for(options, None)
+
+    def __repr__(self) -> str:
+        return f"<RedisTransport {self._name} {self._phase}>"
+
+    # State
+
+    @property
+    def capabilities(self) -> Capabilities:
+        return self._capabilities
+
+    def capabilities_of(self, kind: Kind, name: str, /) -> Capabilities:
+        queue = self._parts.topology.stored.queues.get(name) if kind == "queue" and self._parts is not None else None
+        return self._capabilities if queue is None else replace(self._capabilities, priorities=queue.levels)
+
+    @property
+    def server(self) -> str:
+        """Name and version of the server; empty before the first connection."""
+        facts = None if self._parts is None else self._parts.server.facts
+        return "" if facts is None else f"Redis {facts.version}"
+
+    @property
+    def state(self) -> TransportState:
+        if self._parts is None:
+            return TransportState(phase=self._phase, since=self._since, endpoint=self._name)
+        server = self._parts.server
+        return TransportState(
+            phase=self._phase,
+            since=self._since,
+            endpoint=self._name,
+            blocked=server.blocked,
+            last_error=server.last_error,
+            last_error_at=server.last_error_at,
+            terminal=server.has_failed_permanently,
+            dials=server.attempts,
+            generation=server.generation,
+            outstanding=self._parts.publisher.outstanding,
+        )
+
+    def _make_parts(self) -> RedisParts:
+        return RedisParts(self.address, self.options, self._on_connection_change)
+
+    def _not_reached(self, parts: RedisParts, seconds: float) -> NotConnected:
+        last = parts.server.last_error or "no answer"
+        text = f"no Redis reached at {self._name} within {seconds:g} s. Is it running there? Last: {last}"
+        return NotConnected(text, hosts=[str(node) for node in self.address.nodes], last=last)
+
+    def _on_connection_change(self) -> None:
+        if self._parts is not None and self._is_open:
+            self._capabilities = capabilities_for(self.options, self._parts.server.facts)
+            self._enter_phase(self._parts.server.phase)
+
+    # Topology
+
+    async def apply(self, topology: Topology, mode: ApplyMode) -> Sequence[Finding]:
+        parts = self._require_open()
+        check_mode(mode)
+        check_supported(topology, self._capabilities)
+        for queue in topology.queues:
+            if queue.lease is not None:
+                check_lease(f"lease of queue {queue.name!r}:", queue.lease)
+        return await parts.call(lambda: parts.topology.apply(with_dead_letter_queues(topology), mode))
+
+    async def exists(self, name: str, kind: Kind = "queue") -> bool:
+        parts = self._require_open()
+        stored = await parts.call(parts.topology.refresh)
+        return name in (stored.queues if kind == "queue" else stored.exchanges)
+
+    async def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
+        parts = self._require_open()
+        return await parts.call(lambda: parts.topology.delete(kind, name, only_if_empty=only_if_empty))
+
+    async def depth(self, queue: str) -> Depth:
+        ready, held, delayed, _ = await self._inspect(queue)
+        return Depth(ready=ready, held=held, delayed=delayed, exact=True, at=self._clock.now())
+
+    async def is_claimed(self, queue: str) -> bool:
+        *_, has_active_consumer = await self._inspect(queue)
+        return bool(has_active_consumer)
+
+    async def _inspect(self, queue: str) -> list[int]:
+        parts = self._require_open()
+        return await parts.call(lambda: parts.topology.run_on(queue, scripts.INSPECT))
+
+    async def purge(self, queue: str) -> int | None:
+        parts = self._require_open()
+        ready, purged = (await self.depth(queue)).ready, 0
+        # In parts, as Redis serves no other client during a script. New messages must not keep it going for ever.
+        while purged < ready and (some := await parts.call(lambda: parts.topology.run_on(queue, scripts.PURGE))):
+            purged += some
+        return purged
+
+    # Messages
+
+    async def publish(
+        self, batch: Sequence[Outgoing], *, within: timedelta, transaction: object | None = None
+    ) -> Sequence[PublishResult]:
+        parts = self._require_open()
+        if transaction is not None:
+            return [refused(CapabilityError("redis", "transactions", "transaction=", "Use an outbox"))] * len(batch)
+        prepared = [to_entry(message, self.options.max_message) for message in batch]
+        entries = [each for each in prepared if isinstance(each, NewEntry)]
+        results = await parts.publisher.publish(entries, within.total_seconds()) if entries else []
+        if len(entries) == len(prepared):
+            return results
+        remaining = iter(results)
+        return [next(remaining) if isinstance(each, NewEntry) else each for each in prepared]
+
+    async def subscribe(
+        self,
+        queue: str,
+        sink: Sink,
+        *,
+        prefetch: int,
+        exclusive: bool = False,
+        lease: timedelta | None = None,
+        options: Mapping[str, object] | None = None,
+    ) -> RedisSubscription:
+        parts = self._require_open()
+        check_subscription("redis", prefetch, options)
+        if lease is not None:
+            check_lease("lease", lease)
+
+        async def find() -> RedisQueue:
+            found = await parts.topology.repair(queue)
+            await parts.topology.check_access(queue)
+            return found
+
+        found = await parts.call(find)
+        subscription = RedisSubscription(parts, found, sink, prefetch=prefetch, lease=lease, exclusive=exclusive)
+        await subscription.start(parts.server.time() + CALL_SECONDS)
+        return subscription
+
+    async def pull(
+        self, queue: str, *, most: int, wait: timedelta, lease: timedelta | None = None
+    ) -> Sequence[Delivery]:
+        parts = self._require_open()
+        if most < 1:
+            raise ConfigurationError(f"most={most} must be 1 or more")
+        if lease is not None:
+            check_lease("lease", lease)
+        return await RedisPull(parts, queue, most, check_duration("wait", wait, zero=True), lease).run()
+
+    async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
+        if self._parts is None:
+            log_stale(batch)
+            return [Settled.STALE] * len(batch)
+        self._check_loop(self._parts)
+        return await self._parts.settler.settle(batch)
+
+    async def renew(self, batch: Sequence[Delivery], lease: timedelta) -> Sequence[Renewal]:
+        return await self._require_open().settler.renew(batch, check_lease("lease", lease))

@@ -1,0 +1,249 @@
+"""Routes messages and writes them to their queues. A write is repeated only if it certainly has not happened."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+
+from acemq._redis import Argument, ForeignKeyFound, RedisConnection
+from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
+from acemq.transport import (
+    ROUTED,
+    Blocked,
+    ExchangeMissing,
+    NotConnected,
+    Published,
+    PublishResult,
+    QueueFull,
+    QueueMissing,
+    TimedOut,
+    TransportError,
+    Unroutable,
+)
+from acemq.transports.base.events import Condition
+
+from . import scripts
+from .batches import MAX_ITEMS_PER_SCRIPT, QueueBatches
+from .entries import NewEntry, milliseconds, refused
+from .keys import RedisQueue
+from .options import make_client
+from .reconnector import RETRY_SECONDS, RedisReconnector
+from .topology import RedisTopology
+
+MAX_BYTES_PER_SCRIPT = 4 * 1024 * 1024
+"""A larger message has a script of its own."""
+
+_OUTDATED = refused(TimedOut("the topology has changed, and could not be read within the time"))
+_UNSENT = refused(TimedOut("nothing was written within the time"))
+_UNANSWERED = PublishResult(Published.FAILED, TimedOut("no answer within the time"))
+
+Progress = dict[NewEntry, dict[str, PublishResult]]
+"""Results of each message by queue. The empty name has a result that concerns the whole message."""
+
+
+class RedisPublisher:
+    def __init__(self, server: RedisReconnector, topology: RedisTopology) -> None:
+        self._server, self._topology, self._options = server, topology, server.options
+        address = server.client.address
+        self._is_cluster = address.mode == "cluster"
+        # WAIT blocks its connection, and consumers must not wait behind it.
+        self.client = make_client(address, self._options) if self._options.replicas else server.client
+        self.batches = QueueBatches(self._write, unsent=_UNSENT, unanswered=_UNANSWERED)
+        self.outstanding = 0
+        self._idle = Condition()
+
+    async def publish(self, entries: Sequence[NewEntry], within: float) -> Sequence[PublishResult]:
+        until = self._server.time() + within
+        self.outstanding += len(entries)
+        try:
+            queue = self._only_queue(entries)
+            if queue is None:
+                return await self._publish({entry: {} for entry in entries}, until)
+            results = await self.batches.submit(queue, entries, within)
+            if results.count(ROUTED) == len(results):
+                return results
+            progress = {entry: {queue.name: result} for entry, result in zip(entries, results, strict=True)}
+            return await self._publish(progress, until)
+        finally:
+            self.outstanding -= len(entries)
+            if not self.outstanding:
+                self._idle.notify_all()
+
+    async def wait_idle(self) -> None:
+        while self.outstanding:
+            await self._idle.wait()
+
+    def _only_queue(self, entries: Sequence[NewEntry]) -> RedisQueue | None:
+        """Return the queue if all messages go to the same one and can be sent now. Most calls are of this kind."""
+        stored, exchange, key = self._topology.stored, entries[0].exchange, entries[0].key
+        queues = stored.queues_for(exchange, key)
+        if not queues or len(queues) > 1 or not self._server.is_connected or (exchange and self._is_cluster):
+            return None
+        for entry in entries:
+            if entry.key != key or entry.exchange != exchange or entry.priority:
+                return None
+            if exchange:
+                entry.version = stored.version
+        return queues[0]
+
+    async def _publish(self, progress: Progress, until: float) -> list[PublishResult]:
+        server = self._server
+        pending = [entry for entry, results in progress.items() if not results or _can_retry(results)]
+        needs_refresh = any(progress.values()) or not all(map(self._has_checked_route, pending))
+        while pending:
+            try:
+                await server.wait_connected(until)
+                if needs_refresh:
+                    async with asyncio.timeout_at(until):
+                        await server.retry(self._topology.refresh, until)
+            except (TransportError, ClosedError, TimeoutError) as error:
+                reason = NotConnected(str(error)) if isinstance(error, ClosedError) else error
+                for entry in pending:
+                    progress[entry] = progress[entry] or {
+                        "": refused(reason) if isinstance(reason, AcemqError) else _UNSENT
+                    }
+                break
+            groups = self._route(pending, progress, is_current=needs_refresh)
+            answers = await self.batches.submit_all(groups, until - server.time())
+            for (queue, entries), results in zip(groups.items(), answers, strict=True):
+                for entry, result in zip(entries, results, strict=True):
+                    progress[entry][queue.name] = result
+            pending = [entry for entry in pending if _can_retry(progress[entry])]
+            if pending and needs_refresh:
+                if server.time() + 2 * RETRY_SECONDS >= until:
+                    break
+                await asyncio.sleep(RETRY_SECONDS)
+            needs_refresh = True
+        return [_combine(results) for results in progress.values()]
+
+    def _has_checked_route(self, entry: NewEntry) -> bool:
+        """Whether the message leads to a script that notices an outdated route."""
+        queues = self._topology.stored.queues_for(entry.exchange, entry.key)
+        return bool(queues) and _refusal(entry, queues) is None and not (entry.exchange and self._is_cluster)
+
+    def _route(
+        self, entries: list[NewEntry], progress: Progress, *, is_current: bool
+    ) -> dict[RedisQueue, list[NewEntry]]:
+        """Return the messages that each queue still lacks. `is_current`: the topology was read during this call."""
+        stored = self._topology.stored
+        # All get the same version: if only some were sent again, their order would change.
+        version = stored.version if not is_current and any(entry.exchange for entry in entries) else b""
+        groups: dict[RedisQueue, list[NewEntry]] = {}
+        for entry in entries:
+            entry.version = version
+            final = progress[entry] = {name: each for name, each in progress[entry].items() if not _is_open(each)}
+            queues = stored.queues_for(entry.exchange, entry.key)
+            if not final and (refusal := _refusal(entry, queues)):
+                final[""] = refusal
+                continue
+            for queue in queues or ():
+                if queue.name not in final:
+                    groups.setdefault(queue, []).append(entry)
+        return groups
+
+    async def _write(self, queue: RedisQueue, entries: list[NewEntry]) -> list[PublishResult]:
+        results: list[PublishResult] = []
+        for part in _split(entries):
+            # Later messages must not pass one that will be sent again.
+            is_stopped = results and _is_open(results[-1])
+            results += results[-1:] * len(part) if is_stopped else await self._write_part(queue, part)
+        return results
+
+    async def _write_part(self, queue: RedisQueue, entries: list[NewEntry]) -> list[PublishResult]:
+        if not self._server.is_connected:
+            return [refused(NotConnected(f"no connection to {self._server.name}"))] * len(entries)
+        ttl, max_length = queue.queue.ttl, queue.queue.max_length
+        arguments: list[Argument] = [*queue.arguments, max_length or 0, milliseconds(ttl) if ttl else 0]
+        for entry in entries:
+            arguments.append(entry.version)
+            arguments += entry.arguments
+        keys = queue.keys if self._is_cluster else (*queue.keys, self._topology.key)
+        try:
+            connection = await self.client.connection_for(keys[0]) if self._options.replicas else None
+            rejected: list[tuple[int, bytes]] | None = await self.client.run(scripts.PUBLISH, keys, arguments)
+        except (NotConnected, Blocked, ForeignKeyFound, ConfigurationError) as error:
+            if isinstance(error, Blocked):
+                self._server.report_blocked(error, queue.key("unused"))
+            return [refused(error if isinstance(error, TransportError) else NotConnected(str(error)))] * len(entries)
+        except TransportError as error:
+            return [PublishResult(Published.FAILED, error)] * len(entries)
+        if rejected is None:
+            return [await self._repair(queue)] * len(entries)
+        results = [ROUTED if connection is None else await self._wait_for_replicas(connection)] * len(entries)
+        for index, reason in rejected:
+            is_full = reason == b"full"
+            results[index] = (
+                refused(QueueFull(f"queue {queue.name!r} is at its max_length of {max_length}"))
+                if is_full
+                else _OUTDATED
+            )
+        return results
+
+    async def _repair(self, queue: RedisQueue) -> PublishResult:
+        try:
+            with suppress(QueueMissing):
+                await self._topology.repair(queue.name)
+        except TransportError as error:
+            return refused(error)
+        return _OUTDATED
+
+    async def _wait_for_replicas(self, connection: RedisConnection) -> PublishResult:
+        """WAIT covers only the writes of its own connection. If the script ran on a newer one, this one has ended."""
+        wanted, wait = self._options.replicas, self._options.replica_wait
+        try:
+            found = await connection.call("WAIT", wanted, milliseconds(wait), blocks=wait.total_seconds())
+        except TransportError as error:
+            return PublishResult(Published.FAILED, error)
+        if found >= wanted:
+            return ROUTED
+        text = f"{found} of {wanted} replicas had the message after {wait.total_seconds():g} s; the primary has it"
+        return PublishResult(Published.FAILED, TimedOut(text))
+
+
+def _split(entries: list[NewEntry]) -> Iterator[list[NewEntry]]:
+    first = size = 0
+    for index, entry in enumerate(entries):
+        size += entry.size
+        if index > first and (size > MAX_BYTES_PER_SCRIPT or index - first == MAX_ITEMS_PER_SCRIPT):
+            yield entries[first:index]
+            first, size = index, entry.size
+    yield entries[first:]
+
+
+def _is_open(result: PublishResult) -> bool:
+    """Whether nothing was written, and another attempt may succeed."""
+    return result is _OUTDATED or (result.outcome is Published.REFUSED and isinstance(result.error, NotConnected))
+
+
+def _can_retry(results: dict[str, PublishResult]) -> bool:
+    return any(map(_is_open, results.values()))
+
+
+def _refusal(entry: NewEntry, queues: tuple[RedisQueue, ...] | None) -> PublishResult | None:
+    if queues is None:
+        return refused(ExchangeMissing(f"there is no exchange {entry.exchange!r}; declare it first"))
+    if not queues and entry.mandatory:
+        if entry.exchange:
+            text = f"key {entry.key!r} of exchange {entry.exchange!r} matches no binding"
+        else:
+            text = f"queue {entry.key!r} does not exist; declare it first"
+        return PublishResult(Published.UNROUTABLE, Unroutable(text))
+    if entry.priority and not entry.exchange and queues and entry.priority >= queues[0].levels:
+        levels = f"{entry.priority + 1} priority levels"
+        return refused(CapabilityError(f"redis, queue {entry.key!r}", levels, f"priority={entry.priority}"))
+    return None
+
+
+def _combine(results: dict[str, PublishResult]) -> PublishResult:
+    """Return the result of a message from those of its queues."""
+    failures = {name: result for name, result in results.items() if result is not ROUTED}
+    if not failures:
+        return ROUTED
+    first = next(iter(failures.values()))
+    if all(result.outcome is first.outcome for result in results.values()):
+        return first
+    names = ", ".join(map(repr, failures))
+    return PublishResult(
+        Published.FAILED, TransportError(f"it reached some queues, but maybe not {names}: {first.error}")
+    )

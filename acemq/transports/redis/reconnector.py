@@ -1,0 +1,162 @@
+"""Keeps the connection to Redis, and runs scripts as soon as it is there."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from typing import Any, TypeVar
+
+from acemq._redis import Argument, LuaScript, RedisAddress, RedisFacts, ReplyLost
+from acemq.clock import SYSTEM
+from acemq.envelope import new_id
+from acemq.errors import AcemqError, ConfigurationError, SecurityError
+from acemq.transport import Blocked, NotConnected, Phase, TransportError
+from acemq.transports.base.events import TimedEvent
+from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
+
+from . import scripts
+from .keys import topology_key
+from .options import RedisOptions, make_client
+
+T = TypeVar("T")
+
+log = logging.getLogger("acemq.redis")
+
+CALL_SECONDS = 10.0
+"""Time limit of a call that has none of its own."""
+PROBE_AFTER_SECONDS = 6.0
+"""Silence after which the server is probed. An idle consumer has a reply sooner, and needs no probe."""
+BLOCKED_PROBE_SECONDS = 1.0
+RETRY_SECONDS = 0.2
+"""Pause before a command is sent again that the server could not run."""
+
+
+class RedisReconnector(BaseReconnector):
+    """A cluster counts as connected while one of its nodes is, so that queues on that node keep working."""
+
+    def __init__(
+        self,
+        address: RedisAddress,
+        options: RedisOptions,
+        *,
+        on_change: Callable[[], None],
+        probe: Callable[[], Awaitable[object]],
+    ) -> None:
+        """`probe` is awaited on each new connection, and after a silence."""
+        super().__init__(
+            address.endpoint,
+            clock=options.clock,
+            pause_clock=SYSTEM,
+            backoff=options.reconnect,
+            on_change=on_change,
+            failures=FailureLog(log),
+        )
+        self.options = options
+        self.client = make_client(address, options, self._on_lost)
+        self.facts: RedisFacts | None = None
+        self.blocked: str | None = None
+        """Why the server refuses publishes."""
+        self.time = self._loop.time
+        self.connected_at = self.answered_at = self.time()
+        self._probe = probe
+        self._blocked_key = b""
+        self._wake_up = TimedEvent()
+
+    async def run(self, script: LuaScript, keys: Sequence[str | bytes], arguments: Sequence[Argument]) -> Any:
+        """Run a script, with one attempt. Raises only `TransportError`."""
+        try:
+            return await self.client.run(script, keys, arguments)
+        except ConfigurationError as error:  # a new connection has found other settings
+            raise NotConnected(str(error), hosts=[self.name]) from error
+
+    async def retry(self, work: Callable[[], Awaitable[T]], until: float) -> T:
+        """Await work that can be repeated, again after each lost connection. No attempt begins after `until`."""
+        while True:
+            await self.wait_connected(until)
+            try:
+                return await work()
+            except (NotConnected, ReplyLost) as error:
+                if self.time() + RETRY_SECONDS >= until:
+                    raise NotConnected(str(error), hosts=[self.name], last=str(error)) from error
+            await asyncio.sleep(RETRY_SECONDS)
+
+    def report_blocked(self, error: Blocked, unused_key: bytes) -> None:
+        """Show the state as blocked until the node of that key accepts writes again."""
+        if self.blocked is None:
+            log.warning("publishes are refused: %s", error)
+            self.blocked, self._blocked_key = str(error), unused_key
+            self._wake_up.set()
+            self._on_change()
+
+    async def stop(self) -> None:
+        """Never connect again. An existing connection stays usable."""
+        if not self.is_connected:
+            self.phase = Phase.CLOSING
+        await self._stop_reconnecting()
+
+    async def finish_tasks(self) -> None:
+        while self._unfinished:
+            await asyncio.wait(self._unfinished)
+
+    async def close(self) -> None:
+        self.phase = Phase.CLOSING
+        await self._stop_reconnecting()
+        for task in self._unfinished:
+            task.cancel()
+        await self.client.close(for_good=True)
+        await self.finish_tasks()
+
+    async def _try_connect(self, deadline: float | None) -> bool:
+        self.attempts += 1
+        try:
+            facts = await self.client.open()
+            await self._check_rights()
+            await self._probe()
+        except (TransportError, SecurityError) as error:
+            self._attempt_failed(error, deadline)
+        except ConfigurationError as error:
+            if deadline is not None:
+                raise
+            self._attempt_failed(NotConnected(str(error)), None)  # the name may lead to a primary again soon
+        else:
+            if self.generation:
+                log.info("connected to %s", self.name)
+            elif not facts.has_aof:
+                log.warning("Redis at %s loses messages when it crashes; set appendonly to yes", self.name)
+            self.facts = facts
+            self.connected_at = self.answered_at = self.time()
+            return True
+        return False
+
+    async def _check_rights(self) -> None:
+        key = topology_key(self.options.prefix, f"check:{new_id()}")
+        await self.client.run(scripts.CHECK_RIGHTS, [key])
+        await self.client.call("BLPOP", key, 1, key=key)
+
+    async def _wait_for_loss(self) -> None:
+        while self.is_connected:
+            self._wake_up.clear()
+            silence_left = self.answered_at + PROBE_AFTER_SECONDS - self.time()
+            if await self._wake_up.wait(BLOCKED_PROBE_SECONDS if self.blocked else silence_left):
+                continue
+            with suppress(AcemqError):  # a connection without a reply ends, and `_on_lost` reports that
+                if self.blocked:
+                    await self._probe_writing()
+                elif self.time() >= self.answered_at + PROBE_AFTER_SECONDS:
+                    self.answered_at = self.time()
+                    await self._probe()
+        await self.client.close()
+
+    async def _probe_writing(self) -> None:
+        await self.client.call("SET", self._blocked_key, "", "XX", key=self._blocked_key)  # XX: it writes nothing
+        log.info("%s accepts publishes again", self.name)
+        self.blocked = None
+        self._on_change()
+
+    def _on_lost(self, why: str) -> None:
+        if self.is_connected and not (self.client.address.mode == "cluster" and self.client.is_connected):
+            log.info("lost %s: %s; connecting again", self.name, why)
+            self._connection_lost(why)
+            self._wake_up.set()

@@ -1,0 +1,23 @@
+"""The Lua scripts. Each file in `lua/` describes its arguments and its result."""
+
+from __future__ import annotations
+
+from acemq._redis import LuaScript
+
+
+def _script(*names: str) -> LuaScript:
+    return LuaScript.read("acemq.transports.redis", *(f"lua/{name}.lua" for name in ("shared", *names)))
+
+
+PUBLISH = _script("queue", "publish")
+FETCH = _script("queue", "fetch")
+SETTLE = _script("queue", "settle")
+INSPECT = _script("queue", "inspect")
+PURGE = _script("queue", "purge")
+CREATE_QUEUE = _script("queue", "create_queue")
+DELETE_QUEUE = _script("queue", "delete_queue")
+INTERRUPT = _script("interrupt")
+LOAD_TOPOLOGY = _script("load_topology")
+DECLARE = _script("declare")
+UNDECLARE = _script("undeclare")
+CHECK_RIGHTS = _script("check_rights")

@@ -1,0 +1,158 @@
+"""Settles deliveries and renews their leases. Both can be repeated, so they are tried again after a lost reply."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterable, Sequence
+from datetime import timedelta
+from functools import partial
+
+from acemq._redis import Argument, ReplyLost
+from acemq.errors import ClosedError, ConfigurationError
+from acemq.headers import to_text
+from acemq.transport import Delivery, NotConnected, Renewal, Settled, Settlement, TransportError, Verb
+
+from . import scripts
+from .batches import MAX_ITEMS_PER_SCRIPT, QueueBatches
+from .entries import EntryLease, milliseconds
+from .keys import RedisQueue
+from .reconnector import CALL_SECONDS, RedisReconnector
+
+log = logging.getLogger("acemq.redis")
+
+# Actions of `settle.lua`.
+REMOVE = ""
+REQUEUE = "requeue 0 "
+UNDO_FETCH = "undo 0 "
+
+Change = tuple[EntryLease, str]
+
+
+class RedisSettler:
+    def __init__(self, server: RedisReconnector) -> None:
+        self._server = server
+        self.batches = QueueBatches(self._write, unsent=Settled.FAILED, unanswered=Settled.FAILED)
+
+    async def settle(self, batch: Sequence[Settlement]) -> list[Settled]:
+        prepared = [_prepare(item) for item in batch]
+        changes = [each for each in prepared if isinstance(each, tuple)]
+        answers: dict[EntryLease, Settled] = {}
+        try:
+            answers = await self._submit(changes)
+        finally:
+            for lease, _ in changes:
+                if has_failed := answers.get(lease) is Settled.FAILED:
+                    lease.is_released, lease.is_unanswered = False, True
+                lease.holder.release(lease, has_failed=has_failed)
+        results = [answers[each[0]] if isinstance(each, tuple) else each for each in prepared]
+        if Settled.STALE in results:
+            log_stale(item for item, result in zip(batch, results, strict=True) if result is Settled.STALE)
+        return results
+
+    async def renew(self, batch: Sequence[Delivery], length: timedelta) -> list[Renewal]:
+        until = self._server.options.clock.monotonic() + length.total_seconds()
+        leases = [_open_lease(delivery) for delivery in batch]
+        action = f"renew {milliseconds(length)} "
+        answers = await self._submit([(lease, action) for lease in leases if lease is not None])
+        renewals: dict[EntryLease | None, Renewal] = {None: Renewal("lost")}
+        for lease, answer in answers.items():
+            if answer is Settled.DONE:
+                lease.holder.extend(lease, until)
+                renewals[lease] = Renewal("renewed", until)
+            elif answer is Settled.STALE:
+                lease.is_released = True
+                lease.holder.release(lease)
+                renewals[lease] = Renewal("lost")
+            else:
+                renewals[lease] = Renewal("failed", error=NotConnected(f"no answer from {self._server.name}"))
+        return [renewals[lease] for lease in leases]
+
+    async def release(self, leases: Iterable[EntryLease], action: str) -> bool:
+        """Settle for the transport itself. Returns False if the server was not reached; the leases then run out."""
+        changes = [(lease, action) for lease in leases]
+        for lease, _ in changes:
+            lease.is_released = True
+            lease.holder.release(lease)
+        return self._server.is_connected and Settled.FAILED not in (await self._submit(changes)).values()
+
+    async def _submit(self, changes: list[Change]) -> dict[EntryLease, Settled]:
+        groups: dict[RedisQueue, list[Change]] = {}
+        for change in changes:
+            groups.setdefault(change[0].queue, []).append(change)
+        answers = await self.batches.submit_all(groups, CALL_SECONDS)
+        return {
+            lease: result
+            for group, results in zip(groups.values(), answers, strict=True)
+            for (lease, _), result in zip(group, results, strict=True)
+        }
+
+    async def _write(self, queue: RedisQueue, changes: list[Change]) -> list[Settled]:
+        until = self._server.time() + CALL_SECONDS
+        results: list[Settled] = []
+        try:
+            while part := changes[len(results) : len(results) + MAX_ITEMS_PER_SCRIPT]:
+                results += await self._server.retry(partial(self._write_part, queue, part), until)
+        except (TransportError, ClosedError) as error:
+            count = len(changes) - len(results)
+            log.warning("%d settlements had no answer (%s); these messages may come again", count, error)
+            results += [Settled.FAILED] * count
+        return results
+
+    async def _write_part(self, queue: RedisQueue, changes: list[Change]) -> list[Settled]:
+        arguments: list[Argument] = [*queue.arguments]
+        for lease, action in changes:
+            arguments += (lease.member, lease.fetch_id, action)
+        try:
+            stale, missing = await self._server.run(scripts.SETTLE, queue.keys, arguments)
+        except ReplyLost:
+            for lease, _ in changes:
+                lease.is_unanswered = lease.is_unanswered or lease.is_released
+            raise
+        log_missing(queue, missing)
+        results = [Settled.DONE] * len(changes)
+        for index, looks_done in stale:
+            if not (looks_done and changes[index][0].is_unanswered):
+                results[index] = Settled.STALE
+        return results
+
+
+def _open_lease(delivery: Delivery) -> EntryLease | None:
+    lease = delivery.receipt
+    return lease if isinstance(lease, EntryLease) and not lease.is_released else None
+
+
+def _prepare(item: Settlement) -> Change | Settled:
+    """Return the change for the server, or the result if none is needed."""
+    lease, action = _open_lease(item.delivery), REMOVE
+    if lease is None:
+        return Settled.STALE
+    if item.verb is Verb.REQUEUE:
+        try:
+            headers = "" if item.headers is None else to_text(item.headers, arrived=True)
+        except ConfigurationError as error:
+            log.warning("settling %r of %r: %s", item.delivery.message_id, item.delivery.queue, error)
+            return Settled.FAILED
+        action = f"requeue {milliseconds(item.delay)} {headers}"
+    lease.is_released = True
+    return lease, action
+
+
+def log_stale(items: Iterable[Settlement]) -> None:
+    """Log each delivery once."""
+    for item in items:
+        lease = item.delivery.receipt
+        if isinstance(lease, EntryLease) and not lease.has_logged_stale:
+            lease.has_logged_stale = True
+            log.warning(
+                "%s of message %r from %r came too late: it is not held for this delivery any more",
+                item.verb,
+                item.delivery.message_id,
+                item.delivery.queue,
+            )
+
+
+def log_missing(queue: RedisQueue, count: int) -> None:
+    if count:
+        log.warning(
+            "another client has deleted %d unacknowledged messages of %r; never trim its streams", count, queue.name
+        )

@@ -1,0 +1,237 @@
+"""Declares and deletes queues and exchanges, and declares again what the server has lost.
+
+On a cluster, a queue's declaration and its keys are on different nodes, so each change has two steps. A client that
+finds the first step without the second completes it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from secrets import token_hex
+from typing import Any
+
+from acemq._redis import Argument, ForeignKeyFound, LuaScript
+from acemq.topology import Binding, Finding, Topology, check_drift, without
+from acemq.transport import AccessDenied, ApplyMode, ExchangeMissing, Kind, QueueMissing
+from acemq.transports.base.topology import as_created, check_bindings, find_differences, private_part
+
+from . import scripts
+from .declarations import StoredTopology, field_name
+from .keys import RedisQueue, topology_key
+from .reconnector import RedisReconnector
+
+log = logging.getLogger("acemq.redis")
+
+MARKER_SECONDS = 7 * 24 * 3600
+"""Lifetime of a client's marker after its last renewal."""
+OWNER_LEASE_SECONDS = 60
+"""A private queue stays this long after the last renewal of its owner's marker."""
+
+
+class RedisTopology:
+    """Each client counts its declarations in a key, its marker. A lower count shows that the server has lost some.
+
+    Every method makes one attempt, and can be repeated.
+    """
+
+    def __init__(self, server: RedisReconnector, on_change: Callable[[], None]) -> None:
+        self._server, self._on_change = server, on_change
+        self._prefix = server.options.prefix
+        self.client_id = token_hex(8)
+        self.key = topology_key(self._prefix, "declarations")
+        self.marker = self._marker_of(self.client_id)
+        self.stored = StoredTopology(self._prefix, {})
+        self.applied = Topology()
+        """What this client has declared."""
+        self.waiting_bindings: set[Binding] = set()
+        """Lost bindings whose queue or exchange another program has yet to declare again."""
+        self._declarations = 0
+        self._has_lost_declarations = False
+        self._lock = asyncio.Lock()
+
+    async def refresh(self) -> StoredTopology:
+        """Return the current topology, with all that this client has declared and the server has lost."""
+        await self._load()
+        if self._lost_part() is not None:
+            async with self._lock:
+                await self._restore()
+        return self.stored
+
+    async def repair(self, name: str) -> RedisQueue:
+        """Return a queue for which a script has found no keys, ready for use. Raises `QueueMissing`."""
+        while not await self._create_keys(queue := (await self.refresh()).queue(name)):
+            pass
+        return queue
+
+    async def run_on(self, name: str, script: LuaScript, *arguments: Argument) -> Any:
+        """Run a script on a queue. Raises `QueueMissing`."""
+        queue = self.stored.queues.get(name) or await self.repair(name)
+        while (result := await self._server.run(script, queue.keys, (*queue.arguments, *arguments))) is None:
+            queue = await self.repair(name)
+        return result
+
+    async def apply(self, topology: Topology, mode: ApplyMode) -> list[Finding]:
+        while True:
+            stored = await self.refresh()
+            for queue in topology.queues:
+                await self.check_access(queue.name)
+            findings = list(find_differences(topology, stored))
+            if mode is not ApplyMode.REPORT:
+                check_drift(findings, nor_missing=mode is ApplyMode.VERIFY)
+            if mode is not ApplyMode.CREATE:
+                return findings
+            check_bindings(topology, stored.queues, stored.exchanges)
+            async with self._lock:
+                if await self._declare(topology, stored):
+                    self._remember(topology)
+                    return as_created(findings)
+
+    async def delete(self, kind: Kind, name: str, *, only_if_empty: bool = False) -> bool:
+        while True:
+            try:
+                queue = await self.repair(name) if kind == "queue" else None
+            except QueueMissing:
+                return False
+            async with self._lock:
+                if queue is None:
+                    await self._load()
+                    is_deleted = await self._undeclare(field_name(kind, name))
+                else:
+                    is_deleted = await self.delete_queue(queue, only_if_empty=only_if_empty)
+                if is_deleted:
+                    self.applied = without(self.applied, kind, name)
+                    self.waiting_bindings.intersection_update(self.applied.bindings)
+                if is_deleted is not None:
+                    return is_deleted
+
+    async def delete_queue(self, queue: RedisQueue, *, only_if_empty: bool = False) -> bool | None:
+        """Return whether the queue was deleted. `None`: the keys do not belong to this declaration."""
+        result = await self._server.run(scripts.DELETE_QUEUE, queue.keys, (*queue.arguments, int(only_if_empty)))
+        if result:
+            await self._undeclare_queue(queue)
+        return None if result is None else bool(result)
+
+    # Private queues
+
+    async def check_access(self, name: str) -> None:
+        """Refuse a queue that is exclusive to another client which is still running."""
+        queue = self.stored.queues.get(name)
+        if queue is not None and queue.queue.exclusive:
+            for owner in self.stored.owners.get(name, ()):
+                if owner != self.client_id and await self._is_running(owner):
+                    raise AccessDenied(f"queue {name!r} is exclusive to another connection")
+
+    async def delete_if_ownerless(self, name: str) -> None:
+        stored = self.stored
+        owners = stored.owners.get(name, ())
+        gone = [owner for owner in owners if not await self._is_running(owner)]
+        if len(gone) < len(owners):
+            for owner in gone:
+                await self._undeclare(field_name("owner", name, owner))
+        elif gone and await self._create_keys(stored.queues[name]):
+            await self.delete_queue(stored.queues[name])
+
+    async def leave(self) -> None:
+        """Delete this client's marker, and its private queues that have no other owner."""
+        if self._declarations:
+            private, self.applied = private_part(self.applied), Topology()
+            await self._server.client.call("DEL", self.marker, key=self.marker)
+            for queue in private.queues:
+                await self._load()
+                await self.delete_if_ownerless(queue.name)
+
+    async def _is_running(self, client: str) -> bool:
+        left: int = await self._server.client.call("TTL", self._marker_of(client), key=self.key)
+        return left > MARKER_SECONDS - OWNER_LEASE_SECONDS
+
+    def _marker_of(self, client: str) -> str:
+        return topology_key(self._prefix, f"client:{client}")
+
+    # Steps
+
+    async def _load(self) -> None:
+        expected = self._declarations
+        found, version, words = await self._server.run(
+            scripts.LOAD_TOPOLOGY, (self.key, self.marker), (self.stored.version,)
+        )
+        if found < expected == self._declarations:
+            self._declarations, self._has_lost_declarations = found, True
+        if words is not None and version != self.stored.version:
+            try:
+                self.stored = StoredTopology(self._prefix, dict(zip(words[::2], words[1::2], strict=True)), self.stored)
+            except ValueError as error:
+                raise ForeignKeyFound(f"another program has written to {self.key}; use another prefix=") from error
+            self._on_change()
+
+    def _lost_part(self) -> Topology | None:
+        if self._has_lost_declarations:
+            return self.applied
+        if ready := tuple(each for each in self.waiting_bindings if self._has_ends(each, Topology())):
+            return Topology(bindings=ready)
+        private = private_part(self.applied)
+        is_owner = all(self.client_id in self.stored.owners.get(queue.name, ()) for queue in private.queues)
+        return None if is_owner else private
+
+    async def _restore(self) -> None:
+        while (lost := self._lost_part()) is not None:
+            bindings = tuple(each for each in lost.bindings if self._has_ends(each, lost))
+            possible = Topology(exchanges=lost.exchanges, queues=lost.queues, bindings=bindings)
+            if await self._declare(possible, self.stored):
+                self._has_lost_declarations = False
+                self.waiting_bindings = self.waiting_bindings.union(lost.bindings).difference(bindings)
+                log.warning("%s has lost declarations of this program; they were made again", self._server.name)
+
+    def _has_ends(self, binding: Binding, topology: Topology) -> bool:
+        try:
+            one = Topology(exchanges=topology.exchanges, queues=topology.queues, bindings=(binding,))
+            check_bindings(one, self.stored.queues, self.stored.exchanges)
+        except (QueueMissing, ExchangeMissing):
+            return False
+        return True
+
+    def _remember(self, topology: Topology) -> None:
+        # Another client may have deleted an object, and this one has now declared it with other options.
+        applied = self.applied
+        self.applied = Topology(
+            exchanges=tuple({each.name: each for each in (*applied.exchanges, *topology.exchanges)}.values()),
+            queues=tuple({each.name: each for each in (*applied.queues, *topology.queues)}.values()),
+            bindings=tuple(dict.fromkeys((*applied.bindings, *topology.bindings))),
+        )
+
+    async def _declare(self, topology: Topology, stored: StoredTopology) -> bool:
+        """Create what `stored` lacks. Returns False if another client has changed one of the objects meanwhile."""
+        version, count = token_hex(8), self._declarations + 1
+        for queue in topology.queues:
+            if queue.name not in stored.queues:
+                new = RedisQueue(self._prefix, queue, version)
+                await self._server.run(scripts.CREATE_QUEUE, new.keys, (*new.arguments, "check"))
+        arguments = (version, count, MARKER_SECONDS, *stored.changes_for(topology, self.client_id, version))
+        if is_written := await self._server.run(scripts.DECLARE, (self.key, self.marker), arguments):
+            self._declarations = count
+        await self._load()
+        if not is_written:
+            return False
+        for queue in topology.queues:
+            declared = self.stored.queues.get(queue.name)
+            if declared is None or not await self._create_keys(declared):
+                return False
+        return self._declarations == count
+
+    async def _create_keys(self, queue: RedisQueue) -> bool:
+        """Return False if the queue was being deleted, and complete that."""
+        if await self._server.run(scripts.CREATE_QUEUE, queue.keys, (*queue.arguments, "create")) != b"deleted":
+            return True
+        await self._undeclare_queue(queue)
+        return False
+
+    async def _undeclare_queue(self, queue: RedisQueue) -> None:
+        if self.stored.queues.get(queue.name) is queue:
+            await self._undeclare(field_name("queue", queue.name))
+
+    async def _undeclare(self, field: bytes) -> bool:
+        arguments = (token_hex(8), field, self.stored.fields.get(field, b""))
+        is_removed = await self._server.run(scripts.UNDECLARE, (self.key,), arguments)
+        await self._load()
+        return bool(is_removed)
