@@ -132,7 +132,7 @@ class RedisSubscription(LeaseHolder):
     def connection_changed(self) -> None:
         """Deliveries keep their leases in an outage, as those do not depend on a connection."""
         if not self._server.is_connected:
-            self._enter_phase(SubscriptionPhase.RECOVERING, self._server.last_error)
+            self._enter_phase(SubscriptionPhase.RECOVERING)
         self.wake_up.set()
 
     def topology_changed(self) -> None:
@@ -199,7 +199,7 @@ class RedisSubscription(LeaseHolder):
         finally:
             if fetcher.repairs != repairs:
                 self._lose(self.held, LostBy.QUEUE)
-                self._phase = SubscriptionPhase.RECOVERING
+                self._enter_phase(SubscriptionPhase.RECOVERING, self._error)
             elif fetcher.term != term:
                 self._lose(self.held, LostBy.LEASE)
         self._last_contact, self._failures = self._clock.monotonic(), 0
@@ -216,7 +216,8 @@ class RedisSubscription(LeaseHolder):
         text = f"{error}; consuming continues once it is declared" if isinstance(error, QueueMissing) else str(error)
         if text != self._error and not isinstance(error, NotConnected | ReplyLost | QueueMissing | ClosedError):
             log.warning("fetching from %r has failed: %s; tried again", self.queue, error)
-        self._enter_phase(SubscriptionPhase.RECOVERING, text)
+        # The state of the transport explains an outage.
+        self._enter_phase(SubscriptionPhase.RECOVERING, text if self._server.client.is_connected else None)
         self._failures += 1
         await self.wake_up.wait(min(RETRY_SECONDS * self._failures, MAX_FAILURE_PAUSE_SECONDS))
 
@@ -226,7 +227,7 @@ class RedisSubscription(LeaseHolder):
     def _enter_phase(self, phase: SubscriptionPhase, error: str | None = None) -> None:
         if phase is self._phase and error == self._error:
             return
-        if phase is not self._phase or self._error is None:
+        if phase is not self._phase:
             self._since = self._clock.now()
         self._phase, self._error = phase, error
         if not self._is_stopped:

@@ -1,0 +1,224 @@
+"""Wrong URLs, and servers that cannot be used."""
+
+import asyncio
+
+import pytest
+
+import acemq
+from acemq import Credentials, Tls, Topology
+from acemq._redis import parse
+from acemq.errors import (
+    AuthenticationError,
+    BlockedError,
+    CapabilityError,
+    ConfigurationError,
+    ConnectionFailedError,
+    SecurityError,
+)
+from acemq.transport import ApplyMode, Published, Settled, TransportError, Verb
+from tests.redis.client import SECOND, key, numbered
+from tests.services.server import LOOPBACK
+from tests.waiting import until
+
+RIGHTS = ["~acemq:*", "+@read", "+@write", "+@scripting", "+@connection", "-@dangerous", "+info", "+time"]
+
+
+async def use(url, **options):
+    async with acemq.connect(url, **options) as mq:
+        await mq.declare(Topology().queue("q"))
+        await mq.send("q", b"x")
+        return mq.capabilities
+
+
+@pytest.mark.parametrize(
+    ("url", "endpoint"),
+    [
+        ("redis://h", "h:6379/0"),
+        ("rediss://u:p%40@[::1]:7/3?lease=5", "[::1]:7/3"),
+        ("redis+sentinel://:p@a,b:1/main/2", "a:26379,b:1/main/2"),
+        ("rediss+cluster://a,b:1/", "a:6379,b:1/0"),
+    ],
+)
+def test_urls(url, endpoint):
+    assert parse(url)[0].endpoint == endpoint
+
+
+@pytest.mark.parametrize(
+    ("url", "text"),
+    [
+        ("redis://", "no host"),
+        ("redis://h:70000", "wrong port"),
+        ("redis://user:hunter2", "wrong port"),
+        ("redis://u:hunter2/x@h", "%2F"),
+        ("redis://h/one", "must be a number"),
+        ("redis://h/0\n", "white space"),
+        ("redis://a,b", "several hosts"),
+        ("redis+unix://h", "must be redis://"),
+        ("redis+sentinel://h", "no service"),
+        ("redis+cluster://h/1", "no database 1"),
+        ("redis+cluster://h?replicas=1", "not supported on a cluster"),
+        ("redis://h?prefix={a}", "prefix="),
+        ("redis://h?lease=0.1", "lease="),
+        ("redis://h?replica_wait=0", "replica_wait="),
+        ("redis://h?allow_eviction=perhaps", "true or false"),
+        ("redis://h?password=hunter2", "unknown"),
+        ("rediss://h?ssl_cert_reqs=none", "tls=Tls"),
+    ],
+)
+def test_wrong_url_is_refused_without_showing_the_password(url, text):
+    with pytest.raises(ConfigurationError, match=text) as refusal:
+        acemq.connect(url)
+    assert "hunter2" not in str(refusal.value)
+
+
+async def test_t050_server_that_evicts_is_refused_unless_allowed(start_redis):
+    server = start_redis(maxmemory_policy="allkeys-lru")
+    with pytest.raises(ConfigurationError, match=r"maxmemory-policy allkeys-lru.*noeviction"):
+        await use(server.url)
+    assert server.execute("DBSIZE") == 0
+    assert "allkeys-lru" in " ".join((await use(f"{server.url}?allow_eviction=true")).notes)
+
+
+async def test_old_server_is_refused():
+    async def answer(reader, writer):
+        await reader.readuntil(b"INFO\r\n")
+        writer.write(b"+OK\r\n+redis_version:6.0.16\r\n")
+        writer.close()
+
+    async with await asyncio.start_server(answer, LOOPBACK, 0) as server:
+        with pytest.raises(ConnectionFailedError, match=r"version 6\.0\.16; upgrade to 6\.2"):
+            await use(f"redis://{LOOPBACK}:{server.sockets[0].getsockname()[1]}")
+
+
+async def test_replica_is_refused_and_its_primary_named(start_redis, redis_server):
+    with pytest.raises(ConfigurationError, match=f"is a replica.*:{redis_server.port}"):
+        await use(start_redis(replica_of=redis_server).url)
+
+
+@pytest.mark.parametrize(
+    ("url", "settings", "text"),
+    [
+        ("redis+cluster://{}", {}, "a single server; write redis://"),
+        ("redis+sentinel://{}/main", {}, "a single server; write redis://"),
+        ("redis://{}/16", {}, "no database with the number"),
+        ("redis://{}", {"cluster_enabled": "yes"}, r"write redis\+cluster://"),
+        ("redis://{}/1", {"cluster_enabled": "yes"}, r"write redis\+cluster://"),
+    ],
+)
+async def test_url_that_does_not_fit_the_server(start_redis, url, settings, text):
+    with pytest.raises(ConfigurationError, match=text):
+        await use(url.format(f"{LOOPBACK}:{start_redis(**settings).port}"))
+
+
+@pytest.mark.parametrize(
+    ("settings", "durable", "note"),
+    [
+        ({"appendonly": "no"}, False, "loses all messages"),
+        ({"appendfsync": "everysec"}, True, "last two seconds"),
+        ({"appendfsync": "always"}, True, "survive a power failure"),
+    ],
+)
+async def test_capabilities_say_what_the_server_keeps(start_redis, settings, durable, note):
+    capabilities = await use(start_redis(**settings).url)
+    assert capabilities.durable is durable
+    assert note in capabilities.notes[0]
+
+
+async def test_rights_of_the_manual_are_enough(redis_server, open_client):
+    redis_server.execute("ACL", "SETUSER", "shop", "on", ">p", *RIGHTS)
+    client = await open_client(redis_server.url, credentials=lambda: Credentials("shop", "p"))
+    await client.fan_out("q")
+    await client.send(b"x", exchange="x", delay=SECOND / 20)
+    assert await client.drain() == [b"x"]
+    assert await client.transport.delete("q")
+    assert "appendfsync unknown" in client.transport.capabilities.notes[0]
+
+
+@pytest.mark.parametrize("command", ["info", "eval", "time", "xadd", "blpop"])
+async def test_missing_right_is_named_when_connecting(redis_server, command):
+    redis_server.execute("ACL", "SETUSER", "shop", "on", ">p", *RIGHTS, f"-{command}")
+    with pytest.raises(AuthenticationError, match=f"(?i){command}"):
+        await use(redis_server.url, credentials=Credentials("shop", "p"))
+
+
+async def test_password_in_the_url(start_redis):
+    server = start_redis(password="a/b@c")
+    await use(server.url)
+    with pytest.raises(AuthenticationError):
+        await use(f"redis://{LOOPBACK}:{server.port}")
+
+
+async def test_t040_certificates(start_redis):
+    server = start_redis(tls=True)
+    await use(server.url, tls=Tls(ca_file=server.ca_file))
+    for tls, setting in ((Tls(), "ca_file"), (Tls(ca_file=server.ca_file, server_name="mq.test"), "server_name")):
+        with pytest.raises(SecurityError) as refusal:
+            await use(server.url, tls=tls)
+        assert refusal.value.setting == setting
+
+
+@pytest.mark.parametrize(
+    "foreign",
+    [
+        ("SET", key("s0"), "x"),
+        ("SADD", key("b"), "x"),
+        ("HSET", key("m"), "a", "b"),
+        ("SET", "acemq:t:{topology}:declarations", "x"),
+        ("HSET", "acemq:t:{topology}:declarations", "a", "b"),
+        ("HSET", "acemq:t:{topology}:declarations", "version", "1", "a", "b"),
+    ],
+)
+async def test_key_of_another_program_is_named_and_nothing_is_written(redis_server, foreign):
+    redis_server.execute(*foreign)
+    with pytest.raises(acemq.AcemqError, match=r"another program.*another prefix") as refusal:
+        await use(redis_server.url)
+    assert foreign[1] in str(refusal.value)
+    assert redis_server.execute("KEYS", "*") == [foreign[1]]
+    await use(f"{redis_server.url}?prefix=other")
+
+
+@pytest.mark.parametrize("name", ["b", "d", "dm"])
+async def test_foreign_key_beside_a_queue_refuses_the_whole_publish(client, redis_server, name):
+    redis_server.execute("SET", key(name), "x")
+    assert {result.outcome for result in await client.publish(b"1", b"2")} == {Published.REFUSED}
+    assert redis_server.execute("XLEN", key("s0")) == 0
+
+
+@pytest.mark.parametrize("name", ["h", "t", "r", "w"])
+async def test_foreign_key_beside_a_queue_loses_no_message(client, redis_server, name):
+    await client.send(b"x")
+    redis_server.execute("SET", key(name), "x")
+    with pytest.raises(TransportError, match="another program"):
+        await client.take(1)
+    redis_server.execute("DEL", key(name))
+    assert await client.drain() == [b"x"]
+
+
+async def test_foreign_entries_do_not_stop_their_queue(client, redis_server):
+    redis_server.execute("XADD", key("s0"), "*", "order", "17")
+    redis_server.execute("XADD", key("s0"), "*", "e", "soon", "h", b"\xff", "p", "[]", "b", "odd")
+    await client.send(b"good")
+    found = [(each.body, bool(each.fault)) for each in await client.take(3)]
+    assert found == [(b'{"order":"17"}', True), (b"odd", True), (b"good", False)]
+
+
+async def test_t050_full_memory_refuses_publishes_and_a_new_consumer_frees_it(client, open_client, redis_server):
+    await client.send(*[bytes(100_000)] * 100)
+    redis_server.execute("CONFIG", "SET", "maxmemory", "8mb")
+    assert {result.outcome for result in await client.publish(*numbered(5))} == {Published.REFUSED}
+    assert "OOM" in client.transport.state.blocked
+    with pytest.raises(BlockedError, match="OOM"):
+        await use(redis_server.url)
+    consumer = await open_client(redis_server.url)
+    assert await consumer.settle(await consumer.take(1), Verb.REQUEUE, headers={"a": 1}) == {Settled.DONE}
+    assert len(await consumer.drain()) == 100
+    await until(lambda: client.transport.state.blocked is None)
+    await client.send(b"x")
+
+
+async def test_t003_unsupported_options_are_refused_without_a_server(proxy, remote):
+    proxy.swallow("to_server")
+    with pytest.raises(CapabilityError, match=r"priorities=11.*redis"):
+        await remote.transport.apply(Topology().queue("p", type="classic", priorities=11), ApplyMode.CREATE)
+    with pytest.raises(CapabilityError, match="consumer priority"):
+        await remote.consume(options={"priority": 1})

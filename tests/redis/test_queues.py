@@ -1,0 +1,134 @@
+"""Order, delays, priorities, limits and routes."""
+
+import asyncio
+from datetime import timedelta
+
+import pytest
+
+import acemq
+from acemq.clock import SYSTEM
+from acemq.transport import ROUTED, ApplyMode, ExchangeMissing, Published, QueueFull, Verb
+from acemq.transports.redis import cleanup
+from tests.redis.client import SECOND, assert_drained, bodies, key, numbered, until_waiting
+from tests.waiting import until
+
+
+async def test_t001_retry_makes_no_copy(client, redis_server):
+    seen = []
+
+    async def handle(message):
+        seen.append((message.attempt, redis_server.execute("XRANGE", key("s0"), "-", "+")))
+        if message.attempt < 3:
+            raise ValueError("not yet")
+
+    async with acemq.connect(redis_server.url) as mq:
+        await mq.send("q", b"x")
+        async with mq.consume("q", bytes, handle, retry=acemq.RetryPolicy.exponential(3, first=SECOND / 20)):
+            await until(lambda: len(seen) == 3)
+    assert seen == [(attempt, seen[0][1][:1]) for attempt in (1, 2, 3)]
+    assert_drained(redis_server)
+
+
+async def test_t005_delayed_publish_is_routed_when_it_is_accepted(client):
+    await client.fan_out("a")
+    await client.send(b"x", exchange="x", delay=SECOND / 5)
+    await client.fan_out("b")
+    assert (await client.drain("a"), await client.drain("b")) == ([b"x"], [])
+
+
+async def test_publish_follows_changes_by_another_client(client, remote):
+    await client.fan_out("a")
+    await remote.fan_out("b")
+    await client.send(*numbered(1200), exchange="x")
+    await remote.transport.delete("x", "exchange")
+    assert isinstance((await client.publish(b"x", exchange="x"))[0].error, ExchangeMissing)
+    assert await client.drain("a") == await client.drain("b") == numbered(1200)
+
+
+async def test_fan_out_with_one_full_queue_fails_and_names_it(client):
+    await client.fan_out("q")
+    await client.transport.apply(acemq.Topology().queue("small", max_length=1).bind("small", "x"), ApplyMode.CREATE)
+    first, second = await client.publish(b"1", b"2", exchange="x")
+    assert (first, second.outcome) == (ROUTED, Published.FAILED)
+    assert "not 'small'" in str(second.error)
+
+
+@pytest.mark.parametrize("minutes", [-10, 10])
+async def test_t027_times_are_those_of_the_server(client, open_client, redis_server, minutes):
+    class WrongClock(type(SYSTEM)):
+        def now(self):
+            return SYSTEM.now() + timedelta(minutes=minutes)
+
+    wrong = await open_client(redis_server.url, clock=WrongClock())
+    await wrong.send(b"later", delay=300 * SECOND)
+    await wrong.send(b"soon", delay=SECOND / 20, expires_in=300 * SECOND)
+    assert bodies(await wrong.take(1)) == [b"soon"]
+    depth = await client.transport.depth("q")
+    assert (depth.ready, depth.held, depth.delayed) == (0, 1, 1)
+
+
+async def test_longest_delay_and_lifetime(client):
+    await client.send(b"never", delay=timedelta.max)
+    await client.send(b"now", expires_in=timedelta.max)
+    await client.settle(await client.take(1), Verb.REQUEUE, delay=timedelta.max)
+    assert (await client.transport.depth("q")).delayed == 2
+
+
+async def test_t053_max_length_counts_ready_unacknowledged_and_delayed(client, open_client, redis_url):
+    await client.declare("bounded", max_length=1000)
+    await client.send(*numbered(100), to="bounded", delay=3600 * SECOND)
+    await client.send(*numbered(50), to="bounded")
+    await client.take(50, "bounded")
+    senders = [await open_client(redis_url) for _ in range(8)]
+    batches = await asyncio.gather(*(each.publish(*numbered(50), to="bounded") for each in senders * 10))
+    errors = [type(result.error) for batch in batches for result in batch if result is not ROUTED]
+    assert errors == [QueueFull] * 3150
+    assert await client.census("bounded") == 1000
+
+
+async def test_requeued_messages_keep_order_and_priority(client):
+    await client.declare("p", type="classic", priorities=3)
+    await client.send(*numbered(1200), to="p")
+    await client.settle(reversed(await client.take(1100, "p")), Verb.REQUEUE)
+    await client.send(b"high", to="p", priority=2)
+    assert await client.drain("p") == [b"high", *numbered(1200)]
+
+
+async def test_no_priority_level_starves(client):
+    await client.declare("p", type="classic", priorities=10)
+    for level in (0, 4, 9):
+        await client.send(*[b"%d" % level] * 40, to="p", priority=level)
+    taken = [(await client.take(1, "p"))[0].body for _ in range(40)]
+    assert [taken.count(level) for level in (b"0", b"4", b"9")] == [2, 2, 36]
+
+
+async def test_paused_consumer_takes_nothing(client, redis_server):
+    sink = await client.consume()
+    await until_waiting(redis_server)
+    sink.subscription.pause()
+    await client.send(b"x")
+    assert (await client.take(1))[0].deliveries == 1
+    assert sink.deliveries == []
+
+
+async def test_waiting_pull_follows_a_queue_that_is_declared_again(client, redis_server):
+    pulling = asyncio.create_task(client.take(1))
+    await until_waiting(redis_server)
+    redis_server.execute("FLUSHALL")
+    await client.send(b"x")
+    assert bodies(await pulling) == [b"x"]
+
+
+async def test_messages_expire_without_a_consumer(open_client, redis_url, monkeypatch):
+    monkeypatch.setattr(cleanup, "CLEANUP_SECONDS", 0.05)
+    client = await open_client(redis_url)
+    await client.declare("q", dead_letter=True)
+    await client.send(*numbered(1200), expires_in=SECOND / 100)
+    await client.send(b"alive")
+    assert bodies(await client.take(1200, "q.dlq")) == numbered(1200)
+    assert [(each.body, each.deliveries) for each in await client.take(1)] == [(b"alive", 1)]
+
+
+async def test_one_fetch_has_a_limited_size(client):
+    await client.send(*[bytes(2**22)] * 6)
+    assert len(await client.transport.pull("q", most=100, wait=SECOND)) == 4
