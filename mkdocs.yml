@@ -56,6 +56,7 @@ nav:
       - PostgreSQL: transports/postgresql.md
       - MariaDB and MySQL: transports/mariadb.md
       - RabbitMQ: transports/rabbitmq.md
+      - Redis: transports/redis.md
   - Operations:
       - Troubleshooting: operations/troubleshooting.md
       - Error and log texts: operations/messages.md

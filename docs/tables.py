@@ -6,7 +6,7 @@ import ast
 import inspect
 import json
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from datetime import timedelta
 from functools import partial
 from pathlib import Path
@@ -25,6 +25,7 @@ from acemq.ops.filters import FIELDS, HEADER
 from acemq.publishing.options import PublishOptions
 from acemq.testing.conformance import guarantees as proved
 from acemq.testing.conformance.report import counts
+from acemq.transports.redis.options import QUERY_PARSERS, RedisOptions
 from acemq.transports.sql.options import QUERY_OPTIONS, DatabaseOptions
 from benches import page
 from benches.page import table
@@ -171,23 +172,21 @@ def queue_options() -> str:
     return options_of(topology.QueueOptions)
 
 
-def database_options() -> str:
-    """Those of a database that are keys of its URL's query, with what holds where they are not given."""
-    body = ast.parse(inspect.getsource(DatabaseOptions)).body[0]
+def query_options(options: Any, keys: Collection[str]) -> str:
+    """The options of a transport that are keys of its URL's query, with what holds where they are not given."""
+    body = ast.parse(inspect.getsource(options)).body[0]
     assert isinstance(body, ast.ClassDef)
     rows: list[tuple[str, str, str]] = []
     for statement, following in zip(body.body, [*body.body[1:], None], strict=True):
         if isinstance(statement, ast.AnnAssign) and isinstance(statement.target, ast.Name):
             name = statement.target.id
-            if name in QUERY_OPTIONS:
-                rows.append(
-                    (f"`{name}`", _in_query(DatabaseOptions.__struct_defaults__, name), text_of(following) or "")
-                )
+            if name in keys:
+                rows.append((f"`{name}`", _in_query(options, name), text_of(following) or ""))
     return table(("key", "default", "meaning"), rows)
 
 
-def _in_query(defaults: Sequence[object], name: str) -> str:
-    match defaults[DatabaseOptions.__struct_fields__.index(name)]:
+def _in_query(options: Any, name: str) -> str:
+    match options.__struct_defaults__[options.__struct_fields__.index(name)]:
         case None | "":
             return "–"
         case timedelta() as length:
@@ -419,7 +418,8 @@ TABLES: dict[str, Callable[[], str]] = {
     "publish-options": publish_options,
     "consume-options": consume_options,
     "queue-options": queue_options,
-    "database-options": database_options,
+    "database-options": lambda: query_options(DatabaseOptions, QUERY_OPTIONS),
+    "redis-options": lambda: query_options(RedisOptions, QUERY_PARSERS),
     "diagnostics": diagnostics,
     "error-texts": error_texts,
     "log-texts": log_texts,

@@ -32,8 +32,10 @@ class ConnectOptions(TypedDict, total=False):
     """Unacknowledged messages that a consumer may have. Default: 20."""
     credentials: CredentialsSource
     """User and password, or a function that returns them for each connection attempt. Default: those of the URL."""
+    sentinel_credentials: CredentialsSource
+    """With `redis+sentinel://`: user and password of the sentinels. Default: those of the primary."""
     tls: Tls
-    """Certificates for `amqps://` and database servers. Default: the system's trust store, TLS 1.2 or newer."""
+    """Certificates for `amqps://`, `rediss://` and databases. Default: the system's trust store, TLS 1.2 or newer."""
     engine: Any
     """On a database: your `AsyncEngine` of SQLAlchemy. acemq does not dispose of it. Default: an engine of its own."""
     interceptors: Sequence[PublishInterceptor | ConsumeInterceptor]

@@ -67,7 +67,7 @@ log = logging.getLogger("acemq")
 T = TypeVar("T")
 C = TypeVar("C", bound=Consumer)
 
-_OF_TRANSPORT = ("clock", "reconnect", "credentials", "tls", "engine")
+_OF_TRANSPORT = ("clock", "reconnect", "credentials", "sentinel_credentials", "tls", "engine")
 """Options that the transport reads."""
 
 MAX_DECLARE_WAIT_SECONDS = 10.0
