@@ -115,3 +115,15 @@ async def test_ctrl_c_at_a_terminal_ends_the_worker_whatever_its_handler_does(
     assert "Warning" not in terminal.output
     job = await handle.get()
     assert (job.state, job.attempt, job.interruptions) == left
+
+
+async def test_a_drain_that_would_outlast_the_kill_is_refused_before_the_store_opens(tmp_path, monkeypatch):
+    """JC-19"""
+    (tmp_path / "shop.py").write_text(PROGRAM)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=":")
+    monkeypatch.setenv("ACEMQ_DATABASE_URL", f"sqlite:///{tmp_path}/jobs.db")
+    words = ("jobs", "work", "shop:jobs", "default", "--drain", "30s", "--kill-after", "30s")
+    with Pty(*words, url="", output=tmp_path / "output") as terminal:
+        assert terminal.ended() != ExitCode.DONE
+    assert "0:00:35" in terminal.output
+    assert not (tmp_path / "jobs.db").exists()

@@ -69,6 +69,7 @@ async def count_and_restart(cluster, server, total, seen):
 @pytest.mark.timeout(1_800)
 @pytest.mark.parametrize(("server", "total"), [("postgresql", 200_000), ("mariadb", 20_000)], indirect=["server"])
 async def test_each_job_ends_exactly_once_whatever_is_killed(server, total, tmp_path):
+    """JC-10"""
     async with Cluster(server.create_database("jobs"), tmp_path) as cluster:
         tasks, seen = cluster.tasks, Counter()
         rare = [tasks.pay.call(), tasks.again.call(failures=1), tasks.again.call(failures=3), tasks.again.call(1)]

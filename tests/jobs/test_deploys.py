@@ -19,6 +19,7 @@ async def until_draining(cluster):
 
 @on(slow=("sqlite", *SERVERS))
 async def test_sigterm_ends_each_kind_of_handler_in_its_own_way(cluster):
+    """JC-14"""
     tasks = cluster.tasks
     expected = {
         await tasks.wait.enqueue(): ("succeeded", 1),
@@ -46,6 +47,7 @@ async def test_sigterm_ends_each_kind_of_handler_in_its_own_way(cluster):
 
 @on("sqlite")
 async def test_a_second_signal_ends_the_process_although_a_thread_never_ends(cluster):
+    """JC-17, JC-22"""
     interrupted, hanging = await cluster.tasks.wait.enqueue(), await cluster.tasks.hang.enqueue()
     worker = cluster.spawn(times={"drain": 600})
     await cluster.noted("began", 2)
@@ -60,6 +62,7 @@ async def test_a_second_signal_ends_the_process_although_a_thread_never_ends(clu
 
 @on("sqlite", slow=SERVERS)
 async def test_a_success_is_archived_at_every_moment_of_a_drain(cluster):
+    """JC-15"""
     await cluster.jobs.enqueue_many([cluster.tasks.once.call(n / 500) for n in (*range(499), 10**6)])
     async with cluster.jobs.work("default", concurrency=500, **times(drain=20.5)):
         await cluster.noted("began", 500)
@@ -72,6 +75,7 @@ async def test_a_success_is_archived_at_every_moment_of_a_drain(cluster):
 
 @on("sqlite")
 async def test_deploys_cost_no_attempt_until_the_21st(cluster):
+    """JC-16"""
     short, endless = await cluster.tasks.wait.enqueue(), await cluster.tasks.wait.enqueue("never")
     for deploy in range(1, 22):
         async with cluster.jobs.work("default", **times(drain=20.001)):
@@ -85,6 +89,7 @@ async def test_deploys_cost_no_attempt_until_the_21st(cluster):
 
 
 async def test_an_old_build_leaves_the_jobs_of_a_new_task_alone(cluster):
+    """JC-23"""
     async with Jobs(DbJobStore(cluster.url)) as build:
         build.task("once")(lambda: None)
         new, old = await cluster.tasks.again.enqueue(), await cluster.tasks.once.enqueue()

@@ -50,6 +50,7 @@ async def history(make_store):
 
 
 async def test_delays_retries_keys_and_operators_leave_the_same_history_as_in_memory(cluster_url):
+    """JC-68"""
     in_memory = await history(lambda clock: MemoryJobStore(clock=clock))
 
     assert [each[0] for each in in_memory if type(each) is tuple] == ["refuse", "fail", "a", "urgent", "refuse", "fail"]

@@ -18,6 +18,7 @@ from acemq import (
     LoopError,
     MemoryJobStore,
     RetryPolicy,
+    StoreUnavailableError,
     TaskDefinitionError,
 )
 from tests.waiting import until
@@ -27,6 +28,7 @@ LIMIT = timedelta(seconds=30)
 
 @pytest.mark.parametrize("url", ["memory://", "sqlite:///{}/mq.db"])
 async def test_a_connection_has_the_health_of_its_jobs_and_drains_their_workers(url, tmp_path):
+    """JC-66"""
     async with acemq.connect(url.format(tmp_path)) as mq:
         jobs = mq.jobs()
         handle = await jobs.task("take")(lambda: None).enqueue()
@@ -93,6 +95,7 @@ async def test_without_error_texts_the_diagnostics_of_jobs_have_only_the_class(t
 
 
 async def test_another_event_loop_may_use_jobs_once_they_are_closed():
+    """JC-70"""
     jobs = Jobs(MemoryJobStore())
     take = jobs.task("take")(lambda: None)
     async with jobs:
@@ -146,6 +149,7 @@ async def test_plain_functions_share_their_threads(jobs):
 
 
 async def test_ten_hanging_threads_stop_plain_functions_until_they_return(sim):
+    """JC-25"""
     released = threading.Event()
     hang = sim.jobs.task("hang", timeout=timedelta(seconds=1))(lambda: released.wait(60))
 
@@ -163,6 +167,7 @@ async def test_ten_hanging_threads_stop_plain_functions_until_they_return(sim):
 
 
 async def test_a_blocked_event_loop_is_logged_while_it_is_blocked(sim, caplog):
+    """JC-26"""
 
     @sim.jobs.task("resize")
     async def resize():
@@ -175,3 +180,12 @@ async def test_a_blocked_event_loop_is_logged_while_it_is_blocked(sim, caplog):
     assert "for the jobs of resize" in sim.said("loop.blocked")[0]
     await sim.advance(12)
     assert (await sim.jobs.workers.all())[0].longest_block >= timedelta(seconds=1)
+
+
+async def test_a_shared_store_stays_open_until_the_last_of_its_jobs_closes():
+    async with Jobs(store := MemoryJobStore()) as jobs:
+        async with Jobs(store) as other:
+            await other.close()
+        assert (await jobs.task("take")(lambda: None).enqueue()).was_new
+    with pytest.raises(StoreUnavailableError):
+        await store.now()

@@ -5,8 +5,10 @@ import re
 
 import pytest
 
+from acemq import DbJobStore
 from tests.jobs.cluster import Cluster, end_of, on
 from tests.jobs.program import times
+from tests.jobs.simulation import Link
 from tests.waiting import until_async
 
 LISTENERS = "FROM pg_stat_activity WHERE datname = current_database() AND query ILIKE 'LISTEN%'"
@@ -14,6 +16,7 @@ LISTENERS = "FROM pg_stat_activity WHERE datname = current_database() AND query 
 
 @pytest.mark.slow
 async def test_an_idle_worker_sends_at_most_one_query_a_second(start_postgresql, tmp_path):
+    """JC-50"""
     server = start_postgresql(shared_preload_libraries="pg_stat_statements")
     async with Cluster(server.create_database("jobs"), tmp_path) as cluster:
         await cluster.sql("CREATE EXTENSION pg_stat_statements")
@@ -31,6 +34,8 @@ async def test_an_idle_worker_sends_at_most_one_query_a_second(start_postgresql,
 
 @on(slow=["postgresql"])
 async def test_a_worker_whose_notifications_were_cut_misses_no_job_and_listens_again(cluster):
+    """JC-51"""
+
     async def a_new_connection_listens():
         return bool({pid for (pid,) in await cluster.sql(f"SELECT pid {LISTENERS}")} - cut)
 
@@ -41,3 +46,15 @@ async def test_a_worker_whose_notifications_were_cut_misses_no_job_and_listens_a
             assert await end_of(await cluster.tasks.once.enqueue()) == ("succeeded", 1)
             cut |= {pid for pid, _ in await cluster.sql(f"SELECT pid, pg_terminate_backend(pid) {LISTENERS}")}
             assert await end_of(await cluster.tasks.once.enqueue()) == ("succeeded", 1)
+
+
+@on(slow=["sqlite"])
+async def test_ten_idle_workers_on_one_file_fetch_less_than_twice_a_second(cluster):
+    """JC-50"""
+    links = [Link(DbJobStore(cluster.url)) for _ in range(10)]
+    for link in links:
+        await cluster.enter_async_context((await cluster.program(link)).jobs.work("default"))
+    for link in links:
+        link.calls.clear()
+    await asyncio.sleep(12)
+    assert all(0 < link.calls["fetch"] <= 24 and link.calls["heartbeat"] <= 2 for link in links)

@@ -22,6 +22,7 @@ async def kill_one_worker_at_each_step(cluster):
 
 
 async def test_worker_killed_at_each_step_loses_no_job_and_repeats_only_idempotent_ones(cluster):
+    """JC-01, JC-02"""
     once = [await cluster.tasks.once.options(queue=step).enqueue() for step in STEPS]
     again = [await cluster.tasks.again.options(queue=step).enqueue() for step in STEPS]
 
@@ -47,6 +48,7 @@ async def test_worker_killed_at_each_step_loses_no_job_and_repeats_only_idempote
 
 @on("sqlite", slow=SERVERS)
 async def test_work_with_finish_in_is_done_once_wherever_its_worker_is_killed(cluster):
+    """JC-10"""
     handles = [await cluster.tasks.pay.options(queue=step).enqueue() for step in STEPS]
 
     await kill_one_worker_at_each_step(cluster)
@@ -57,6 +59,7 @@ async def test_work_with_finish_in_is_done_once_wherever_its_worker_is_killed(cl
 
 @on("postgresql", slow=("sqlite", "mariadb"))
 async def test_a_killed_worker_keeps_neither_dedupe_key_nor_idempotency_claim(cluster):
+    """JC-40, JC-42"""
     tasks, key = cluster.tasks, Dedupe("sync-42", until=Until.DONE)
     calls = [
         tasks.wait.options(dedupe=key).call(),
@@ -82,6 +85,7 @@ async def test_a_killed_worker_keeps_neither_dedupe_key_nor_idempotency_claim(cl
 @pytest.mark.slow
 @on("postgresql")
 async def test_a_job_that_kills_its_workers_returns_ever_later_until_it_is_exhausted(cluster):
+    """JC-03"""
     bad = await cluster.tasks.kill.enqueue()
     await cluster.jobs.enqueue_many([cluster.tasks.once.call()] * 200)
     plan = {"concurrency": 1, "times": {"heartbeat_timeout": 5}}

@@ -135,6 +135,7 @@ LIMITS = {
 
 @pytest.mark.parametrize(("call", "edge", "beyond", "error"), LIMITS.values(), ids=LIMITS)
 async def test_a_value_at_the_limit_passes_and_one_beyond_reaches_no_store(sim, call, edge, beyond, error):
+    """JC-43"""
     task = sim.jobs.task("take")(handler)
     for value in beyond:
         with pytest.raises(error):
@@ -161,6 +162,7 @@ OF_ONE_JOB = (
 @pytest.mark.parametrize("method", ["enqueue_in", "enqueue_in_sync"])
 @pytest.mark.parametrize("database", DATABASES)
 async def test_a_callers_transaction_has_the_same_limits_and_outlives_a_refusal(request, database, method):
+    """JC-43"""
     url, statements = new_database(request, database), []
     engine = (async_engine if method == "enqueue_in" else sync_engine)(url, poolclass=sa.NullPool)
     sa.event.listen(getattr(engine, "sync_engine", engine), "before_cursor_execute", lambda *_: statements.append(1))
@@ -210,6 +212,8 @@ async def test_one_error_names_all_faults(sim):
 
 @pytest.mark.parametrize("more", [0, 1])
 async def test_long_notes_and_errors_are_cut_in_the_middle(sim, more):
+    """JC-37"""
+
     @sim.jobs.task("take")
     async def take(job: JobContext):
         job.progress(100, "a" * (254 + more) + "z")

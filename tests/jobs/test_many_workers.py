@@ -16,6 +16,7 @@ from tests.waiting import until
 
 @on("mariadb", slow=("sqlite", "postgresql"))
 async def test_a_cancel_reaches_handlers_in_another_process_without_a_heartbeat(cluster):
+    """JC-27"""
     handles = [await cluster.tasks.wait_again.enqueue(), await cluster.tasks.poll.enqueue()]
     cluster.spawn(times={"heartbeat": 600, "heartbeat_timeout": 1_800})
     await cluster.noted("began", 2)
@@ -29,6 +30,7 @@ async def test_a_cancel_reaches_handlers_in_another_process_without_a_heartbeat(
 
 @on(slow=DATABASES)
 async def test_the_result_of_a_cancel_at_any_moment_agrees_with_the_end_of_the_job(cluster):
+    """JC-28"""
     results = {}
     async with cluster.jobs.work("default", **times(heartbeat=0.03)):
         for n in range(300):
@@ -46,6 +48,7 @@ async def test_the_result_of_a_cancel_at_any_moment_agrees_with_the_end_of_the_j
 
 @on(slow=DATABASES)
 async def test_a_cap_holds_across_processes_and_is_whole_again_after_kills(cluster):
+    """JC-47"""
     await cluster.jobs.enqueue_many([cluster.tasks.once.call(0.05)] * 300)
     await cluster.jobs.queues.cap("default", 3, revision=1, by="amy")
     workers = {
@@ -65,6 +68,7 @@ async def test_a_cap_holds_across_processes_and_is_whole_again_after_kills(clust
 
 @on(slow=["sqlite"])
 async def test_four_processes_on_one_file_wait_for_its_lock_and_run_each_job_once(cluster):
+    """JC-48"""
     workers, handles = [cluster.spawn(concurrency=4) for _ in range(4)], []
     for each in workers:
         await each.ready(within=60)
@@ -81,6 +85,7 @@ async def test_four_processes_on_one_file_wait_for_its_lock_and_run_each_job_onc
 
 @on(slow=SERVERS)
 async def test_an_open_breaker_lets_one_probe_through_for_all_workers_and_holds_up_no_other_task(cluster):
+    """JC-38"""
     calls, is_down = [], True
 
     async def call_service() -> None:
@@ -105,6 +110,7 @@ async def test_an_open_breaker_lets_one_probe_through_for_all_workers_and_holds_
 @on("postgresql", slow=("sqlite", "mariadb"))
 @pytest.mark.parametrize("urgent", [{"priority": 50}, {"queue": "urgent"}], ids=["priority", "queue"])
 async def test_a_flood_does_not_stand_before_an_urgent_job(cluster, urgent):
+    """JC-46"""
     await cluster.jobs.enqueue_many([cluster.tasks.wait.call()] * 2_000)
     async with cluster.jobs.work("default", "urgent", concurrency=4, **times()):
         await cluster.noted("began", 4)

@@ -79,6 +79,7 @@ async def test_a_transaction_that_outlasts_its_handler_delays_no_other_job(postg
 
 
 async def test_objects_tasks_and_threads_do_not_grow_with_the_number_of_jobs(caplog):
+    """JC-52"""
     caplog.set_level("CRITICAL", "acemq")
     jobs = Jobs(MemoryJobStore(max_done=1, max_dead=1), retry=AT_ONCE)
 

@@ -6,10 +6,13 @@ from datetime import timedelta
 
 import pytest
 
+from acemq import DbJobStore
 from acemq.errors import StoreUnavailableError
 from acemq.jobs import JobContext
 from tests.jobs.cluster import SERVERS, Cluster, end_of, on, state_of
+from tests.jobs.databases import DATABASES
 from tests.jobs.program import SHORT_LEASES, times
+from tests.jobs.simulation import Link
 from tests.waiting import until, until_async
 
 NO_RECOVERY = times(**SHORT_LEASES, recovery_interval=600)
@@ -17,6 +20,7 @@ NO_RECOVERY = times(**SHORT_LEASES, recovery_interval=600)
 
 @on("postgresql", slow=["mariadb"])
 async def test_a_run_that_is_cut_off_knows_it_and_counts_if_no_worker_has_recovered_it(cluster):
+    """JC-07"""
     tasks, proxy = await cluster.behind_proxy()
 
     @tasks.jobs.task("outlast")
@@ -33,6 +37,7 @@ async def test_a_run_that_is_cut_off_knows_it_and_counts_if_no_worker_has_recove
 
 @on(slow=SERVERS)
 async def test_the_success_of_a_run_that_was_cut_off_and_recovered_is_refused(cluster, told, names_of):
+    """JC-07"""
     tasks, proxy = await cluster.behind_proxy(on_diagnostic=told.append)
     handle = await cluster.tasks.wait.enqueue()
     async with tasks.jobs.work("default", **NO_RECOVERY):
@@ -48,6 +53,7 @@ async def test_the_success_of_a_run_that_was_cut_off_and_recovered_is_refused(cl
 
 @on(slow=SERVERS)
 async def test_handlers_are_cancelled_on_request_when_heartbeats_get_no_response(cluster):
+    """JC-07"""
     tasks, proxy = await cluster.behind_proxy()
     handles = [await cluster.tasks.wait.enqueue(), await cluster.tasks.wait_again.enqueue()]
     async with tasks.jobs.work("default", on_heartbeat_lost="cancel", **NO_RECOVERY):
@@ -62,6 +68,7 @@ async def test_handlers_are_cancelled_on_request_when_heartbeats_get_no_response
 
 @on(slow=SERVERS)
 async def test_lost_responses_neither_strand_a_job_nor_run_it_twice(cluster):
+    """JC-08"""
     (one, first), (other, second) = await cluster.behind_proxy(), await cluster.behind_proxy()
     cuts, accepted = [], []
 
@@ -87,6 +94,7 @@ async def test_lost_responses_neither_strand_a_job_nor_run_it_twice(cluster):
 
 @on(slow=SERVERS)
 async def test_a_drain_does_not_wait_for_a_store_that_does_not_respond(cluster):
+    """JC-21"""
     tasks, proxy = await cluster.behind_proxy()
     handle = await cluster.tasks.wait_again.enqueue()
     worker = await tasks.jobs.work("default", **times())
@@ -108,6 +116,8 @@ async def test_a_drain_does_not_wait_for_a_store_that_does_not_respond(cluster):
 
 @pytest.mark.slow
 async def test_a_server_that_is_away_for_longer_than_the_leases_costs_no_attempt(server, tmp_path, caplog):
+    """JC-05"""
+
     async def health_is(status):
         parts = [part for each in programs for part in (await each.jobs.health()).parts]
         return {part.status for part in parts if part.name.startswith(("jobs.store", "jobs.worker"))} == {status}
@@ -133,6 +143,7 @@ async def test_a_server_that_is_away_for_longer_than_the_leases_costs_no_attempt
 
 @pytest.mark.slow
 async def test_delays_and_retries_survive_the_death_of_worker_and_server(server, tmp_path):
+    """JC-04"""
     async with Cluster(server.create_database("jobs"), tmp_path) as cluster:
         delayed = cluster.tasks.once.options(delay=timedelta(hours=1)).call()
         await cluster.jobs.enqueue_many([delayed, cluster.tasks.wait.call(then="fail")] * 500)
@@ -152,3 +163,41 @@ async def test_delays_and_retries_survive_the_death_of_worker_and_server(server,
         await cluster.noted("failed", 1_000)
         await cluster.noted("ended", 501)
         assert [line.attempt for line in cluster.recorder.lines("failed")] == [1] * 500 + [2] * 500
+
+
+@on(slow=DATABASES)
+async def test_a_success_that_is_refused_for_longer_than_its_lease_is_recorded_once(cluster):
+    """JC-11"""
+    tasks = await cluster.program(link := Link(DbJobStore(cluster.url)))
+    link.refused.add("settle")
+    handle = await cluster.tasks.once.enqueue()
+    async with tasks.jobs.work("default", **times(heartbeat=0.5, heartbeat_timeout=4)) as worker:
+        await until(lambda: link.calls["heartbeat"] > 12 and link.calls["settle"] > 1)
+        assert (worker.in_flight, await state_of(handle)) == (1, ("running", 1))
+        link.refused.clear()
+    assert await state_of(handle) == ("succeeded", 1)
+    assert cluster.ran_once([handle])
+
+
+@on("sqlite")
+async def test_a_worker_on_a_full_disk_is_down_and_goes_on_when_there_is_room(cluster):
+    """JC-12"""
+
+    async def limit_pages(most):  # the limit belongs to the connection
+        await cluster.jobs.store._runner.run(
+            lambda tx: tx.connection.exec_driver_sql(f"PRAGMA max_page_count={most}").all()
+        )
+
+    @cluster.jobs.task("fill")
+    async def fill(text: str):
+        await fill.options(queue="other").enqueue(text)  # takes the free pages
+        await limit_pages(1)  # which means the present size
+
+    # Its row is copied to the archive before it is deleted.
+    handle = await fill.enqueue("x" * 500_000)
+    async with cluster.jobs.work("default", **times()) as worker:
+        await until(lambda: worker.health().status == "down")
+        assert "no room" in worker.health().detail
+        await limit_pages(100_000)
+        assert await end_of(handle) == ("succeeded", 1)
+        await until(lambda: worker.health().status == "up")

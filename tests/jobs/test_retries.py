@@ -127,6 +127,8 @@ async def test_bad_jobs_and_a_minority_of_failures_open_no_breaker(sim, kinds):
 
 @pytest.mark.parametrize("order", ["o-1", "o" * 256, "o\0"], ids=["short", "long", "NUL"])
 async def test_of_two_jobs_with_one_key_the_second_waits_and_ends_as_a_duplicate(sim, order):
+    """JC-40"""
+
     async def accept(job, proceed):
         await proceed()
         return Ack.accept()
@@ -175,6 +177,8 @@ async def skips(job, proceed): ...
     ],
 )
 async def test_a_middleware_changes_the_outcome_by_what_it_raises_or_catches(sim, middleware, does, state):
+    """JC-36"""
+
     @sim.jobs.task("take")
     async def take():
         if does == "raise":
@@ -189,6 +193,8 @@ async def test_a_middleware_changes_the_outcome_by_what_it_raises_or_catches(sim
 
 
 async def test_a_keyboard_interrupt_in_a_handler_stops_the_worker_and_costs_no_attempt(sim):
+    """JC-29"""
+
     @sim.jobs.task("take")
     async def take(job: JobContext):
         raise KeyboardInterrupt

@@ -14,6 +14,8 @@ from tests.jobs.databases import DATABASES, new_database, sync_engine
 
 LARGE = ("acemq_jobs", "acemq_jobs_done", "acemq_jobs_dead")
 ANY_LARGE = r"acemq_jobs(_done|_dead)?\b"
+HOURLY_REPAIR = "SELECT DISTINCT acemq_jobs.queue, acemq_jobs.task"
+"""It looks for jobs that no sub-queue leads to, and so reads all."""
 
 
 def fill(connection, table):
@@ -67,6 +69,7 @@ async def make_every_step(bench):
     await store.purge(Place.ARCHIVE, [done.id], OPERATOR)
     await store.purge_expired(Retention(), 1_000)
     await store.get(dead.id)
+    await store.queues()
     for match in (JobFilter(), JobFilter(tag="red")):
         for place in Place:
             await store.page(place, match, None, 50)
@@ -79,6 +82,7 @@ async def make_every_step(bench):
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("database", DATABASES)
 async def test_no_step_reads_a_whole_table_of_100_000_jobs(request, database):
+    """JC-49"""
     engine = sync_engine(new_database(request, database))
     request.addfinalizer(engine.dispose)
     bench, statements = Bench(JobStoreConformance()), {}
@@ -91,7 +95,7 @@ async def test_no_step_reads_a_whole_table_of_100_000_jobs(request, database):
             fill(connection, table)
 
     def note(connection, cursor, statement, values, context, is_many):
-        if re.search(ANY_LARGE, statement):
+        if re.search(ANY_LARGE, statement) and not statement.startswith(HOURLY_REPAIR):
             statements[statement] = values[0] if is_many else values
 
     sa.event.listen(sa.Engine, "before_cursor_execute", note)

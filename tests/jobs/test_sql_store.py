@@ -109,6 +109,7 @@ async def test_a_file_is_opened_and_read_while_another_program_writes(url, opene
 
 @on("sqlite")
 async def test_a_full_file_refuses_the_whole_batch_and_works_again_with_room(url, opened):
+    """JC-12"""
     bench = await opened(url)
 
     async def limit_pages(most):  # the limit belongs to the connection

@@ -25,6 +25,7 @@ async def reported_as_lost(cluster, handles):
 
 @on("postgresql", slow=("sqlite", "mariadb"))
 async def test_a_stopped_worker_that_wakes_changes_nothing(cluster):
+    """JC-06"""
     writes = ("succeed", "fail", "reject", "release", "pay", "report")
     once = [await cluster.tasks.wait.enqueue(then=each) for each in writes]
     again = [await cluster.tasks.wait_again.enqueue(then=each) for each in writes]
@@ -71,6 +72,7 @@ async def test_a_worker_stopped_inside_a_transaction_does_not_keep_its_jobs_lock
 
 @on("sqlite", slow=["postgresql"])
 async def test_a_blocked_event_loop_loses_its_jobs_and_goes_on_with_new_ones(cluster):
+    """JC-26"""
     wait = cluster.tasks.wait
     handles = await cluster.jobs.enqueue_many([wait.call(then="block"), *[wait.call("never")] * 4])
     cluster.spawn(times=STALE)

@@ -214,3 +214,11 @@ async def test_a_job_gets_replies_while_its_host_stops(jobs, host):
         await jobs.task("ask")(ask).enqueue()
         await begun.wait()
     assert len(replies) == 20
+
+
+async def test_the_limit_of_a_close_shortens_the_drain_of_a_worker():
+    """JC-19"""
+    mq = await acemq.connect("memory://")
+    handle, _ = await running(jobs := mq.jobs(), for_ever, drain=timedelta(hours=1))
+    await mq.close(timedelta(seconds=5))
+    assert await state_of(jobs, handle) == ("pending", 0)

@@ -33,6 +33,7 @@ async def test_a_lost_response_neither_strands_nor_repeats_a_job(sim, work, runs
 
 
 async def test_a_finished_job_keeps_its_lease_while_its_settlement_is_refused(sim, work, runs):
+    """JC-11"""
     handles = [await work.enqueue(1) for _ in range(5)]
     sim.link.refused.add("settle")
     worker = await sim.jobs.work("default", concurrency=1)
@@ -112,6 +113,7 @@ async def test_a_start_whose_response_comes_after_the_recovery_runs_nothing(sim,
 
 @pytest.mark.parametrize("step", ["fetch", "start"])
 async def test_a_drain_returns_jobs_whose_response_was_late(sim, work, runs, step):
+    """JC-14, JC-20"""
     handle = await work.enqueue()
     sim.link.slow.add(step)
     worker = await sim.jobs.work("default")

@@ -44,6 +44,7 @@ web = FastAPI(lifespan=lifespan)
 
 @on("sqlite")
 async def test_a_worker_in_a_web_application_drains_with_it_and_leaves_its_signals_alone(cluster, tmp_path):
+    """JC-18"""
     handle = await cluster.tasks.once.enqueue()
     (tmp_path / "web.py").write_text(WEB)
     command = [sys.executable, "-W", "always::ResourceWarning", "-m", "uvicorn", "web:web", "--port", "0"]
@@ -59,6 +60,7 @@ async def test_a_worker_in_a_web_application_drains_with_it_and_leaves_its_signa
 
 @on("postgresql", slow=["mariadb"])
 async def test_a_host_with_a_wrong_clock_starts_nothing_early_and_takes_no_live_job(cluster):
+    """JC-13"""
     behind, ahead = [await cluster.program(clock=AheadClock(timedelta(hours=hours))) for hours in (-1, 1)]
     live = await behind.wait.enqueue()
     later = await behind.once.options(delay=timedelta(minutes=30)).enqueue()
@@ -72,6 +74,7 @@ async def test_a_host_with_a_wrong_clock_starts_nothing_early_and_takes_no_live_
 
 
 async def test_a_due_time_is_the_same_instant_in_every_zone_of_the_process(cluster):
+    """JC-44"""
     due = datetime.now(UTC) + timedelta(hours=1)
     cluster.callback(time.tzset)
     with pytest.MonkeyPatch.context() as patch:
@@ -84,6 +87,7 @@ async def test_a_due_time_is_the_same_instant_in_every_zone_of_the_process(clust
 
 
 def test_jobs_that_were_closed_work_in_another_event_loop(cluster_url):
+    """JC-70"""
     jobs = Jobs(DbJobStore(cluster_url, create_schema=True))
     task = jobs.task("nothing")(lambda: None)
 

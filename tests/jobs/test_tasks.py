@@ -261,6 +261,7 @@ async def test_memory_joins_no_transaction(jobs):
 
 
 async def test_outside_of_a_job_there_is_none():
+    """JC-31"""
     with pytest.raises(LookupError, match="no job runs here"):
         current_job()
 

@@ -1,14 +1,18 @@
 """Metrics and spans of jobs."""
 
+import asyncio
 import re
+import threading
+from contextvars import ContextVar
 from datetime import timedelta
 from pathlib import Path
 
-from opentelemetry.trace import SpanKind, StatusCode
+from opentelemetry.trace import SpanKind, StatusCode, get_current_span
 
-from acemq import Breaker, Dedupe, JobContext, JobIdempotency, RetryPolicy, Until
+from acemq import Breaker, Dedupe, JobContext, JobIdempotency, RetryPolicy, Until, current_job
 from tests.engine import test_telemetry
 from tests.engine.test_telemetry import named, points
+from tests.waiting import until
 
 reader, spans = test_telemetry.reader, test_telemetry.spans
 PAGE = Path(__file__).parents[2] / "docs" / "operations" / "jobs.md"
@@ -53,6 +57,7 @@ async def test_the_number_of_queues_in_tags_is_limited(reader, sim):
 
 
 async def test_a_child_job_has_the_trace_and_correlation_of_its_parent_and_nothing_else(spans, sim):
+    """JC-45"""
     children = []
 
     @sim.jobs.task("child")
@@ -73,3 +78,60 @@ async def test_a_child_job_has_the_trace_and_correlation_of_its_parent_and_nothi
         assert (enqueue.kind, run.kind, run.status.status_code) == (SpanKind.PRODUCER, SpanKind.CONSUMER, status)
         assert run.links[0].context.span_id == enqueue.context.span_id
     assert named(spans, "child enqueue").parent.span_id == named(spans, "parent run").context.span_id
+
+
+async def test_each_job_is_cut_at_the_limit_of_its_task_and_reported_under_its_own_queue(reader, sim):
+    """JC-30"""
+
+    async def hang():
+        await sim.sleep(3_600)
+
+    cases, handles = [("a", "x", 0.3), ("b", "y", 1), ("c", "x", None)], []
+    for name, queue, seconds in cases:
+        task = sim.jobs.task(name, timeout=seconds and timedelta(seconds=seconds), retry=RetryPolicy.none())(hang)
+        handles.append(await task.options(queue=queue, priority=7).enqueue())
+    await sim.jobs.work("x", "y")
+    await sim.advance(901)
+    dead = [each for each in sim.told if each.name == "acemq.job.dead"]
+    for (name, queue, seconds), handle, told in zip(cases, handles, dead, strict=True):
+        job = await handle.get()
+        assert job.finished_at - job.started_at == timedelta(seconds=seconds or 900)
+        assert (job.queue, job.priority, told.queue, f"task={name}" in told.message) == (queue, 7, queue, True)
+        assert ({"queue": queue, "task": name, "reason": "timeout"}, 1) in points(reader)["acemq.job.dead.total"]
+
+
+async def test_variables_spans_and_progress_of_fifty_runs_stay_apart(spans, sim):
+    """JC-31"""
+    variable, begun, released = ContextVar("number"), [], threading.Event()
+
+    def mark(number):
+        assert variable.get(None) is None
+        variable.set(number)
+        get_current_span().set_attribute("number", number)
+        current_job().progress(number)
+        begun.append(number)
+
+    def check(number):
+        assert variable.get() == get_current_span().attributes["number"] == current_job().arguments["number"] == number
+
+    @sim.jobs.task("async")
+    async def waits(number: int):
+        mark(number)
+        await sim.sleep(20)
+        await asyncio.create_task(asyncio.to_thread(check, number))
+
+    @sim.jobs.task("plain")
+    def blocks(number: int):
+        mark(number)
+        released.wait(60)
+        check(number)
+
+    handles = await sim.jobs.enqueue_many((waits, blocks)[number % 2].call(number) for number in range(50))
+    worker = await sim.jobs.work("default", concurrency=50)
+    await until(lambda: len(begun) == 50)
+    await sim.advance(15)
+    assert [(await each.get()).progress for each in handles] == list(range(50))
+    released.set()
+    await sim.advance(5)
+    await until(lambda: not worker.in_flight)
+    assert {await sim.state(each) for each in handles} == {("succeeded", 1)}

@@ -132,6 +132,7 @@ async def test_a_job_exists_if_its_transaction_and_its_savepoints_are_committed(
 @on_servers
 @both_callers
 async def test_after_a_commit_that_was_cut_off_there_are_row_and_job_or_neither(url, jobs, proxy, caller_on):
+    """JC-09"""
     task = jobs.task("ship")(ship)
     for arrives in (False, True):
         async with caller_on(changed(url, port=proxy.port)) as caller:

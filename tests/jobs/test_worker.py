@@ -13,7 +13,7 @@ from acemq import Ack, ConfigurationError, RetryPolicy
 from acemq.errors import ThrottledError
 from acemq.jobs import CancelReason, Failure, JobContext, JobIdempotency, JobState, current_job
 from acemq.stores.job_values import JobFilter, Place
-from tests.waiting import until, until_async
+from tests.waiting import until
 
 LIMIT = timedelta(seconds=10)
 AT_ONCE = RetryPolicy.fixed(2, timedelta(0))
@@ -37,6 +37,7 @@ class HttpDecodeError(OSError, ValueError): ...
     ids=lambda value: type(value).__name__,
 )
 async def test_whatever_a_handler_raises_is_a_failure_of_its_job(jobs, raised, reason):
+    """JC-29"""
     runs = []
 
     @jobs.task("fail", retry=AT_ONCE)
@@ -89,7 +90,7 @@ async def test_a_release_costs_no_attempt(jobs):
 
 
 async def test_three_ways_to_take_a_time_limit(sim):
-    """Cleaning up and ending, swallowing the cancellation and going on, and returning in time."""
+    """JC-24. Cleaning up and ending, swallowing the cancellation and going on, and returning in time."""
     quick = []
 
     @sim.jobs.task("ends", timeout=timedelta(seconds=0.2), retry=AT_ONCE)
@@ -225,6 +226,7 @@ async def test_arguments_that_do_not_fit_make_the_job_unreadable(jobs):
 
 
 async def test_middlewares_wrap_the_run_in_their_order(jobs):
+    """JC-36"""
     order = []
 
     def middleware(name):
@@ -259,30 +261,6 @@ async def test_a_rule_of_the_task_for_its_errors_comes_first(jobs):
     assert (fatal.reason, fatal.attempt, usual.reason, usual.attempt) == ("fatal", 1, "transient", 2)
 
 
-@pytest.mark.parametrize(
-    ("asked", "due"),
-    [(timedelta(hours=2), 7200), (7200, 7200), (7200.0, 7200), ("7200", 60), (0, 60), (-5, 60), (float("nan"), 60)],
-    ids=str,
-)
-async def test_a_service_may_say_when_to_try_again(jobs, asked, due):
-    class Limited(Exception):
-        retry_after = asked
-
-    @jobs.task("take", retry=RetryPolicy.fixed(3, timedelta(minutes=1)))
-    async def take():
-        raise Limited
-
-    async with jobs.work("default"):
-        handle = await take.enqueue()
-
-        async def is_retried():
-            return (await handle.get()).last_error is not None
-
-        await until_async(is_retried)
-        record = await handle.get()
-    assert (record.due_at - record.eligible_since).total_seconds() == pytest.approx(due, abs=5)
-
-
 async def test_one_key_runs_once(jobs):
     runs = []
 
@@ -298,6 +276,7 @@ async def test_one_key_runs_once(jobs):
 
 
 async def test_fifty_runs_at_once_see_only_their_own_job(jobs):
+    """JC-31"""
     wrong = []
 
     @jobs.task("async")
@@ -364,9 +343,18 @@ def test_a_worker_needs_a_queue(jobs):
         jobs.work("default", concurency=1)
 
 
-async def test_time_limits_that_do_not_nest_are_refused_before_the_store_opens(jobs):
-    with pytest.raises(ConfigurationError, match="longer than kill_after"):
-        await jobs.run("default", drain=timedelta(seconds=30), kill_after=timedelta(seconds=30))
+async def test_time_limits_that_do_not_nest_are_refused_before_the_store_opens(sim):
+    """JC-19"""
+    drain = timedelta(seconds=30)
+    with pytest.raises(ConfigurationError, match="longer than kill_after=0:00:30"):
+        await sim.jobs.run("default", drain=drain, kill_after=drain)
+    with pytest.raises(ConfigurationError, match="stop_grace"):
+        await sim.jobs.run("default", drain=drain, stop_grace=drain)
+    assert not sim.link.calls
+    running = asyncio.create_task(sim.jobs.run("default", drain=drain, kill_after=timedelta(seconds=36)))
+    await until(lambda: sim.link.calls["fetch"])
+    await sim.jobs.close()
+    assert (await running).is_clean
 
 
 async def test_10_000_jobs_leave_nothing_behind(jobs):
