@@ -9,7 +9,6 @@ from collections.abc import Callable, Coroutine, Sequence
 from contextlib import suppress
 from contextvars import copy_context
 from datetime import datetime, timedelta
-from functools import partial
 from typing import Any
 
 from msgspec.structs import replace
@@ -77,7 +76,7 @@ class Runs:
         """The last fetch no longer tells when the next job is due."""
         self.has_progress = asyncio.Event()
         self.threads = HandlerThreads()
-        self.settler = JobSettler(self.store, outage)
+        self.settler = JobSettler(self.store, outage, self._settled)
         self.breakers = BreakerReports(self.store, self.clock, reporter, self.may_be_due.set)
         self._store_calls: set[asyncio.Task[None]] = set()
 
@@ -179,7 +178,7 @@ class Runs:
 
     def _settle(self, run: JobRun, outcome: JobOutcome) -> None:
         self._settling += 1
-        ended = Ended(outcome, partial(self._settled, run, outcome))
+        ended = Ended(run, outcome)
         if run.is_finishing:
             self._call_store(self._after_transaction(run, ended))
         else:

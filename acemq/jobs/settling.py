@@ -10,6 +10,7 @@ from itertools import islice
 import msgspec
 
 from acemq.errors import JobRefusedError, StoreError, StoreUnavailableError
+from acemq.jobs.job_run import JobRun
 from acemq.jobs.store_calls import Outage
 from acemq.stores.job_values import Bury, JobOutcome, JobState, Succeed
 from acemq.stores.jobs import JobStore
@@ -20,10 +21,10 @@ _REFUSED_SECONDS = 2.0
 
 
 class Ended(msgspec.Struct, eq=False):
-    """A run that has ended, and what to call with whether its outcome was recorded."""
+    """A run that has ended."""
 
+    run: JobRun
     outcome: JobOutcome
-    settled: Callable[[bool], None]
     may_be_written: bool = False
     """A settlement got no response."""
 
@@ -31,8 +32,9 @@ class Ended(msgspec.Struct, eq=False):
 class JobSettler:
     """Settles the runs of one worker. A settlement is repeated until the store takes it."""
 
-    def __init__(self, store: JobStore, outage: Outage) -> None:
-        self._store, self._outage = store, outage
+    def __init__(self, store: JobStore, outage: Outage, settled: Callable[[JobRun, JobOutcome, bool], None]) -> None:
+        """`settled` is told of each outcome whether it was recorded."""
+        self._store, self._outage, self._settled = store, outage, settled
         self._waiting: deque[Ended] = deque()
         self._added = asyncio.Event()
 
@@ -62,7 +64,8 @@ class JobSettler:
             return
         self._outage.responded()
         for written in results:
-            self._waiting.popleft().settled(written)
+            ended = self._waiting.popleft()
+            self._settled(ended.run, ended.outcome, written)
 
     async def _write(self, batch: Sequence[Ended]) -> list[bool]:
         while True:

@@ -58,7 +58,7 @@ class JobFetchRequest(msgspec.Struct, frozen=True, kw_only=True):
     start: StartPermit | None = None
 
 
-class FetchedJob(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+class FetchedJob(msgspec.Struct, frozen=True, gc=False):
     job: FencedId
     task: str
     queue: str
@@ -69,12 +69,12 @@ class FetchedJob(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     due_at: datetime
     created_at: datetime
     scheduled_for: datetime
-    occurrence: str | None = None
     payload: str
     content_type: str
     headers: Mapping[str, str]
     tags: tuple[str, ...]
     created_by: str | None
+    occurrence: str | None = None
     after: tuple[str, ...] = ()
     breaker: int | None = None
     """Generation of the task's circuit breaker, for the report of how the run ended."""

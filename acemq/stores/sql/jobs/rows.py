@@ -50,7 +50,7 @@ def to_microseconds(time: datetime | timedelta) -> int:
 @lru_cache(maxsize=64)  # a job has the same time in several columns, and so have the jobs of a batch
 def to_time(microseconds: int) -> datetime:
     try:
-        return EPOCH + timedelta(microseconds=microseconds)
+        return EPOCH + microseconds * MICROSECOND
     except OverflowError:
         return EPOCH if microseconds < 0 else _FAR_FUTURE
 
@@ -123,25 +123,26 @@ def new_row(job: NewJob, now: int) -> Values:
 
 
 def to_fetched(row: Row, breaker: int | None, is_started: bool = False) -> FetchedJob:
+    # By position: Python passes so many keywords in a dictionary, which is slow.
     return FetchedJob(
-        job=FencedId(row["id"], row["fence"]),
-        task=row["task"],
-        queue=row["queue"],
-        priority=-row["rank_key"],
-        attempt=row["attempt"],
-        max_attempts=row["max_attempts"],
-        due_at=to_time(row["due_at"]),
-        created_at=to_time(row["created_at"]),
-        scheduled_for=to_time(row["scheduled_for"]),
-        occurrence=row["occurrence"],
-        payload=row["payload"],
-        content_type=row["content_type"],
-        headers=to_headers(row["headers"]),
-        tags=to_tags(row["tags"]),
-        created_by=row["created_by"],
-        after=to_tags(row["after_ids"]),
-        breaker=breaker,
-        is_started=is_started,
+        FencedId(row["id"], row["fence"]),
+        row["task"],
+        row["queue"],
+        -row["rank_key"],
+        row["attempt"],
+        row["max_attempts"],
+        to_time(row["due_at"]),
+        to_time(row["created_at"]),
+        to_time(row["scheduled_for"]),
+        row["payload"],
+        row["content_type"],
+        to_headers(row["headers"]),
+        to_tags(row["tags"]),
+        row["created_by"],
+        row["occurrence"],
+        to_tags(row["after_ids"]),
+        breaker,
+        is_started,
     )
 
 
