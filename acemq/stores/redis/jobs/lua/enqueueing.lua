@@ -1,0 +1,61 @@
+-- Stores new jobs.
+
+local needs_memory = false -- a server at its memory limit refuses new jobs, and nothing else
+
+-- `new`: the fields of the `job`, its `call`, and `delay` or `run_at`.
+local function store_job(new, parent_ids)
+  local job = setmetatable(new.job, Jobs.metatable)
+  job.created_at, job.due_at = now, max(now, new.run_at or now + (new.delay or 0))
+  if parent_ids then
+    Order.link(job, parent_ids)
+  end
+  if job.due_at ~= job.created_at then
+    job.eligible_since, job.scheduled_for = job.due_at, job.scheduled_for or job.due_at
+  end
+  if job.dedupe_key then
+    Job.take_key(job)
+  end
+  Calls:put(job.id, new.call)
+  index.groups:add(groups[job.queue][job.task].name)
+  Job.activate(job)
+  needs_memory = true
+end
+
+-- Return the dependencies of a job, each once. A duplicate stands for the job that has its dedupe key.
+local function resolve_dependencies(ids, holders)
+  local resolved, seen = {}, {}
+  for _, given in ipairs(ids) do
+    local id = holders[given] or given
+    if not (holders[given] or Jobs:get(id)) then
+      return refuse('unknown_dependency', { job_id = id })
+    end
+    if not seen[id] then
+      seen[id] = true
+      append(resolved, id)
+    end
+  end
+  return resolved
+end
+
+-- Returns the job that has the dedupe key, by the id of each duplicate.
+function steps.insert(request)
+  local holders = {}
+  Job.load_all(request.jobs)
+  for _, new in ipairs(request.jobs) do
+    local id = new.job.id
+    if not Jobs:get(id) then -- also a first call may arrive after its repetition
+      local parent_ids = new.after and resolve_dependencies(new.after, holders)
+      if refusal then
+        return
+      end
+      holders[id] = Job.holder_of_key(new.job)
+      if not holders[id] then
+        store_job(new, parent_ids)
+      end
+    end
+  end
+  if needs_memory then
+    check_room(request.max_active)
+  end
+  return holders
+end

@@ -1,0 +1,75 @@
+-- Deletes what is older than its retention. No key has a time-to-live, as its entries in indexes would stay.
+
+function steps.lease_retention(request)
+  local lease = Store:get('retention')
+  if lease and lease.worker ~= request.worker and lease.expires_at > now then
+    return lease.expires_at - now
+  end
+  Store:put('retention', { worker = request.worker, expires_at = now + request.lease })
+  return 0
+end
+
+local function purge_jobs(place, setting, default, most)
+  local count = 0
+  for _, group in ipairs(index.groups:all()) do
+    local kept = Queues:get(string.match(group, '%S+'))[setting] or default
+    local old = kept and index[place .. ':group:' .. group]:up_to(now - kept, most - count) or NONE
+    for _, job in ipairs(Jobs:get_all(map(old, after_time))) do
+      Job.delete(job, place)
+      count = count + 1
+    end
+  end
+  return count
+end
+
+local function purge_dated(records, kept, most)
+  local old = kept and records:by_time():up_to(now - kept, most) or NONE
+  for _, entry in ipairs(old) do
+    records:delete_dated(after_time(entry))
+  end
+  return #old
+end
+
+local function purge_starts(most)
+  local count = 0
+  for _, key in ipairs(index.rates:all()) do
+    count = count + forget_old_starts(key, Rates:get(key).per, most - count)
+  end
+  return count
+end
+
+local function forget_empty_indexes()
+  for _, group in ipairs(index.groups:all()) do
+    local name = ':group:' .. group
+    if not (index['active' .. name]:first() or index['archive' .. name]:first() or index['dead' .. name]:first()) then
+      index.groups:remove(group)
+    end
+  end
+  for _, queue in ipairs(index.queues:all()) do
+    for _, subqueue in ipairs(subqueues_of(queue)) do
+      if not subqueue.jobs:first() then
+        index['subqueues:' .. queue]:remove(subqueue.name)
+      end
+    end
+  end
+end
+
+function steps.purge_expired(request)
+  local retention, most = request.retention, request.most
+  local purged = {
+    done = purge_jobs('archive', 'keep_done', retention.done, most),
+    dead = purge_jobs('dead', 'keep_dead', retention.dead, most),
+    keys = purge_dated(DedupeKeys, 0, most) + purge_dated(Claims, 0, most),
+    other = purge_dated(Results, 0, most)
+      + purge_dated(Audit, retention.audit, most)
+      + purge_dated(Points, retention.series, most)
+      + purge_dated(Occurrences, retention.occurrences, most)
+      + purge_dated(Scopes, request.scopes, most)
+      + purge_dated(Workers, request.workers, most)
+      + purge_starts(most),
+  }
+  if max(purged.done, purged.dead) < most then
+    forget_empty_indexes()
+  end
+  return purged
+end

@@ -1,0 +1,94 @@
+-- What a worker writes and reads while its jobs run: heartbeats, idempotency claims and recorded steps.
+
+local function show_run(job)
+  return { job.id, job.fence, job.cancel_requested_by or false }
+end
+
+function steps.heartbeat(request)
+  local worker, kept = request.worker, {}
+  for _, name in ipairs(worker.queues) do
+    ensure_queue(name)
+  end
+  worker.heartbeat_at, worker.permit = now, now
+  Workers:put_dated(worker.id, worker, now, { ['live-workers'] = stamp[now + request.lease] .. worker.id })
+  Job.load_all(request.jobs)
+  for _, run in ipairs(request.jobs) do
+    local job = Job.fenced(run, 'running')
+    if job then
+      Job.take(job)
+      job.lease_until = now + request.lease
+      Job.put(job, 'running')
+      append(kept, show_run(job))
+    end
+  end
+  for _, pair in ipairs(request.progress) do
+    local job, progress = Job.fenced(pair[1], 'running'), pair[2]
+    if job then
+      job.progress, job.progress_note = progress.percent, progress.note
+      Jobs:put(job.id, job)
+    end
+  end
+  return { kept, now }
+end
+
+function steps.watch(request)
+  local paused = {}
+  for _, queue in ipairs(Queues:get_all(request.queues)) do
+    append(paused, queue.paused_since and queue.name)
+  end
+  return { map(Jobs:get_all(index['cancels:' .. request.worker]:all()), show_run), paused }
+end
+
+function steps.unregister(request)
+  Workers:delete_dated(request.worker)
+end
+
+-- A claim has the `id` and `fence` of its run, and `completed_until` once the work is done.
+
+local function release_claim(job)
+  local claim = Claims:get(job.claim)
+  if claim and claim.id == job.id and not claim.completed_until then
+    Claims:put(job.claim, nil)
+  end
+  job.claim = nil
+end
+
+local function complete_claim(job, completed)
+  local id, completed_until = job.task .. ':' .. completed.key, now + completed.retention
+  local claim = Claims:get(id)
+  if not claim or claim.id == job.id or (claim.completed_until and claim.completed_until <= now) then
+    Claims:put_dated(id, { id = job.id, fence = job.fence, completed_until = completed_until }, completed_until)
+  end
+end
+
+function steps.claim(request)
+  local job, id = Job.fenced(request.job, 'running'), request.task .. ':' .. request.key
+  if not job then
+    return { 'in_progress', request.job.id }
+  end
+  local claim = Claims:get(id)
+  if claim and claim.id ~= job.id then
+    if claim.completed_until and claim.completed_until > now then
+      return { 'duplicate', claim.id }
+    elseif Job.fenced(claim, 'running') then
+      return { 'in_progress', claim.id }
+    end
+  end
+  if job.claim then
+    release_claim(job)
+  end
+  Claims:delete_dated(id)
+  Claims:put(id, request.job)
+  Jobs:edit(job.id).claim = id
+  return { 'claimed' }
+end
+
+function steps.record_step(request)
+  local job, id = Job.fenced(request.job, 'running'), request.job.id .. ':' .. request.name
+  if job and not RecordedSteps:get(id) then
+    RecordedSteps:put(id, request.result)
+    index['steps:' .. job.id]:add(request.name)
+    Jobs:edit(job.id).has_steps = true
+  end
+  return job ~= nil
+end
