@@ -217,7 +217,7 @@ if TYPE_CHECKING:
     from acemq.patterns.bus.class_routes import Routes
     from acemq.patterns.bus.handlers import Deliveries
     from acemq.stores.memory import MemoryIdempotencyStore, MemoryJobStore, MemoryOutboxStore
-    from acemq.stores.redis import RedisIdempotencyStore, RedisPayloadStore
+    from acemq.stores.redis import RedisIdempotencyStore, RedisJobStore, RedisPayloadStore
     from acemq.stores.sql import DbIdempotencyStore, DbJobStore, DbOutboxStore, with_savepoints
 
 __version__ = "0.1.0"
@@ -395,6 +395,7 @@ __all__ = [
     "Rate",
     "Receipt",
     "RedisIdempotencyStore",
+    "RedisJobStore",
     "RedisPayloadStore",
     "Register",
     "RelayCounters",
@@ -492,6 +493,7 @@ _LOADED_LATER = {
     "MemoryJobStore": "acemq.stores.memory",
     "MemoryOutboxStore": "acemq.stores.memory",
     "RedisIdempotencyStore": "acemq.stores.redis",
+    "RedisJobStore": "acemq.stores.redis",
     "RedisPayloadStore": "acemq.stores.redis",
     "Routes": "acemq.patterns.bus.class_routes",
     "with_savepoints": "acemq.stores.sql",

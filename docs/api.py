@@ -43,7 +43,7 @@ SUBJECTS = {
     "job-operations": "DeadJobs DeadReason Fault Acted Queues QueueView Breakers BreakerState WorkerReader "
     "WorkerRecord JobReader Place JobFilter JobView Page Cursor Count Lag Point AttemptRecord JobEvent "
     "Audit AuditRecord Actor",
-    "job-stores": "DbJobStore MemoryJobStore",
+    "job-stores": "DbJobStore RedisJobStore MemoryJobStore",
     "commands-and-events": "Routes Bus Deliveries BusConsumers",
     "pipeline": "Pipeline RunningPipeline StepOptions PipelineCounters SlipForm",
     "routing-slip": "RoutingSlip Itinerary ItineraryStop Route",

@@ -21,6 +21,7 @@ from acemq.jobs.running import Runs
 from acemq.jobs.store_calls import Outage, try_again
 from acemq.stores.job_values import Fetched, FetchedJob, JobFetchRequest, Start, WorkerRecord
 from acemq.stores.jobs import StartingFetches
+from acemq.transport import NotConnected
 
 log = logging.getLogger("acemq")
 
@@ -107,7 +108,7 @@ class JobFetcher:
         try:
             found = await self._store.fetch(self._open_fetch)
         except StoreUnavailableError as error:
-            if isinstance(error.__cause__, ConnectionRefusedError):
+            if isinstance(error.__cause__, ConnectionRefusedError | NotConnected):
                 self._open_fetch = None  # it has started nothing, so a drain need not wait for the store
             raise
         if not found.jobs:

@@ -53,6 +53,7 @@ from acemq.jobs.records import readable
 from acemq.jobs.schedules.controls import Schedules
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.signals import check_kill_after, run_until_signal
+from acemq.jobs.stores import store_at
 from acemq.jobs.task import Call, JobIdempotency, Register, Task, TaskOptions
 from acemq.jobs.worker import Worker, WorkerDrainResult
 from acemq.message import callable_name
@@ -91,7 +92,7 @@ class Jobs:
 
     def __init__(
         self,
-        store: JobStore,
+        store: JobStore | str,
         *,
         node: str | None = None,
         codec: AnyCodec | Codecs | None = None,
@@ -104,10 +105,15 @@ class Jobs:
     ) -> None:
         """`retry` and `timeout` are those of tasks without their own. The store opens at its first use.
 
+        A URL as `store` stands for a `DbJobStore` or `RedisJobStore` with default options.
+
         `node` is the stable name of this machine, for schedules that run on each. Default: the variable `ACEMQ_NODE`.
         """
+        store = store_at(store) if isinstance(store, str) else store
         if not hasattr(store, "capabilities"):  # not shown: it may be a URL with a password
-            raise ConfigurationError(f"store must be a job store, not {type(store).__name__}: Jobs(DbJobStore(url))")
+            raise ConfigurationError(
+                f"store must be a job store or its URL, not {type(store).__name__}: Jobs(DbJobStore(engine))"
+            )
         check_option_kinds({"clock": clock, "on_diagnostic": on_diagnostic})
         check_kind("limits", limits, JobLimits)
         check_kind("retention", retention, Retention)

@@ -100,7 +100,7 @@ class Worker(Closable):
 
     async def open(self) -> None:
         store = await self._jobs.opened()
-        if not store.capabilities.durable:
+        if not (store.capabilities.durable or store.capabilities.shared):
             log.warning("jobs are lost when this process ends, as the job store %s does not keep them", store.name)
         await self._ticker.refresh()
         if self._settings.until_idle:

@@ -16,6 +16,8 @@ from acemq.stores.job_values.schedules import NewOccurrence, Overlap, Tick
 
 PAGE_LIMIT = 200
 """Most rows of a page."""
+WORKER_KEPT = timedelta(days=1)
+"""How long a worker is listed after its last heartbeat."""
 SAMPLE_SIZE = 10
 """Most ids in the sample of an audit record."""
 

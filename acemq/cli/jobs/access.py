@@ -136,6 +136,12 @@ _SHARED = tuple(inspect.signature(StoreAccess, eval_str=True).parameters.values(
 
 
 def _store(url: str, prefix: str, schema: str | None, may_be_new: bool) -> JobStore:
+    if url.lower().startswith("redis"):
+        from acemq.stores.redis import RedisJobStore
+
+        if schema is not None:
+            raise ConfigurationError("Redis has no schemas; leave out --schema")
+        return RedisJobStore(url) if prefix == PREFIX else RedisJobStore(url, prefix=prefix)
     with needing_sql():
         from acemq._sql.address import parse_database_url
         from acemq.stores.sql import DbJobStore

@@ -1,4 +1,5 @@
 """Stores in Redis. Importing them needs the extra `redis`."""
 
 from acemq.stores.redis.idempotency import RedisIdempotencyStore as RedisIdempotencyStore
+from acemq.stores.redis.jobs import RedisJobStore as RedisJobStore
 from acemq.stores.redis.payloads import RedisPayloadStore as RedisPayloadStore

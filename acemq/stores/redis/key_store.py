@@ -1,4 +1,4 @@
-"""What the stores share that keep each entry under one Redis key."""
+"""What the stores in Redis share: their options, the prefix of their keys, and their connections."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from functools import partial
 from math import ceil
 from typing import Self, TypedDict
 
-from acemq._redis import RedisClient, check_prefix, parse
+from acemq._redis import RedisAddress, RedisClient, check_prefix, parse
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError
 from acemq.security import CredentialsSource, Tls
@@ -31,8 +31,8 @@ class RedisKeyOptions(TypedDict, total=False):
 class RedisKeyStore:
     """Connects at the first call, and again after a loss. Each event loop gets connections of its own."""
 
-    def __init__(self, url: str, kind: str, options: RedisKeyOptions) -> None:
-        address, query = parse(url)
+    def __init__(self, url: str | RedisAddress, kind: str, options: RedisKeyOptions) -> None:
+        address, query = (url, dict[str, str]()) if isinstance(url, RedisAddress) else parse(url)
         _refuse_unknown("option", set(options), set(RedisKeyOptions.__annotations__))
         _refuse_unknown("query key", set(query), {"prefix", "allow_eviction"})
         allow_eviction = options.get("allow_eviction", _FLAGS.get(query.get("allow_eviction", "false").lower()))

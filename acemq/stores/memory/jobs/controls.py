@@ -11,6 +11,7 @@ from typing import TypeVar, Unpack
 
 from acemq.errors import StaleRevisionError, UnknownQueueError
 from acemq.stores.job_rules import (
+    WORKER_KEPT,
     AuditDetails,
     audit_record,
     audited,
@@ -49,9 +50,6 @@ from acemq.stores.memory.jobs.rows import JobQueueRow, JobRow
 
 K = TypeVar("K")
 V = TypeVar("V")
-
-WORKER_KEPT = timedelta(days=1)
-"""How long a worker is listed after its last heartbeat."""
 
 
 class Controls:

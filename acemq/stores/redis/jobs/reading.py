@@ -61,7 +61,9 @@ class RedisJobReading:
         found = await JobSearch(self._runner, place, match, after).newest(most + 1)
         jobs = [job_record(job) async for job in self._by_ids("get", [each.id for each in found[:most]], JOBS_PER_READ)]
         # A job may have moved on since the search.
-        rows = [job for job in jobs if _PLACES.get(job.state, Place.ACTIVE) is place and match.state in (None, job.state)]
+        rows = [
+            job for job in jobs if _PLACES.get(job.state, Place.ACTIVE) is place and match.state in (None, job.state)
+        ]
         return Page(rows, found[most - 1] if len(found) > most else None)
 
     async def count(self, place: Place, match: JobFilter, ceiling: int) -> Count:

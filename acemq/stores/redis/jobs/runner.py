@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from acemq._redis import CommandRefused, LuaScript, RedisFacts
+from acemq._redis import CommandRefused, LuaScript, RedisAddress, RedisFacts
 from acemq.clock import SYSTEM, Clock
 from acemq.errors import (
     AcemqError,
@@ -76,7 +76,7 @@ _decode_reply = msgspec.msgpack.Decoder(StepReply).decode
 
 
 class RedisJobRunner(RedisKeyStore):
-    def __init__(self, url: str, clock: Clock | None, options: RedisKeyOptions) -> None:
+    def __init__(self, url: str | RedisAddress, clock: Clock | None, options: RedisKeyOptions) -> None:
         super().__init__(url, "jobs", options)
         self._prefix = f"{{{self._prefix.removesuffix(':')}}}:"
         # While a slot moves, a cluster runs a script only on a node with all its keys. One key never exists, so no step

@@ -11,6 +11,7 @@ from typing import Any, Unpack
 
 from msgspec.structs import replace
 
+from acemq._redis import RedisAddress
 from acemq.clock import Clock
 from acemq.errors import ConfigurationError, JobRefusedError
 from acemq.stores.job_inserts import SharedInserts
@@ -62,7 +63,12 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
     name = "redis"
 
     def __init__(
-        self, url: str, *, max_active: int = 100_000, clock: Clock | None = None, **options: Unpack[RedisKeyOptions]
+        self,
+        url: str | RedisAddress,
+        *,
+        max_active: int = 100_000,
+        clock: Clock | None = None,
+        **options: Unpack[RedisKeyOptions],
     ) -> None:
         """`max_active`: most jobs that have not ended; beyond it `insert` raises `StoreFullError`.
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from acemq.stores.job_rules import describe_keep
+from acemq.stores.job_rules import WORKER_KEPT, describe_keep
 from acemq.stores.job_values import Actor, Purged, Retention
 from acemq.stores.job_values.schedules import NODE_KEPT, Scope
 from acemq.stores.sql.jobs.controls import lock_queue, write_audit
@@ -15,9 +15,6 @@ from acemq.stores.sql.jobs.dead import delete_ended
 from acemq.stores.sql.jobs.ending import MINUTE
 from acemq.stores.sql.jobs.rows import to_microseconds
 from acemq.stores.sql.jobs.transaction import JobTransaction
-
-WORKER_KEPT = timedelta(days=1)
-"""How long a worker is listed after its last heartbeat."""
 
 
 def keep(tx: JobTransaction, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:

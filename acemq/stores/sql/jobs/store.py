@@ -14,6 +14,7 @@ from acemq._sql.joining import AsyncTransaction, SyncTransaction
 from acemq._sql.sqlite_file import Durability
 from acemq.clock import Clock
 from acemq.stores.job_changes import ANY_QUEUE
+from acemq.stores.job_inserts import SharedInserts
 from acemq.stores.job_rules import check_new_jobs
 from acemq.stores.job_values import (
     BreakerReport,
@@ -41,7 +42,6 @@ from acemq.stores.sql.jobs.operating import Operating
 from acemq.stores.sql.jobs.results import read_results, read_steps, record_step
 from acemq.stores.sql.jobs.rows import to_time
 from acemq.stores.sql.jobs.schedules import DbSchedules
-from acemq.stores.sql.jobs.sharing import SharedInserts
 from acemq.stores.sql.jobs.step_runner import Runner
 from acemq.stores.sql.jobs.transaction import JobTransaction
 

@@ -99,11 +99,25 @@ local function take_in_turn(turns, ids, most)
   end
 end
 
--- Return the ids of the chosen jobs, and when the next of the others is due.
+-- Forget the chosen jobs whose record a person has deleted. They would block their sub-queue.
+function Source:forget_deleted()
+  for _, entry in ipairs(self.taken > 0 and self.jobs:slice(0, self.taken - 1) or NONE) do
+    local job = { id = sub(entry, 33), due_at = time_of(entry), created_at = time_of(after_time(entry)) }
+    if not Jobs:get(job.id) then
+      job.queue, job.task, job.node, job.priority = self.queue, self.task, self.node, self.priority
+      job.state = 'pending'
+      Job.take(job)
+      Job.delete(job, 'active')
+      count_active(-1)
+      woken[job.queue] = true
+    end
+  end
+end
+
+-- Return the chosen jobs, and when the next of the others is due.
 local function choose_jobs(request)
   local tasks, all, turns_by_priority = set_of(request.tasks), {}, {}
-  for _, name in ipairs(request.queues) do
-    local queue = ensure_queue(name)
+  for _, queue in ipairs(Queues:get_all(request.queues)) do
     local turn_of = lazy(function(priority)
       local turns = turns_by_priority[priority] or {}
       turns_by_priority[priority] = turns
@@ -120,9 +134,13 @@ local function choose_jobs(request)
   for position = #priorities, 1, -1 do
     take_in_turn(turns_by_priority[priorities[position]], ids, request.most)
   end
+  local jobs = Jobs:get_all(ids)
   for _, source in ipairs(all) do
+    if #jobs < #ids then
+      source:forget_deleted()
+    end
     local due_at = source:next_due()
     next_due = due_at and earlier(next_due, due_at) or next_due
   end
-  return ids, next_due
+  return jobs, next_due
 end

@@ -9,7 +9,7 @@ local function show_fetched(ids)
     local job = Jobs:get(id)
     local row = {
       id, job.fence, job.task, job.queue, job.priority, job.attempt, job.max_attempts or 0,
-      job.due_at, job.created_at, job.state == 'running', Calls:get(id),
+      job.due_at, job.created_at, job.state == 'running', call_of(id),
     }
     if job.scheduled_for or job.tags or job.created_by or job.has_dependencies or job.breaker then
       append(row, {
@@ -65,15 +65,13 @@ end
 function steps.fetch(request)
   local chosen, next_due = choose_jobs(request)
   local ids, bytes, permitted = {}, 0, chosen[1] and permitted_tasks(request)
-  Jobs:load(chosen)
-  for position, id in ipairs(chosen) do
-    local job = Jobs:get(id)
+  for position, job in ipairs(chosen) do
     if bytes > MAX_LARGE_BYTES_PER_FETCH then
       next_due = now
       break
     end
     fetch_job(job, request, permitted[job.task])
-    ids[position], bytes = id, bytes + (job.large_size or 0)
+    ids[position], bytes = job.id, bytes + (job.large_size or 0)
   end
   return { jobs = show_fetched(ids), next_due = next_due, now = now, contended = Order.resume() }
 end

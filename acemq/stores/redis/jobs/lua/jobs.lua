@@ -36,7 +36,7 @@ local function subqueues_of(queue)
   return map(index['subqueues:' .. queue]:all(), function(name)
     local task, node, priority = string.match(name, '^(%S*) (%S*) (%S*)$')
     local jobs = index['due:' .. queue .. ' ' .. name]
-    return { name = name, task = task, node = node, priority = tonumber(priority), jobs = jobs }
+    return { name = name, queue = queue, task = task, node = node, priority = tonumber(priority), jobs = jobs }
   end)
 end
 
@@ -127,6 +127,11 @@ function Job.load_all(runs)
   Jobs:load(map(runs, function(run)
     return (run.job or run).id
   end))
+end
+
+-- Without its call, which a person may have deleted, a job is unreadable and blocks no other.
+local function call_of(id)
+  return Calls:get(id) or '["","application/json"]'
 end
 
 -- Dedupe keys

@@ -47,7 +47,7 @@ end
 
 local function show_job(job)
   local shown, failure = copy(job), job.reason and Failures:get(job.id) or NONE
-  shown.call, shown.last_error = Calls:get(job.id), failure.text
+  shown.call, shown.last_error = call_of(job.id), failure.text
   shown.after = job.has_dependencies and Dependencies:get(job.id)
   shown.eligible_since, shown.scheduled_for = job.eligible_since or job.created_at, job.scheduled_for or job.created_at
   if job.state == 'dead' then
