@@ -100,7 +100,9 @@ class RedisConnection:
         `blocks`: seconds for which the server may keep the reply back.
         """
         reply = self._loop.create_future()
-        if self.lost is not None or self._stream.is_closing():
+        if self._stream.is_closing():  # the reader has not noticed yet, and a repeated call must connect again
+            self.abort("it was reset")
+        if self.lost is not None:
             reply.set_result(NotConnected(f"the connection to Redis at {self.node} has ended", last=self.lost))
             return reply
         self._stream.write(b"".join(self._driver.pack_command(*command)))

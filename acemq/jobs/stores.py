@@ -35,7 +35,5 @@ def store_of(runtime: Runtime) -> JobStore:
         from acemq.stores.sql import DbJobStore
 
         return DbJobStore(**options)
-    advice = (
-        "Only memory, Redis, and a database without tls= and credentials= have one. Use mq.jobs(DbJobStore(…))"
-    )
+    advice = "Only memory, Redis, and a database without tls= and credentials= have one. Use mq.jobs(DbJobStore(…))"
     raise CapabilityError(transport, "a job store of its own", "jobs()", advice)

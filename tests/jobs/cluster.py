@@ -13,11 +13,10 @@ from datetime import UTC, datetime, timedelta
 import pytest
 import sqlalchemy as sa
 
-from acemq import DbJobStore
 from acemq.clock import SystemClock
 from acemq.jobs import Jobs
 from tests.crash.process import Workers
-from tests.jobs.databases import changed, sync_engine
+from tests.jobs.databases import changed, job_store, sync_engine
 from tests.jobs.program import Plan, Tasks
 from tests.proxy import Proxy
 from tests.waiting import until, until_async
@@ -46,16 +45,16 @@ class AheadClock(SystemClock):
 class Cluster(AsyncExitStack):
     """`jobs` and `tasks` are the test's own program. Only its store has a clock that `skip` moves."""
 
-    def __init__(self, url, folder):
+    def __init__(self, url, folder, database=None):
         super().__init__()
         self.url, self._clock = url, AheadClock()
         self._workers, self._output = Workers(folder), folder / "output"
         self.recorder = self._workers.recorder
-        self._engine = sync_engine(url, pool_pre_ping=True)
+        self._engine = sync_engine(database or url, pool_pre_ping=True)
 
     async def __aenter__(self):
         self.callback(self._engine.dispose)
-        self.tasks = await self.program(DbJobStore(self.url, create_schema=True, clock=self._clock))
+        self.tasks = await self.program(job_store(self.url, create_schema=True, clock=self._clock))
         self.jobs = self.tasks.jobs
         await self.sql("CREATE TABLE payments (job VARCHAR(36))")
         self.callback(self._check_output)
@@ -71,7 +70,7 @@ class Cluster(AsyncExitStack):
 
     async def program(self, store=None, **options):
         """Open one more in this process, with connections of its own."""
-        jobs = await self.enter_async_context(Jobs(store or DbJobStore(self.url), **options))
+        jobs = await self.enter_async_context(Jobs(store or job_store(self.url), **options))
         tasks = Tasks(jobs, self.recorder, Plan(self.url, self._workers.record))
         self.push_async_callback(tasks.engine.dispose)
         return tasks
@@ -80,7 +79,7 @@ class Cluster(AsyncExitStack):
         """The same, and the proxy between it and the server."""
         url = sa.make_url(self.url)
         proxy = await self.enter_async_context(Proxy(url.host, url.port))
-        return await self.program(DbJobStore(changed(url, host="127.0.0.1", port=proxy.port)), **options), proxy
+        return await self.program(job_store(changed(url, host="127.0.0.1", port=proxy.port)), **options), proxy
 
     def spawn(self, **plan):
         return self._workers.run("tests.jobs.program", Plan(self.url, self._workers.record, **plan))

@@ -3,7 +3,8 @@
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import create_async_engine
 
-from acemq import with_savepoints
+import acemq
+from acemq import DbJobStore, with_savepoints
 
 ASYNC_DRIVERS = {"sqlite": "aiosqlite", "postgresql": "asyncpg", "mariadb": "asyncmy", "mysql": "asyncmy"}
 SYNC_DRIVERS = {"sqlite": "pysqlite", "postgresql": "psycopg", "mariadb": "pymysql", "mysql": "pymysql"}
@@ -14,7 +15,14 @@ def new_database(request, kind):
     """The URL of an empty database, which lasts as long as the test."""
     if kind == "sqlite":
         return f"sqlite:///{request.getfixturevalue('tmp_path') / 'jobs.db'}"
-    return request.getfixturevalue("postgres_url" if kind == "postgresql" else "mariadb_url")
+    return request.getfixturevalue("postgres_url" if kind == "postgresql" else f"{kind}_url")
+
+
+def job_store(url, clock=None, **of_database):
+    """A store in Redis or in a database."""
+    if url.startswith("redis"):
+        return acemq.RedisJobStore(url, clock=clock)
+    return DbJobStore(url, clock=clock, **of_database)
 
 
 def changed(url, **parts):

@@ -19,10 +19,9 @@ import sqlalchemy as sa
 
 from acemq import Ack, FatalError, RetryPolicy
 from acemq.jobs import JobContext, JobIdempotency, Jobs
-from acemq.stores.sql.jobs import DbJobStore
 from tests.crash.recording import Recorder
 from tests.crash.worker import end_with_stdin
-from tests.jobs.databases import async_engine
+from tests.jobs.databases import async_engine, job_store
 from tests.waiting import until
 
 SECONDS = {"heartbeat": 0.3, "fetch_lease": 60, "recovery_interval": 0.3, "poll": 0.2, "drain": 30, "stop_grace": 20}
@@ -55,7 +54,7 @@ class Tasks:
 
     def __init__(self, jobs: Jobs, recorder: Recorder, plan: Plan) -> None:
         self.jobs, self._recorder, self._plan = jobs, recorder, plan
-        self.engine = async_engine(plan.url)
+        self.engine = async_engine("sqlite://" if plan.url.startswith("redis") else plan.url)
         by_cue = JobIdempotency(key=lambda cue: cue, retention=timedelta(days=1))
         self.once = jobs.task("once", retry=AT_ONCE)(self._work)
         self.again = jobs.task("again", retry=AT_ONCE, retry_after_crash=True)(self._work)
@@ -157,23 +156,27 @@ def die() -> None:
     os.kill(os.getpid(), signal.SIGKILL)
 
 
-class DyingStore(DbJobStore):
+class DyingStore:
     """Kills the process at a step of the worker, once there are jobs."""
 
-    dies = ""
+    def __init__(self, plan: Plan) -> None:
+        self._store, self.dies = job_store(plan.url), plan.dies
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._store, name)
 
     async def fetch(self, request: Any) -> Any:
         if self.dies == "before-fetch":
             die()
         if self.dies == "after-fetch":  # a fetch that starts its jobs is the step after-start
             request = msgspec.structs.replace(request, start=None)
-        found = await super().fetch(request)
+        found = await self._store.fetch(request)
         if any(self.dies == ("after-start" if job.is_started else "after-fetch") for job in found.jobs):
             die()
         return found
 
     async def start(self, starts: Any) -> Any:
-        started = await super().start(starts)
+        started = await self._store.start(starts)
         if self.dies == "after-start":
             die()
         return started
@@ -181,7 +184,7 @@ class DyingStore(DbJobStore):
     async def settle(self, outcomes: Any) -> Any:
         if self.dies == "before-settle":
             die()
-        written = await super().settle(outcomes)
+        written = await self._store.settle(outcomes)
         if self.dies == "after-settle":
             die()
         return written
@@ -199,8 +202,7 @@ def times(**changed: float) -> dict[str, Any]:
 
 async def main(plan: Plan) -> int:
     recorder = Recorder(plan.record)
-    store = DyingStore(plan.url)
-    store.dies = plan.dies
+    store = DyingStore(plan)
     async with Jobs(store, on_diagnostic=lambda each: recorder.note(each.name, each.message_id or "-")) as jobs:
         tasks = Tasks(jobs, recorder, plan)
         if plan.stops_before_commit:

@@ -1,13 +1,15 @@
-"""A program that was tested in memory does the same on each database."""
+"""A program that was tested in memory does the same on each database and on Redis."""
 
 from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import asdict
 
-from acemq import DbJobStore, FatalError, RetryPolicy
+from acemq import FatalError, RetryPolicy
 from acemq.clock import MovableClock
 from acemq.jobs import Dedupe, JobContext, JobIdempotency, Jobs, Until
 from acemq.stores.memory import MemoryJobStore
+from tests.jobs.cluster import on
+from tests.jobs.databases import DATABASES, job_store
 from tests.jobs.program import times
 from tests.waiting import until_async
 
@@ -49,11 +51,12 @@ async def history(make_store):
     return events
 
 
+@on(*DATABASES, "redis")
 async def test_delays_retries_keys_and_operators_leave_the_same_history_as_in_memory(cluster_url):
     """JC-68"""
     in_memory = await history(lambda clock: MemoryJobStore(clock=clock))
 
     assert [each[0] for each in in_memory if type(each) is tuple] == ["refuse", "fail", "a", "urgent", "refuse", "fail"]
-    stored = await history(lambda clock: DbJobStore(cluster_url, create_schema=True, clock=clock))
+    stored = await history(lambda clock: job_store(cluster_url, create_schema=True, clock=clock))
     for found, expected in zip(stored, in_memory, strict=True):
         assert found == expected

@@ -75,6 +75,12 @@ class RedisTransport(LifeCycle[RedisParts]):
         return "" if facts is None else f"Redis {facts.version}"
 
     @property
+    def store_options(self) -> dict[str, object]:
+        """Arguments for a store on the same server, under the same prefix."""
+        shared = ("prefix", "allow_eviction", "tls", "credentials", "sentinel_credentials")
+        return {"url": self.address} | {name: getattr(self.options, name) for name in shared}
+
+    @property
     def state(self) -> TransportState:
         if self._parts is None:
             return TransportState(phase=self._phase, since=self._since, endpoint=self._name)

@@ -6,7 +6,8 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import Cron, DbJobStore, JobContext, JobFilter, Jobs, MemoryJobStore, MovableClock, Place
+from acemq import Cron, JobContext, JobFilter, Jobs, MemoryJobStore, MovableClock, Place
+from tests.jobs.databases import job_store
 from tests.jobs.schedules.reference import utc
 
 SECOND, MINUTE, HOUR, DAY = timedelta(seconds=1), timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
@@ -22,7 +23,7 @@ def on(*stores, slow=()):
 
 def store_at(url, clock=None):
     quick = {"durability": "process"} if url.startswith("sqlite") else {}
-    return DbJobStore(url, clock=clock, create_schema=True, **quick)
+    return job_store(url, clock=clock, create_schema=True, **quick)
 
 
 class Fleet(AsyncExitStack):

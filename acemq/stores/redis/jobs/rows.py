@@ -77,7 +77,7 @@ class FetchedRow(msgspec.Struct, array_like=True, gc=False):
     rare: RareFields = RareFields()
 
 
-class FetchReply(msgspec.Struct):
+class FetchedRows(msgspec.Struct):
     jobs: list[FetchedRow]
     now: int
     contended: bool

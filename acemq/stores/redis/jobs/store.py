@@ -140,7 +140,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
             "rates": for_lua(request.rates),
             "start": _permit_for_lua(request.start),
         }
-        reply: rows.FetchReply = await self._runner.run("fetch", fields, rows.FetchReply)
+        reply: rows.FetchedRows = await self._runner.run("fetch", fields, rows.FetchedRows)
         return Fetched(
             jobs=tuple(map(rows.fetched_job, reply.jobs)),
             next_due=None if reply.next_due is None else to_datetime(reply.next_due),
