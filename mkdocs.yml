@@ -34,9 +34,6 @@ nav:
       - Example service: guide/example.md
   - Patterns:
       - Commands and events: patterns/commands-and-events.md
-      - Jobs: patterns/jobs.md
-      - Schedules: patterns/schedules.md
-      - Locks and dependencies: patterns/job-order.md
       - Outbox: patterns/outbox.md
       - Idempotency: patterns/idempotency.md
       - Pipeline: patterns/pipeline.md
@@ -48,6 +45,15 @@ nav:
       - Saga: patterns/saga.md
       - Large payloads: patterns/claim-check.md
       - Encryption: patterns/encryption.md
+  - Jobs:
+      - Guide: patterns/jobs.md
+      - Schedules: patterns/schedules.md
+      - Locks and dependencies: patterns/job-order.md
+      - Testing jobs: jobs/testing.md
+      - Example: jobs/example.md
+      - Moving from Celery: jobs/from-celery.md
+      - Moving from Procrastinate: jobs/from-procrastinate.md
+      - Moving from APScheduler: jobs/from-apscheduler.md
   - Transports:
       - Overview: transports/index.md
       - URLs and options: transports/options.md
@@ -62,6 +68,7 @@ nav:
       - Error and log texts: operations/messages.md
       - Dead letters: operations/dead-letters.md
       - An outbox that does not empty: operations/outbox.md
+      - Jobs do not run: operations/stuck-jobs.md
       - Operating jobs: operations/jobs.md
       - Job stores: operations/job-stores.md
       - Monitoring: operations/monitoring.md
@@ -76,6 +83,7 @@ nav:
           - Messages and outcomes: reference/messages.md
           - Consumers: reference/consumers.md
           - Patterns: reference/patterns.md
+          - Jobs: reference/jobs.md
           - Stores: reference/stores.md
           - Codecs: reference/codecs.md
           - Errors: reference/errors.md

@@ -27,6 +27,7 @@ def job_numbers() -> str:
         ("retention of dead jobs", kept.dead, "`Retention(dead=…)`"),
         ("retention of the audit", kept.audit, "`Retention(audit=…)`"),
         ("retention of series", kept.series, "`Retention(series=…)`"),
+        ("retention of occurrences", kept.occurrences, "`Retention(occurrences=…)`"),
         ("characters of the name of a task or queue", limits.NAME_LIMIT, "fixed"),
         ("characters of a tag", limits.TAG_LIMIT, "fixed"),
         ("characters of a dedupe key", limits.KEY_LIMIT, "fixed"),
