@@ -1,0 +1,140 @@
+"""Rate limits of tasks and queues, with workers."""
+
+from collections import Counter
+from datetime import timedelta
+
+import pytest
+
+from acemq import ConfigurationError, JobContext, Rate, Retention, UnknownQueueError
+from acemq.stores.job_values import RateLimit, task_rate_key
+from tests.jobs.cluster import end_of
+from tests.jobs.program import AT_ONCE, times
+
+SECOND, MINUTE, HOUR = timedelta(seconds=1), timedelta(minutes=1), timedelta(hours=1)
+
+
+async def nothing():
+    pass
+
+
+@pytest.mark.parametrize("limited", ["task", "queue"])
+async def test_eight_workers_start_exactly_100_jobs_in_each_second(sim, limited):
+    rate, began, starts = Rate(100, per=SECOND), sim.clock.now(), Counter()
+
+    async def note(job: JobContext):
+        starts[(sim.clock.now() - began) / SECOND, job.attempt] += 1
+
+    for jobs in [sim.program() for _ in range(8)]:
+        task = jobs.task("t", rate=rate if limited == "task" else None)(note)
+        await jobs.work("default", poll=HOUR)
+    if limited == "queue":
+        assert await jobs.queues.limit("default", rate)
+    await jobs.enqueue_many([task.call()] * 30)
+    await sim.advance(0.75)
+    await jobs.enqueue_many([task.call()] * 270)
+    await sim.advance(5)
+    assert starts == {(0, 1): 30, (0.75, 1): 70, (1, 1): 30, (1.75, 1): 70, (2, 1): 30, (2.75, 1): 70}
+
+
+async def test_a_held_backlog_is_visible_healthy_and_costs_no_fetches(sim):
+    """JC-46, JC-50, JC-66."""
+    limited = sim.jobs.task("limited", rate=Rate(2, per=HOUR), priority=50)(nothing)
+    plain = sim.jobs.task("plain")(nothing)
+    *_, held = await sim.jobs.enqueue_many([limited.call()] * 1_000)
+    other = await plain.enqueue()
+    await sim.jobs.work("default", poll=HOUR)
+    await sim.advance()
+    assert await sim.state(other) == ("succeeded", 1)
+    sim.link.calls.clear()
+    await sim.advance(120)
+
+    assert sim.link.calls["fetch"] == 0
+    job = await sim.program().get(held.id)
+    assert (job.view, job.until, job.attempt, job.fence) == ("held", job.created_at + HOUR, 0, 0)
+    lag = await sim.jobs.read.lag("default")
+    assert (lag.runnable, lag.held, (await sim.jobs.health()).status) == (timedelta(), 2 * MINUTE, "up")
+
+
+async def test_workers_that_fetched_for_the_same_start_release_their_jobs_unharmed(sim):
+    task = sim.jobs.task("t", rate=Rate(1, per=MINUTE))(nothing)
+    handles = await sim.jobs.enqueue_many([task.call()] * 3)
+    sim.link.slow.add("fetch")
+    for _ in range(3):
+        await sim.jobs.work("default")
+    await sim.advance()
+    assert [await sim.state(each) for each in handles] == [("fetched", 0)] * 3
+    sim.link.responds.set()
+    await sim.advance()
+    assert Counter([await sim.state(each) for each in handles]) == {("succeeded", 1): 1, ("held", 0): 2}
+    await sim.advance(121)
+    assert [await sim.state(each) for each in handles] == [("succeeded", 1)] * 3
+
+
+async def test_retries_aliases_and_other_queues_share_the_rate_of_their_task(sim):
+    began, starts = sim.clock.now(), []
+
+    @sim.jobs.task("new", aliases=["old"], rate=Rate(1, per=SECOND), retry=AT_ONCE)
+    async def fail():
+        starts.append((sim.clock.now() - began) / SECOND)
+        raise OSError("down")
+
+    await fail.options(queue="other").enqueue()
+    await sim.program().task("old")(nothing).enqueue()
+    await sim.jobs.work("default", "other")
+    await sim.advance(10)
+    assert starts == [0, 1, 2, 3, 4, 5]
+
+
+async def test_removing_a_limit_wakes_the_workers(sim):
+    _, second = await sim.jobs.enqueue_many([sim.jobs.task("t")(nothing).call()] * 2)
+    await sim.jobs.queues.limit("default", Rate(1, per=HOUR), by="amy")
+    await sim.jobs.work("default")
+    await sim.advance()
+    assert await sim.state(second) == ("held", 0)
+    await sim.jobs.queues.limit("default", None)
+    await sim.advance()
+    assert await sim.state(second) == ("succeeded", 1)
+    assert [each.by for each in (await sim.jobs.audit.page()).rows] == ["code", "amy"]
+
+
+async def test_a_fetch_that_starts_jobs_leaves_limited_ones_to_their_rate(cluster):
+    jobs, plain = cluster.jobs, cluster.tasks.once
+    limited = jobs.task("limited", rate=Rate(2, per=HOUR))(nothing)
+    calls = [limited.call(), plain.options(queue="slow").call()] * 5
+    *handles, last = await jobs.enqueue_many([*calls, plain.options(priority=-1).call()])
+    await jobs.queues.limit("slow", Rate(2, per=HOUR))
+    async with jobs.work("default", "slow", **times()):
+        for each in (*handles[:4], last):
+            assert await end_of(each) == ("succeeded", 1)
+    assert [(await each.get()).view for each in handles[4:]] == ["held"] * 6
+
+
+async def test_a_database_remembers_only_the_starts_of_the_last_period(cluster, opened):
+    bench, limit = await opened(cluster.url), RateLimit(task_rate_key("t"), Rate(3, per=SECOND))
+    await bench.add(10)
+    for _ in range(5):
+        await bench.run(2, limits={"rate": limit})
+        await bench.forward(SECOND)
+    assert await cluster.sql("SELECT count(*) FROM acemq_job_starts") == [(3,)]
+    await bench.store.purge_expired(Retention(), 100)
+    assert await cluster.sql("SELECT count(*) FROM acemq_job_starts") == [(0,)]
+
+
+async def test_bad_rates_are_refused_before_any_call_of_the_store(sim):
+    """JC-43."""
+    assert str(Rate(1_000_000, per=SECOND / 1_000)) == "1000000 per 0.001 s"
+    assert str(Rate(1, per=timedelta(days=366))) == "1 per 31622400 s"
+    for starts in (0, -1, 1.5, True, "10", None, 1_000_001):
+        with pytest.raises(ConfigurationError, match=r"starts=.* from 1 to 1,000,000"):
+            Rate(starts, per=SECOND)
+    for per in (1, None, timedelta(), -SECOND, timedelta(microseconds=999), timedelta(days=366, seconds=1)):
+        with pytest.raises(ConfigurationError, match="per="):
+            Rate(1, per=per)
+    for rate in (0, 10, "10/m"):
+        with pytest.raises(ConfigurationError, match="must be a Rate, for example"):
+            sim.jobs.task("t", rate=rate)
+        with pytest.raises(ConfigurationError, match="must be a Rate, for example"):
+            await sim.jobs.queues.limit("default", rate)
+    assert not sim.link.calls
+    with pytest.raises(UnknownQueueError):
+        await sim.jobs.queues.limit("misspelt", Rate(1, per=SECOND))

@@ -1,0 +1,44 @@
+"""How type checkers see results and steps: as what the function returns, after `await`."""
+
+from datetime import timedelta
+from typing import assert_type
+
+from sqlalchemy.ext.asyncio import AsyncSession
+from sqlalchemy.orm import Session
+
+from acemq.jobs import JobContext, JobHandle, Jobs, Rate
+
+
+async def charge(amount: int, *, name: str = "") -> float:
+    return amount + len(name)
+
+
+def render(number: int) -> str:
+    return str(number)
+
+
+async def results(jobs: Jobs, session: AsyncSession, plain_session: Session) -> None:
+    awaited = jobs.task("a", keep_result=timedelta(hours=1), rate=Rate(1, per=timedelta(seconds=1)))(charge)
+    plain = jobs.task("b", keep_result=timedelta(hours=1))(render)
+
+    assert_type(await (await awaited.options(priority=1).enqueue(1)).result(), float)
+    assert_type(await (await plain.enqueue(1)).result(), str)
+    assert_type(await awaited.enqueue_in(session, 1), JobHandle[float])
+    assert_type(await plain.enqueue_in(session, 1), JobHandle[str])
+    assert_type(awaited.enqueue_in_sync(plain_session, 1), JobHandle[float])
+    assert_type(plain.enqueue_in_sync(plain_session, 1), JobHandle[str])
+    assert_type(awaited.handle("id"), JobHandle[float])
+    assert_type(plain.handle("id"), JobHandle[str])
+
+    jobs.task("c", keep_result=True)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    jobs.task("d", rate="10/m")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    Rate(1, per=60)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+
+
+async def steps(job: JobContext) -> None:
+    assert_type(await job.step("a", charge, 1, name="amy"), float)
+    assert_type(await job.step("b", render, 1), str)
+    assert_type(job.step_sync("c", render, 1), str)
+
+    await job.step("d", charge, "1")  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue, reportArgumentType]
+    job.step_sync("e", render)  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
