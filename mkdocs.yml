@@ -49,6 +49,8 @@ nav:
       - Guide: patterns/jobs.md
       - Schedules: patterns/schedules.md
       - Locks and dependencies: patterns/job-order.md
+      - Job results and steps: patterns/job-results.md
+      - Job rate limits: patterns/job-rates.md
       - Testing jobs: jobs/testing.md
       - Example: jobs/example.md
       - Moving from Celery: jobs/from-celery.md

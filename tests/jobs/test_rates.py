@@ -4,10 +4,13 @@ from collections import Counter
 from datetime import timedelta
 
 import pytest
+import sqlalchemy as sa
 
 from acemq import ConfigurationError, JobContext, Rate, Retention, UnknownQueueError
 from acemq.stores.job_values import RateLimit, task_rate_key
-from tests.jobs.cluster import end_of
+from acemq.testing.conformance.jobs.bench import OPERATOR
+from tests.jobs.cluster import end_of, on
+from tests.jobs.databases import async_engine
 from tests.jobs.program import AT_ONCE, times
 
 SECOND, MINUTE, HOUR = timedelta(seconds=1), timedelta(minutes=1), timedelta(hours=1)
@@ -118,6 +121,29 @@ async def test_a_database_remembers_only_the_starts_of_the_last_period(cluster, 
     assert await cluster.sql("SELECT count(*) FROM acemq_job_starts") == [(3,)]
     await bench.store.purge_expired(Retention(), 100)
     assert await cluster.sql("SELECT count(*) FROM acemq_job_starts") == [(0,)]
+
+
+@on("postgresql")
+async def test_held_backlogs_add_no_statement_to_the_fetches_of_other_jobs(cluster_url, opened):
+    engine, statements = async_engine(cluster_url), []
+    bench, limit = await opened(engine), RateLimit(task_rate_key("t"), Rate(1, per=HOUR))
+    await bench.add(2, priority=1)
+    _, held = await bench.add(2, queue="r", task="u", priority=1)
+    first, second, _ = await bench.add(3, task="u")
+    await bench.store.limit("r", limit.rate, OPERATOR)
+    await bench.run(limits={"rate": limit})
+    await bench.run(queues="r", tasks="u")
+    options = {"queues": "qr", "tasks": "tu", "rates": {"t": limit}}
+    sa.event.listen(engine.sync_engine, "before_cursor_execute", lambda *args: statements.append(args[2]))
+    assert await bench.fetch_ids(**options) == [first]
+    assert statements
+    statements.clear()
+    assert (await bench.fetch_ids(**options), statements) == ([second], [])  # the one statement bypasses SQLAlchemy
+    await bench.store.limit("r", None, OPERATOR)
+    await bench.forward(SECOND)
+    assert await bench.fetch_ids(**options) == [held]
+    await bench.store.close()
+    await engine.dispose()
 
 
 async def test_bad_rates_are_refused_before_any_call_of_the_store(sim):

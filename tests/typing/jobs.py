@@ -18,7 +18,7 @@ async def check(store: JobStore) -> None:
     def plain(number: int) -> str:
         return str(number)
 
-    assert_type(await report.enqueue("a", month="b"), JobHandle)
+    assert_type(await report.enqueue("a", month="b"), JobHandle[int])
     assert_type(plain(1), str)
     plain.options(lock="a", after=[await plain.enqueue(1), await report.enqueue("a", month="b"), "id", 0])
     plain.options(after=await plain.enqueue(1))  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]

@@ -86,6 +86,8 @@ class Fetched(msgspec.Struct, frozen=True, kw_only=True):
     jobs: tuple[FetchedJob, ...] = ()
     next_due: datetime | None = None
     """When the next job of these queues and tasks is due, or allowed by its rate limit, if the store knows."""
+    used_up: frozenset[str] = frozenset()
+    """Keys of rate limits that allow no start before `next_due`, if the store knows."""
     contended: bool = False
     """Another worker is counting the running jobs of a queue with a cap: fetch again in 20 to 60 ms."""
     now: datetime

@@ -96,6 +96,7 @@ def _fetch(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row]) -
             [to_fetched(row, generations[row["task"]], row["id"] in started) for row in in_order(taken, request)]
         ),
         next_due=maybe_time(min(due_later + limits.next_starts, default=None)),
+        used_up=frozenset(limits.used_up),
         contended=limits.contended or (is_locked and not taken),
         now=to_time(tx.now),
     )
@@ -234,6 +235,7 @@ class _Limits:
         self._starts: dict[str, int] = {}
         self.next_starts: list[int] = []
         """When the rate limits allow more."""
+        self.used_up: set[str] = set()
         self._room: dict[tuple[str, str], int] = {}
         self.contended = False
         """Another worker is counting. Its queue or task has no room for this one."""
@@ -261,6 +263,8 @@ class _Limits:
         if rate.key not in self._starts:
             allowed = allowance(self._tx, rate, self._wanted)
             self._starts[rate.key] = allowed.starts
+            if not allowed.starts:
+                self.used_up.add(rate.key)
             if allowed.next_start is not None:
                 self.next_starts.append(allowed.next_start)
         return self._starts[rate.key]

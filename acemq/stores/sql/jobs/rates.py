@@ -14,10 +14,14 @@ from functools import lru_cache
 import msgspec
 import sqlalchemy as sa
 
-from acemq.stores.job_values import Rate, RateLimit, queue_rate_key, task_rate_key
+from acemq.clock import Clock
+from acemq.stores.job_values import Fetched, JobFetchRequest, Rate, RateLimit, queue_rate_key, task_rate_key
 from acemq.stores.sql.jobs.rows import Row, to_microseconds
 from acemq.stores.sql.jobs.tables import JobTables
 from acemq.stores.sql.jobs.transaction import JobTransaction
+
+HOLD_REMEMBERED_SECONDS = 1.0
+"""A busy worker notices so much later that an operator has raised a limit."""
 
 
 class Allowance(msgspec.Struct, frozen=True):
@@ -100,6 +104,35 @@ def _update(tx: JobTransaction, key: str, **changes: int | None) -> None:
 def limit_changed(tx: JobTransaction, queue: str, rate: Rate | None) -> None:
     key = queue_rate_key(queue)
     _update(tx, key, held_until=None if rate is None else allowance(tx, RateLimit(key, rate), 1).next_start)
+
+
+class UsedUpLimits:
+    """The limits that a fetch has found used up.
+
+    The fast fetch on PostgreSQL declines if a limited job is due. It leaves these limits out, so that a held backlog
+    does not slow down the worker's other jobs.
+    """
+
+    def __init__(self, clock: Clock) -> None:
+        self._clock = clock
+        self._until: dict[str, float] = {}
+
+    def note(self, found: Fetched) -> None:
+        if found.next_due is not None:
+            seconds = min((found.next_due - found.now).total_seconds(), HOLD_REMEMBERED_SECONDS)
+            self._until.update(dict.fromkeys(found.used_up, self._clock.monotonic() + seconds))
+
+    def leave_out(self, request: JobFetchRequest) -> JobFetchRequest:
+        """Return the request without the queues and tasks that are held; the same object if there are none."""
+        if not self._until:
+            return request
+        now = self._clock.monotonic()
+        self._until = {key: until for key, until in self._until.items() if until > now}
+        queues = tuple(queue for queue in request.queues if queue_rate_key(queue) not in self._until)
+        held = {task for task, limit in request.rates.items() if limit.key in self._until}
+        if queues == request.queues and not held:
+            return request
+        return msgspec.structs.replace(request, queues=queues, tasks=request.tasks - held)
 
 
 class RateHolds:

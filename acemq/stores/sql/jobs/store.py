@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._sql.joining import AsyncTransaction, SyncTransaction
 from acemq._sql.sqlite_file import Durability
-from acemq.clock import Clock
+from acemq.clock import SYSTEM, Clock
 from acemq.stores.job_changes import ANY_QUEUE
 from acemq.stores.job_inserts import SharedInserts
 from acemq.stores.job_rules import check_new_jobs
@@ -39,6 +39,7 @@ from acemq.stores.job_values import (
 )
 from acemq.stores.sql.jobs import breakers, fetching, frozen, inserting, leases, settling, start_permits
 from acemq.stores.sql.jobs.operating import Operating
+from acemq.stores.sql.jobs.rates import UsedUpLimits
 from acemq.stores.sql.jobs.results import read_results, read_steps, record_step
 from acemq.stores.sql.jobs.rows import to_time
 from acemq.stores.sql.jobs.schedules import DbSchedules
@@ -85,6 +86,7 @@ class DbJobStore(Operating, DbSchedules):
         )
         self._insert = SharedInserts(self._insert_now)
         self._notifications = self._runner.notifications
+        self._used_up = UsedUpLimits(clock or SYSTEM)
         self.name = self._runner.dialect
         self.capabilities = JobStoreCapabilities(
             durable=True,
@@ -146,10 +148,17 @@ class DbJobStore(Operating, DbSchedules):
 
     async def fetch(self, request: JobFetchRequest) -> Fetched:
         seen = self._notifications.changes.latest
-        fast = self._runner.fast if request.most > 0 else None
-        done = None if fast is None else await self._runner.run_fast(partial(fast.fetch, request=request))
-        fetched = await self._runner.run(partial(fetching.fetch, request=request)) if done is None else done
+        if (fetched := await self._fetch_fast(request)) is None:
+            fetched = await self._runner.run(partial(fetching.fetch, request=request))
+            self._used_up.note(fetched)
         return replace(fetched, seen=seen)
+
+    async def _fetch_fast(self, request: JobFetchRequest) -> Fetched | None:
+        if (fast := self._runner.fast) is None or request.most <= 0:
+            return None
+        asked = self._used_up.leave_out(request)
+        found = await self._runner.run_fast(partial(fast.fetch, request=asked))
+        return found if asked is request or (found and found.jobs) else None  # a worker waits only after a full look
 
     async def wait(self, queues: Sequence[str], timeout: timedelta, *, since: int | None = None) -> bool:
         return await self._runner.wait(queues, timeout, since)
