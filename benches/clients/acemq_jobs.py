@@ -24,7 +24,7 @@ _BATCH = 1_000
 
 
 def _jobs(task: Task) -> Jobs:
-    return Jobs(DbJobStore(task.url, create_schema=True))
+    return Jobs(task.url if task.url.startswith("redis") else DbJobStore(task.url, create_schema=True))
 
 
 def _define(jobs: Jobs, task: Task, hit: Callable[[int], None] = lambda _: None, name: str = "job") -> Any:
