@@ -45,12 +45,13 @@ class AheadClock(SystemClock):
 class Cluster(AsyncExitStack):
     """`jobs` and `tasks` are the test's own program. Only its store has a clock that `skip` moves."""
 
-    def __init__(self, url, folder, database=None):
+    def __init__(self, url, folder):
         super().__init__()
         self.url, self._clock = url, AheadClock()
         self._workers, self._output = Workers(folder), folder / "output"
         self.recorder = self._workers.recorder
-        self._engine = sync_engine(database or url, pool_pre_ping=True)
+        database = f"sqlite:///{folder / 'payments.db'}" if url.startswith("redis") else url
+        self._engine = sync_engine(database, pool_pre_ping=True)
 
     async def __aenter__(self):
         self.callback(self._engine.dispose)

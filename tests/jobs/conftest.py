@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from acemq import DbJobStore, Diagnostic
+from acemq import Diagnostic
 from acemq.jobs import Jobs
 from acemq.stores.memory import MemoryJobStore
 from acemq.testing.conformance import JobStoreConformance
 from acemq.testing.conformance.jobs.bench import Bench
 from tests.jobs.cluster import BUG, SERVERS, Cluster
-from tests.jobs.databases import DATABASES, new_database
+from tests.jobs.databases import DATABASES, job_store, new_database
 from tests.jobs.simulation import Simulation
 from tests.services import Server
 
@@ -68,7 +68,7 @@ async def opened():
 
         async def opened(engine, **options):
             bench = Bench(JobStoreConformance())
-            bench.store = DbJobStore(engine, **{"clock": bench.clock, "create_schema": True, **options})
+            bench.store = job_store(engine, **{"clock": bench.clock, "create_schema": True, **options})
             stores.push_async_callback(bench.store.close)
             await bench.store.open()
             return bench

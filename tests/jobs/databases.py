@@ -19,8 +19,8 @@ def new_database(request, kind):
 
 
 def job_store(url, clock=None, **of_database):
-    """A store in Redis or in a database."""
-    if url.startswith("redis"):
+    """A store in Redis or in a database, for which `url` may be an engine."""
+    if str(url).startswith("redis"):
         return acemq.RedisJobStore(url, clock=clock)
     return DbJobStore(url, clock=clock, **of_database)
 

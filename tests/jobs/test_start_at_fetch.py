@@ -6,15 +6,15 @@ from datetime import timedelta
 import pytest
 import sqlalchemy as sa
 
-from acemq import DbJobStore, Jobs, MovableClock
+from acemq import Jobs, MovableClock
 from acemq.stores.job_values import Dedupe, StartPermit, TaskLimits, Until
 from acemq.testing.conformance.jobs.bench import DAY, HEARTBEAT_TIMEOUT, OPERATOR, SECOND
 from tests.jobs.cluster import end_of, on, state_of
-from tests.jobs.databases import async_engine, execute
+from tests.jobs.databases import async_engine, execute, job_store
 from tests.jobs.simulation import Link
 from tests.waiting import until, until_async
 
-both = on("sqlite", "postgresql")
+everywhere = on("sqlite", "postgresql", "redis")
 RARE_HEARTBEATS = {"heartbeat": timedelta(minutes=10), "heartbeat_timeout": timedelta(hours=1)}
 
 
@@ -37,7 +37,7 @@ async def starts(bench, permit, **fields):
     return fetched.is_started
 
 
-@both
+@everywhere
 async def test_a_permit_covers_first_attempts_with_the_limits_of_the_worker(bench):
     permit = await permit_of(bench)
     assert await starts(bench, permit)
@@ -53,7 +53,7 @@ async def test_a_permit_covers_first_attempts_with_the_limits_of_the_worker(benc
     assert recovered.released == recovered.total == 5
 
 
-@both
+@everywhere
 async def test_a_fetch_that_reaches_the_store_too_late_starts_nothing(bench):
     for end in (
         lambda: bench.store.undo_starts("w", "f"),
@@ -99,7 +99,7 @@ async def test_a_pause_waits_for_a_fetch_that_is_starting_jobs(bench, cluster_ur
 @pytest.fixture
 async def slow(cluster):
     """A worker whose first fetch has started a job, and whose response is on its way."""
-    link, clock = Link(DbJobStore(cluster.url)), MovableClock()
+    link, clock = Link(job_store(cluster.url)), MovableClock()
     link.slow.add("fetch")
     handle = await cluster.tasks.once.enqueue()
     worker = await (await cluster.program(link, clock=clock)).jobs.work("default", **RARE_HEARTBEATS)
@@ -116,7 +116,7 @@ async def until_state(handle, *state):
     await until_async(has_it)
 
 
-@both
+@everywhere
 async def test_a_drain_during_the_fetch_returns_its_job_without_a_trace(slow):
     """JC-20"""
     link, clock, worker, handle = slow
@@ -133,7 +133,7 @@ async def test_a_drain_during_the_fetch_returns_its_job_without_a_trace(slow):
     assert await link.attempts(job.id) == []
 
 
-@on("sqlite", slow=["postgresql"])
+@on("sqlite", "redis", slow=["postgresql"])
 @pytest.mark.parametrize("end", ["pending", "cancelled"])
 async def test_a_job_for_which_there_is_no_room_any_more_is_returned_unless_cancelled(slow, end):
     link, _, worker, handle = slow
@@ -155,9 +155,9 @@ async def test_a_response_that_comes_after_the_recovery_runs_nothing(cluster, sl
     assert await state_of(handle) == ("zombie", 1)
 
 
-@both
+@everywhere
 async def test_a_plain_job_needs_a_call_of_start_only_after_a_lost_response(cluster_url):
-    async with Jobs(link := Link(DbJobStore(cluster_url, create_schema=True))) as jobs:
+    async with Jobs(link := Link(job_store(cluster_url, create_schema=True))) as jobs:
         runs = []
         task = jobs.task("take")(lambda: runs.append(link.calls["start"]))
         for link.lost_once in (set(), {"fetch"}):
