@@ -26,12 +26,20 @@ def store_at(url, clock=None):
     return job_store(url, clock=clock, create_schema=True, **quick)
 
 
+class JumpingClock(MovableClock):
+    """Fires timers at the end of a move only. A worker has one each second, which would make a day slow."""
+
+    async def advance(self, by):
+        self._elapsed += by.total_seconds()
+        await super().advance(timedelta())
+
+
 class Fleet(AsyncExitStack):
     """`jobs` is an operator's program. `runs` has the schedule, due time and node of each run."""
 
     def __init__(self, url):
         super().__init__()
-        self.url, self.clock, self.runs, self.told, self._nodes = url, MovableClock(), [], [], {}
+        self.url, self.clock, self.runs, self.told, self._nodes = url, JumpingClock(), [], [], {}
         self._memory = MemoryJobStore(clock=self.clock)
         self.jobs, _ = self.program()
 

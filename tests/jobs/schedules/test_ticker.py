@@ -88,7 +88,7 @@ async def test_only_other_arguments_are_a_conflict_and_not_their_order_or_the_li
     await deploy({"b": 2, "a": 1}, max_age=MINUTE)
     with pytest.raises(ScheduleConflictError):
         await deploy({"a": 1})
-    assert (await sim.store.schedule("s")).declared.startswith("DIGEST"), "stores have digests of this form"
+    assert (await sim.store.schedule("s")).declared.startswith("d47499f0d451"), "stores have digests of this form"
 
 
 async def test_between_occurrences_the_store_is_read_every_twenty_seconds(sim, note, ran):
