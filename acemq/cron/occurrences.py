@@ -33,6 +33,7 @@ class Cron:
         self.expression, self.zone = expression, zone
         self._pattern = parse(expression)
         self.tzinfo = _find_zone(zone, expression)
+        self._last_matching_day: int | None = None
 
     def next(self, after: datetime) -> datetime | None:
         """Return the next occurrence. `None`: there is none within eight years."""
@@ -79,6 +80,8 @@ class Cron:
 
     def _clock_at(self, instant: int) -> tuple[int, int]:
         """Return the zone's offset in seconds, and 1 if its clocks show this time for the second time."""
+        if self.tzinfo is UTC:
+            return 0, 0
         local = datetime.fromtimestamp(instant, self.tzinfo)
         return (local.utcoffset() or timedelta()) // _SECOND, local.fold
 
@@ -92,7 +95,11 @@ class Cron:
         day, second = divmod(start, _DAY_SECONDS)
         times = self._pattern.times
         indexes = range(bisect_left(times, second), bisect_left(times, second + end - start))
-        return indexes if indexes and self._pattern.matches(date.fromordinal(_EPOCH.toordinal() + day)) else range(0)
+        if indexes and day != self._last_matching_day:
+            if not self._pattern.matches(date.fromordinal(_EPOCH.toordinal() + day)):
+                return range(0)
+            self._last_matching_day = day
+        return indexes
 
     def _matches_in_gap(self, start: int, end: int) -> bool:
         next_day = start - start % _DAY_SECONDS + _DAY_SECONDS

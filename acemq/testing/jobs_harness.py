@@ -16,8 +16,7 @@ from acemq.jobs.records import readable
 from acemq.stores.job_rules import PAGE_LIMIT
 from acemq.stores.job_values import JobRecord, Place
 from acemq.stores.jobs import JobStore
-from acemq.stores.memory import MemoryJobStore
-from acemq.testing.stepped_worker import SteppedWorker
+from acemq.testing.stepped_worker import HarnessStore, SteppedWorker
 
 MAX_JOBS_IN_ERROR = 10
 
@@ -51,7 +50,7 @@ class JobsHarness:
             raise ConfigurationError(f"store= must be a job store, not {type(store).__name__}")
         self._jobs, self._patience = jobs, check_span("patience", patience)
         self._enqueuer = jobs._enqueuer  # pyright: ignore[reportPrivateUsage]
-        self._store = _ListingStore(clock=self.clock) if store is None else store
+        self._store = HarnessStore(clock=self.clock) if store is None else store
         self._worker: SteppedWorker | None = None
         self._exit = AsyncExitStack()
 
@@ -118,7 +117,7 @@ class JobsHarness:
     def enqueued(self, task: ConfiguredTask[..., Any]) -> list[JobRecord]:
         """Return the jobs of a task in the order of enqueue, each in its present state."""
         check_kind("task", task, ConfiguredTask)
-        if not isinstance(self._store, _ListingStore):
+        if not isinstance(self._store, HarnessStore):
             raise ConfigurationError("enqueued() cannot read the store given as store=; use jobs.read.page()")
         return [readable(job, self._enqueuer.tasks) for job in self._store.of_task(task.name)]
 
@@ -161,10 +160,3 @@ def _describe(job: JobRecord) -> str:
     until = f" until {job.until:%Y-%m-%d %H:%M:%S} UTC" if job.until else ""
     error = f" ({job.last_error})" if job.last_error else ""
     return f"job {job.id} of {job.task!r} is {job.view or job.state}{until}{error}"
-
-
-class _ListingStore(MemoryJobStore):
-    def of_task(self, task: str) -> list[JobRecord]:
-        data = self._data
-        rows = sorted((data.active.rows | data.archive | data.dead).items())
-        return [self._record(row, data.clock.now()) for _, row in rows if row.task == task]

@@ -20,12 +20,27 @@ from acemq.jobs.running import Runs
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.schedules.ticker import Ticker
 from acemq.jobs.store_calls import Outages
-from acemq.stores.job_values import FencedId, WorkerRecord
+from acemq.stores.job_values import FencedId, JobRecord, WorkerRecord
+from acemq.stores.memory import MemoryJobStore
 from acemq.telemetry import Reporter
 
 MAX_RUNS_PER_INSTANT = 100_000
 _SETTINGS = WorkerSettings(heartbeat_timeout=timedelta(days=3_650))
 """No lease expires, however far the clock moves without a heartbeat."""
+
+
+class HarnessStore(MemoryJobStore):
+    """A memory store that a test can read without `await`."""
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether all its jobs have ended."""
+        return not self._data.active.rows
+
+    def of_task(self, task: str) -> list[JobRecord]:
+        data = self._data
+        rows = sorted((data.active.rows | data.archive | data.dead).items())
+        return [self._record(row, data.clock.now()) for _, row in rows if row.task == task]
 
 
 class SteppedWorker:
@@ -60,10 +75,12 @@ class SteppedWorker:
 
     async def run_due(self) -> datetime | None:
         """Run all that is due at this instant. Returns when the next job or occurrence is due."""
-        now, started = self._jobs.clock.now(), 0
+        store, now, started = self._jobs.store, self._jobs.clock.now(), 0
         while True:
             while (occurrence := self._ticker.next_due) is not None and occurrence <= now:
                 await self._ticker.tick()
+            if isinstance(store, HarnessStore) and store.is_idle:  # saves every second fetch of a schedule
+                return occurrence
             found = await self._fetcher.fetch_and_start(self._record)
             if (started := started + len(found.jobs)) > MAX_RUNS_PER_INSTANT:
                 raise AssertionError(
@@ -91,6 +108,7 @@ class SteppedWorker:
         runs = self._runs
         if not self._is_busy():
             return False
+        await asyncio.sleep(0)  # most runs end within one turn of the event loop, and need no timer
         while self._is_busy():
             runs.changed.clear()
             try:
@@ -99,7 +117,9 @@ class SteppedWorker:
             except TimeoutError:
                 self._check_settler()
                 self._slow.update((run.job.job, run.cancelled) for run in runs.unfinished())
-        await runs.breakers.flush()
+        if runs.may_be_due.is_set():  # as after each run of a task with a circuit breaker
+            runs.may_be_due.clear()
+            await runs.breakers.flush()
         return True
 
     def _is_busy(self) -> bool:
