@@ -6,7 +6,6 @@ import inspect
 import typing
 from collections.abc import Awaitable, Callable, Coroutine
 from functools import lru_cache, partial, reduce
-from operator import or_
 from types import SimpleNamespace, UnionType
 from typing import Any
 
@@ -93,7 +92,7 @@ def _value_type(annotation: Any) -> Any:
     if origin in (Awaitable, Coroutine) and parts:
         return _value_type(parts[-1])
     if origin in (typing.Union, UnionType):
-        return reduce(or_, [_value_type(each) for each in parts if each is not Ack])
+        return reduce(lambda one, other: one | other, [_value_type(each) for each in parts if each is not Ack])
     return Any if isinstance(annotation, typing.TypeVar) else annotation
 
 

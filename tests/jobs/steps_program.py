@@ -9,17 +9,14 @@ from datetime import timedelta
 
 import msgspec
 
-from acemq import DbJobStore, JobContext, Jobs, Rate, current_job
+from acemq import JobContext, Jobs, Rate, current_job
 from tests.crash.recording import Recorder
 from tests.crash.worker import end_with_stdin
+from tests.jobs.databases import job_store
 from tests.jobs.program import Plan, die, times
 
 NAMES = "abcde"
 POINTS = [f"{moment}-{name}" for name in NAMES for moment in ("before-call", "after-call", "after-record")]
-
-
-def store_at(url, **options):
-    return DbJobStore(url, create_schema=True, **options)
 
 
 def register(jobs, recorder):
@@ -61,7 +58,7 @@ def register(jobs, recorder):
 
 async def work(plan, queues):
     threading.Thread(target=end_with_stdin, daemon=True).start()
-    jobs, recorder = Jobs(store_at(plan.url)), Recorder(plan.record)
+    jobs, recorder = Jobs(job_store(plan.url)), Recorder(plan.record)
     register(jobs, recorder)
     async with jobs, jobs.work(*queues, **times(heartbeat=10, recovery_interval=60)):
         recorder.note("ready")

@@ -9,11 +9,12 @@ import pytest
 from acemq import Jobs, Place
 from tests.crash.process import Workers
 from tests.jobs.cluster import AheadClock
-from tests.jobs.databases import DATABASES, new_database
+from tests.jobs.databases import DATABASES, job_store, new_database
 from tests.jobs.program import Plan, times
-from tests.jobs.steps_program import NAMES, POINTS, register, store_at
+from tests.jobs.steps_program import NAMES, POINTS, register
 from tests.waiting import until, until_async
 
+STORES = (*DATABASES, "redis")
 PROGRAM = "tests.jobs.steps_program"
 
 
@@ -31,13 +32,13 @@ def workers(url, tmp_path):
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(
     ("url", "task"),
-    [("sqlite", "async"), *(pytest.param(each, "plain", marks=pytest.mark.slow) for each in DATABASES)],
+    [("sqlite", "async"), *(pytest.param(each, "plain", marks=pytest.mark.slow) for each in STORES)],
     indirect=["url"],
 )
 async def test_five_steps_killed_at_each_point_repeat_no_finished_step(url, workers, task):
     """JC-02."""
     clock = AheadClock()
-    async with Jobs(store_at(url)) as jobs:
+    async with Jobs(job_store(url, create_schema=True)) as jobs:
         five_steps = register(jobs, workers.recorder)[task]
         handles = await jobs.enqueue_many(five_steps.options(queue=point).call() for point in POINTS)
     killed = workers.run(PROGRAM, Plan(url, workers.record, queues=tuple(POINTS), dies_at_each=True))
@@ -47,7 +48,7 @@ async def test_five_steps_killed_at_each_point_repeat_no_finished_step(url, work
         await jobs.store.recover(100)
         return not any(queue.running for queue in await jobs.queues.all())
 
-    async with Jobs(store_at(url, clock=clock)) as jobs:
+    async with Jobs(job_store(url, clock=clock)) as jobs:
         five_steps = register(jobs, workers.recorder)[task]
         clock.ahead += timedelta(minutes=10)
         await until_async(recovered)
@@ -73,10 +74,10 @@ async def start_times(jobs):
 
 @pytest.mark.slow
 @pytest.mark.timeout(400)
-@pytest.mark.parametrize("url", DATABASES, indirect=True)
+@pytest.mark.parametrize("url", STORES, indirect=True)
 async def test_no_second_has_101_starts_while_eight_workers_are_killed(url, workers):
     """JC-47."""
-    async with Jobs(store_at(url)) as jobs:
+    async with Jobs(job_store(url, create_schema=True)) as jobs:
         limited = register(jobs, workers.recorder)["limited"]
         alive = [workers.run(PROGRAM, Plan(url, workers.record)) for _ in range(8)]
         for worker in alive:

@@ -31,12 +31,12 @@ async def check(store: JobStore) -> None:
     assert_type(BlockingJobs(jobs).result(BlockingJobs(jobs).enqueue(plain, 1)), str)
     jobs.task("strict", classify=lambda error: Failure.FATAL if isinstance(error, KeyError) else None)
 
-    BlockingJobs(jobs).enqueue(plain, "1")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    BlockingJobs(jobs).enqueue(plain, "1")  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue, reportArgumentType]
     await jobs.queues.pause("default")  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
     await jobs.work("default", drain=20)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    await report.enqueue("a")  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
-    await report.enqueue(1, month="b")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    await report.enqueue("a", moth="b")  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
+    await report.enqueue("a")  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue]
+    await report.enqueue(1, month="b")  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue, reportArgumentType]
+    await report.enqueue("a", moth="b")  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue]
     await plain.enqueue("1")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     plain.options(delay=5)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     Dedupe("key")  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
