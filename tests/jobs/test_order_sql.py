@@ -9,7 +9,7 @@ import sqlalchemy as sa
 
 from acemq import MemoryJobStore
 from acemq.errors import JobRefusedError
-from acemq.stores.job_values import JobFilter, Place, Requeue, Succeed
+from acemq.stores.job_values import JobFilter, Place, Requeue, Retention, Succeed
 from acemq.testing.conformance import JobStoreConformance
 from acemq.testing.conformance.jobs.bench import OPERATOR, SECOND, Bench
 from acemq.testing.conformance.jobs.dependencies import states
@@ -120,6 +120,53 @@ async def test_plain_jobs_cause_no_statement_for_locks_or_dependencies(bench):
     assert statements
     assert not [each for each in statements if "job_locks" in each or "job_waits" in each]
     assert all("job_subqueues" in each for each in statements if "job_followups" in each)
+
+
+async def test_the_repair_releases_the_jobs_behind_one_that_was_deleted_by_hand(bench, cluster_url):
+    first, second = await bench.add(2, lock="a")
+    (waiting,) = await bench.add(after=(first,), after_end=True)
+    execute(cluster_url, f"DELETE FROM acemq_jobs WHERE id = '{first}'")
+    await bench.store.purge_expired(Retention(), 100)
+    assert await work_off(bench) == [[second, waiting]]
+
+
+@on(slow=SERVERS)
+async def test_no_step_reads_the_blocked_jobs_after_a_burst_into_empty_tables(cluster_url, opened):
+    """JC-49."""
+
+    async def make_every_step():
+        await bench.add(lock="a")
+        await bench.add(after=delayed)
+        await bench.succeed(await bench.run_one())
+        await bench.succeed(await bench.run_one(queues=["parents"]))
+
+    async def rows_read():
+        async with engine.begin() as connection:
+            if engine.name != "postgresql":
+                return sum(int(n) for _, n in await connection.execute(sa.text("SHOW STATUS LIKE 'Handler_read%'")))
+            await connection.execute(sa.text("SELECT pg_stat_force_next_flush()"))
+        reads = "SELECT sum(pg_stat_get_tuples_returned(oid)) FROM pg_class WHERE starts_with(relname, 'acemq')"
+        async with engine.begin() as connection:
+            return await connection.scalar(sa.text(reads))
+
+    engine = async_engine(cluster_url, pool_size=1, max_overflow=0)  # one session has all plans and counts
+    try:
+        bench = await opened(engine)
+        delayed = tuple(await bench.add(delay=SECOND))
+        await bench.add(after=tuple(await bench.add(12, queue="parents")), queue="other")
+        if engine.name == "postgresql":
+            off = (f"ALTER TABLE acemq_{table} SET (autovacuum_enabled = false)" for table in ("jobs", "job_waits"))
+            execute(cluster_url, *off, "ANALYZE")
+        for _ in range(12):  # from its sixth call on, a statement keeps its plan
+            await make_every_step()
+        await bench.add(2_000, lock="a")
+        await bench.add(2_000, after=delayed)
+        await bench.add(after=tuple(await bench.add(2_000, queue="parents")), queue="other")
+        before = await rows_read()
+        await make_every_step()
+        assert 0 < await rows_read() - before < 1_000
+    finally:
+        await engine.dispose()
 
 
 def random_job(bench, dice, ids):

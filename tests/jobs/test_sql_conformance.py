@@ -89,7 +89,7 @@ def on_mariadb(mariadb):
 
 
 class OnServer(OnDatabase):
-    slow = frozenset({"J-019", "J-038", "J-045", "J-074", "J-104", "J-107", "J-118"})
+    slow = frozenset({"J-019", "J-038", "J-045", "J-074", "J-104", "J-107", "J-118", "J-218"})
 
     def use(self, server, url):
         """Empty the tables of the last scenario: new ones would take longer than most scenarios do."""

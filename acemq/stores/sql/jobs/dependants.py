@@ -59,7 +59,10 @@ def update_waits(tx: JobTransaction, parents: Collection[str]) -> set[str]:
         for failed, ids in ((0, _ids(jobs.active)), (1, [*_ids(jobs.dead), *jobs.deleted])):
             if waits := _outdated(tx, ids, w.c.failed == 1 - failed):
                 one = sa.update(w).where(w.c.job_id == sa.bindparam("job"), w.c.parent == sa.bindparam("of"))
-                tx.change(one.values(failed=failed), [{"job": row["job_id"], "of": row["parent"]} for row in waits])
+                tx.change(
+                    one.where(w.c.failed == 1 - failed).values(failed=failed),
+                    [{"job": row["job_id"], "of": row["parent"]} for row in waits],
+                )
     return busy
 
 
@@ -68,7 +71,7 @@ def _outdated(tx: JobTransaction, parents: Sequence[str], *where: sa.ColumnEleme
     if not parents:
         return ()
     w = tx.tables.waits
-    found = sa.select(w.c.job_id, w.c.parent).where(tx.by_id(w, parents, "parent"), *where)
+    found = sa.select(w).where(tx.by_id(w, parents, "parent"), *where)
     rows = tx.all(found.limit(ROWS_PER_STATEMENT))
     tx.followups["dependant"].update(row["job_id"] for row in rows)
     if len(rows) == ROWS_PER_STATEMENT:
@@ -101,9 +104,14 @@ def _with_waits(tx: JobTransaction, table: sa.Table, rows: Sequence[Row]) -> lis
     if not rows:
         return []
     w = tx.tables.waits
-    one = sa.select(w.c.parent).where(w.c.job_id == table.c.id).limit(1)
-    unfinished, failed = (one.where(w.c.failed == value).scalar_subquery() for value in (0, 1))
-    found = sa.select(table.c.id, unfinished.label("unfinished"), failed.label("failed"))
+
+    def one(failed: int) -> sa.Select[Any]:
+        any_wait = sa.select(w.c.parent).where(w.c.job_id == table.c.id).limit(1)
+        if tx.dialect == "postgresql":  # only an order keeps it from searching all waits of the job by the primary key
+            return any_wait.where(w.c.failed.between(failed, failed)).order_by(w.c.failed)
+        return any_wait.where(w.c.failed == failed)
+
+    found = sa.select(table.c.id, one(failed=0).label("unfinished"), one(failed=1).label("failed"))
     waits = {row["id"]: row for row in tx.all(found.where(tx.by_id(table, _ids(rows))))}
     return [{**row, **waits[row["id"]]} for row in rows]
 

@@ -13,6 +13,7 @@ A follow-up only names what to look at. It is safe to handle one late, or twice.
 from __future__ import annotations
 
 import secrets
+from typing import Any
 
 import sqlalchemy as sa
 
@@ -44,6 +45,16 @@ def catch_up(tx: JobTransaction) -> bool:
     is_cut_short = _handle(tx)
     _store(tx)
     return is_cut_short or len(rows) == ROWS_PER_STATEMENT
+
+
+def find_missed(tx: JobTransaction) -> dict[Followup, set[str]]:
+    """Return the follow-ups of jobs that were deleted by hand, or ended by a worker of an older version."""
+    j, t, w = tx.tables.jobs, tx.tables.locks, tx.tables.waits
+    searches: dict[Followup, sa.Select[Any]] = {
+        "lock": sa.select(t.c.lock_key).where(~sa.exists().where(j.c.id == t.c.head)),
+        "parent": sa.select(w.c.parent).where(w.c.failed == 0, ~sa.exists().where(j.c.id == w.c.parent)),
+    }
+    return {kind: names for kind, each in searches.items() if (names := set(tx.connection.scalars(each.distinct())))}
 
 
 def _handle(tx: JobTransaction) -> bool:

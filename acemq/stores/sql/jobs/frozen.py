@@ -25,7 +25,11 @@ _OWN_NAME = "acemq job store (own transaction)"
 _SETTINGS = {"idle_in_transaction_session_timeout": f"{IDLE_SECONDS}s", "application_name": _OWN_NAME}
 LIMITS = tuple(f"{name} = '{value}'" for name, value in _SETTINGS.items())
 """Settings of PostgreSQL under which a transaction may be ended. A caller's transaction must never have them."""
-_SET_LIMITS = "SELECT " + ", ".join(f"set_config('{name}', '{value}', true)" for name, value in _SETTINGS.items())
+_BY_INDEX = {"enable_seqscan": "off", "jit": "off"}
+"""Set in the same round trip. A plan that was made for an empty table would read all of it after a burst."""
+_SET_LIMITS = "SELECT " + ", ".join(
+    f"set_config('{name}', '{value}', true)" for name, value in (_SETTINGS | _BY_INDEX).items()
+)
 
 _END_FROZEN = sa.text("""
 SELECT pg_terminate_backend(pid) FROM pg_stat_activity

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from copy import deepcopy
 from datetime import datetime, timedelta
 from functools import partial
 
@@ -29,7 +30,17 @@ from acemq.stores.job_values import (
     Retention,
     WorkerRecord,
 )
-from acemq.stores.sql.jobs import breakers, controls, dead, listing, reading, retaining, start_permits, subqueues
+from acemq.stores.sql.jobs import (
+    breakers,
+    controls,
+    dead,
+    followups,
+    listing,
+    reading,
+    retaining,
+    start_permits,
+    subqueues,
+)
 from acemq.stores.sql.jobs.step_runner import Runner
 
 
@@ -126,4 +137,6 @@ class Operating:
             self._next_repair = now + subqueues.REPAIR_INTERVAL
             used = await self._runner.read(subqueues.in_use)  # apart, so that SQLite's writers need not wait
             await self._runner.run(partial(subqueues.repair, used=used))
+            if missed := await self._runner.read(followups.find_missed):
+                await self._runner.run(lambda tx: tx.followups.update(deepcopy(missed)))  # a try uses its sets up
         return purged

@@ -296,7 +296,8 @@ class JobTables:
             "job_waits", _key("job_id", _name(36)), _key("parent", _name(36)), _set("failed", SMALL)
         )
         """The dependencies of a job that have not succeeded, until its wait ends."""
-        self._index(self.waits, "parent failed", "job_id failed parent")
+        # Both have all columns, so that each finds one wait of a wide fan at once.
+        self._index(self.waits, "parent failed job_id", "job_id failed parent")
         self.followups = self._table(
             "job_followups", _key("at", BIG), _key("nonce", BIG), _set("kind", _name(16)), _set("name", KeyText(255))
         )
