@@ -6,7 +6,7 @@ from msgspec.structs import asdict
 
 from acemq import FatalError, RetryPolicy
 from acemq.clock import MovableClock
-from acemq.jobs import Dedupe, JobContext, JobIdempotency, Jobs, Until
+from acemq.jobs import Dedupe, JobContext, JobFilter, JobIdempotency, Jobs, Place, Until
 from acemq.stores.memory import MemoryJobStore
 from tests.jobs.cluster import on
 from tests.jobs.databases import DATABASES, job_store
@@ -31,8 +31,11 @@ async def history(make_store):
             raise FatalError("not yet")
 
     async def nothing_is_due():
+        if (await jobs.read.count(Place.ARCHIVE, JobFilter(schedule="s"))).value < clock.now().minute:
+            return False
         return all(job.finished_at or job.due_at > clock.now() for job in [await each.get() for each in handles])
 
+    jobs.schedule("s", "* * * * *", act.options(priority=-1).call("tick"))
     async with jobs:
         keyed, delayed = act.options(dedupe=Dedupe("k", until=Until.DONE)), act.options(delay=MINUTE)
         calls = [act.call("refuse"), delayed.call("never"), act.call("fail"), keyed.call("a"), keyed.call("b")]
@@ -56,7 +59,8 @@ async def test_delays_retries_keys_and_operators_leave_the_same_history_as_in_me
     """JC-68"""
     in_memory = await history(lambda clock: MemoryJobStore(clock=clock))
 
-    assert [each[0] for each in in_memory if type(each) is tuple] == ["refuse", "fail", "a", "urgent", "refuse", "fail"]
+    runs = [each[0] for each in in_memory if type(each) is tuple]
+    assert runs == ["refuse", "fail", "a", "urgent", "refuse", "fail", "tick"]
     stored = await history(lambda clock: job_store(cluster_url, create_schema=True, clock=clock))
     for found, expected in zip(stored, in_memory, strict=True):
         assert found == expected
