@@ -121,7 +121,7 @@ class Enqueuer:
         """Of the tasks that have one, by the same names."""
         self.on_open: Callable[[], None] = lambda: None
         self._opening: asyncio.Task[None] | None = None
-        self._shared = SharedStore.of(store)
+        self._shared: SharedStore = SharedStore.of(store)
         self.portal: Portal | None = None
         """Makes the calls of other threads on the event loop in which the store is open."""
 
