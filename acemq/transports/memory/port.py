@@ -36,6 +36,9 @@ from acemq.transport import (
     TransportState,
     WrongLoop,
 )
+from acemq.transports.base.arguments import check_mode, check_subscription
+from acemq.transports.base.reconnecting import STABLE_AFTER_SECONDS
+from acemq.transports.base.topology import private_part
 from acemq.transports.memory import topology as memory_topology
 from acemq.transports.memory.broker import Broker
 from acemq.transports.memory.faults import Delay, Effect, Raises
@@ -44,9 +47,6 @@ from acemq.transports.memory.timers import CLOCK_RESOLUTION_SECONDS
 
 CALL_TIMEOUT_SECONDS = 10.0
 """Time limit of operations that get none from their caller."""
-
-STABLE_AFTER_SECONDS = 30.0
-"""A connection that has lasted this long counts as stable: after its loss the first attempt is immediate again."""
 
 T = TypeVar("T")
 
@@ -169,7 +169,7 @@ class MemoryTransport:
         if self._epoch != broker.wipes:
             self._restore()
         else:
-            self._declare_again(memory_topology.private_part(self._applied))
+            self._declare_again(private_part(self._applied))
 
     def _on_link_lost(self, link: ClientLink, reason: str) -> None:
         if link is not self._link or self._phase is not Phase.CONNECTED:
@@ -407,15 +407,9 @@ class MemoryTransport:
         lease: timedelta | None = None,
         options: Mapping[str, object] | None = None,
     ) -> Subscription:
-        if prefetch < 1:
-            raise ConfigurationError(f"prefetch={prefetch} must be 1 or more")
+        check_subscription(self._title, prefetch, options)
         if exclusive and not self._capabilities.exclusive:
             raise CapabilityError(self._title, "exclusive consumers", "exclusive=True")
-        for option, value in (options or {}).items():
-            if option not in _SUBSCRIBE_OPTIONS:
-                raise ConfigurationError(f"unknown option {option}={value!r}; known: {', '.join(_SUBSCRIBE_OPTIONS)}")
-            if option != "name" and value is not None:
-                raise CapabilityError(self._title, _SUBSCRIBE_OPTIONS[option], f"{option}={value!r}")
         seconds = self._lease(lease)
 
         def register(link: ClientLink) -> Subscription:
@@ -536,8 +530,7 @@ class MemoryTransport:
     # Topology
 
     async def apply(self, topology: Topology, mode: ApplyMode) -> Sequence[Finding]:
-        if not isinstance(mode, ApplyMode):  # pyright: ignore[reportUnnecessaryIsInstance]
-            raise ConfigurationError(f"mode={mode!r} must be an ApplyMode")
+        check_mode(mode)
 
         def apply(link: ClientLink) -> list[Finding]:
             findings = memory_topology.apply(link.broker, link, topology, mode)
@@ -580,15 +573,6 @@ class MemoryTransport:
     async def purge(self, queue: str) -> int | None:
         count = await self._call("purge", queue, lambda link: link.broker.purge(queue, link))
         return count if self._capabilities.depth != "none" else None
-
-
-_SUBSCRIBE_OPTIONS = {
-    "name": "",
-    "priority": "consumer priority",
-    "offset": "streams",
-    "arguments": "arguments of a consumer",
-}
-"""Options of `subscribe`, and the capability that each needs."""
 
 
 def _refuse(done: Iterator[PublishResult]) -> PublishResult:

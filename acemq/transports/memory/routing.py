@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from acemq.topology import Exchange, ExchangeKind, matches
-
-_ROUTE_CACHE_SIZE = 4096
-"""Cached routing keys of an exchange. Keys may hold ids, so the cache is emptied when it is full."""
+from acemq.transports.base.routing import ROUTE_CACHE_SIZE
 
 
 class MemoryExchange:
@@ -30,7 +28,7 @@ class MemoryExchange:
         """Return each queue once, even if several of its bindings match."""
         queues = self._cache.get(key)
         if queues is None:
-            if len(self._cache) >= _ROUTE_CACHE_SIZE:
+            if len(self._cache) >= ROUTE_CACHE_SIZE:
                 self._cache.clear()
             takes = _MATCHES[self.declaration.kind]
             queues = tuple(dict.fromkeys(queue for queue, pattern in self.bindings if takes(pattern, key)))
