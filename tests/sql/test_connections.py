@@ -71,8 +71,8 @@ async def test_what_is_kept_in_hand_makes_room_for_transactions(postgres_url: st
     async with acemq.connect(f"{postgres_url}?create_schema=true&pool=2") as mq:
         transport = runtime_of(mq).transport
         assert isinstance(transport, SqlTransport)
-        assert transport._operations is not None
-        link = transport._operations.reconnector
+        assert transport._parts is not None
+        link = transport._parts.reconnector
         await asyncio.gather(*(link.run_now(sleeping(0.1), autocommit=True) for _ in range(2)))
         began = time.monotonic()
         await asyncio.gather(*(link.run_now(sleeping(2)) for _ in range(2)))

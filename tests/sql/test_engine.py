@@ -62,9 +62,9 @@ async def test_what_it_does_for_others_is_not_cut_off_when_the_link_is_lost(url:
             await connection.execute(sa.text("SELECT 1"))
             transport = runtime_of(mq).transport
             assert isinstance(transport, SqlTransport)
-            assert transport._operations is not None
+            assert transport._parts is not None
             generation = mq.state.generation
-            transport._operations.reconnector.report_loss("for the test")
+            transport._parts.reconnector.report_loss("for the test")
             await until(lambda: mq.state.generation > generation)
             assert (await connection.execute(sa.text("SELECT 2"))).scalar() == 2
         await mq.send("q", 1)

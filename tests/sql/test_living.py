@@ -32,7 +32,7 @@ from tests.waiting import QUICK, until, until_async
 
 def operations_of(mq: AceMQ) -> SqlOperations:
     assert isinstance(runtime_of(mq).transport, SqlTransport)
-    operations = runtime_of(mq).transport._operations
+    operations = runtime_of(mq).transport._parts
     assert operations is not None
     return operations
 

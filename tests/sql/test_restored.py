@@ -158,8 +158,8 @@ async def test_a_declaration_whose_answer_was_lost_is_not_taken_for_a_restore(
         await one.declare(Topology().queue("old"))
         await other.delete("old")
         assert isinstance(runtime_of(one).transport, SqlTransport)
-        assert runtime_of(one).transport._operations is not None
-        database = runtime_of(one).transport._operations.database
+        assert runtime_of(one).transport._parts is not None
+        database = runtime_of(one).transport._parts.database
         run = database.run
 
         async def run_unheard(*work: Any, **how: Any) -> None:

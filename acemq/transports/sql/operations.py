@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 import msgspec
 from msgspec.structs import replace
 
+from acemq._aio import OwnLoop
 from acemq._sql.errors import error_text
 from acemq.clock import SYSTEM
 from acemq.envelope import new_id
@@ -36,6 +37,7 @@ from acemq.transport import (
 )
 from acemq.transports.base.coalescer import Coalescer
 from acemq.transports.base.events import TimedEvent
+from acemq.transports.base.topology import is_private
 
 from . import cleanup, topology
 from .database import Database, FileDatabase, ReadOnlyServer, UnstorableValue
@@ -93,7 +95,8 @@ class SqlOperations:
         """Held while the topology is read or changed, so that an older version never replaces a newer one."""
         self.subscriptions: set[Subscription] = set()
         self.pulled = DeliveryHolder()
-        self.loop = asyncio.get_running_loop()
+        self.own_loop = OwnLoop()
+        self.loop = self.own_loop.loop
         self.reconnector = Reconnector(
             database,
             on_change=changed,
@@ -152,8 +155,8 @@ class SqlOperations:
 
     # Opening and closing
 
-    async def open(self) -> None:
-        await self.reconnector.open()
+    async def open(self, within: float) -> None:
+        await self.reconnector.open(within)
         self.context = topology.TopologyContext(self.statements, self._capabilities(), self.instance_id)
         self.routes, _ = await self._read_topology()
         await self._notifier.start()
@@ -167,13 +170,15 @@ class SqlOperations:
         self._cleanup_task = asyncio.create_task(self._cleanup_loop(), name="acemq cleans up a database")
 
     async def close(self, grace: float) -> None:
+        if self._cleanup_task is None:  # `open` has not finished
+            await self.abandon()
+            return
         until = self.loop.time() + grace
         for subscription in self.subscriptions:
             subscription.stop_fetching()
         for request in self.publishing.withdraw_all():
             request.answer_all(PublishResult(Published.REFUSED, NotConnected("the transport is closing")))
-        if self._cleanup_task is not None:
-            self._cleanup_task.cancel()
+        self._cleanup_task.cancel()
         with suppress(TimeoutError):
             async with asyncio.timeout_at(until):
                 await asyncio.gather(*(subscription.stop() for subscription in self.subscriptions))
@@ -197,12 +202,8 @@ class SqlOperations:
         await self.reconnector.close(max(until - self.loop.time(), 0.2))
         self._close_coalescers()
 
-    async def abandon(self, opening: asyncio.Task[None]) -> None:
+    async def abandon(self) -> None:
         """Clean up after an `open` that has failed or was cancelled."""
-        opening.cancel()
-        await asyncio.wait({opening})
-        if not opening.cancelled():
-            opening.exception()
         if self._cleanup_task is not None:
             self._cleanup_task.cancel()
         await self._notifier.stop()
@@ -328,7 +329,7 @@ class SqlOperations:
             )
         # Other programs remove a private queue whose owner has not renewed it for a minute. They may delete anything
         # else on purpose.
-        return all(queue.name in routes.queues for queue in applied.queues if topology.is_private(queue))
+        return all(queue.name in routes.queues for queue in applied.queues if is_private(queue))
 
     @property
     def _is_being_restored(self) -> bool:

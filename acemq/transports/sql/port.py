@@ -13,10 +13,9 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from acemq._aio import run_to_end
 from acemq._sql.address import Address
 from acemq.clock import check_duration
-from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
+from acemq.errors import AcemqError, ClosedError, ConfigurationError
 from acemq.topology import Topology, without
 from acemq.transport import (
     FOREVER,
@@ -38,9 +37,11 @@ from acemq.transport import (
     TimedOut,
     TransportError,
     TransportState,
-    WrongLoop,
 )
+from acemq.transports.base.arguments import check_mode, check_subscription
 from acemq.transports.base.events import TimedEvent
+from acemq.transports.base.life_cycle import LifeCycle
+from acemq.transports.base.topology import check_supported, with_dead_letter_queues
 
 from . import topology as tables
 from .database import Database, FileDatabase, ServerDatabase
@@ -94,18 +95,15 @@ def _notes(address: Address, options: DatabaseOptions) -> tuple[str, ...]:
     return notes
 
 
-class SqlTransport:
+class SqlTransport(LifeCycle[SqlOperations]):
     """A `Transport` on SQLite, PostgreSQL, MariaDB or MySQL."""
 
     def __init__(self, address: Address, options: DatabaseOptions) -> None:
-        self._address, self._options, self._clock = address, options, options.clock
+        super().__init__(address.endpoint, options.clock, options.on_change, log)
+        self._address, self._options = address, options
         self._capabilities = _capabilities_of(address, options)
         self._max_packet_bytes = MAX_MESSAGE_BYTES
         """Largest message that the database accepts. `max_message` may allow less."""
-        self._operations: SqlOperations | None = None
-        self._opening: asyncio.Task[None] | None = None
-        self._closing: asyncio.Task[None] | None = None
-        self._phase, self._since = Phase.NEW, options.clock.now()
 
     def __repr__(self) -> str:
         return f"<SqlTransport {self._address.endpoint} {self._phase}>"
@@ -129,74 +127,40 @@ class SqlTransport:
         return self._capabilities
 
     def capabilities_of(self, kind: Kind, name: str, /) -> Capabilities:
-        row = self._operations.routes.queues.get(name) if kind == "queue" and self._operations is not None else None
+        row = self._parts.routes.queues.get(name) if kind == "queue" and self._parts is not None else None
         if row is None:
             return self._capabilities
         return replace(self._capabilities, priorities=row.levels)
 
     @property
     def state(self) -> TransportState:
-        reconnector = self._operations.reconnector if self._operations is not None else None
+        reconnector = self._parts.reconnector if self._parts is not None else None
         return TransportState(
             phase=self._phase,
             since=self._since,
             endpoint=self._address.endpoint,
             last_error=reconnector.last_error if reconnector is not None else None,
             last_error_at=reconnector.last_error_at if reconnector is not None else None,
-            terminal=reconnector is not None and reconnector.is_permanent,
+            terminal=reconnector is not None and reconnector.has_failed_permanently,
             dials=reconnector.attempts if reconnector is not None else 0,
             generation=reconnector.generation if reconnector is not None else 0,
-            outstanding=self._operations.publishing.outstanding if self._operations is not None else 0,
+            outstanding=self._parts.publishing.outstanding if self._parts is not None else 0,
         )
 
     def _on_connection_change(self) -> None:
-        if self._operations is not None and self._phase in (Phase.CONNECTING, Phase.CONNECTED, Phase.RECONNECTING):
-            self._enter_phase(self._operations.reconnector.phase)
+        if self._parts is not None and self._is_open:
+            self._enter_phase(self._parts.reconnector.phase)
 
-    def _enter_phase(self, phase: Phase) -> None:
-        if phase is not self._phase:
-            self._phase, self._since = phase, self._clock.now()
-        if self._options.on_change is not None:
-            try:
-                self._options.on_change(self.state)
-            except Exception:
-                log.exception("on_change has failed")
+    # Opening
 
-    # Opening and closing
-
-    async def open(self, *, within: timedelta) -> None:
-        limit = check_duration("within", within).total_seconds()
-        operations = self._begin()
-        self._opening = opening = asyncio.create_task(operations.open())
-        try:
-            await asyncio.wait({opening}, timeout=limit)
-            if opening.cancelled():
-                raise ClosedError(f"{self._address.endpoint} was closed while it was opening")
-            if not opening.done():
-                where, last = self._address.endpoint, operations.reconnector.last_error or "no answer"
-                text = f"no database reached at {where} within {limit:g} s. Is it running there? Last: {last}"
-                raise NotConnected(text, hosts=(where,), last=last)
-            opening.result()
-        except BaseException:
-            if self._closing is None:  # otherwise `close` does the rest
-                await run_to_end(operations.abandon(opening))
-                self._operations = None
-                self._enter_phase(Phase.NEW)
-            raise
-
-    async def open_at_once(self) -> None:
-        self._begin().open_at_once()
-
-    def _begin(self) -> SqlOperations:
-        if self._phase not in (Phase.NEW, Phase.CLOSED):
-            raise ClosedError(f"{self._address.endpoint} is open already")
+    def _make_parts(self) -> SqlOperations:
         database = self._database()
-        self._opening = None
-        self._operations = operations = SqlOperations(
-            database, lambda: self._update_capabilities(database), self._on_connection_change
-        )
-        self._enter_phase(Phase.CONNECTING)
-        return operations
+        return SqlOperations(database, lambda: self._update_capabilities(database), self._on_connection_change)
+
+    def _not_reached(self, parts: SqlOperations, seconds: float) -> NotConnected:
+        where, last = self._address.endpoint, parts.reconnector.last_error or "no answer"
+        text = f"no database reached at {where} within {seconds:g} s. Is it running there? Last: {last}"
+        return NotConnected(text, hosts=(where,), last=last)
 
     def _database(self) -> Database:
         return (FileDatabase if self._address.dialect.name == "sqlite" else ServerDatabase)(
@@ -215,60 +179,24 @@ class SqlTransport:
     @property
     def server(self) -> str:
         """Name and version of the server; empty before the first connection."""
-        info = self._operations.database.server_info if self._operations is not None else None
+        info = self._parts.database.server_info if self._parts is not None else None
         return f"{info.dialect.title} {info.version}" if info is not None else ""
-
-    async def close(self, grace: timedelta = timedelta(seconds=5)) -> None:
-        if self._closing is None:
-            operations = self._operations
-            if operations is None:
-                self._enter_phase(Phase.CLOSED)
-                return
-            self._check_loop(operations)
-            self._enter_phase(Phase.CLOSING)
-            self._closing = asyncio.create_task(self._close(operations, grace.total_seconds()))
-        # All callers wait for the same task. Cancelling one of them does not stop it.
-        await asyncio.shield(self._closing)
-
-    async def _close(self, operations: SqlOperations, grace: float) -> None:
-        try:
-            if self._opening is not None and not self._opening.done():
-                await operations.abandon(self._opening)
-            else:
-                await operations.close(grace)
-        finally:
-            self._operations = self._closing = None
-            self._enter_phase(Phase.CLOSED)
-
-    def _open_operations(self) -> SqlOperations:
-        operations = self._operations
-        if operations is None or self._phase in (Phase.CLOSING, Phase.CLOSED):
-            raise ClosedError(
-                f"{self._address.endpoint} is {'closed' if self._phase is not Phase.NEW else 'not open yet'}"
-            )
-        self._check_loop(operations)
-        return operations
-
-    def _check_loop(self, operations: SqlOperations) -> None:
-        if asyncio.get_running_loop() is not operations.loop:
-            raise WrongLoop(f"{self._address.endpoint} belongs to the event loop that opened it; open one per loop")
 
     # Topology
 
     async def apply(self, topology: Topology, mode: ApplyMode) -> Sequence[Finding]:
-        operations = self._open_operations()
-        if not isinstance(mode, ApplyMode):  # pyright: ignore[reportUnnecessaryIsInstance]
-            raise ConfigurationError(f"mode={mode!r} must be one of ApplyMode")
-        tables.check(topology, self._capabilities)
+        operations = self._require_open()
+        check_mode(mode)
+        check_supported(topology, self._capabilities)
         for queue in topology.queues:
             if queue.lease is not None:
                 check_lease(f"lease of queue {queue.name!r}:", queue.lease)
         return await asyncio.shield(
-            operations.reconnector.track(operations.apply(tables.with_dead_letter_queues(topology), mode))
+            operations.reconnector.track(operations.apply(with_dead_letter_queues(topology), mode))
         )
 
     async def depth(self, queue: str) -> Depth:
-        operations = self._open_operations()
+        operations = self._require_open()
         await operations.refresh_topology()
         queue_id = operations.queue_id_of(queue)
         counts = await operations.reconnector.run(
@@ -281,12 +209,12 @@ class SqlTransport:
         )
 
     async def exists(self, name: str, kind: Kind = "queue") -> bool:
-        operations = self._open_operations()
+        operations = self._require_open()
         await operations.refresh_topology()
         return name in (operations.routes.queues if kind == "queue" else operations.routes.exchanges)
 
     async def is_claimed(self, queue: str) -> bool:
-        operations = self._open_operations()
+        operations = self._require_open()
         queue_id = await operations.find_queue(queue)
         return await operations.reconnector.run(
             lambda connection: is_lease_held(connection, operations.now(), operations.statements, queue_id),
@@ -294,7 +222,7 @@ class SqlTransport:
         )
 
     async def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
-        operations = self._open_operations()
+        operations = self._require_open()
         return await asyncio.shield(operations.reconnector.track(self._delete(operations, name, kind, only_if_empty)))
 
     async def _delete(self, operations: SqlOperations, name: str, kind: Kind, only_if_empty: bool) -> bool:
@@ -317,7 +245,7 @@ class SqlTransport:
         return deleted
 
     async def purge(self, queue: str) -> int | None:
-        operations = self._open_operations()
+        operations = self._require_open()
         queue_id = await operations.find_queue(queue)
         purged = 0
         # In parts, because a transaction that deletes a million rows would block every consumer.
@@ -333,7 +261,7 @@ class SqlTransport:
     async def publish(
         self, batch: Sequence[Outgoing], *, within: timedelta, transaction: object | None = None
     ) -> Sequence[PublishResult]:
-        operations = self._open_operations()
+        operations = self._require_open()
         limit = self._capabilities.max_message or 0
         answers = [prepare(message, limit, self._max_packet_bytes) for message in batch]
         ready = [each for each in answers if isinstance(each, PreparedMessage)]
@@ -381,14 +309,8 @@ class SqlTransport:
         lease: timedelta | None = None,
         options: Mapping[str, object] | None = None,
     ) -> Subscription:
-        operations = self._open_operations()
-        if prefetch < 1:
-            raise ConfigurationError(f"prefetch={prefetch} must be 1 or more")
-        for option, value in (options or {}).items():
-            if option not in _SUBSCRIBE_OPTIONS:
-                raise ConfigurationError(f"unknown option {option}={value!r}; known: {', '.join(_SUBSCRIBE_OPTIONS)}")
-            if option != "name" and value is not None:
-                raise CapabilityError("sql", _SUBSCRIBE_OPTIONS[option], f"{option}={value!r}")
+        operations = self._require_open()
+        check_subscription("sql", prefetch, options)
         if lease is not None:
             check_lease("lease", lease)
         await operations.refresh_topology()
@@ -426,7 +348,7 @@ class SqlTransport:
     async def pull(
         self, queue: str, *, most: int, wait: timedelta, lease: timedelta | None = None
     ) -> Sequence[Delivery]:
-        operations = self._open_operations()
+        operations = self._require_open()
         if most < 1:
             raise ConfigurationError(f"most={most} must be 1 or more")
         if lease is not None:
@@ -502,7 +424,7 @@ class SqlTransport:
     # Settling
 
     async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
-        operations = self._operations
+        operations = self._parts
         if operations is None or self._phase is Phase.CLOSED:
             return [self._log_stale(item) for item in batch]
         self._check_loop(operations)
@@ -567,7 +489,7 @@ class SqlTransport:
         return Settled.STALE
 
     async def renew(self, batch: Sequence[Delivery], lease: timedelta) -> Sequence[Renewal]:
-        operations = self._open_operations()
+        operations = self._require_open()
         check_lease("lease", lease)
         length = ceil(lease / timedelta(milliseconds=1)) / 1000
         handles = [each.receipt for each in batch]
@@ -596,15 +518,6 @@ class SqlTransport:
             Renewal("renewed", until) if isinstance(each, DeliveryHandle) and each.seq in renewed else Renewal("lost")
             for each in handles
         ]
-
-
-_SUBSCRIBE_OPTIONS = {
-    "name": "",
-    "priority": "consumer priority",
-    "offset": "streams",
-    "arguments": "arguments of a consumer",
-}
-"""Options of `subscribe`, and the capability that each needs."""
 
 
 def _hold(

@@ -7,15 +7,14 @@ import logging
 import random
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
-from datetime import datetime
 from typing import Any, TypeVar
 
-from acemq._aio import supervise
 from acemq._sql.dialects import ErrorKind
 from acemq._sql.errors import error_text
-from acemq.errors import AcemqError, ClosedError, SecurityError
-from acemq.transport import NotConnected, Phase, TransportError
-from acemq.transports.base.events import TimedEvent
+from acemq.clock import SYSTEM
+from acemq.errors import AcemqError, SecurityError
+from acemq.transport import Phase, TransportError
+from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
 
 from .database import Database, Work
 
@@ -23,12 +22,6 @@ T = TypeVar("T")
 
 log = logging.getLogger("acemq.sql")
 
-FIRST_RECONNECT_SECONDS = 0.1
-"""Longest pause before the first attempt after a loss; random, so that a thousand clients do not reconnect at once."""
-STABLE_AFTER_SECONDS = 30.0
-"""A connection that has lasted this long counts as stable: its next loss is followed by a quick attempt again."""
-PERMANENT_FAILURE_PAUSE_SECONDS = (5.0, 30.0)
-"""Shortest and longest pause between attempts while their error is a lasting one, such as a wrong password."""
 PROBE_AFTER_SECONDS = 2.0
 """After this time without an answer, the database is probed."""
 PROBE_TIMEOUT_SECONDS = 5.0
@@ -40,7 +33,7 @@ MAX_TRIES = 5
 _LOG_AGAIN_SECONDS = 30.0
 
 
-class Reconnector:
+class Reconnector(BaseReconnector):
     def __init__(
         self,
         database: Database,
@@ -51,57 +44,31 @@ class Reconnector:
         probe: Callable[[], Coroutine[Any, Any, None]],
     ) -> None:
         """`on_reconnect` is awaited before a new connection is used. `probe` sends a small query."""
+        options = database.options
+        super().__init__(
+            database.address.endpoint,
+            clock=options.clock,
+            pause_clock=SYSTEM,
+            backoff=options.reconnect,
+            on_change=on_change,
+            failures=FailureLog(log),
+        )
         self.database = database
-        self.phase = Phase.NEW
-        self.generation = self.attempts = 0
-        self.last_error: str | None = None
-        self.last_error_at: datetime | None = None
-        self.is_permanent = False
-        self.since = database.options.clock.now()
+        self.since = options.clock.now()
+        """When the connection was last made or lost."""
         self.answered_at = 0.0
         """When the database last answered, by the event loop's clock."""
-        self._on_change, self._on_loss, self._on_reconnect, self._probe = on_change, on_loss, on_reconnect, probe
-        self._clock = database.options.clock
-        self._loop = asyncio.get_running_loop()
-        self._free_connections = asyncio.Semaphore(database.options.pool)
+        self._on_loss, self._on_reconnect, self._probe = on_loss, on_reconnect, probe
+        self._free_connections = asyncio.Semaphore(options.pool)
         self._probe_connection = asyncio.Semaphore(1)
         """Reserved for probes: work on all other connections may be waiting for a lock."""
-        self._connected = TimedEvent()
         self._lost = asyncio.Event()
-        self._supervisor: asyncio.Task[None] | None = None
-        self._unfinished: set[asyncio.Task[Any]] = set()
-        self._busy_logged_at = float("-inf")
-
-    @property
-    def is_connected(self) -> bool:
-        return self.phase is Phase.CONNECTED
-
-    async def open(self) -> None:
-        """Return once connected. Raises at once what waiting does not change, and tries everything else again until
-        cancelled."""
-        self._enter_phase(Phase.CONNECTING)
-        rounds = 0
-        while not await self._try_connect(keeps_trying=False):
-            await asyncio.sleep(self.database.options.reconnect.pause(rounds))
-            rounds += 1
-        self._on_connected()
-        self._start_supervising()
-
-    def open_at_once(self) -> None:
-        """Connect in the background, and try again after every kind of error."""
         self._lost.set()
-        self._enter_phase(Phase.CONNECTING)
-        self._start_supervising()
-
-    def _start_supervising(self) -> None:
-        self._supervisor = supervise(self._supervise, "acemq keeps the connection to a database")
+        self._busy_logged_at = float("-inf")
 
     async def close(self, within: float) -> None:
         self.phase = Phase.CLOSING
-        if self._supervisor is not None:
-            self._supervisor.cancel()
-            await asyncio.wait({self._supervisor})
-        self._connected.set()
+        await self._stop_reconnecting()
         if self._unfinished and within > 0:
             await asyncio.wait(self._unfinished, timeout=within)
         if self._unfinished:
@@ -111,18 +78,6 @@ class Reconnector:
                 task.cancel()
         await self.database.close()
         self.phase = Phase.CLOSED
-
-    async def wait_connected(self, until: float) -> None:
-        """Return once connected. Raises `NotConnected` at `until`, by the event loop's clock."""
-        while not self.is_connected:
-            if self.phase in (Phase.CLOSING, Phase.CLOSED):
-                raise ClosedError("the transport is closed")
-            self._connected.clear()
-            if not await self._connected.wait(until - self._loop.time()) and not self.is_connected:
-                where = self.database.address.endpoint
-                raise NotConnected(
-                    f"no connection to {where}: {self.last_error or 'no answer'}", hosts=(where,), last=self.last_error
-                )
 
     async def run(self, work: Work[T], *, within: float, autocommit: bool = False, read_only: bool = False) -> T:
         """Wait for the connection, run the work, and wait for its result. Raises a `TransportError`."""
@@ -141,28 +96,16 @@ class Reconnector:
     def run_background(self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> asyncio.Task[T]:
         return self.track(self._run_with_retries(work, autocommit, read_only, self._free_connections))
 
-    def track(self, coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
-        """Start a task that `close` waits for."""
-        task = asyncio.create_task(coroutine)
-        self._unfinished.add(task)
-        task.add_done_callback(self._finished)
-        return task
-
     def report_loss(self, why: str) -> None:
         """React to the loss of the connection."""
         if self.phase is not Phase.CONNECTED:
             return
         log.info("lost %s: %s; connecting again", self.database.address.endpoint, why)
-        self._record_error(why, permanent=False)
-        self._enter_phase(Phase.RECONNECTING)
+        self.since = self._clock.now()
+        self._connection_lost(why)
         self._lost.set()
         self.database.abort()
         self._on_loss()
-
-    def _finished(self, task: asyncio.Task[Any]) -> None:
-        self._unfinished.discard(task)
-        if not task.cancelled():
-            task.exception()  # mark it as read, in case its caller is gone
 
     async def _run_with_retries(self, work: Work[T], autocommit: bool, read_only: bool, room: asyncio.Semaphore) -> T:
         for number in range(MAX_TRIES):
@@ -184,39 +127,6 @@ class Reconnector:
             return done
         raise AssertionError
 
-    async def _supervise(self) -> None:
-        rounds, up_at = 0, self._loop.time()
-        while True:
-            await self._wait_for_loss()
-            await self.database.drop_idle()
-            if self._loop.time() - up_at >= STABLE_AFTER_SECONDS:
-                rounds = 0
-            pause = (
-                random.uniform(0, FIRST_RECONNECT_SECONDS)
-                if rounds == 0
-                else self.database.options.reconnect.pause(rounds - 1)
-            )
-            logged_at, failures = float("-inf"), 0
-            while True:
-                await asyncio.sleep(pause)
-                rounds += 1
-                if await self._try_connect(keeps_trying=True) and await self._restored():
-                    break
-                failures += 1
-                if self._loop.time() - logged_at >= _LOG_AGAIN_SECONDS:
-                    level = logging.ERROR if failures == 1 else logging.WARNING
-                    where = self.database.address.endpoint
-                    log.log(level, "cannot connect to %s, %d tries so far: %s", where, failures, self.last_error)
-                    logged_at = self._loop.time()
-                pause = (
-                    random.uniform(*PERMANENT_FAILURE_PAUSE_SECONDS)
-                    if self.is_permanent
-                    else self.database.options.reconnect.pause(rounds - 1)
-                )
-            up_at = self._loop.time()
-            log.info("connected to %s", self.database.address.endpoint)
-            self._on_connected()
-
     async def _wait_for_loss(self) -> None:
         """Return when the connection is lost. A database that has been silent for a while is probed."""
         while not self._lost.is_set():
@@ -229,17 +139,21 @@ class Reconnector:
             done, _ = await asyncio.wait({asking}, timeout=PROBE_TIMEOUT_SECONDS if self.database.can_hang else None)
             if not done:
                 self.report_loss(f"no answer within {PROBE_TIMEOUT_SECONDS:g} s")
+        await self.database.drop_idle()
 
-    async def _try_connect(self, *, keeps_trying: bool) -> bool:
+    async def _try_connect(self, deadline: float | None) -> bool:
         self.attempts += 1
         try:
             await self.database.connect()
         except (TransportError, SecurityError) as error:
-            self._record_error(str(error), permanent=isinstance(error, SecurityError) or not error.retryable)
-            self._on_change()
-            if self.is_permanent and not keeps_trying:
-                raise
+            self._attempt_failed(error, deadline)
             return False
+        if deadline is None:  # the caller of `open` prepares the first connection
+            if not await self._restored():
+                return False
+            log.info("connected to %s", self.name)
+        self._lost.clear()
+        self.since, self.answered_at = self._clock.now(), self._loop.time()
         return True
 
     async def _restored(self) -> bool:
@@ -247,29 +161,14 @@ class Reconnector:
             async with asyncio.timeout(PREPARE_TIMEOUT_SECONDS if self.database.can_hang else None):
                 await self._on_reconnect()
         except TransportError as error:
-            self._record_error(str(error), permanent=False)
+            self._record_error(str(error))
             return False
         except TimeoutError:
-            self._record_error(f"no answer within {PREPARE_TIMEOUT_SECONDS:g} s", permanent=False)
+            self._record_error(f"no answer within {PREPARE_TIMEOUT_SECONDS:g} s")
             self.database.abort()
             await self.database.drop_idle()
             return False
         return True
-
-    def _on_connected(self) -> None:
-        self._lost.clear()
-        self.attempts, self.is_permanent = 0, False
-        self.generation += 1
-        self.answered_at = self._loop.time()
-        self._enter_phase(Phase.CONNECTED)
-        self._connected.set()
-
-    def _record_error(self, text: str, *, permanent: bool) -> None:
-        self.last_error, self.last_error_at, self.is_permanent = text, self._clock.now(), permanent
-
-    def _enter_phase(self, phase: Phase) -> None:
-        self.phase, self.since = phase, self._clock.now()
-        self._on_change()
 
     def _log_busy(self, error: BaseException) -> None:
         if self._loop.time() - self._busy_logged_at >= _LOG_AGAIN_SECONDS:

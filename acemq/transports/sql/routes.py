@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Mapping
 from datetime import timedelta
-from typing import Any, cast
+from typing import cast
 
 import msgspec
 import sqlalchemy as sa
 
 from acemq._sql.statements import Statements, decode_text
-from acemq.topology import Binding, ExchangeKind, Queue, dead_letter_queue_of, matches
-
-_ROUTE_CACHE_SIZE = 4096
-"""Cached routing keys. Keys may hold ids, so the cache is emptied when it is full."""
+from acemq.topology import ExchangeKind, Queue, dead_letter_queue_of
+from acemq.transports.base.routing import TopologySnapshot
+from acemq.transports.base.topology import decode_queue
 
 _MICROSECOND = timedelta(microseconds=1)
 MAX_MICROSECONDS = 2**61
@@ -33,7 +32,7 @@ class QueueRow(msgspec.Struct, frozen=True):
     """Microseconds; 0 for none."""
 
 
-class RoutingTable:
+class RoutingTable(TopologySnapshot[QueueRow]):
     """Finds the queues for a message.
 
     `version` is `{epoch}:{number}`. The epoch is new after the tables were emptied.
@@ -48,40 +47,15 @@ class RoutingTable:
     ) -> None:
         """A binding is an exchange, a pattern and the id of a queue."""
         self.version = version
-        self.queues: Mapping[str, QueueRow] = queues or {}
-        self.exchanges: Mapping[str, ExchangeKind] = exchanges or {}
-        self.by_id = {row.id: row for row in self.queues.values()}
-        self._bound: dict[str, dict[str, list[QueueRow]]] = {}
-        """Queues by exchange and pattern."""
-        for exchange, pattern, queue in bindings:
-            if queue in self.by_id:
-                self._bound.setdefault(exchange, {}).setdefault(pattern, []).append(self.by_id[queue])
-        self._cache: dict[tuple[str, str], tuple[QueueRow, ...]] = {}
+        self.by_id = by_id = {row.id: row for row in (queues or {}).values()}
+        named = (
+            (exchange, pattern, by_id[queue].queue.name) for exchange, pattern, queue in bindings if queue in by_id
+        )
+        super().__init__(queues or {}, exchanges or {}, named)
 
     @property
     def epoch(self) -> str:
         return self.version.partition(":")[0]
-
-    def is_bound(self, binding: Binding) -> bool:
-        rows = self._bound.get(binding.exchange, {}).get(binding.key, ())
-        return any(row.queue.name == binding.queue for row in rows)
-
-    def queues_for(self, exchange: str, key: str) -> tuple[QueueRow, ...] | None:
-        """Return each queue once, even if several of its bindings match. `None`: there is no such exchange."""
-        if not exchange:
-            row = self.queues.get(key)
-            return () if row is None else (row,)
-        kind = self.exchanges.get(exchange)
-        if kind is None:
-            return None
-        known = self._cache.get((exchange, key))
-        if known is None:
-            if len(self._cache) >= _ROUTE_CACHE_SIZE:
-                self._cache.clear()
-            bound = self._bound.get(exchange, {})
-            found = {row.id: row for pattern in _MATCHING_PATTERNS[kind](bound, key) for row in bound.get(pattern, ())}
-            known = self._cache[exchange, key] = tuple(found.values())
-        return known
 
     def dead_letter_queue_of(self, queue: str) -> int | None:
         """Return the id of the dead-letter queue for expired messages of this queue. `None`: they are deleted."""
@@ -90,14 +64,6 @@ class RoutingTable:
             return None
         dead_letter_row = self.queues.get(dead_letter_queue_of(queue))
         return None if dead_letter_row is None else dead_letter_row.id
-
-
-_MATCHING_PATTERNS: dict[ExchangeKind, Callable[[Iterable[str], str], Iterable[str]]] = {
-    "direct": lambda patterns, key: (key,),
-    "topic": lambda patterns, key: (pattern for pattern in patterns if matches(pattern, key)),
-    "fanout": lambda patterns, key: patterns,
-}
-"""The patterns of an exchange that match a routing key."""
 
 
 def microseconds(length: timedelta) -> int:
@@ -139,33 +105,3 @@ def _queue_row(number: int, name: str, spec: str) -> QueueRow:
     queue = decode_queue(name, spec)
     levels = queue.priorities if isinstance(queue.priorities, int) else 0
     return QueueRow(number, queue, levels, 0 if queue.ttl is None else microseconds(queue.ttl))
-
-
-# The options of a queue, in one column: only those that differ from the default
-
-
-_OPTIONS = ("type", "durable", "exclusive", "auto_delete", "dead_letter", "max_length", "priorities", "ordered")
-_DURATION_OPTIONS = ("ttl", "lease")
-OPTIONS = (*_OPTIONS, *_DURATION_OPTIONS)
-_DEFAULT_QUEUE = Queue("")
-
-
-def encode_queue(queue: Queue) -> str:
-    options: dict[str, Any] = {
-        option: getattr(queue, option)
-        for option in _OPTIONS
-        if getattr(queue, option) != getattr(_DEFAULT_QUEUE, option)
-    }
-    for option in _DURATION_OPTIONS:
-        length: timedelta | None = getattr(queue, option)
-        if length is not None:
-            options[option] = length // timedelta(microseconds=1)
-    return msgspec.json.encode(options).decode()
-
-
-def decode_queue(name: str, spec: str) -> Queue:
-    options: dict[str, Any] = msgspec.json.decode(spec)
-    for option in _DURATION_OPTIONS:
-        if option in options:
-            options[option] = timedelta(microseconds=options[option])
-    return Queue(name, **{option: value for option, value in options.items() if option in OPTIONS})

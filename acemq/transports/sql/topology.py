@@ -2,22 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
 from datetime import timedelta
 from random import randrange
-from typing import Literal
 
 import msgspec
 import sqlalchemy as sa
-from msgspec.structs import replace
 
 from acemq._sql.statements import Statements, decode_text
 from acemq.envelope import new_id
-from acemq.errors import CapabilityError
-from acemq.topology import Finding, Queue, Topology, check_drift, dead_letter_topology
-from acemq.transport import AccessDenied, ApplyMode, Capabilities, ExchangeMissing, QueueMissing
+from acemq.topology import Finding, Queue, Topology, check_drift
+from acemq.transport import AccessDenied, ApplyMode, Capabilities
+from acemq.transports.base.topology import as_created, check_bindings, encode_queue, find_differences, is_private
 
-from .routes import OPTIONS, QueueRow, RoutingTable, encode_queue, load_routes, topology_version
+from .routes import QueueRow, RoutingTable, load_routes, topology_version
 
 OWNER_LEASE = timedelta(seconds=60)
 """How long a private queue stays after its owner has stopped renewing it."""
@@ -38,22 +36,6 @@ class TopologyContext:
         self.statements, self.capabilities, self.instance_id = statements, capabilities, instance_id
 
 
-def with_dead_letter_queues(topology: Topology) -> Topology:
-    """Add the queues that `dead_letter=True` stands for."""
-    for queue in topology.queues:
-        if queue.dead_letter:
-            topology |= dead_letter_topology(queue.name, exchanges=False)
-    return topology
-
-
-def check(topology: Topology, capabilities: Capabilities) -> None:
-    """Refuse options that this transport lacks, before any I/O."""
-    capabilities.check(topology)
-    for queue in topology.queues:
-        if queue.native.get("sql"):
-            raise CapabilityError("sql", "native arguments", f"native={{'sql': …}} of queue {queue.name!r}")
-
-
 def apply(
     connection: sa.Connection,
     now: int,
@@ -69,13 +51,17 @@ def apply(
     if creating:
         connection.execute(statements["lock_topology"])
     routes = load_routes(connection, statements, known)
-    findings = list(_find_differences(connection, context, routes, topology, now))
+    for queue in topology.queues:
+        row = routes.queues.get(queue.name)
+        if row is not None and row.queue.exclusive:
+            check_owner(connection, context, row, now)
+    findings = list(find_differences(topology, routes))
     if mode is ApplyMode.REPORT:
         return findings, routes
     check_drift(findings, nor_missing=mode is ApplyMode.VERIFY)
     if not creating:
         return findings, routes
-    _check_bindings(routes, topology)
+    check_bindings(topology, routes.queues, routes.exchanges)
     # Without an epoch, the tables are being restored one by one from an early backup: these will be replaced, too.
     if all(finding.verdict == "present" for finding in findings) and (routes.epoch or not findings):
         _register_owner(connection, context, routes, topology, clock)
@@ -97,7 +83,7 @@ def apply(
     _change_version(connection, context)
     routes = load_routes(connection, statements)
     _register_owner(connection, context, routes, topology, clock)
-    return [replace(each, verdict="created") if each.verdict == "missing" else each for each in findings], routes
+    return as_created(findings), routes
 
 
 def _add_queue(connection: sa.Connection, statements: Statements, queue: Queue) -> None:
@@ -121,64 +107,6 @@ def _change_version(connection: sa.Connection, context: TopologyContext) -> None
     # again.
     value = f"{epoch or new_id()[:8]}:{int(number or 0) + randrange(1, 2**32)}"
     connection.execute(context.statements["set_topology"], {"value": value})
-
-
-def _find_differences(
-    connection: sa.Connection, context: TopologyContext, routes: RoutingTable, topology: Topology, now: int
-) -> Iterator[Finding]:
-    for exchange in topology.exchanges:
-        kind = routes.exchanges.get(exchange.name)
-        found: dict[str, object] | None = None if kind is None else {"kind": kind}
-        yield from _compare("exchange", exchange.name, {"kind": exchange.kind}, found)
-    for queue in topology.queues:
-        row = routes.queues.get(queue.name)
-        if row is not None and row.queue.exclusive:
-            check_owner(connection, context, row, now)
-        found_queue = None if row is None else _comparable_options(row.queue)
-        yield from _compare("queue", queue.name, _comparable_options(queue), found_queue)
-    for binding in topology.bindings:
-        yield Finding(
-            verdict="present" if routes.is_bound(binding) else "missing",
-            kind="binding",
-            name=f"{binding.queue} <- {binding.exchange} on {binding.key!r}",
-        )
-
-
-def _comparable_options(queue: Queue) -> dict[str, object]:
-    # Every queue here keeps its order. So a queue that was made before `ordered` was asked for is the same queue.
-    return {option: getattr(queue, option) for option in OPTIONS if option != "ordered"}
-
-
-def _compare(
-    kind: Literal["queue", "exchange"], name: str, wanted: dict[str, object], found: dict[str, object] | None
-) -> Iterator[Finding]:
-    if found is None:
-        yield Finding(verdict="missing", kind=kind, name=name)
-        return
-    differing = [argument for argument in wanted if wanted[argument] != found.get(argument)]
-    for argument in differing:
-        yield Finding(
-            verdict="drift",
-            kind=kind,
-            name=name,
-            argument=argument,
-            wanted=wanted[argument],
-            found=found.get(argument),
-        )
-    if not differing:
-        yield Finding(verdict="present", kind=kind, name=name)
-
-
-def _check_bindings(routes: RoutingTable, topology: Topology) -> None:
-    queues = routes.queues.keys() | {queue.name for queue in topology.queues}
-    exchanges = routes.exchanges.keys() | {exchange.name for exchange in topology.exchanges}
-    for binding in topology.bindings:
-        if binding.queue not in queues:
-            raise QueueMissing(f"binding to {binding.exchange!r}: there is no queue {binding.queue!r}; declare it too")
-        if binding.exchange not in exchanges:
-            raise ExchangeMissing(
-                f"binding of {binding.queue!r}: there is no exchange {binding.exchange!r}; declare it too"
-            )
 
 
 # Markers. They show whether a transport's declarations are part of the database's history
@@ -220,10 +148,6 @@ def remove_old_markers(connection: sa.Connection, now: int, context: TopologyCon
 
 
 # Private queues, deleted with the last transport that declared them
-
-
-def is_private(queue: Queue) -> bool:
-    return queue.exclusive or queue.auto_delete
 
 
 def _register_owner(

@@ -20,10 +20,10 @@ from acemq._sql.server import ServerInfo, check_mysql_server
 from acemq._sql.statements import Statements, TableNames
 from acemq.topology import Queue
 from acemq.transport import ServerTooOld
+from acemq.transports.base.topology import decode_queue, encode_queue
 from acemq.transports.registry import transport_for
 from acemq.transports.sql import schema, transport
 from acemq.transports.sql.database import check_flavour
-from acemq.transports.sql.routes import decode_queue, encode_queue
 
 PG = "postgresql://user:secret@host/db"
 

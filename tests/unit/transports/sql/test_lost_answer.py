@@ -27,7 +27,7 @@ async def test_within_its_lease_what_is_gone_was_settled_by_us_and_after_it_nobo
     message = Outgoing(exchange="", routing_key="q", body=b"x", headers={}, message_id="1", content_type=None)
     await port.publish([message], within=SOON)
     (delivery,) = await port.pull("q", most=1, wait=timedelta(0))
-    start, answers = port._operations.reconnector.run_now, 0
+    start, answers = port._parts.reconnector.run_now, 0
 
     async def lossy(*work: Any, **how: Any) -> Any:
         nonlocal answers
@@ -36,7 +36,7 @@ async def test_within_its_lease_what_is_gone_was_settled_by_us_and_after_it_nobo
             raise NotConnected("the answer was lost")
         return done
 
-    monkeypatch.setattr(port._operations.reconnector, "run_now", lossy)
+    monkeypatch.setattr(port._parts.reconnector, "run_now", lossy)
     await clock.advance(timedelta(seconds=later))
     assert await port.settle([Settlement(delivery, Verb.ACCEPT)]) == [answer]
     assert (await port.depth("q")).held == 0
