@@ -41,8 +41,8 @@ from acemq import (
     WhenBlocked,
 )
 from acemq.connection import runtime_of
+from acemq.transports.base import reconnecting
 from acemq.transports.memory import MemoryBroker
-from acemq.transports.rabbitmq import reconnector
 from tests.crash.conftest import remove
 from tests.proxy import Proxy
 from tests.secret import PASSWORD, assert_unprinted
@@ -163,8 +163,8 @@ async def test_refused_credentials_end_the_opening_at_once_and_are_shown_nowhere
 async def test_credentials_refused_at_a_reconnect_are_tried_again_and_the_state_says_that_waiting_does_not_help(
     rabbitmq: RabbitMQ, user: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    assert reconnector.PERMANENT_FAILURE_PAUSE_SECONDS == (5.0, 30.0)
-    monkeypatch.setattr(reconnector, "PERMANENT_FAILURE_PAUSE_SECONDS", (0.05, 0.1))
+    assert reconnecting.PERMANENT_FAILURE_PAUSE_SECONDS == (5.0, 30.0)
+    monkeypatch.setattr(reconnecting, "PERMANENT_FAILURE_PAUSE_SECONDS", (0.05, 0.1))
     password = "pa55-one"
     url = f"amqp://127.0.0.1:{rabbitmq.port}"
     async with acemq.connect(url, credentials=lambda: Credentials(user, password), reconnect=QUICK) as mq:
@@ -752,12 +752,12 @@ async def test_what_is_lost_again_within_thirty_seconds_is_dialled_after_longer_
         proxy.cut()
         await until(lambda: mq.state.phase == "connected" and mq.state.generation == generation + 1)
 
-    assert reconnector.STABLE_AFTER_SECONDS == 30
+    assert reconnecting.STABLE_AFTER_SECONDS == 30
     async with acemq.connect(proxied, reconnect=Noting()) as mq:
         for _ in range(3):
             await cut(mq)
         assert sorted(asked) == [0, 0, 1, 1], "by each of the two links; the first loss is dialled at once"
-        monkeypatch.setattr(reconnector, "STABLE_AFTER_SECONDS", 0.0)
+        monkeypatch.setattr(reconnecting, "STABLE_AFTER_SECONDS", 0.0)
         await cut(mq)
         assert len(asked) == 4, "one that has lasted begins anew"
 

@@ -421,7 +421,7 @@ async def test_a_right_that_is_being_given_up_is_nobody_else_s_yet(
     broker, queue = await open_transport(), await declare()
     assert isinstance(broker, RabbitMQTransport)
     assert broker._parts is not None
-    connection, topology = await broker._parts.reconnectors[-1].wait_connected(), broker._parts.topology
+    connection, topology = await broker._parts.reconnectors[-1].wait_for_connection(), broker._parts.topology
     locks = dict[str, ExclusiveLock]()
     first, second, third = (ExclusiveLock(queue, locks, topology) for _ in range(3))
     assert await first.acquire(connection)
@@ -444,8 +444,8 @@ async def test_a_lock_whose_declaration_was_answered_too_late_is_released(open_t
     with monkeypatch.context() as patch:
         patch.setattr(methods, "declare", too_late)
         with pytest.raises(TimedOut):
-            await first.acquire(await parts.reconnectors[-1].wait_connected())
-    connection = await others.reconnectors[-1].wait_connected()
+            await first.acquire(await parts.reconnectors[-1].wait_for_connection())
+    connection = await others.reconnectors[-1].wait_for_connection()
     assert not await second.acquire(connection)
     await first.release()
     assert await second.acquire(connection)

@@ -94,7 +94,8 @@ class _Follower(Reconnector):
     async def _try_hosts(self, deadline: float | None = None) -> AmqpConnection:
         self.attempts += 1
         if self.last_error is None:
-            self._failed(f"{self.endpoint}: the program's connection is not open", is_permanent=False)
+            self._record_error(f"{self.endpoint}: the program's connection is not open")
+            self._on_change()
         while True:
             driver = await self._owner.opened()
             connection = _BorrowedConnection(driver, self.address, self.endpoint, self._blocked_changed)

@@ -16,9 +16,9 @@ from typing import Any, TypeVar
 
 from msgspec.structs import replace
 
-from acemq._aio import OwnLoop, run_to_end, supervise
+from acemq._aio import OwnLoop, supervise
 from acemq.clock import Clock, check_duration
-from acemq.errors import CapabilityError, ClosedError, ConfigurationError
+from acemq.errors import CapabilityError, ConfigurationError
 from acemq.retry import Backoff
 from acemq.security import is_loopback
 from acemq.topology import Topology
@@ -39,8 +39,9 @@ from acemq.transport import (
     Sink,
     TransportError,
     TransportState,
-    WrongLoop,
 )
+from acemq.transports.base.arguments import check_mode
+from acemq.transports.base.life_cycle import LifeCycle
 from acemq.transports.base.reconnecting import FailureLog
 
 from . import capabilities, unacked
@@ -103,17 +104,13 @@ class _OpenTransport:
                 await asyncio.gather(*(subscription.stop() for subscription in self.subscriptions))
                 await self.publisher.wait_until_idle()
         unsaved = [subscription.close() for subscription in self.subscriptions if subscription.may_lose_settlements]
-        closing = [self.reconnectors[-1].run_background(close) for close in (*unsaved, *self.pullers.pending_closes())]
+        closing = [self.reconnectors[-1].track(close) for close in (*unsaved, *self.pullers.pending_closes())]
         if closing:
             await asyncio.wait(closing, timeout=max(deadline - self.loop.time(), 0.5))
         await self.disconnect(0.5)
 
-    async def abandon(self, opening: asyncio.Task[None]) -> None:
+    async def abandon(self) -> None:
         """Clean up after an `open` that has failed or was cancelled."""
-        opening.cancel()
-        await asyncio.wait({opening})
-        if not opening.cancelled():
-            opening.exception()
         await self.disconnect(0)
 
     async def disconnect(self, within: float) -> None:
@@ -128,7 +125,7 @@ class _OpenTransport:
         self.authenticator.close()
 
 
-class RabbitMQTransport:
+class RabbitMQTransport(LifeCycle[_OpenTransport]):
     """A `Transport` on RabbitMQ."""
 
     def __init__(
@@ -142,18 +139,13 @@ class RabbitMQTransport:
         on_change: Callable[[TransportState], None] | None,
         connections: int,
     ) -> None:
-        self._address, self._name, self._clock, self._reconnect = address, name, clock, reconnect
-        self._authenticator = authenticator
-        self._on_change, self._connections = on_change, connections
+        super().__init__(name, clock, on_change, log)
+        self._address, self._authenticator = address, authenticator
+        self._reconnect, self._connections = reconnect, connections
         self._capabilities = capabilities.SHARED_CONNECTION if connections == 1 else capabilities.SEPARATE_CONNECTIONS
         if authenticator.tls is not None and not authenticator.tls.is_verified:
             notes = (*self._capabilities.notes, f"The broker's certificate is not checked: {authenticator.tls!r}.")
             self._capabilities = replace(self._capabilities, notes=notes)
-        self._parts: _OpenTransport | None = None
-        self._opening: asyncio.Task[None] | None = None
-        self._closing: asyncio.Task[None] | None = None
-        self._phase = Phase.NEW
-        self._since = clock.now()
         self._generation = 0
         self._subscription_numbers = count(1)
 
@@ -197,68 +189,24 @@ class RabbitMQTransport:
         phases = (
             {reconnector.phase for reconnector in self._parts.reconnectors} if self._parts is not None else set[Phase]()
         )
-        if self._phase in (Phase.CONNECTING, Phase.CONNECTED, Phase.RECONNECTING):
-            if phases == {Phase.CONNECTED}:
-                if self._phase is not Phase.CONNECTED:
-                    self._generation += 1
-                self._set_phase(Phase.CONNECTED)
-                return
-            if self._phase is Phase.CONNECTED:
-                self._set_phase(Phase.RECONNECTING)
-                return
-        self._report_state()
-
-    def _set_phase(self, phase: Phase) -> None:
-        if phase is not self._phase:
-            self._phase, self._since = phase, self._clock.now()
-        self._report_state()
-
-    def _report_state(self) -> None:
-        if self._on_change is not None:
-            try:
-                self._on_change(self.state)
-            except Exception:
-                log.exception("on_change has failed")
+        if self._is_open and phases == {Phase.CONNECTED}:
+            if self._phase is not Phase.CONNECTED:
+                self._generation += 1
+            self._enter_phase(Phase.CONNECTED)
+        else:
+            self._enter_phase(Phase.RECONNECTING if self._phase is Phase.CONNECTED else self._phase)
 
     # Opening and closing
 
-    async def open(self, *, within: timedelta) -> None:
-        limit = check_duration("within", within).total_seconds()
-        parts = self._start()
-        self._opening = opening = asyncio.create_task(parts.open(limit))
-        try:
-            await asyncio.wait({opening}, timeout=limit)
-            if opening.cancelled():
-                raise ClosedError(f"{self._name} was closed while it was opening")
-            if not opening.done():
-                last = next(
-                    (reconnector.last_error for reconnector in parts.reconnectors if reconnector.last_error),
-                    "no answer",
-                )
-                hosts = list(map(self._address.endpoint, self._address.hosts))
-                where = f"no broker reached at {', '.join(hosts)} within {limit:g} s. Is it running there?"
-                raise NotConnected(f"{where} Last: {last}", hosts=hosts, last=last)
-            opening.result()
-        except BaseException:
-            if self._closing is None:  # otherwise `close` cleans up
-                await run_to_end(parts.abandon(opening))
-                self._parts = None
-                self._set_phase(Phase.NEW)
-            raise
-
-    async def open_at_once(self) -> None:
-        self._start().open_at_once()
-
-    def _start(self) -> _OpenTransport:
-        if self._phase not in (Phase.NEW, Phase.CLOSED):
-            raise ClosedError(f"{self._name} is open already")
-        self._opening = None
-        self._parts = parts = _OpenTransport(
-            self._make_reconnectors(self._connections_changed), self._authenticator, self._clock
-        )
+    def _make_parts(self) -> _OpenTransport:
         self._warn_if_insecure()
-        self._set_phase(Phase.CONNECTING)
-        return parts
+        return _OpenTransport(self._make_reconnectors(self._connections_changed), self._authenticator, self._clock)
+
+    def _not_reached(self, parts: _OpenTransport, seconds: float) -> NotConnected:
+        last = next((each.last_error for each in parts.reconnectors if each.last_error), "no answer")
+        hosts = list(map(self._address.endpoint, self._address.hosts))
+        where = f"no broker reached at {', '.join(hosts)} within {seconds:g} s. Is it running there?"
+        return NotConnected(f"{where} Last: {last}", hosts=hosts, last=last)
 
     def _make_reconnectors(self, changed: Callable[[], None]) -> Sequence[Reconnector]:
         """Make a reconnector for each connection. The first publishes, the last consumes."""
@@ -282,44 +230,14 @@ class RabbitMQTransport:
             log.warning("%s: the broker's certificate is not checked: %r", self._name, self._authenticator.tls)
 
     async def close(self, grace: timedelta = timedelta(seconds=20)) -> None:
-        if self._closing is None:
-            if self._parts is None:
-                self._set_phase(Phase.CLOSED)
-                return
-            self._check_loop(self._parts)
-            self._set_phase(Phase.CLOSING)
-            self._closing = asyncio.create_task(self._close(self._parts, grace.total_seconds()))
-        # All callers wait for the same task; a cancelled one does not stop it.
-        await asyncio.shield(self._closing)
-
-    async def _close(self, parts: _OpenTransport, grace: float) -> None:
-        try:
-            if self._opening is not None and not self._opening.done():
-                self._opening.cancel()
-                await asyncio.wait({self._opening})
-                grace = 0
-            await parts.close(grace)
-        finally:
-            self._parts = self._closing = None
-            self._set_phase(Phase.CLOSED)
-
-    def _require_open(self) -> _OpenTransport:
-        parts = self._parts
-        if parts is None or self._phase in (Phase.CLOSING, Phase.CLOSED):
-            raise ClosedError(f"{self._name} is {'closed' if self._phase is not Phase.NEW else 'not open yet'}")
-        self._check_loop(parts)
-        return parts
-
-    def _check_loop(self, parts: _OpenTransport) -> None:
-        if not parts.own_loop.is_current():
-            raise WrongLoop(f"{self._name} belongs to the event loop that opened it; open one per loop")
+        """Close with a longer default `grace` than other transports have."""
+        await super().close(grace)
 
     # Methods of the port
 
     async def apply(self, topology: Topology, mode: ApplyMode) -> Sequence[Finding]:
         parts = self._require_open()
-        if not isinstance(mode, ApplyMode):  # pyright: ignore[reportUnnecessaryIsInstance]
-            raise ConfigurationError(f"mode={mode!r} must be one of ApplyMode")
+        check_mode(mode)
         findings = await parts.run_shielded(parts.topology.apply(topology, mode))
         created = {finding.name for finding in findings if finding.verdict == "created" and finding.kind == "queue"}
         for subscription in parts.subscriptions:

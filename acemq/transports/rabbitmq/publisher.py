@@ -221,7 +221,7 @@ class AmqpPublisher:
     async def run(self) -> None:
         """Keep a channel open until cancelled."""
         while True:
-            connection = await self._reconnector.wait_connected()
+            connection = await self._reconnector.wait_for_connection()
             channel = _PublishChannel(connection, self._clock)
             try:
                 async with asyncio.timeout(ANSWER_TIMEOUT_SECONDS):
@@ -336,7 +336,7 @@ class AmqpPublisher:
 
     async def _open_separate_channel(self) -> _PublishChannel:
         if self._separate_channel is None or self._separate_channel.close_reason is not None:
-            channel = _PublishChannel(await self._reconnector.wait_connected(), self._clock)
+            channel = _PublishChannel(await self._reconnector.wait_for_connection(), self._clock)
             await channel.open(self._recent_refusals)
             self._separate_channel = channel
         return self._separate_channel
@@ -360,9 +360,7 @@ class AmqpPublisher:
     def _check_exchange_once(self, channel: _PublishChannel, name: str) -> asyncio.Task[AcemqError | None]:
         # A separate task: several calls may wait for the answer, and a cancelled one must not take it from the others.
         if name not in self._exchange_checks:
-            self._exchange_checks[name] = self._reconnector.run_background(
-                self._exchange_error(channel.connection, name)
-            )
+            self._exchange_checks[name] = self._reconnector.track(self._exchange_error(channel.connection, name))
             self._exchange_checks[name].add_done_callback(lambda _: self._exchange_checks.pop(name, None))
         return self._exchange_checks[name]
 

@@ -49,7 +49,7 @@ class PullerPool:
         """Close the channels that were idle for the longest time."""
         idle = [queue for queue, puller in self._by_queue.items() if puller.is_idle and queue != but]
         for queue in idle[: len(self._by_queue) - _MAX_IDLE_CHANNELS]:
-            self._reconnector.run_background(self._by_queue.pop(queue).close())
+            self._reconnector.track(self._by_queue.pop(queue).close())
 
 
 class _QueuePuller:
@@ -139,14 +139,14 @@ class _QueuePuller:
             return self._channel
         try:
             async with asyncio.timeout_at(max(deadline, asyncio.get_running_loop().time() + 0.01)):
-                connection = await self._reconnector.wait_connected()
+                connection = await self._reconnector.wait_for_connection()
         except TimeoutError:
             raise NotConnected(
                 f"no connection to pull from {self._queue!r} on: {self._reconnector.last_error}"
             ) from None
         if self._opening is None:
             # A separate task: a cancelled pull must not take the channel from another that waits for it.
-            self._opening = self._reconnector.run_background(self._open(connection))
+            self._opening = self._reconnector.track(self._open(connection))
             self._opening.add_done_callback(self._opened)
         return await asyncio.shield(self._opening)
 
@@ -172,7 +172,7 @@ class _QueuePuller:
         closed."""
         if self._channel is None or not self._channel.is_idle:
             return False
-        self._closing, self._channel = self._reconnector.run_background(_close(self._channel)), None
+        self._closing, self._channel = self._reconnector.track(_close(self._channel)), None
         return True
 
     async def close(self) -> None:

@@ -156,7 +156,7 @@ class Subscription:
         if self._reopening is None and self._target <= _Target.PAUSE:
             self._target, self._resumes_by_itself = _Target.PAUSE, True
             self._set_phase(SubscriptionPhase.PAUSED, soon=True)
-            self._reopening = self._reconnector.run_background(self._reopen())
+            self._reopening = self._reconnector.track(self._reopen())
         if self._reopening is not None:
             await asyncio.shield(self._reopening)
 
@@ -252,7 +252,7 @@ class Subscription:
         try:
             try:
                 async with asyncio.timeout(within):
-                    connection = await self._reconnector.wait_connected()
+                    connection = await self._reconnector.wait_for_connection()
             except TimeoutError:
                 raise NotConnected(
                     f"no connection to subscribe to {self.queue!r} on: {self._reconnector.last_error}"
@@ -268,7 +268,7 @@ class Subscription:
         except BaseException:
             self.forget()
             if self._lock is not None:
-                self._reconnector.run_background(self._release(self._lock))
+                self._reconnector.track(self._release(self._lock))
             raise
         self._supervisor = supervise(self._run, f"acemq keeps the subscription {self.name}")
 
@@ -281,7 +281,7 @@ class Subscription:
 
     def abandon(self) -> None:
         """Close it in the background, because the caller of `subscribe` was cancelled."""
-        self._reconnector.run_background(self.close())
+        self._reconnector.track(self.close())
 
     async def _register(self, connection: AmqpConnection, *, gap: bool = False) -> None:
         channel = self._channel
@@ -326,7 +326,7 @@ class Subscription:
             if self.requeues_arrivals or self._reopening is not None or is_served:
                 await self._changed.wait()
                 continue
-            connection = await self._reconnector.wait_connected()
+            connection = await self._reconnector.wait_for_connection()
             if not await self._may_register(connection):
                 continue
             pause = self._next_try_at - self._clock.monotonic()

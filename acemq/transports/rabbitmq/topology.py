@@ -134,7 +134,7 @@ class DeclaredTopology:
     async def _restore_on(self, connection: AmqpConnection) -> None:
         if self._restored_on is not connection:
             self._restored_on = connection
-            self._restoring = self._reconnector.run_background(self._declare_again(connection, self._applied.values()))
+            self._restoring = self._reconnector.track(self._declare_again(connection, self._applied.values()))
         if self._restoring is not None:
             await asyncio.wait({self._restoring})
 
@@ -233,7 +233,7 @@ class DeclaredTopology:
             # There is no such option for quorum queues: RabbitMQ would close the whole connection with 540. So count
             # first; messages that arrive in between are deleted with the queue.
             async with self._broker_calls():
-                connection, is_quorum = await self._reconnector.wait_connected(), self.counts_deliveries(name)
+                connection, is_quorum = await self._reconnector.wait_for_connection(), self.counts_deliveries(name)
                 if (await count_reliably(connection, name, is_quorum=is_quorum)).ready:
                     return False
         try:
@@ -269,7 +269,7 @@ class DeclaredTopology:
     async def _broker_calls(self) -> AsyncGenerator[_BrokerCalls]:
         try:
             async with asyncio.timeout(ANSWER_TIMEOUT_SECONDS) as limit:
-                connection = await self._reconnector.wait_connected()
+                connection = await self._reconnector.wait_for_connection()
                 async with _BrokerCalls(connection) as broker:
                     broker.on_answer = lambda: limit.reschedule(
                         asyncio.get_running_loop().time() + ANSWER_TIMEOUT_SECONDS
