@@ -7,6 +7,7 @@ from tests.crash.process import Workers
 from tests.jobs import test_deploys as deploys
 from tests.jobs import test_failures as failures
 from tests.jobs import test_killed as killed
+from tests.jobs import test_killed_steps_and_rates as steps_and_rates
 from tests.jobs import test_many_workers as many
 from tests.jobs import test_outages as outages
 from tests.jobs import test_surroundings as surroundings
@@ -15,9 +16,12 @@ from tests.jobs.schedules import test_processes as ticking
 from tests.jobs.schedules.fleet import Fleet
 from tests.jobs.schedules.program import Plan
 
+full_scale = pytest.mark.skipif(not ticking.IS_FULL, reason="takes long; set ACEMQ_FULL_SCALE=1")
 
-def cases(*quick, slow=()):
+
+def cases(*quick, slow=(), long=()):
     rarely = [pytest.param(each, marks=pytest.mark.slow) for each in slow]
+    rarely += [pytest.param(each, marks=[pytest.mark.slow, full_scale]) for each in long]
     return pytest.mark.parametrize("case", [*quick, *rarely])
 
 
@@ -51,15 +55,11 @@ def spawn(redis_url, workers):
         outages.test_lost_responses_neither_strand_a_job_nor_run_it_twice,
         outages.test_a_drain_does_not_wait_for_a_store_that_does_not_respond,
         surroundings.test_a_host_with_a_wrong_clock_starts_nothing_early_and_takes_no_live_job,
-        *(
-            [
-                killed.test_a_job_that_kills_its_workers_returns_ever_later_until_it_is_exhausted,
-                many.test_the_result_of_a_cancel_at_any_moment_agrees_with_the_end_of_the_job,
-                many.test_a_cap_holds_across_processes_and_is_whole_again_after_kills,
-            ]
-            if ticking.IS_FULL
-            else []
-        ),
+    ],
+    long=[
+        killed.test_a_job_that_kills_its_workers_returns_ever_later_until_it_is_exhausted,
+        many.test_the_result_of_a_cancel_at_any_moment_agrees_with_the_end_of_the_job,
+        many.test_a_cap_holds_across_processes_and_is_whole_again_after_kills,
     ],
 )
 async def test_with_workers(case, cluster):
@@ -89,6 +89,18 @@ async def test_killed_around_a_tick(fleet, spawn, workers):
 
 
 @pytest.mark.slow
+async def test_recorded_steps_with_kills(redis_url, workers):
+    await steps_and_rates.test_five_steps_killed_at_each_point_repeat_no_finished_step(redis_url, workers, "async")
+
+
+@pytest.mark.slow
+@full_scale
+async def test_a_rate_limit_with_kills(redis_url, workers):
+    await steps_and_rates.test_no_second_has_101_starts_while_eight_workers_are_killed(redis_url, workers)
+
+
+@pytest.mark.slow
+@full_scale
 async def test_ticks_with_wrong_clocks_and_kills(fleet, spawn):
     await ticking.test_jc57_five_processes_with_wrong_clocks_and_two_kills_make_one_job_for_each_occurrence(
         fleet, spawn

@@ -244,3 +244,11 @@ async def test_a_filter_without_an_index_reads_past_many_other_jobs(bench):
     second = await bench.store.page(Place.ACTIVE, match, first.next, 3)
     assert ([job.id for job in (*first.rows, *second.rows)], second.next) == (wanted[::-1], None)
     assert (await bench.store.count(Place.ACTIVE, match, 100)).value == 6
+
+
+async def test_recorded_steps_are_read_in_parts(bench):
+    await bench.add()
+    job, steps = await bench.run_one(), {f"é{number}": EncodedResult(str(number), "text") for number in range(450)}
+    for name, result in reversed(steps.items()):
+        await bench.store.record_step(job, name, result)
+    assert await bench.store.steps(job.id) == steps

@@ -231,9 +231,6 @@ function Job.delete(job, place)
     Attempts:put(id .. ':' .. fence, nil)
   end
   if job.has_steps then
-    for _, name in ipairs(index['steps:' .. id]:all()) do
-      RecordedSteps:put(id .. ':' .. name, nil)
-    end
     index['steps:' .. id]:delete()
   end
   Order.deleted(job)

@@ -16,7 +16,6 @@ local Dependencies = Records.of('after')
 local Followups = Records.of('followup') -- how far the dependants know the job's state
 local Results = Records.of('result')
 local Attempts = Records.of('attempt') -- {job}:{fence}
-local RecordedSteps = Records.of('step') -- {job}:{name}
 
 -- By name.
 local Queues = Records.of('queue', {
@@ -50,7 +49,8 @@ local Audit = Records.of('audit')
 -- dependants:{id}, unmet:{id}, failed:{id} {id}
 -- followups                                {id}
 -- starts:{rate}                            {time}{serial}
--- steps:{id}, scopes:{schedule}            {name}
+-- steps:{id}                               {name}\0{result}            one key, so that it is quick to delete
+-- scopes:{schedule}                        {scope}
 -- queues, breakers, rates, schedules       {name}
 -- live-workers                             {expiry}{id}
 -- occurrences:{schedule}, audits:{target}  {time}{id}

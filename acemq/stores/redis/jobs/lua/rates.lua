@@ -24,20 +24,11 @@ function Window:next_start()
   return (back == 0 and now or time_of(self.starts:slice(-back, -back)[1])) + self.rate.per
 end
 
-local function forget_old_starts(key, period, most)
-  local starts = index['starts:' .. key]
-  local old = starts:up_to(now - period, most)
-  for _, entry in ipairs(old) do
-    starts:remove(entry)
-  end
-  return #old
-end
-
 function Window:count_start()
   local record = Rates:edit(self.key)
   if self.added == 0 then
     index.rates:add(self.key)
-    forget_old_starts(self.key, self.rate.per, MAX_OLD_STARTS_PER_STEP)
+    self.starts:pop_until(now - self.rate.per, MAX_OLD_STARTS_PER_STEP)
   end
   record.serial, record.per = record.serial + 1, self.rate.per
   self.starts:add(stamp[now] .. record.serial)

@@ -83,8 +83,9 @@ function steps.results(request)
 end
 
 function steps.recorded_steps(request)
-  return map(index['steps:' .. request.id]:after(request.after, request.most), function(name)
-    return { name, RecordedSteps:get(request.id .. ':' .. name) }
+  return map(index['steps:' .. request.id]:after(request.after .. '\1', request.most), function(entry)
+    local name, result = string.match(entry, '^(%Z*)%z(.*)')
+    return { name, unpack_record(result) }
   end)
 end
 

@@ -22,10 +22,10 @@ local function recover_job(job)
 end
 
 function steps.recover(request)
-  local ends = map(Jobs:get_all(map(index.leases:up_to(now - 1, request.most), id_in_lease)), recover_job)
+  local ends = map(Jobs:get_all(map(index.leases:pop_until(now - 1, request.most), id_in_lease)), recover_job)
   for _, schedule in ipairs(index.bound:all()) do
     local jobs, timeout = index['bound:' .. schedule], (Schedules:get(schedule) or request).node_timeout
-    for _, job in ipairs(Jobs:get_all(map(jobs:up_to(now - timeout, request.most - #ends), after_time))) do
+    for _, job in ipairs(Jobs:get_all(map(jobs:pop_until(now - timeout, request.most - #ends), after_time))) do
       Job.bury(job, 'node_missing')
       append(ends, 'node_missing')
     end

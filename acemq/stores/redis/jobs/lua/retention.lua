@@ -13,17 +13,17 @@ local function purge_jobs(place, setting, default, most)
   local count = 0
   for _, group in ipairs(index.groups:all()) do
     local kept = Queues:get(string.match(group, '%S+'))[setting] or default
-    local old = kept and index[place .. ':group:' .. group]:up_to(now - kept, most - count) or NONE
+    local old = kept and index[place .. ':group:' .. group]:pop_until(now - kept, most - count) or NONE
     for _, job in ipairs(Jobs:get_all(map(old, after_time))) do
       Job.delete(job, place)
-      count = count + 1
     end
+    count = count + #old
   end
   return count
 end
 
 local function purge_dated(records, kept, most)
-  local old = kept and records:by_time():up_to(now - kept, most) or NONE
+  local old = kept and records:by_time():pop_until(now - kept, most) or NONE
   for _, entry in ipairs(old) do
     records:delete_dated(after_time(entry))
   end
@@ -33,7 +33,7 @@ end
 local function purge_starts(most)
   local count = 0
   for _, key in ipairs(index.rates:all()) do
-    count = count + forget_old_starts(key, Rates:get(key).per, most - count)
+    count = count + #index['starts:' .. key]:pop_until(now - Rates:get(key).per, most - count)
   end
   return count
 end

@@ -84,10 +84,9 @@ function steps.claim(request)
 end
 
 function steps.record_step(request)
-  local job, id = Job.fenced(request.job, 'running'), request.job.id .. ':' .. request.name
-  if job and not RecordedSteps:get(id) then
-    RecordedSteps:put(id, request.result)
-    index['steps:' .. job.id]:add(request.name)
+  local job, recorded = Job.fenced(request.job, 'running'), index['steps:' .. request.job.id]
+  if job and recorded:count({ first = request.name .. '\0', before = request.name .. '\1' }) == 0 then
+    recorded:add(request.name .. '\0' .. pack(request.result))
     Jobs:edit(job.id).has_steps = true
   end
   return job ~= nil

@@ -148,9 +148,13 @@ function Index:after(entry, most)
   return call('ZRANGE', self.key, '(' .. entry, '+', 'BYLEX', 'LIMIT', 0, most)
 end
 
--- Return the first entries whose time is not later than `time`.
-function Index:up_to(time, most)
-  return call('ZRANGE', self.key, '-', '(' .. stamp[time + 1], 'BYLEX', 'LIMIT', 0, most)
+-- Remove and return the first entries whose time is not later than `time`.
+function Index:pop_until(time, most)
+  local entries = call('ZRANGE', self.key, '-', '(' .. stamp[time + 1], 'BYLEX', 'LIMIT', 0, most)
+  for _, entry in ipairs(entries) do
+    self:remove(entry)
+  end
+  return entries
 end
 
 -- A range includes `first` and excludes `before`. Either may be missing.
