@@ -56,6 +56,7 @@ nav:
       - Moving from Celery: jobs/from-celery.md
       - Moving from Procrastinate: jobs/from-procrastinate.md
       - Moving from APScheduler: jobs/from-apscheduler.md
+      - Moving from arq or RQ: jobs/from-arq-and-rq.md
   - Transports:
       - Overview: transports/index.md
       - URLs and options: transports/options.md
@@ -73,6 +74,7 @@ nav:
       - Jobs do not run: operations/stuck-jobs.md
       - Operating jobs: operations/jobs.md
       - Job stores: operations/job-stores.md
+      - Jobs on Redis: operations/jobs-on-redis.md
       - Monitoring: operations/monitoring.md
       - Command line: operations/command-line.md
       - Deployment: operations/deployment.md
