@@ -39,6 +39,7 @@ async def test_the_result_of_a_cancel_at_any_moment_agrees_with_the_end_of_the_j
             results[handle] = await handle.cancel(by="amy")
         ends = {handle: (result, *await end_of(handle)) for handle, result in results.items()}
         assert {("done", "cancelled", 0), ("too_late", "succeeded", 1)} == set(ends.values()) - {
+            ("requested", "cancelled", 0),  # the response to its fetch was late, so its start was undone
             ("requested", "cancelled", 1),
             ("requested", "succeeded", 1),
         }
