@@ -16,16 +16,27 @@ from acemq._redis.connector import RedisConnector
 from acemq.testing.conformance import TcpFaults, Timing, TransportConformance
 from acemq.transport import Transport
 from acemq.transports.redis import transport
+from tests.redis.client import IS_FULL_SCALE
 from tests.services import RedisCluster, RedisServer
 
 BROKEN = b"what was meant to be there"
 WRONG_PASSWORD = "not-the-password"
+TIMED = {f"C-{number:03}" for number in (70, 71, *range(79, 91), 95, 122, 124, 126)}
+"""Scenarios in which a call must end within a few steps. The others only wait for that long."""
+WAIT_FOR_DEFAULT_LEASE = {"C-078", "C-082"}
+LONG = frozenset(f"C-{number:03}" for number in (23, 66, 78, 80, 82, 83, 85, 92, 101, 103, 105, 107, 111))
 
 
 class OnRedis(TransportConformance):
     version = acemq.__version__
-    timing = Timing(step=timedelta(milliseconds=500), silence=timedelta(seconds=20))
     nodes: list[RedisServer]
+
+    @pytest.fixture(autouse=True)
+    def pace(self, request: pytest.FixtureRequest) -> None:
+        scenario = request.function.scenario.id
+        step = timedelta(milliseconds=500 if scenario in TIMED else 100)
+        self.timing = Timing(step=step, silence=timedelta(seconds=20))
+        self.query = "?lease=5" if scenario in WAIT_FOR_DEFAULT_LEASE and not IS_FULL_SCALE else ""
 
     def server(self) -> str:
         return f"Redis {self.nodes[0].info('server')['redis_version']}"
@@ -64,7 +75,7 @@ def faults_of(server: RedisServer) -> TcpFaults:
 
 class TestRedis(OnRedis):
     label = "redis"
-    slow = frozenset({"C-066", "C-078", "C-092", "C-101", "C-103"})
+    slow = LONG
 
     @pytest.fixture(autouse=True)
     def between(self, start_redis: Callable[..., RedisServer]) -> Iterator[None]:
@@ -73,7 +84,7 @@ class TestRedis(OnRedis):
             yield
 
     def make(self, **options: object) -> Transport:
-        return self.tcp.behind(lambda url: transport(url, **options))
+        return self.tcp.behind(lambda url: transport(url + self.query, **options))
 
     def faults(self) -> TcpFaults:
         return self.tcp
@@ -112,6 +123,11 @@ class TestRedisCluster(OnRedis):
     label = "redis-cluster"
 
     @pytest.fixture(autouse=True)
+    def shorten(self, request: pytest.FixtureRequest) -> None:
+        if request.function.scenario.id in LONG and not IS_FULL_SCALE:
+            pytest.skip("it mostly waits; ACEMQ_FULL_SCALE=1 runs it on the cluster, too")
+
+    @pytest.fixture(autouse=True)
     def between(self, redis_cluster: RedisCluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
         """Nodes announce their own ports, so each connection is led to its proxy when it is opened."""
         connect = RedisConnector.connect
@@ -131,7 +147,7 @@ class TestRedisCluster(OnRedis):
         redis_cluster.start()
 
     def make(self, **options: object) -> Transport:
-        return transport(self.cluster.url, **{**options, "name": self.proxies.new_client()})
+        return transport(self.cluster.url + self.query, **{**options, "name": self.proxies.new_client()})
 
     def node_of(self, key: str) -> RedisServer:
         return self.cluster.node_of(key)
