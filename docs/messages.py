@@ -12,6 +12,7 @@ from typing import NamedTuple
 import acemq
 from acemq import errors, telemetry
 from acemq import transport as port
+from acemq._redis import errors as redis_errors
 from acemq.transports.rabbitmq.frames import MalformedFrameError
 
 PACKAGE = Path(acemq.__file__).parent
@@ -37,7 +38,7 @@ LOG = "log"
 LEVELS = {"critical", "exception", "error", "warning", "info", "debug"}
 KINDS = {
     name: kind
-    for module in (errors, port)
+    for module in (errors, port, redis_errors)
     for name, kind in vars(module).items()
     if isinstance(kind, type) and issubclass(kind, Exception)
 } | {kind.__name__: kind for kind in (MalformedFrameError, TypeError)}

@@ -100,6 +100,11 @@ class RedisClient:
         if tasks:
             await asyncio.wait(tasks)
 
+    def ping(self) -> None:
+        """Make each connection to a primary end unless it gets a reply."""
+        for connection in self._shared.values():
+            connection.send("PING")
+
     async def call(self, *command: Argument, key: str | bytes = "") -> Any:
         """Return the reply to a command that does not block. `key` chooses the node of a cluster."""
         return await self._execute(key, None, command)

@@ -7,7 +7,7 @@ import re
 from redis import exceptions
 
 from acemq.errors import AcemqError, ConfigurationError
-from acemq.transport import AccessDenied, Blocked, NotConnected, TransportError
+from acemq.transport import AccessDenied, Blocked, NotConnected, SchemaMissing, TransportError
 
 
 class ReplyLost(TransportError):
@@ -20,7 +20,7 @@ class CommandRefused(TransportError):
     retryable = False
 
 
-class ForeignKeyFound(CommandRefused):
+class ForeignKeyFound(CommandRefused, SchemaMissing):
     """A key under the prefix has another type or content than acemq gives it."""
 
 

@@ -170,7 +170,7 @@ async def test_t040_certificates(start_redis):
 )
 async def test_key_of_another_program_is_named_and_nothing_is_written(redis_server, foreign):
     redis_server.execute(*foreign)
-    with pytest.raises(acemq.AcemqError, match=r"another program.*another prefix") as refusal:
+    with pytest.raises(ConnectionFailedError, match=r"another program.*another prefix") as refusal:
         await use(redis_server.url)
     assert foreign[1] in str(refusal.value)
     assert redis_server.execute("KEYS", "*") == [foreign[1]]

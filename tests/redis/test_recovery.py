@@ -234,3 +234,13 @@ async def test_private_queue_goes_with_its_owner_and_returns_with_it(
     assert await sink.wait_for(1) == [b"x"]
     await remote.transport.close()
     assert not await other.transport.exists("mine")
+
+
+async def test_former_owner_does_not_delete_a_durable_queue_of_the_same_name(client, remote):
+    await remote.declare("mine", auto_delete=True)
+    await client.transport.delete("mine")
+    await client.declare("mine")
+    await client.send(b"x", to="mine")
+    assert await remote.transport.exists("mine")
+    await remote.transport.close()
+    assert await client.drain("mine") == [b"x"]

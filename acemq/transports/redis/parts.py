@@ -31,7 +31,7 @@ class RedisParts:
     def __init__(self, address: RedisAddress, options: RedisOptions, on_change: Callable[[], None]) -> None:
         self.own_loop = OwnLoop()
         self.server: RedisReconnector = RedisReconnector(
-            address, options, on_change=self._connection_changed, probe=lambda: self.topology.refresh()
+            address, options, on_change=self._connection_changed, prepare=lambda: self.topology.refresh()
         )
         self.topology: RedisTopology = RedisTopology(self.server, self._topology_changed)
         self.publisher = RedisPublisher(self.server, self.topology)

@@ -42,9 +42,9 @@ class RedisReconnector(BaseReconnector):
         options: RedisOptions,
         *,
         on_change: Callable[[], None],
-        probe: Callable[[], Awaitable[object]],
+        prepare: Callable[[], Awaitable[object]],
     ) -> None:
-        """`probe` is awaited on each new connection, and after a silence."""
+        """`prepare` is awaited before a new connection is used."""
         super().__init__(
             address.endpoint,
             clock=options.clock,
@@ -60,7 +60,7 @@ class RedisReconnector(BaseReconnector):
         """Why the server refuses publishes."""
         self.time = self._loop.time
         self.connected_at = self.answered_at = self.time()
-        self._probe = probe
+        self._prepare = prepare
         self._blocked_key = b""
         self._wake_up = TimedEvent()
 
@@ -113,7 +113,7 @@ class RedisReconnector(BaseReconnector):
         try:
             facts = await self.client.open()
             await self._check_rights()
-            await self._probe()
+            await self._prepare()
         except (TransportError, SecurityError) as error:
             self._attempt_failed(error, deadline)
         except ConfigurationError as error:
@@ -141,12 +141,12 @@ class RedisReconnector(BaseReconnector):
             silence_left = self.answered_at + PROBE_AFTER_SECONDS - self.time()
             if await self._wake_up.wait(BLOCKED_PROBE_SECONDS if self.blocked else silence_left):
                 continue
-            with suppress(AcemqError):  # a connection without a reply ends, and `_on_lost` reports that
-                if self.blocked:
+            if self.time() >= self.answered_at + PROBE_AFTER_SECONDS:
+                self.answered_at = self.time()
+                self.client.ping()
+            if self.blocked:
+                with suppress(AcemqError):  # it is still blocked, or `_on_lost` reports an outage
                     await self._probe_writing()
-                elif self.time() >= self.answered_at + PROBE_AFTER_SECONDS:
-                    self.answered_at = self.time()
-                    await self._probe()
         await self.client.close()
 
     async def _probe_writing(self) -> None:

@@ -15,7 +15,7 @@ from typing import Any
 from acemq._redis import Argument, ForeignKeyFound, LuaScript
 from acemq.topology import Binding, Finding, Topology, check_drift, without
 from acemq.transport import AccessDenied, ApplyMode, ExchangeMissing, Kind, QueueMissing
-from acemq.transports.base.topology import as_created, check_bindings, find_differences, private_part
+from acemq.transports.base.topology import as_created, check_bindings, find_differences, is_private, private_part
 
 from . import scripts
 from .declarations import StoredTopology, field_name
@@ -130,7 +130,7 @@ class RedisTopology:
         if len(gone) < len(owners):
             for owner in gone:
                 await self._undeclare(field_name("owner", name, owner))
-        elif gone and await self._create_keys(stored.queues[name]):
+        elif gone and is_private(stored.queues[name].queue) and await self._create_keys(stored.queues[name]):
             await self.delete_queue(stored.queues[name])
 
     async def leave(self) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping
 from datetime import timedelta
-from typing import Any, cast
+from typing import Any
 
 import msgspec
 from msgspec.structs import replace
@@ -14,15 +14,22 @@ from acemq._sql.address import Address
 from acemq._sql.dialects import DIALECTS
 from acemq._sql.engines import url_for_pooler
 from acemq._sql.sqlite_file import Durability
-from acemq._urls import option_hint
 from acemq.clock import SYSTEM, Clock, check_duration
 from acemq.errors import ConfigurationError, SecurityError
 from acemq.retry import Backoff
 from acemq.security import CredentialsSource, Tls, check_credentials, check_tls
-from acemq.transport import LeaseTerms, TransportState
-
-SHORTEST_LEASE = timedelta(seconds=1)
-LONGEST_LEASE = timedelta(hours=12)
+from acemq.transport import TransportState
+from acemq.transports.base.options import (
+    COMMON_CHECKS,
+    OptionCheck,
+    QueryParser,
+    check_between,
+    keep_text,
+    merge_options,
+    parse_bool,
+    parse_number,
+    parse_seconds,
+)
 
 _IDENTIFIER = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,30}")
 
@@ -71,26 +78,8 @@ QUERY_OPTIONS = ("prefix", "schema", "create_schema", "lease", "poll", "listen",
 
 def read_options(address: Address, query: Mapping[str, str], given: Mapping[str, object]) -> DatabaseOptions:
     """Return the checked options. Refuses unknown ones by name."""
-    known = DatabaseOptions.__struct_fields__
-    for option in given:
-        if option not in known:
-            raise ConfigurationError(
-                f"option {option!r} of {address.dialect.title} is unknown; known are {', '.join(known)}"
-            )
-    values = dict(given)
-    for key, text in query.items():
-        if key not in QUERY_OPTIONS:
-            raise ConfigurationError(
-                f"query key {key!r} of a {address.dialect.title} URL is unknown; known are {', '.join(QUERY_OPTIONS)}"
-                f"{option_hint(key)}"
-            )
-        if key in values:
-            raise ConfigurationError(f"{key} is given in the URL and as an option; leave one of them out")
-        values[key] = _QUERY_PARSERS[key](key, text)
-    for option, check in _OPTION_CHECKS.items():
-        if option in values:
-            check(option, values[option])
-    options = DatabaseOptions(**cast("dict[str, Any]", values))
+    title = address.dialect.title
+    options = merge_options(DatabaseOptions, title, query, given, parsers=_QUERY_PARSERS, checks=_OPTION_CHECKS)
     _check_combination(address, options)
     return options
 
@@ -101,11 +90,6 @@ def with_pooler_driver(address: Address, options: DatabaseOptions) -> Address:
     if options.engine is not None or has_server_name:
         return address
     return replace(address, url=url_for_pooler(address.url))
-
-
-def lease_terms(options: DatabaseOptions) -> LeaseTerms:
-    step = timedelta(milliseconds=1)
-    return LeaseTerms(default=options.lease, shortest=SHORTEST_LEASE, longest=LONGEST_LEASE, step=step, renewable=True)
 
 
 def _check_combination(address: Address, options: DatabaseOptions) -> None:
@@ -173,64 +157,23 @@ def _check_schema(option: str, value: object) -> str:
     return "" if value == "" else _check_identifier(option, value)
 
 
-def _parse_bool(option: str, value: object) -> bool:
-    if isinstance(value, bool):
-        return value
-    words = {"true": True, "1": True, "yes": True, "false": False, "0": False, "no": False}
-    if not isinstance(value, str) or value.lower() not in words:
-        raise ConfigurationError(f"{option}={value!r} must be true or false")
-    return words[value.lower()]
-
-
-def _parse_seconds(option: str, text: str) -> timedelta:
-    try:
-        return timedelta(seconds=float(text))
-    except (ValueError, OverflowError):
-        raise ConfigurationError(f"{option}={text!r} must be a number of seconds") from None
-
-
-def _parse_number(option: str, text: str) -> int:
-    if not (text.isascii() and text.isdigit()):
-        raise ConfigurationError(f"{option}={text!r} must be a whole number")
-    return int(text)
-
-
-def _keep_text(option: str, text: str) -> str:
-    return text
-
-
-_QUERY_PARSERS: dict[str, Callable[[str, str], object]] = {
-    "prefix": _keep_text,
-    "schema": _keep_text,
-    "create_schema": _parse_bool,
-    "lease": _parse_seconds,
-    "poll": _parse_seconds,
-    "listen": _parse_bool,
-    "pool": _parse_number,
-    "max_message": _parse_number,
-    "durability": _keep_text,
-    "keep_dead_letters": _parse_seconds,
+_QUERY_PARSERS: dict[str, QueryParser] = {
+    "prefix": keep_text,
+    "schema": keep_text,
+    "create_schema": parse_bool,
+    "lease": parse_seconds,
+    "poll": parse_seconds,
+    "listen": parse_bool,
+    "pool": parse_number,
+    "max_message": parse_number,
+    "durability": keep_text,
+    "keep_dead_letters": parse_seconds,
 }
-
-
-def check_lease(option: str, value: object) -> timedelta:
-    lease = check_duration(option, value)
-    if not SHORTEST_LEASE <= lease <= LONGEST_LEASE:
-        raise ConfigurationError(f"{option}={lease} must be at least {SHORTEST_LEASE} and at most {LONGEST_LEASE}")
-    return lease
 
 
 def _check_poll(option: str, value: object) -> None:
     if not timedelta(milliseconds=50) <= check_duration(option, value) <= timedelta(minutes=1):
         raise ConfigurationError(f"{option}={value} must lie between 50 ms and a minute")
-
-
-def _check_between(least: int, most: int) -> Callable[[str, object], None]:
-    def check(option: str, value: object) -> None:
-        if not isinstance(value, int) or not least <= value <= most:
-            raise ConfigurationError(f"{option}={value!r} must lie between {least:,} and {most:,}")
-
-    return check
 
 
 def _check_durability(option: str, value: object) -> None:
@@ -243,25 +186,13 @@ def _check_age(option: str, value: object) -> None:
         check_duration(option, value)
 
 
-def _check_name(option: str, value: object) -> None:
-    if not isinstance(value, str) or not value:
-        raise ConfigurationError(f"{option}={value!r} must be text")
-
-
-def _check_reconnect(option: str, value: object) -> None:
-    if not isinstance(value, Backoff):
-        raise ConfigurationError(f"{option}={value!r} must be a Backoff")
-
-
-_OPTION_CHECKS: dict[str, Callable[[str, object], object]] = {
-    "name": _check_name,
-    "reconnect": _check_reconnect,
+_OPTION_CHECKS: dict[str, OptionCheck] = {
+    **COMMON_CHECKS,
     "prefix": _check_identifier,
     "schema": _check_schema,
-    "lease": check_lease,
     "poll": _check_poll,
-    "pool": _check_between(2, 1_000),
-    "max_message": _check_between(1_024, MAX_MESSAGE_BYTES),
+    "pool": check_between(2, 1_000),
+    "max_message": check_between(1_024, MAX_MESSAGE_BYTES),
     "durability": _check_durability,
     "keep_dead_letters": _check_age,
 }

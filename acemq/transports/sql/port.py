@@ -41,6 +41,7 @@ from acemq.transport import (
 from acemq.transports.base.arguments import check_mode, check_subscription
 from acemq.transports.base.events import TimedEvent
 from acemq.transports.base.life_cycle import LifeCycle
+from acemq.transports.base.options import check_lease, lease_terms
 from acemq.transports.base.topology import check_supported, with_dead_letter_queues
 
 from . import topology as tables
@@ -48,7 +49,7 @@ from .database import Database, FileDatabase, ServerDatabase
 from .exclusive import is_lease_held
 from .fetch import FetchResult, to_delivery
 from .operations import ANSWER_TIMEOUT_SECONDS, SqlOperations
-from .options import MAX_MESSAGE_BYTES, DatabaseOptions, check_lease, lease_terms
+from .options import MAX_MESSAGE_BYTES, DatabaseOptions
 from .publish import PreparedMessage, prepare
 from .settle import DeliveryHandle, SettleCommand, settle_command
 from .subscription import Subscription, handle_of
@@ -73,7 +74,7 @@ def _capabilities_of(address: Address, options: DatabaseOptions) -> Capabilities
         requeue_rewrites=True,
         expiry=True,
         priorities=256,
-        lease=lease_terms(options),
+        lease=lease_terms(options.lease),
         fenced=True,
         counts_deliveries=True,
         exclusive=True,
