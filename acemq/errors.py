@@ -42,7 +42,7 @@ AcemqError
 │   ├── UnknownQueueError               no job and no worker has used it     .queue
 │   ├── StaleRevisionError              changed by another caller since      .seen .found
 │   ├── JobFailedError                  the job is dead, and has no result   .job_id .reason
-│   ├── UnreadableResultError           a stored result does not decode
+│   ├── UnreadableResultError (also FatalError)  a stored result does not decode
 │   ├── JobStoppedError                 the job is to stop: raised in it     .reason
 │   └── ThrottledError                  handlers raise it: try again then    .retry_after
 ├── StoreError

@@ -41,6 +41,7 @@ SAMPLES: dict[str, errors.AcemqError] = {
         errors.ScheduleBusyError("nightly", "j-1"),
         errors.StaleRevisionError("job j-1", seen=1, found=2),
         errors.JobStoppedError("timeout"),
+        errors.UnreadableResultError("text"),
         errors.JobFailedError("j-1", "fatal", "no such account"),
         errors.ThrottledError(retry_after=timedelta(seconds=5)),
         errors.StoreError("the store failed"),
