@@ -146,6 +146,7 @@ _REPORTS = {
     "MariaDB": "mariadb",
     "RabbitMQ": "rabbitmq",
     CLASSIC_QUEUES: "rabbitmq-classic-queues",
+    "Redis": "redis",
 }
 
 

@@ -151,8 +151,9 @@ class RedisClient:
                 await self._once("refresh", self._primaries.refresh)
             elif code == "TRYAGAIN":
                 await asyncio.sleep(MIGRATION_PAUSE_SECONDS)
-            if isinstance(reply, exceptions.AskError):  # also MOVED
-                connection = await self._connection_to(RedisNode(reply.host or connection.node.host, reply.port))
+            if code in ("MOVED", "ASK"):
+                host, _, port = str(reply).split()[-1].rpartition(":")
+                connection = await self._connection_to(RedisNode(host or connection.node.host, int(port)))
             else:
                 connection = await self.connection_for(key)
             if code == "ASK":

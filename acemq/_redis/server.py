@@ -45,7 +45,7 @@ class RedisFacts(msgspec.Struct, frozen=True, kw_only=True):
 async def read_info(connection: RedisConnection, expected: Mode) -> dict[str, str]:
     """Return the fields of INFO. Refuses another kind of server than the expected one."""
     text: str = (await connection.call("INFO")).decode(errors="replace")
-    info = dict(line.partition(":")[::2] for line in text.splitlines())
+    info = dict(line.split(":", 1) for line in text.splitlines() if ":" in line)
     found = info.get("redis_mode") or info.get("server_mode", expected)  # Valkey 8 has the second name
     if found != expected and found in _URL_FOR:
         raise ConfigurationError(f"Redis at {connection.node} is {_URL_FOR[found]}")

@@ -63,7 +63,7 @@ class BaseReconnector(ABC):
         self.phase = Phase.NEW
         self.generation = 0
         """Connections made so far."""
-        self.attempts = 0
+        self.attempts: int = 0
         """Attempts since the last success."""
         self.last_error: str | None = None
         self.last_error_at: datetime | None = None

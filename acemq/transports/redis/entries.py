@@ -11,7 +11,7 @@ from functools import lru_cache
 import msgspec
 
 from acemq.errors import AcemqError, ConfigurationError
-from acemq.headers import NONE, from_text, to_text
+from acemq.headers import NONE, Headers, from_text, to_text
 from acemq.topology import check_key
 from acemq.transport import BadHeader, Delivery, MessageRefused, MessageTooLarge, Outgoing, Published, PublishResult
 
@@ -133,7 +133,8 @@ def _time_of(milliseconds_text: bytes) -> datetime:
 
 def to_delivery(entry: FetchedEntry, fence: int, lease: EntryLease) -> Delivery:
     member, deliveries, header_text, property_text, body = entry
-    headers, enqueued_at, fault = NONE, None, None
+    headers: Headers = NONE
+    enqueued_at = fault = None
     try:
         enqueued_at = _time_of(member[2 : member.index(b"-")])
         headers = from_text(header_text)

@@ -161,7 +161,7 @@ class RedisTransport(LifeCycle[RedisParts]):
             return [refused(CapabilityError("redis", "transactions", "transaction=", "Use an outbox"))] * len(batch)
         prepared = [to_entry(message, self.options.max_message) for message in batch]
         entries = [each for each in prepared if isinstance(each, NewEntry)]
-        results = await parts.publisher.publish(entries, within.total_seconds()) if entries else []
+        results = await parts.publisher.publish(entries, within.total_seconds()) if entries else ()
         if len(entries) == len(prepared):
             return results
         remaining = iter(results)

@@ -78,7 +78,7 @@ class RedisPublisher:
         """Return the queue if all messages go to the same one and can be sent now. Most calls are of this kind."""
         stored, exchange, key = self._topology.stored, entries[0].exchange, entries[0].key
         queues = stored.queues_for(exchange, key)
-        if not queues or len(queues) > 1 or not self._server.is_connected or (exchange and self._is_cluster):
+        if queues is None or len(queues) != 1 or not self._server.is_connected or (exchange and self._is_cluster):
             return None
         for entry in entries:
             if entry.key != key or entry.exchange != exchange or entry.priority:
@@ -158,7 +158,7 @@ class RedisPublisher:
         for entry in entries:
             arguments.append(entry.version)
             arguments += entry.arguments
-        keys = queue.keys if self._is_cluster else (*queue.keys, self._topology.key)
+        keys = queue.keys if self._is_cluster else (*queue.keys, self._topology.key.encode())
         try:
             connection = await self.client.connection_for(keys[0]) if self._options.replicas else None
             rejected: list[tuple[int, bytes]] | None = await self.client.run(scripts.PUBLISH, keys, arguments)

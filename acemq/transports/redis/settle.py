@@ -106,7 +106,8 @@ class RedisSettler:
             stale, missing = await self._server.run(scripts.SETTLE, queue.keys, arguments)
         except ReplyLost:
             for lease, _ in changes:
-                lease.is_unanswered = lease.is_unanswered or lease.is_released
+                if lease.is_released:  # not a renewal
+                    lease.is_unanswered = True
             raise
         log_missing(queue, missing)
         results = [Settled.DONE] * len(changes)

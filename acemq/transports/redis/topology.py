@@ -97,7 +97,7 @@ class RedisTopology:
             async with self._lock:
                 if queue is None:
                     await self._load()
-                    is_deleted = await self._undeclare(field_name(kind, name))
+                    is_deleted: bool | None = await self._undeclare(field_name(kind, name))
                 else:
                     is_deleted = await self.delete_queue(queue, only_if_empty=only_if_empty)
                 if is_deleted:
@@ -207,7 +207,8 @@ class RedisTopology:
             if queue.name not in stored.queues:
                 new = RedisQueue(self._prefix, queue, version)
                 await self._server.run(scripts.CREATE_QUEUE, new.keys, (*new.arguments, "check"))
-        arguments = (version, count, MARKER_SECONDS, *stored.changes_for(topology, self.client_id, version))
+        arguments: list[Argument] = [version, count, MARKER_SECONDS]
+        arguments += stored.changes_for(topology, self.client_id, version)
         if is_written := await self._server.run(scripts.DECLARE, (self.key, self.marker), arguments):
             self._declarations = count
         await self._load()

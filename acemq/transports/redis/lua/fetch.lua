@@ -99,7 +99,7 @@ local function has_room()
   return #fresh < most and #expired < MAX_MOVES and bytes < MAX_BYTES
 end
 
-local lease_end, scores, owners = ('%.0f'):format(now + lease + LEASE_MARGIN), {}, {}
+local lease_end, owners = ('%.0f'):format(now + lease + LEASE_MARGIN), {}
 
 -- Returns whether the message was taken.
 local function take(member, fields, is_returned)
@@ -113,7 +113,6 @@ local function take(member, fields, is_returned)
   end
   table.insert(is_expired and expired or fresh, {member, deliveries, headers, properties, body})
   taken, bytes = taken + 1, bytes + #headers + #body
-  scores[2 * taken - 1], scores[2 * taken] = lease_end, member
   owners[2 * taken - 1], owners[2 * taken] = member, fetch_id
   return true
 end
@@ -175,6 +174,8 @@ end
 local has_more, fence, first = false, 0, first_level()
 for step = 0, levels - 1 do has_more = take_from((first - step) % levels) or has_more end
 if taken > 0 then
+  local scores = {} -- the last member first, because Redis searches a small sorted set from its start
+  for at = 1, 2 * taken, 2 do scores[at], scores[at + 1] = lease_end, owners[2 * taken - at] end
   -- The leases come first: if a command fails, messages are delivered twice, and none is skipped.
   call('HSET', holders, unpack(owners))
   call('ZADD', leased, unpack(scores))
