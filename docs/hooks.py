@@ -17,6 +17,7 @@ INTERNAL = {
     "DbOutboxStore": "check_same add_through",
     "Draft": "given delay complete options options_without_envelope",
     "Jobs": "of add_health_to",
+    "Task": "kept result_codec",
     "Message": "delivery listeners is_over fill came_from",
     "Opening": "drop",
     "Ordered": "connection name payload count key failure attempts delay share moves_keys policy",
