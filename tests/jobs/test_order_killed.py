@@ -31,7 +31,7 @@ async def work_off_with_kills(cluster, moments):
 
     workers, killed, moments = [cluster.spawn(**PLAN) for _ in range(4)], {}, sorted(moments)
     while moments or await cluster.sql("SELECT id FROM acemq_jobs LIMIT 1"):
-        await asyncio.sleep(0.05)
+        await asyncio.sleep(0.1)
         began = cluster.recorder.lines("began")
         if moments and len(began) >= moments[0]:
             del moments[0]
@@ -86,7 +86,8 @@ async def test_in_a_graph_of_1_000_exactly_the_dependants_of_ten_failed_jobs_are
         for number, parents in enumerate(after)
     )
     ids = [each.id for each in handles]
-    await work_off_with_kills(cluster, random.sample(range(1, 500), 2))  # a third could use up the attempts of a job
+    moments = random.sample(range(1, 1_000 - len(doomed)), 2)  # a third could use up the attempts of a job
+    await work_off_with_kills(cluster, moments)
 
     dead = dict(await cluster.sql("SELECT id, reason FROM acemq_jobs_dead"))
     assert len(failing) == 10 < len(doomed)
