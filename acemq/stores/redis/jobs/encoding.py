@@ -53,12 +53,12 @@ def for_lua(value: object) -> Any:
 
 def from_lua(kind: type[T], fields: Mapping[str, Any]) -> T:
     """Return a struct from a table of the script. Other fields of the table are ignored."""
-    converters = _converters(cast("type[Any]", kind))
+    converters = _converters(cast("type", kind))
     return kind(**{name: convert(fields[name]) for name, convert in converters.items() if name in fields})
 
 
 @cache
-def _converters(kind: type[Any]) -> dict[str, Callable[[Any], object]]:
+def _converters(kind: type) -> dict[str, Callable[[Any], object]]:
     described = cast("inspect.StructType", inspect.type_info(kind))
     return {field.name: _converter(field.type) for field in described.fields}
 

@@ -23,7 +23,8 @@ class JobSearch:
     def __init__(self, runner: RedisJobRunner, place: Place, match: JobFilter, after: Cursor | None = None) -> None:
         self._runner, self._place, self._match = runner, place, match
         self._first = stamp(match.since) if match.since else ""
-        self._before = min(filter(None, (match.until and stamp(match.until), after and entry_of(after))), default=None)
+        ends = stamp(match.until) if match.until else None, entry_of(after) if after else None
+        self._before = min((end for end in ends if end), default=None)
 
     async def newest(self, most: int) -> list[Cursor]:
         lists, fields = await self._plan()
