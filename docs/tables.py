@@ -9,6 +9,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from datetime import timedelta
 from functools import partial
+from itertools import takewhile
 from pathlib import Path
 from typing import Any
 
@@ -381,19 +382,23 @@ def _command(words: str, command: Any) -> str:
     said = re.fullmatch(r"Example: (.+?)\.  (Exit codes: .*)", command.epilog, re.DOTALL)
     assert said is not None, f"{words} has no example and no codes in its epilog"
     example, codes = said.groups()
+    # These commands share their last options, from `--jobs` on. The first of them shows these for all.
+    own = list(takewhile(lambda each: "--jobs" not in each.opts or words == "acemq jobs ls", command.params))
+    shared = "It takes the options of [`acemq jobs ls`](#acemq-jobs-ls) from `--jobs` on."
     rows = [
         (
             f"`{_called(parameter)}`",
             " ".join(filter(None, (parameter.help, _default(parameter)))),
         )
-        for parameter in command.params
+        for parameter in own
         if parameter.name != "help" and not getattr(parameter, "hidden", False)
     ]
     return "\n\n".join(
         (
             f"### {words}",
             paragraph_of(command.help),
-            table(("argument", "meaning"), rows),
+            *([table(("argument", "meaning"), rows)] if rows else ()),
+            *([shared] if len(own) < len(command.params) else ()),
             f"Example: `{example}`. {codes}",
         )
     )
