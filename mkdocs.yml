@@ -30,6 +30,7 @@ nav:
       - Web applications: guide/web.md
       - Django: guide/django.md
       - Beside aio-pika: guide/aio-pika.md
+      - Moving from FastStream: guide/faststream.md
       - Testing: guide/testing.md
       - Example service: guide/example.md
   - Patterns:
