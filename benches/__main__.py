@@ -25,17 +25,30 @@ from benches import (
     patterns,
     peers,
     rabbitmq,
+    redis,
     retries,
 )
 from benches.results import ENOUGH, Results, conclude, summary, write
 from benches.rounds import Measure, Run, run_rounds
 from benches.targets import Target
-from tests.services import CannotBeHad, MariaDB, PostgreSQL, RabbitMQ
+from tests.services import CannotBeHad, MariaDB, PostgreSQL, RabbitMQ, RedisServer
 
 HERE = Path(__file__).parent
 Suite = Callable[[int, bool, str], Results]
 """Arguments: number of rounds, whether to measure quickly, and a text that the names of the measures must contain."""
-SUITES = ("import", "memory", "rabbitmq", "databases", "others", "ordered", "retries", "patterns", "outbox", "costs")
+SUITES = (
+    "import",
+    "memory",
+    "rabbitmq",
+    "redis",
+    "databases",
+    "others",
+    "ordered",
+    "retries",
+    "patterns",
+    "outbox",
+    "costs",
+)
 ASKED_FOR = ("jobs", "million", "peers")
 """Suites that take long or need more packages. They run only if they are named."""
 
@@ -93,6 +106,17 @@ def _rabbitmq(rounds: int, quick: bool, only: str) -> Results:
             _say(f"rabbitmq: no client in C, {reason}")
             c, left_out = None, dict.fromkeys((rabbitmq.C, rabbitmq.C_BY_50), str(reason))
         return _on_broker("rabbitmq", partial(rabbitmq.measures, c=c), rabbitmq.TARGETS, left_out)(rounds, quick, only)
+
+
+def _redis(rounds: int, quick: bool, only: str) -> Results:
+    # A rewrite of the append-only file would take a processor from the candidate that happens to run.
+    with (
+        RedisServer.obtain(appendfsync="everysec", auto_aof_rewrite_percentage="0") as server,
+        RedisServer.obtain(appendonly="no") as backlogs,
+    ):
+        broker = "Redis " + server.info("server")["redis_version"]
+        runs = _runs(redis.measures(server, backlogs, quick=quick), rounds, only)
+    return conclude("redis", _of(redis.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
 
 
 def _outbox(rounds: int, quick: bool, only: str) -> Results:
@@ -166,6 +190,7 @@ def _in_process(suite: str, measures: Callable[..., Sequence[Measure]], targets:
 
 RUN: dict[str, Suite] = {
     "rabbitmq": _rabbitmq,
+    "redis": _redis,
     "databases": _on_databases("databases", databases.measures, databases.TARGETS, databases.left_out()),
     "jobs": _jobs,
     "others": _on_databases("others", others.measures, others.TARGETS),

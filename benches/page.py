@@ -12,6 +12,7 @@ PUBLISHED = Path(__file__).parent / "results"
 
 TITLES = {
     "rabbitmq": "RabbitMQ",
+    "redis": "Redis",
     "databases": "A database as the broker",
     "jobs": "Jobs",
     "others": "Beside what others have stored",
@@ -37,6 +38,7 @@ FIGURES = {
     "cpu_ms": "processor ms",
     "us": "processor µs",
     "queries": "queries a second",
+    "commands": "commands in 5 s",
 }
 """Headings of the figures that are shown, in this order."""
 _WITH_RANGE = ("rate", "p50_ms", "p99_ms", "ms")

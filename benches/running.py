@@ -8,8 +8,9 @@ import resource
 import subprocess
 import sys
 import time
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from pathlib import Path
+from statistics import quantiles
 from typing import Literal
 
 import msgspec
@@ -155,6 +156,11 @@ class Arrivals(Meter):
         ages = sorted(self._ages)
         middle, high = ages[len(ages) // 2], ages[len(ages) * 99 // 100]
         return {**super().figures(), "p50_ms": round(middle / 1_000, 3), "p99_ms": round(high / 1_000, 3)}
+
+
+def percentiles(seconds: Sequence[float]) -> Figures:
+    hundredths = quantiles(seconds, n=100)
+    return {"p50_ms": round(hundredths[49] * 1_000, 3), "p99_ms": round(hundredths[98] * 1_000, 3)}
 
 
 def meter_of(task: Task) -> Meter:

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from datetime import timedelta
-from statistics import quantiles
 from typing import Any
 
 import sqlalchemy as sa
@@ -19,7 +18,7 @@ from acemq import AceMQ, Message, Topology
 from acemq.connection import runtime_of
 from acemq.transport import Settlement, Verb
 from benches.order import Order, new_order, orders
-from benches.running import Figures, Meter, Task, pump, rss_mb, serve
+from benches.running import Figures, Meter, Task, percentiles, pump, rss_mb, serve
 from tests.sql.bulk_rows import analyze, fill
 
 _ASYNC = {"sqlite": "sqlite+aiosqlite", "postgresql": "postgresql+asyncpg", "mariadb": "mariadb+asyncmy"}
@@ -74,7 +73,7 @@ async def claims(task: Task) -> Figures:
             assert len(taken) == 20
             await transport.settle([Settlement(delivery=each, verb=Verb.ACCEPT) for each in taken])
             await mq.send_many(task.queue, orders(20, task.size))
-    return _times(took)
+    return percentiles(took)
 
 
 async def _fill_up(task: Task) -> None:
@@ -107,7 +106,7 @@ async def wake(task: Task) -> Figures:
                 await heard.wait()
                 took.append(time.perf_counter() - began)
     await engine.dispose()
-    return _times(took)
+    return percentiles(took)
 
 
 async def idle(task: Task) -> Figures:
@@ -148,11 +147,6 @@ async def growth(task: Task) -> Figures:
             before = rss_mb()
             await pass_on(task.count)
             return {"grown_mb": round(rss_mb() - before, 2), "rss_mb": round(rss_mb(), 1)}
-
-
-def _times(took: Sequence[float]) -> Figures:
-    hundredths = quantiles(took, n=100)
-    return {"p50_ms": round(hundredths[49] * 1_000, 3), "p99_ms": round(hundredths[98] * 1_000, 3)}
 
 
 if __name__ == "__main__":

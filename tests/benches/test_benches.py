@@ -320,6 +320,6 @@ def _measure(name: str) -> Measure:
 
 def test_an_unknown_suite_is_refused_before_anything_runs(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
-        benches.main(["redis"])
+        benches.main(["kafka"])
     known = ", ".join((*benches.SUITES, *benches.ASKED_FOR))
-    assert f"unknown suite 'redis'; known: {known}" in capsys.readouterr().err
+    assert f"unknown suite 'kafka'; known: {known}" in capsys.readouterr().err
