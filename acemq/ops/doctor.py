@@ -26,7 +26,7 @@ from acemq.ops.queues import list_queues
 from acemq.ops.worker_health import HealthEndpoint
 from acemq.security import is_loopback
 from acemq.topology import Finding, Topology
-from acemq.transport import SchemaMissing
+from acemq.transport import SchemaMissing, ServerTooOld
 from acemq.transports.registry import TRANSPORTS
 
 Verdict = Literal["ok", "look", "wrong"]
@@ -102,23 +102,26 @@ async def _check_broker(url: str, topology: Topology | None, within: timedelta) 
                 what.replace("`", ""): format_capability(value(can)) for what, value in CAPABILITY_ROWS.items()
             }
             return DoctorReport(tuple(checks), capabilities, (*advice, *can.notes), answered=True)
-    except (ConnectionFailedError, SecurityError) as error:
-        detail = f"{without_secrets(str(error)).rstrip('.')}{_hint(error)}"
+    except (ConnectionFailedError, SecurityError, ConfigurationError) as error:
+        if isinstance(error, ConfigurationError) and checks:
+            raise  # the topology is wrong, and not the server
+        detail = f"{without_secrets(str(error)).rstrip('.')}{_hint(error, url)}"
         return DoctorReport((*checks, DoctorCheck("connection", "wrong", detail)), {}, (), answered=False)
 
 
-def _hint(error: AcemqError) -> str:
-    if isinstance(error.__cause__, SchemaMissing):
-        return ""  # its text says what to do
-    if isinstance(error, AuthenticationError):
-        return ". Check user, password and virtual host"
+def _hint(error: AcemqError, url: str) -> str:
+    place = "virtual host" if url.lower().startswith("amqp") else "database"
     if isinstance(error, SecurityError):
         return f". Correct {error.setting}"
-    return ". Check host, port and virtual host, that the broker runs, and that no firewall blocks the port"
+    if isinstance(error, ConfigurationError) or isinstance(error.__cause__, SchemaMissing | ServerTooOld):
+        return ""  # its text says what to do
+    if isinstance(error, AuthenticationError):
+        return f". Check user, password and {place}"
+    return f". Check host, port and {place}, that the broker runs, and that no firewall blocks the port"
 
 
 def _check_security(url: str, mq: AceMQ) -> list[DoctorCheck]:
-    scheme = url.partition("://")[0].lower()
+    scheme, plus, mode = url.partition("://")[0].lower().partition("+")
     known = next((known for known in TRANSPORTS.values() if scheme in known.schemes), None)
     if known is None or known.tls_scheme is None:
         return []
@@ -129,10 +132,12 @@ def _check_security(url: str, mq: AceMQ) -> list[DoctorCheck]:
         encrypted = DoctorCheck("encryption", "ok", "none; the connection stays on this machine")
     else:
         encrypted = DoctorCheck(
-            "encryption", "look", f"none: the network can read passwords and messages; use {known.tls_scheme}://"
+            "encryption",
+            "look",
+            f"none: the network can read passwords and messages; use {known.tls_scheme}{plus}{mode}://",
         )
     checks = [encrypted]
-    if urlsplit(url).username in (None, known.default_user) and not all(map(is_loopback, hosts)):
+    if known.default_user and urlsplit(url).username in (None, known.default_user) and not all(map(is_loopback, hosts)):
         checks.append(
             DoctorCheck("user", "look", f"{known.default_user}, whose password is public; create a user of your own")
         )

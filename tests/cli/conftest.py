@@ -34,9 +34,14 @@ Run = Callable[..., Awaitable[Ended]]
 
 
 @pytest.fixture
-def run(rabbit_url: str, monkeypatch: pytest.MonkeyPatch) -> Run:
+def acemq_url(rabbit_url: str) -> str:
+    return rabbit_url
+
+
+@pytest.fixture
+def run(acemq_url: str, monkeypatch: pytest.MonkeyPatch) -> Run:
     """`acemq` with these words; `ACEMQ_URL` names the broker. Nobody sits at the keyboard."""
-    monkeypatch.setenv("ACEMQ_URL", rabbit_url)
+    monkeypatch.setenv("ACEMQ_URL", acemq_url)
     monkeypatch.delenv("ACEMQ_TOPOLOGY", raising=False)
 
     async def run(*words: str) -> Ended:
@@ -49,8 +54,8 @@ def run(rabbit_url: str, monkeypatch: pytest.MonkeyPatch) -> Run:
 
 
 @pytest.fixture
-async def mq(rabbit_url: str) -> AsyncIterator[AceMQ]:
-    async with acemq.connect(rabbit_url) as mq:
+async def mq(acemq_url: str) -> AsyncIterator[AceMQ]:
+    async with acemq.connect(acemq_url) as mq:
         yield mq
 
 

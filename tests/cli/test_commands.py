@@ -405,7 +405,7 @@ async def test_plan_and_apply_make_what_is_missing_once(run: Run, mq: AceMQ) -> 
         assert (await run("topology", "plan", *other)).code == ExitCode.ATTENTION
         drifted = await run("topology", "apply", *other, "--yes")
         assert drifted.code == ExitCode.REFUSED
-        assert "x-message-ttl" in drifted.err
+        assert ("x-message-ttl" if mq.capabilities.transport == "rabbitmq" else "has ttl=None") in drifted.err
         assert not await mq.exists("cli-shop.new")
     finally:
         for each in ("cli-shop.orders", "cli-shop.orders.dlq", "cli-shop.orders.parked"):
