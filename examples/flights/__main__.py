@@ -2,6 +2,7 @@
 
     make demo                                  needs no server: the broker is a file. A stopped run can be continued
     ACEMQ_URL=amqp://localhost make demo       the same on RabbitMQ
+    ACEMQ_URL=redis://localhost make demo      the same on Redis
     ACEMQ_URL=memory:// make demo              the same in memory
 
 Then two processes write each aircraft's flights to a ledger, in order. One of them is killed.

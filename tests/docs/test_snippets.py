@@ -1,4 +1,4 @@
-"""Every program of the documentation runs, on memory and on RabbitMQ, and prints what the pages say."""
+"""Every program of the documentation runs, on memory, RabbitMQ and Redis, and prints what the pages say."""
 
 from __future__ import annotations
 
@@ -72,6 +72,11 @@ def url_of(rabbitmq: RabbitMQ) -> Callable[[str], str]:
 @pytest.mark.parametrize("name", ON_ANY_BROKER)
 def test_it_runs_on_rabbitmq(name: str, run: Run, url_of: Callable[[str], str]) -> None:
     assert run(name, url_of(name)) == printed(name, on="rabbitmq")
+
+
+@pytest.mark.parametrize("name", [name for name in ON_ANY_BROKER if name not in NEEDS_RABBITMQ])
+def test_it_runs_on_redis(name: str, run: Run, redis_url: str) -> None:
+    assert run(name, redis_url) == printed(name, on="redis")
 
 
 def test_the_service_answers_health_checks_and_ends_on_sigterm() -> None:

@@ -48,6 +48,7 @@ from acemq.telemetry import CONSUMER_LOST
 from acemq.testing import MessageHarness
 from acemq.transports.memory import MemoryBroker, Profile
 from tests.conftest import StartRabbitMQ
+from tests.engine.also_on_redis import url as url
 from tests.engine.test_telemetry import points, seconds
 from tests.proxy import Proxy
 from tests.waiting import until, until_async
@@ -419,6 +420,7 @@ async def test_after_a_restart_it_is_tried_as_often_and_halts_again(ledger: Orde
     assert book.tried["a"] == [1, 2, 2, 2, 2, 2, 2]
 
 
+@pytest.mark.parametrize("url", ["memory", "rabbitmq"], indirect=True)  # a lease is renewed instead
 async def test_held_for_longer_than_hold_it_goes_back_to_its_place_and_the_partition_stays_ours(
     url: str, mq: AceMQ, described: Ordered[Entry], ledger: OrderedQueue[Entry], book: Book
 ) -> None:
@@ -446,6 +448,7 @@ async def test_held_for_longer_than_hold_it_goes_back_to_its_place_and_the_parti
                 assert book.tried["a"][before:] == [2, 3, 4, 5]
 
 
+@pytest.mark.parametrize("url", ["memory", "rabbitmq"], indirect=True)  # a lease is renewed instead
 async def test_skip_reaches_a_message_that_was_given_back(mq: AceMQ, ledger: OrderedQueue[Entry], book: Book) -> None:
     book.fails = lambda entry: entry.number == 2
     partition = ledger.partition_of("a")

@@ -34,6 +34,7 @@ from acemq import (
 from acemq import headers as h
 from acemq.connection import runtime_of
 from acemq.transport import Outgoing
+from tests.engine.also_on_redis import url as url
 from tests.waiting import until, until_async
 
 

@@ -25,6 +25,7 @@ from acemq import (
 from acemq import headers as h
 from acemq.connection import runtime_of
 from acemq.transport import Outgoing, Settled, Settlement, Verb
+from tests.engine.also_on_redis import url as url
 from tests.engine.test_replay import left
 
 

@@ -37,6 +37,7 @@ from acemq.connection import runtime_of
 from acemq.patterns import request_reply
 from acemq.transports.memory import MemoryBroker
 from tests.crash.resources import objects
+from tests.engine.also_on_redis import url as url
 from tests.engine.conftest import Connect
 from tests.proxy import Proxy
 from tests.services import RabbitMQ
@@ -336,6 +337,8 @@ async def test_5_000_requests_without_an_answer_leave_nothing_behind(mq: AceMQ, 
         with pytest.raises(RequestTimeoutError):
             await mq.request("", queue, n, int, timeout=SECOND)
 
+    async with mq.respond(queue, int, lambda message: 0):  # the first request ended before replies were consumed
+        await mq.request("", queue, 0, int)
     before, tasks = objects(), len(asyncio.all_tasks())
     for _ in range(5):
         await asyncio.gather(*(ask(n) for n in range(1_000)))

@@ -35,6 +35,7 @@ from acemq.connection import runtime_of
 from acemq.topology import SCHEDULE_QUEUE, SCHEDULER_TOPOLOGY
 from acemq.transport import ApplyMode
 from acemq.transports.memory import MemoryBroker, Profile
+from tests.engine.also_on_redis import url as url
 from tests.proxy import Proxy
 from tests.waiting import until
 

@@ -19,6 +19,7 @@ from acemq import (
     Topology,
     TopologyMode,
 )
+from tests.engine.also_on_redis import url as url
 from tests.proxy import Proxy
 from tests.waiting import QUICK, until, until_async
 

@@ -69,6 +69,11 @@ async def test_the_very_same_on_rabbitmq_where_an_earlier_run_left_messages(rabb
     assert "Queues of an earlier run, now removed: 2." in done.stdout
 
 
+@pytest.mark.slow
+def test_the_very_same_on_redis(redis_url: str) -> None:
+    expect_the_whole_story(run(url=redis_url))
+
+
 def test_a_departure_too_few_is_exit_code_1(spoilt: Spoilt) -> None:
     done = run("--data", str(spoilt(FLIGHTS, lambda lines: lines[:-1])))
     assert done.returncode == 1
