@@ -13,7 +13,7 @@ from tests.jobs.schedules.fleet import MINUTE, SECOND, on
 from tests.jobs.schedules.program import Plan
 
 IS_FULL = bool(os.environ.get("ACEMQ_FULL_SCALE"))
-SERVERS = ["postgresql", "mariadb"]
+SERVERS = ["postgresql", "mariadb", "redis"]
 MORE = SERVERS if IS_FULL else []
 
 
