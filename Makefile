@@ -83,8 +83,10 @@ $(VENV)/dev.stamp: pyproject.toml | $(BIN)/python
 	$(PIP) --editable '.[dev]'
 	@touch $@
 
+# arq asks for an older redis-py than acemq, and also runs on the newer one.
 $(VENV)/bench.stamp: pyproject.toml | $(BIN)/python
 	$(PIP) --editable '.[bench]'
+	$(PIP) --no-deps 'arq>=0.28,<0.29'
 	@touch $@
 
 $(VENV)/peers.stamp: pyproject.toml | $(BIN)/python

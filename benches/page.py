@@ -64,7 +64,7 @@ def _suite(results: Results) -> Iterator[str]:
         figures = [figure for figure in FIGURES if any(figure in found for found in candidates.values())]
         yield f"### {measure[0].upper()}{measure[1:]}"
         rows = ((name, *(_cell(figure, found.get(figure)) for figure in figures)) for name, found in candidates.items())
-        things = "jobs" if results.suite == "jobs" else "messages"
+        things = "jobs" if results.suite == "jobs" or " jobs" in measure else "messages"
         yield table(("", *(FIGURES[figure].replace("messages", things) for figure in figures)), rows)
 
 

@@ -1,4 +1,4 @@
-"""Measures acemq on Redis: beside FastStream, beside redis-py with the same scripts, and on fuller queues."""
+"""Measures acemq on Redis: beside FastStream and arq, beside redis-py with the same scripts, and on fuller queues."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ FULL, SMALL = "1,000,000", "1,000"
 PUBLISH, CONSUME = "publish, 64 at once", "consume and acknowledge"
 LATENCY, IDLE = "latency at 200 messages/s", "idle consumer"
 FETCH = {state: f"fetch 20 messages beside {state} ones" for state in ("waiting", "delayed")}
+JOBS, ARQ = "work off jobs, 200 at once", "arq"
 
 _PATIENCE_SECONDS = 300
 _START_SECONDS = 60
@@ -54,6 +55,7 @@ TARGETS: Sequence[Target] = (
         for measure in FETCH.values()
     ),
     Target(name=f"{IDLE}, commands in 5 s", measure=IDLE, ours=OURS, figure="commands", at_most=2),
+    Target(name=f"{JOBS}, of {ARQ}", measure=JOBS, ours=OURS, peer=ARQ, at_least=10),
 )
 
 
@@ -74,6 +76,7 @@ def measures(server: RedisServer, backlogs: RedisServer, *, quick: bool = False)
 
     paced = replace(base, rate=200, count=200 if quick else 300, limit=30)
     idle = replace(base, job="idle", limit=5 if quick else 10)
+    backlog = replace(base, job="work", count=8_000 if quick else 16_000, prefetch=200, limit=10)
     return (
         Measure(name=PUBLISH, candidates=rates(replace(base, window=64))),
         Measure(name=CONSUME, candidates=rates(replace(base, job="consume"))),
@@ -88,6 +91,13 @@ def measures(server: RedisServer, backlogs: RedisServer, *, quick: bool = False)
             for state, name in FETCH.items()
         ),
         Measure(name=IDLE, candidates={OURS: partial(_run, server, CLIENTS[OURS], idle)}, most_rounds=1),
+        Measure(
+            name=JOBS,
+            candidates={
+                OURS: partial(_run, server, "acemq_jobs", backlog),
+                ARQ: partial(_run, server, "arq_jobs", replace(backlog, count=backlog.count // 8)),
+            },
+        ),
     )
 
 

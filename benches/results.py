@@ -17,6 +17,7 @@ from benches.targets import Target, Verdict, judge
 
 PACKAGES = (
     *("acemq", "aio-pika", "aiormq", "aiosqlite", "amqp", "asyncmy", "asyncpg", "celery", "dramatiq", "faststream"),
+    "arq",
     *("kombu", "msgspec", "opentelemetry-api", "opentelemetry-sdk", "pamqp", "pika", "procrastinate", "psycopg"),
     *("pydantic", "SQLAlchemy", "taskiq", "taskiq-aio-pika", "uvloop", "dbos", "pgqueuer", "redis", "hiredis"),
 )
