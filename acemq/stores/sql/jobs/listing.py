@@ -178,7 +178,7 @@ def _count_pending(tx: JobTransaction, queue: str) -> dict[int, int]:
         sa.select(sa.func.count()).select_from(each.limit(MAX_COUNTED_JOBS + 1).subquery()).scalar_subquery()
         for each in (pending, blocked.where(c.state == LOCKED), blocked.where(c.state == WAITING))
     )
-    free, locked, waiting = tx.connection.execute(sa.select(*counts)).one()
+    free, locked, waiting = map(int, tx.connection.execute(sa.select(*counts)).one())
     return {PENDING: free + locked + waiting, LOCKED: locked, WAITING: waiting}
 
 

@@ -81,7 +81,7 @@ def _missing_columns(connection: sa.Connection, tables: JobTables) -> list[Colum
         text = """SELECT relname, attname FROM pg_class t JOIN pg_attribute ON attrelid = t.oid
             JOIN pg_namespace n ON n.oid = relnamespace
             WHERE relname IN :names AND COALESCE(nspname = :schema, pg_table_is_visible(t.oid))"""
-    names = sa.bindparam("names", [table.name for table in tables.all], expanding=True)
+    names: sa.BindParameter[list[str]] = sa.bindparam("names", [table.name for table in tables.all], expanding=True)
     rows = connection.execute(sa.text(text).bindparams(names), {"schema": tables.meta.schema})
     columns = {(decode_text(row[0]), decode_text(row[1])) for row in rows}
     there = {table for table, _ in columns}
