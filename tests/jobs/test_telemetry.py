@@ -135,3 +135,25 @@ async def test_variables_spans_and_progress_of_fifty_runs_stay_apart(spans, sim)
     await sim.advance(5)
     await until(lambda: not worker.in_flight)
     assert {await sim.state(each) for each in handles} == {("succeeded", 1)}
+
+
+async def test_the_fence_keeps_a_stale_run_out_of_a_ledger_and_its_success_is_a_conflict(reader, sim):
+    """JC-06"""
+    ledger, other = [], sim.program()
+
+    async def book(job: JobContext):
+        await sim.sleep(200 if job.attempt == 1 else 0)
+        if all(fence <= job.fence for fence, _ in ledger):
+            ledger.append((job.fence, job.attempt))
+
+    task, _ = (jobs.task("book", retry_after_crash=True)(book) for jobs in (sim.jobs, other))
+    handle = await task.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(1)
+    sim.link.refused.add("*")
+    await other.work("default")
+    await sim.advance(200)
+    sim.link.refused.clear()
+    await sim.advance(10)
+    assert (ledger, await sim.state(handle)) == ([(2, 2)], ("succeeded", 2))
+    assert points(reader)["acemq.job.conflict.total"] == [({"step": "settle"}, 1)]

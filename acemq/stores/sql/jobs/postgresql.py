@@ -47,7 +47,9 @@ class FastSteps:
 
     def __init__(self, database: JobDatabase, tables: JobTables, *, is_own: bool, channel: str | None) -> None:
         quote = database.sync_engine.dialect.identifier_preparer.format_table
-        names = {name: quote(table) for name, table in vars(tables).items() if isinstance(table, sa.Table)}
+        names = {
+            name: quote(table) for name, table in vars(tables).items() if any(table is each for each in tables.all)
+        }
         self._insert, self._fetch, self._start, self._succeed = (
             text.format(**names) for text in (INSERT, FETCH, START, SUCCEED)
         )
