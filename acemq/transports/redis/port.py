@@ -78,7 +78,7 @@ class RedisTransport(LifeCycle[RedisParts]):
     def store_options(self) -> dict[str, object]:
         """Arguments for a store on the same server, under the same prefix."""
         shared = ("prefix", "allow_eviction", "tls", "credentials", "sentinel_credentials")
-        return {"url": self.address} | {name: getattr(self.options, name) for name in shared}
+        return {"url": self.address, **{name: getattr(self.options, name) for name in shared}}
 
     @property
     def state(self) -> TransportState:
