@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator
 from contextlib import closing
 from datetime import timedelta
@@ -39,12 +40,14 @@ class HealthEndpoint:
 
     def __init__(self, address: str) -> None:
         """`address`: `HOST:PORT`, or a URL."""
+        full = address if "://" in address else f"http://{address}"
+        shown = without_secrets(full) if "@" in address else address
         refusal = ConfigurationError(
-            f"{without_secrets(address)!r} is not the address of a worker; write HOST:PORT with its --health-port, "
+            f"{shown!r} is not the address of a worker; write HOST:PORT with its --health-port, "
             "or an http:// or https:// URL without a user"
         )
         try:
-            url = urlsplit(address if "://" in address else f"http://{address}")
+            url = urlsplit(full)
             has_port = url.port is not None or "://" in address
         except ValueError:
             raise refusal from None
@@ -63,9 +66,15 @@ class HealthEndpoint:
         return list(answer.problems(self._name)) or [HealthPart(self._name, answer.status, answer.status)]
 
     def _get(self, within: timedelta) -> bytes:
-        url = self._url
+        url, deadline = self._url, time.monotonic() + within.total_seconds()
+        path = url.path if url.path.strip("/") else _DEFAULT_PATH
         connect = HTTPSConnection if url.scheme == "https" else HTTPConnection
         with closing(connect(url.netloc, timeout=within.total_seconds())) as connection:
-            connection.request("GET", url.path if url.path.strip("/") else _DEFAULT_PATH)
+            connection.request("GET", f"{path}?{url.query}" if url.query else path)
             with connection.getresponse() as response:
-                return response.read(_MAX_ANSWER_BYTES)
+                body = bytearray()
+                while part := response.read1(_MAX_ANSWER_BYTES - len(body)):
+                    if time.monotonic() > deadline:  # the timeout is for each read, and a wrong path may be a stream
+                        raise TimeoutError("timed out")
+                    body += part
+                return bytes(body)

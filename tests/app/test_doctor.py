@@ -2,12 +2,15 @@
 
 import asyncio
 import json
+from contextlib import closing, suppress
+from datetime import timedelta
 
 import pytest
 from typer.testing import CliRunner
 
 from acemq.cli.commands import app
 from acemq.cli.exit_codes import ExitCode
+from acemq.ops.worker_health import HealthEndpoint
 from tests.app.conftest import GREETER, write
 from tests.services import free_ports
 from tests.waiting import until_async
@@ -68,9 +71,31 @@ async def test_doctor_tells_a_healthy_worker_from_an_absent_one_and_from_a_wrong
     await until_reported(f"http://127.0.0.1:{port}/other", "wrong", "check port and path", ExitCode.ATTENTION)
 
 
-@pytest.mark.parametrize("address", ["", "8080", "127.0.0.1:x", "file:///health", "http://me:secret@127.0.0.1:1"])
+@pytest.mark.parametrize(
+    "address", ["", "8080", "127.0.0.1:x", "file:///health", "http://me:secret@127.0.0.1:1", "me:secret@127.0.0.1:1"]
+)
 async def test_what_is_no_address_of_a_worker_is_refused(address):
     result = await doctor(address)
     assert result.exit_code == ExitCode.USAGE
     assert "write HOST:PORT" in result.output
     assert "secret" not in result.output
+
+
+async def test_an_answer_without_an_end_is_given_up():
+    request = asyncio.Future()
+
+    async def stream(reader, writer):
+        line = await reader.readline()
+        with closing(writer), suppress(ConnectionError):
+            writer.write(b"HTTP/1.0 200 OK\r\n\r\n")
+            while server.is_serving():
+                writer.write(b" ")
+                await writer.drain()
+                await asyncio.sleep(0.01)  # well within the timeout of one read
+        request.set_result(line)
+
+    async with await asyncio.start_server(stream, "127.0.0.1", 0) as server, asyncio.timeout(30):
+        endpoint = HealthEndpoint(f"127.0.0.1:{server.sockets[0].getsockname()[1]}/events?of=shop")
+        (part,) = await asyncio.to_thread(endpoint.read, timedelta(seconds=0.5))
+        assert (await request).startswith(b"GET /events?of=shop ")
+    assert "timed out" in part.detail
