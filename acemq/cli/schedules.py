@@ -6,13 +6,14 @@ from datetime import datetime
 from typing import Annotated
 
 import typer
+from msgspec.structs import replace
 
 from acemq.cli.exit_codes import confirm
 from acemq.cli.jobs.access import By, Limit, StoreAccess, operator, store_command
 from acemq.cli.output import to_json
-from acemq.cron import Cron
-from acemq.errors import ConfigurationError
+from acemq.errors import ConfigurationError, ScheduleError
 from acemq.jobs import JobHandle, Jobs, Occurrence, Page, ScheduleRecord, Scope
+from acemq.jobs.schedules.planning import cron_of
 
 schedules = typer.Typer(help="Look at schedules, run and change them.", no_args_is_help=True, rich_markup_mode=None)
 
@@ -28,7 +29,7 @@ def list_schedules(store: StoreAccess) -> None:
         while page := await jobs.schedules.all(records[-1].name if records else None):
             records += page
         now = await jobs.store.now()
-        return [(record, _next_due(record, now)) for record in records]
+        return [_with_next_due(record, now) for record in records]
 
     output, found = store.output, store.run(read)
     output.json_items("schedules.ls", [{**to_json(record), "next_due": due} for record, due in found])
@@ -39,6 +40,9 @@ def list_schedules(store: StoreAccess) -> None:
         (each.name, each.cron, each.zone, due if each.enabled else "disabled", each.call.task) for each, due in found
     ]
     output.table(("SCHEDULE", "CRON", "ZONE", "NEXT", "TASK"), rows)
+    for record, _ in found:
+        if record.unreadable:
+            output.line(f"{record.name}: {record.unreadable}")
 
 
 @store_command(schedules, "show", example="acemq schedules show nightly")
@@ -47,7 +51,7 @@ def show(store: StoreAccess, name: Name) -> None:
 
     async def read(jobs: Jobs) -> tuple[ScheduleRecord, datetime | None]:
         record = await jobs.schedules.get(name)
-        return record, _next_due(record, await jobs.store.now())
+        return _with_next_due(record, await jobs.store.now())
 
     record, due = store.run(read)
     store.output.json_items("schedules.show", [{**to_json(record), "next_due": due}])
@@ -57,8 +61,11 @@ def show(store: StoreAccess, name: Name) -> None:
     store.output.table(("SCHEDULE", name), rows)
 
 
-def _next_due(record: ScheduleRecord, now: datetime) -> datetime | None:
-    return Cron(record.cron, record.zone).next(now) if record.enabled else None
+def _with_next_due(record: ScheduleRecord, now: datetime) -> tuple[ScheduleRecord, datetime | None]:
+    try:
+        return record, cron_of(record).next(now) if record.enabled else None
+    except ScheduleError as error:  # for example a zone that this host lacks
+        return replace(record, unreadable=str(error)), None
 
 
 @store_command(schedules, "next", example="acemq schedules next nightly --count 10")
@@ -74,7 +81,7 @@ def list_next(
         return record, jobs.schedules.next(record, count, after=await jobs.store.now())
 
     record, times = store.run(read)
-    zone = Cron(record.cron, record.zone).tzinfo
+    zone = cron_of(record).tzinfo
     store.output.json_items("schedules.next", times, enabled=record.enabled)
     rows = [(f"{at.astimezone(zone):%a %Y-%m-%d %H:%M:%S%z}", f"{at:%Y-%m-%d %H:%M:%S}") for at in times]
     store.output.table((record.zone, "UTC"), rows)

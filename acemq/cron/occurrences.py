@@ -37,6 +37,7 @@ class Cron:
 
     def next(self, after: datetime) -> datetime | None:
         """Return the next occurrence. `None`: there is none within eight years."""
+        _seconds(after)  # refuses a wrong time before the addition does
         return next(self.between(after, after + HORIZON), None)
 
     def between(self, after: datetime, until: datetime) -> Iterator[datetime]:
@@ -109,7 +110,9 @@ class Cron:
         return f"Cron({self.expression!r}, {self.zone!r})"
 
 
-def _seconds(at: datetime) -> int:
+def _seconds(at: object) -> int:
+    if not isinstance(at, datetime):
+        raise ConfigurationError(f"{at!r} must be a datetime with a time zone, for example datetime.now(UTC)")
     if at.utcoffset() is None:
         raise ConfigurationError(f"{at.isoformat()} is naive; give it a time zone, for example UTC")
     return (at - _EPOCH) // _SECOND
@@ -129,4 +132,4 @@ def _find_zone(name: object, expression: str) -> tzinfo:
                 advice = "this host has no time zones: pip install 'acemq[jobs]'"
             elif similar := get_close_matches(name.lower(), known, 1):
                 advice = f"expected an IANA name, such as {known[similar[0]]!r}"
-    raise ScheduleError(f"time zone {name!r} is unknown; {advice}", expression=expression)
+    raise ScheduleError(f"time zone {name!r:.100} is unknown; {advice}", expression=expression)

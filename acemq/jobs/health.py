@@ -18,6 +18,7 @@ from acemq.stores.job_values import QueueView
 from acemq.stores.job_values.schedules import ScheduleRecord
 
 _ORDER: tuple[Status, ...] = ("up", "degraded", "down")
+_MAX_NAMED_SCHEDULES = 5
 _SCHEDULE_LAG = timedelta(seconds=60)
 
 
@@ -40,8 +41,7 @@ async def health_of(jobs: Enqueuer, workers: Collection[Worker], declared: Decla
         if each.state == "open" and each.task in jobs.tasks
     ]
     if schedules:
-        faults = "; ".join(f"{each.name}: {fault}" for each in schedules if (fault := _schedule_fault(each, now)))
-        parts.append(HealthPart("jobs.schedules", "degraded" if faults else "up", faults))
+        parts.append(_schedules(schedules, now))
     return Health(max(parts, key=lambda part: _ORDER.index(part.status)).status, tuple(parts))
 
 
@@ -53,6 +53,13 @@ def _queue(queue: QueueView, now: datetime, limits: tuple[timedelta, timedelta])
     status: Status = _ORDER[sum(lag > limit for limit in limits)]
     detail = "" if status == "up" else f"the oldest job is due for {lag.total_seconds():.0f} s"
     return HealthPart(f"jobs.lag {queue.name}", status, detail)
+
+
+def _schedules(schedules: Collection[ScheduleRecord], now: datetime) -> HealthPart:
+    faults = [f"{each.name}: {fault}" for each in schedules if (fault := _schedule_fault(each, now))]
+    if (more := len(faults) - _MAX_NAMED_SCHEDULES) > 0:
+        faults[_MAX_NAMED_SCHEDULES:] = [f"and {more:,} more"]
+    return HealthPart("jobs.schedules", "degraded" if faults else "up", "; ".join(faults))
 
 
 def _schedule_fault(schedule: ScheduleRecord, now: datetime) -> str:

@@ -1,6 +1,8 @@
 """`acemq schedules` on a SQLite file."""
 
 import asyncio
+import sqlite3
+from contextlib import closing
 
 import pytest
 from typer.testing import CliRunner
@@ -46,7 +48,7 @@ async def test_schedules_are_shown_with_their_next_times():
     assert shown["next_due"] == due
     assert " ".join(shown) == (
         "name cron zone call misfire window tolerance overlap scope node_timeout enabled version declared revision "
-        "edited_by edited_at checked_until next_due"
+        "edited_by edited_at checked_until unreadable next_due"
     )
 
 
@@ -81,3 +83,21 @@ async def test_changes_are_audited(jobs):
 @pytest.mark.parametrize("command", ["show", "next", "history", "trigger", "enable", "remove"])
 async def test_an_unknown_name_is_wrong_usage(command):
     assert "no schedule 'nope'" in (await run(command, "nope", code=ExitCode.USAGE)).err
+
+
+@pytest.mark.parametrize(
+    "damage", ["zone = 'Mars/' || char(27)", "misfire = 'other'", "job_options = '{'", "tolerance = 'x'"]
+)
+async def test_an_unreadable_schedule_stops_no_worker_and_can_be_seen_and_removed(jobs, tmp_path, damage):
+    with closing(sqlite3.connect(tmp_path / "jobs.db")) as database, database:
+        database.execute(f"UPDATE acemq_job_schedules SET {damage} WHERE name = 'leap'")
+    await (await jobs.work("default")).drain()
+    assert (await jobs.health()).status == "degraded"
+    listed = (await run("ls")).out
+    assert [line.split()[0] for line in listed.splitlines()] == ["SCHEDULE", "leap", "local", "leap:"]
+    assert "\x1b" not in listed + (await run("show", "leap")).out
+    if not damage.startswith("zone"):  # both would use default options in place of the stored ones
+        await run("trigger", "leap", code=ExitCode.USAGE)
+        await run("disable", "leap", code=ExitCode.USAGE)
+    await run("remove", "leap", "--yes")
+    assert (await jobs.health()).status == "up"

@@ -15,10 +15,19 @@ from acemq.errors import (
     UnknownTaskError,
 )
 from acemq.jobs.enqueueing import Enqueuer, JobHandle
-from acemq.jobs.limits import NODE_LIMIT, actor_of, check_count, check_instant, check_job_name, check_kind
+from acemq.jobs.limits import (
+    KEY_LIMIT,
+    NODE_LIMIT,
+    actor_of,
+    check_count,
+    check_instant,
+    check_job_name,
+    check_kind,
+    check_text,
+)
 from acemq.jobs.records import REDACTED
 from acemq.jobs.schedules.declaring import DeclaredSchedules, change_of, check_comes_due, check_schedule
-from acemq.jobs.schedules.planning import cron_of, plan_manual_run
+from acemq.jobs.schedules.planning import check_readable, cron_of, plan_manual_run
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.task import REDACT_HEADER, Call
 from acemq.stores.job_rules import PAGE_LIMIT
@@ -110,6 +119,7 @@ class Schedules:
             raise ConfigurationError(f"this edit changes nothing; give one of {'=, '.join(given)}=")
         check_count("revision", revision)
         actor, old, now = actor_of(by), await self._stored(name), await self._jobs.store.now()
+        check_readable(old)
         new = check_schedule(replace(old, **changed, edited_by=actor.by, edited_at=now))
         if cron is not None or zone is not None:
             check_comes_due(new, now)
@@ -138,6 +148,7 @@ class Schedules:
         check_kind("force", force, bool)
         target = self._declared.node if node is None else check_job_name("node", node, NODE_LIMIT)
         actor, record, store = actor_of(by), await self._stored(name), self._jobs.store
+        check_readable(record)
         if record.call.task not in self._jobs.tasks and not unchecked:
             raise UnknownTaskError(record.call.task)
         if record.scope is Scope.NODE and not target:
@@ -158,6 +169,8 @@ class Schedules:
         """Return at most 200 occurrences, the newest first. Pass `page.next` as `after` for the next ones."""
         if after is not None:
             check_kind("after", after, Cursor)
+            check_instant("after.at", after.at)
+            check_text("after.id", after.id, KEY_LIMIT)
         checked = check_job_name("schedule", name), after, check_count("most", most, most=PAGE_LIMIT)
         return await (await self._jobs.opened()).occurrences(*checked)
 

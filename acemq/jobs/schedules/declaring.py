@@ -70,6 +70,8 @@ class DeclaredSchedules:
         while (stored := await store.schedule(name)) is None or stored.version < declared.version:
             if await store.save_schedule(change_of(stored, declared)):
                 return
+        if stored.unreadable is not None:  # there is nothing to compare; the ticker and the health report it
+            return
         if stored.version == declared.version:
             if stored.declared != declared.declared or not self._have_same_arguments(stored.call, declared.call):
                 raise ScheduleConflictError(name, declared.version)

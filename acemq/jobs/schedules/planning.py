@@ -9,6 +9,7 @@ from itertools import islice
 from msgspec.structs import asdict, replace
 
 from acemq.cron import Cron
+from acemq.errors import ScheduleError
 from acemq.jobs.ids import new_job_id
 from acemq.stores.job_values import NewJob
 from acemq.stores.job_values.schedules import Misfire, NewOccurrence, Occurrence, Overlap, ScheduleRecord, Scope, Tick
@@ -20,7 +21,18 @@ _MICROSECOND = timedelta.resolution
 _parsed = lru_cache(maxsize=1_024)(Cron)
 
 
+def check_readable(record: ScheduleRecord) -> None:
+    if record.unreadable is not None:
+        raise ScheduleError(
+            f"the stored options of schedule {record.name!r} do not decode: {record.unreadable}; "
+            "declare a higher version, save it anew, or remove it",
+            expression=record.cron,
+        )
+
+
 def cron_of(record: ScheduleRecord) -> Cron:
+    """Raises `ScheduleError` for a stored schedule that this process cannot read."""
+    check_readable(record)
     return _parsed(record.cron, record.zone)
 
 
@@ -57,8 +69,8 @@ def plan_manual_run(record: ScheduleRecord, node: str, now: datetime, by: str) -
 
 def _missed_until(record: ScheduleRecord, seen: datetime, now: datetime) -> datetime:
     """Return the instant after which each occurrence gets a job."""
-    late_until = max(seen, now - record.tolerance - _MICROSECOND)
-    too_old_until = max(seen, now - record.window - _MICROSECOND)
+    late_until = max(seen, now - min(record.tolerance, now - seen) - _MICROSECOND)
+    too_old_until = max(seen, now - min(record.window, now - seen) - _MICROSECOND)
     if record.misfire is Misfire.SKIP or too_old_until >= late_until:
         return late_until
     if record.misfire is Misfire.ALL:

@@ -25,6 +25,8 @@ HEARTBEATS_PER_REFRESH = 2
 _FIRST_BACK_OFF_SECONDS = 1.0
 _AGAIN_SECONDS = 0.1
 """Pause after a tick that came too early by the store's clock."""
+_SHORTEST_RETRY, _LONGEST_RETRY = timedelta(seconds=1), timedelta(seconds=20)
+"""Wait of a schedule whose tick the store has refused. In between, it waits as long as it is late."""
 _AT_ONCE = datetime.min.replace(tzinfo=UTC)
 
 
@@ -34,7 +36,9 @@ class Ticker:
     def __init__(self, jobs: Enqueuer, declared: DeclaredSchedules, reporter: JobReporter) -> None:
         self._store, self._clock, self._declared, self._reporter = jobs.store, jobs.clock, declared, reporter
         self._due: dict[str, tuple[datetime, ScheduleRecord]] = {}
-        self._applied, self._unreadable = set[str](), set[str]()
+        self._applied = set[str]()
+        self._warned = set[str]()
+        """Schedules whose problem is in the log, until their next tick succeeds."""
         self._changes_seen, self._read_at = -1, -inf
         self._sleep, self._is_stopped = InterruptibleSleep(self._clock), False
         declared.pauses.add(self._sleep)
@@ -59,9 +63,13 @@ class Ticker:
                 raise
             self._applied.add(name)
         records = await self._declared.read_served()
-        self._due.clear()
+        known, self._due = self._due, {}
         for record in records:
-            self._remember(record)
+            if (entry := known.get(record.name)) and entry[1] == record:  # thousands would block the event loop
+                self._due[record.name] = entry
+            else:
+                self._remember(record)
+        self._warned.intersection_update(record.name for record in records)
         self._changes_seen, self._read_at = changes, self._clock.monotonic()
 
     async def tick(self) -> None:
@@ -75,7 +83,12 @@ class Ticker:
 
     async def _tick(self, record: ScheduleRecord, now: datetime) -> None:
         tick = plan_tick(record, self._declared.node, now)
-        recorded = await self._store.tick(tick)
+        try:
+            recorded = await self._store.tick(tick)
+        except (StoreError, ConfigurationError) as error:
+            await self._postpone(record, error)
+            return
+        self._warned.discard(record.name)
         if recorded is not None:
             self._remember(replace(record, checked_until=tick.until))
             for occurrence in recorded:
@@ -87,13 +100,23 @@ class Ticker:
         if current is not None and self._declared.is_served(current):
             self._remember(current)
 
+    async def _postpone(self, record: ScheduleRecord, error: Exception) -> None:
+        """Let the other schedules go on. The cause may be this one alone, such as its size or a lock on its row."""
+        now = await self._store.now()  # raises in an outage, so that not every schedule waits for its own failure
+        late = now - next_tick(record, record.checked_until or now)
+        self._due[record.name] = now + min(max(late, _SHORTEST_RETRY), _LONGEST_RETRY), record
+        self._warn_once("this worker could not tick schedule %r, and keeps trying: %s", record, error)
+
+    def _warn_once(self, text: str, record: ScheduleRecord, error: Exception) -> None:
+        if record.name not in self._warned:
+            self._warned.add(record.name)
+            log.warning(text, record.name, error)
+
     def _remember(self, record: ScheduleRecord) -> None:
         try:
             due = next_tick(record, record.checked_until or self._clock.now())
         except ScheduleError as error:  # for example a zone that only the host of the editor has
-            if record.name not in self._unreadable:
-                self._unreadable.add(record.name)
-                log.warning("this worker leaves out schedule %r: %s", record.name, error)
+            self._warn_once("this worker leaves out schedule %r: %s", record, error)
         else:
             self._due[record.name] = _AT_ONCE if record.checked_until is None else due, record
 

@@ -88,6 +88,8 @@ class ScheduleRecord(msgspec.Struct, frozen=True, kw_only=True):
     edited_at: datetime | None = None
     checked_until: datetime | None = None
     """All occurrences until then are recorded, in the reader's scope. `None`: the reader's node has not begun."""
+    unreadable: str | None = None
+    """Why the stored options do not decode. The record then has default options, and the schedule makes no jobs."""
 
 
 class ScheduleChange(msgspec.Struct, frozen=True, kw_only=True):

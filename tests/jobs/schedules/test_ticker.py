@@ -8,17 +8,21 @@ from msgspec.structs import replace
 
 from acemq import (
     ConfigurationError,
+    Cron,
     Dedupe,
     JobContext,
+    JobRefusedError,
     Jobs,
     Misfire,
     Overlap,
     ScheduleConflictError,
     ScheduleError,
+    StoreUnavailableError,
     UnknownTaskError,
     Until,
 )
 from acemq.jobs.schedules.declaring import change_of
+from acemq.stores.job_values import Cursor
 from tests.jobs.schedules.fleet import DAY, MINUTE
 
 
@@ -200,3 +204,55 @@ async def test_jc13_the_clock_of_the_store_decides_after_that_of_the_host_has_ju
     assert [(each.due_at.second, each.outcome) for each in found] == [(second, "made") for second in range(1, 41)]
     assert all(each.made_at >= each.due_at for each in found)
     assert all(each.made_at == each.due_at for each in found[20:])
+
+
+@pytest.mark.parametrize(
+    "error", [StoreUnavailableError("its row is locked"), JobRefusedError("payload", "a", "is big")]
+)
+async def test_a_tick_that_the_store_refuses_stops_no_other_schedule(sim, note, ran, caplog, monkeypatch, error):
+    async def refuse_the_first(tick, real=sim.store.tick):
+        if tick.name == "a" and sim.clock.monotonic() < 200:
+            raise error
+        return await real(tick)
+
+    monkeypatch.setattr(sim.store, "tick", refuse_the_first)
+    sim.jobs.schedule("a", "1 * * * *", note.call())
+    sim.jobs.schedule("b", "* * * * *", note.call())
+    await sim.jobs.work("default")
+    await sim.advance(230)
+    assert ran == [(1, 60), (2, 120), (3, 180), (1, 212)]
+    assert caplog.text.count("could not tick schedule 'a'") == 1
+
+
+async def test_a_stored_window_without_an_end_stops_no_schedule(sim, note, ran):
+    record = await sim.jobs.schedules.save("s", "* * * * *", note.call(), by="amy")
+    await sim.store.save_schedule(change_of(record, replace(await sim.store.schedule("s"), window=timedelta.max)))
+    await sim.jobs.work("default")
+    await sim.advance(60)
+    assert ran == [(1, 60)]
+
+
+async def test_an_unchanged_schedule_is_not_computed_at_each_read(sim, note, monkeypatch):
+    sim.jobs.schedule("s", "@daily", note.call())
+    await sim.jobs.work("default")
+    computed = []
+    monkeypatch.setattr(Cron, "between", lambda *call: computed.append(call) or iter(()))
+    await sim.advance(60)
+    assert not computed
+
+
+async def test_the_health_names_five_late_schedules(sim, note):
+    for name in "abcdefg":
+        await sim.jobs.schedules.save(name, "* * * * *", note.call(), by="amy")
+    await sim.advance(121)
+    assert (
+        (await sim.jobs.health()).parts[-1].detail.endswith("e: an occurrence has waited 61 s for a worker; and 2 more")
+    )
+
+
+async def test_what_is_no_instant_is_refused(sim):
+    with pytest.raises(ConfigurationError, match="must be a datetime"):
+        await sim.jobs.schedules.occurrences("s", Cursor(sim.clock.now().replace(tzinfo=None), "s"))
+    for wrong in (0, sim.clock.now().date()):
+        with pytest.raises(ConfigurationError, match="must be a datetime"):
+            Cron("@daily").next(wrong)

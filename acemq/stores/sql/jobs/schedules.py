@@ -17,6 +17,7 @@ from acemq.stores.job_values.schedules import (
     Occurrence,
     Overlap,
     ScheduleChange,
+    ScheduledCall,
     ScheduleRecord,
     Scope,
     Tick,
@@ -30,6 +31,7 @@ from acemq.stores.sql.jobs.transaction import JobTransaction
 
 _SPANS = ("window", "tolerance", "node_timeout")
 _CALL_COLUMNS = ("task", "queue", "payload", "content_type")
+_PLAIN_COLUMNS = ("name", "cron", "zone", "version", "declared", "revision")
 _OCCURRENCE_TIMES = ("due_at", "made_at")
 
 
@@ -101,20 +103,31 @@ def _remove(tx: JobTransaction, name: str, revision: int, actor: Actor) -> bool:
 def _to_row(record: ScheduleRecord) -> Values:
     row: Values = msgspec.to_builtins(record)
     call = row.pop("call")
-    del row["checked_until"]
+    del row["checked_until"], row["unreadable"]
     row |= {name: call.pop(name) for name in _CALL_COLUMNS} | {"rank_key": -call.pop("priority")}
     row |= {name: maybe_microseconds(getattr(record, name)) for name in (*_SPANS, "edited_at")}
     return row | {"enabled": int(record.enabled), "job_options": to_text(call)}
 
 
 def _to_record(row: Row) -> ScheduleRecord:
+    """A row that was edited by hand, or that a later acemq wrote, must not keep workers from reading the others."""
+    try:
+        return _decode(row)
+    except (msgspec.DecodeError, TypeError) as error:
+        # Its headers say which arguments are secret, and may be the damaged part.
+        call = ScheduledCall(task=row["task"], queue=row["queue"], payload="")
+        plain = {name: row[name] for name in _PLAIN_COLUMNS}
+        return ScheduleRecord(**plain, call=call, enabled=bool(row["enabled"]), unreadable=str(error))
+
+
+def _decode(row: Row) -> ScheduleRecord:
     call = {name: row[name] for name in _CALL_COLUMNS} | {"priority": -row["rank_key"]}
     values: Values = {
         **row,
         **{name: timedelta(microseconds=row[name]) for name in _SPANS},
         **{name: maybe_time(row[name]) for name in ("edited_at", "checked_until")},
         "enabled": bool(row["enabled"]),
-        "call": call | msgspec.json.decode(row["job_options"] or "{}"),
+        "call": call | msgspec.json.decode(row["job_options"] or "{}", type=dict[str, object]),
     }
     return msgspec.convert(values, ScheduleRecord)
 
