@@ -117,7 +117,7 @@ class JobRun:
         self._stop_timer()
         self._task = None  # its context refers to the run, and would keep the arguments in memory
         if self._steps is not None:
-            self._steps.abandon_threads()
+            self._steps.abandon()
             self._steps = None  # they refer to the run, too
         if self._thread is not None:
             self._runs.threads.abandon(self._thread, self.job.task)
@@ -147,8 +147,12 @@ class JobRun:
                 result = await (self._call_wrapped(context) if is_wrapped else self._call(context))
         except BaseException as error:
             if not self._runs.loop.is_closed():  # or the garbage collector ends a handler that was left behind
+                if self._steps is not None:
+                    await self._steps.close()
                 self._end(error)
         else:
+            if self._steps is not None:
+                await self._steps.close()
             self._end(result)
 
     async def _read_results(self) -> bool:

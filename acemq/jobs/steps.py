@@ -7,13 +7,20 @@ import inspect
 import logging
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Generator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from acemq._aio import run_to_end
+from acemq._aio import wait_until_done
 from acemq.clock import sleep
 from acemq.consuming.annotations import is_async
-from acemq.errors import FatalError, HandlerTypeError, JobStoppedError, LeaseLostError, StoreUnavailableError
+from acemq.errors import (
+    AcemqError,
+    FatalError,
+    HandlerTypeError,
+    JobStoppedError,
+    LeaseLostError,
+    StoreUnavailableError,
+)
 from acemq.jobs.results import ResultCodec
 from acemq.stores.job_values import EncodedResult
 
@@ -41,21 +48,18 @@ class RecordedSteps:
         """Of the steps that run or have returned."""
         self._names_lock, self._reading = threading.Lock(), asyncio.Lock()
         self._threads: set[asyncio.Future[object]] = set()
+        self._callers: dict[asyncio.Future[None], asyncio.Task[Any] | None] = {}
+        """By the end of each running step, the task that awaits it."""
+        self._waits: set[asyncio.Future[None]] = set()
+        self._is_closed = False
 
     async def run(self, name: str, call: Callable[[], Any]) -> Any:
-        with self._step(name, call) as codec:
+        with self._step(name, call) as codec, self._running():
             if recorded := await self._find(name):
                 return codec.decode(recorded, _result_of(name))
-            if is_async(call):
-                returned = call()
-            else:
-                thread = self._runs.threads.start(call)
-                value = await run_to_end(self._record_when_done(name, thread, codec))
-                returned = thread.result()  # raises here: in another task, `SystemExit` would end the event loop
-                if not inspect.isawaitable(returned):
-                    return value
-            # A cancellation waits: a shutdown must not lose the record of a step that has had its effect.
-            return await run_to_end(self._record(name, await returned, codec))
+            returned = call() if is_async(call) else await self._call_in_thread(name, call, codec)
+            # A lambda or a plain decorator around an `async def` has not done the work yet.
+            return await self._record(name, await returned if inspect.isawaitable(returned) else returned, codec)
 
     def run_sync(self, name: str, call: Callable[[], Any]) -> Any:
         if threading.get_ident() == self._runs.loop_thread:
@@ -65,9 +69,41 @@ class RecordedSteps:
                 return codec.decode(recorded, _result_of(name))
             return self._in_loop(self._record, name, call(), codec)
 
-    def abandon_threads(self) -> None:
+    async def close(self) -> None:
+        """Wait for the steps that outlast the handler, as after an error in `gather`. A retry would repeat them."""
+        self._is_closed = True
+        while self._callers and not self._run.is_over:
+            try:
+                await self._end_of(next(iter(self._callers)))
+            except asyncio.CancelledError:  # the run has the reason, and its handler's outcome still counts
+                for task in self._callers.values():
+                    if task is not None and not task.cancelling():
+                        task.cancel()
+
+    def abandon(self) -> None:
+        """Stop waiting for steps, as the run is over."""
         for thread in self._threads:
             self._runs.threads.abandon(thread, self._run.job.task)
+        for wait in self._waits:
+            _end(wait)
+
+    def _end_of(self, work: asyncio.Future[Any]) -> asyncio.Future[None]:
+        """Return a future that ends with the work or the run. The end of the event loop would cancel a task."""
+        wait: asyncio.Future[None] = self._runs.loop.create_future()
+        self._waits.add(wait)
+        wait.add_done_callback(self._waits.discard)
+        work.add_done_callback(lambda _: _end(wait))
+        return wait
+
+    @contextmanager
+    def _running(self) -> Generator[None]:
+        end: asyncio.Future[None] = self._runs.loop.create_future()
+        self._callers[end] = asyncio.current_task()
+        try:
+            yield
+        finally:
+            del self._callers[end]
+            _end(end)
 
     @contextmanager
     def _step(self, name: str, call: Callable[[], Any]) -> Generator[ResultCodec]:
@@ -99,21 +135,48 @@ class RecordedSteps:
         self._check_not_lost()
         if self._run.cancelled is not None:
             raise JobStoppedError(self._run.cancelled)
+        if self._is_closed:
+            raise FatalError(f"step {name!r} comes after the end of its handler; await it there")
         with self._names_lock:
             if len(self._names.union(self._recorded)) > MAX_STEPS_PER_JOB:
                 raise FatalError(f"step {name!r}: a job has at most {MAX_STEPS_PER_JOB:,} steps; split it into jobs")
         return None
 
-    async def _record_when_done(self, name: str, thread: asyncio.Future[object], codec: ResultCodec) -> Any:
+    async def _call_in_thread(self, name: str, call: Callable[[], Any], codec: ResultCodec) -> Any:
+        """Nothing can cancel a thread, so a cancellation waits for it and records its result."""
+        thread = self._runs.threads.start(call)
         self._threads.add(thread)
         thread.add_done_callback(self._threads.discard)
-        await asyncio.wait((thread,))
-        # A lambda or a plain decorator around an `async def` has not done the work yet.
-        if thread.exception() is not None or inspect.isawaitable(thread.result()):
-            return None
-        return await self._record(name, thread.result(), codec)
+        try:
+            await wait_until_done(self._end_of(thread))
+        except asyncio.CancelledError:
+            if thread.done() and thread.exception() is None and not inspect.isawaitable(thread.result()):
+                await self._record_cancelled(name, thread.result(), codec)
+            raise
+        self._check_not_lost()
+        return thread.result()
 
     async def _record(self, name: str, value: object, codec: ResultCodec) -> Any:
+        try:
+            return await self._write(name, value, codec)
+        except asyncio.CancelledError:
+            await self._record_cancelled(name, value, codec)
+            raise
+
+    async def _record_cancelled(self, name: str, value: object, codec: ResultCodec) -> None:
+        """Keep the record of a step that has had its effect."""
+
+        async def write() -> None:
+            with suppress(AcemqError):  # the caller gets its cancellation instead
+                await self._write(name, value, codec)
+
+        writing = self._runs.loop.create_task(write(), name="acemq worker records a step")
+        try:
+            await wait_until_done(self._end_of(writing))
+        finally:
+            writing.cancel()
+
+    async def _write(self, name: str, value: object, codec: ResultCodec) -> Any:
         if self._run.transaction is not None:  # the step has ended the job, whose row is locked or archived
             return value
         encoded = codec.encode(value, _result_of(name))
@@ -126,16 +189,16 @@ class RecordedSteps:
 
     async def _ask(self, name: str, call: Callable[[], Awaitable[T]]) -> T:
         """Repeat a call of the store until the run is cancelled. To give up earlier would repeat a finished step."""
-        is_logged = False
+        has_failed = False
         while True:
             self._check_not_lost()
             try:
                 return await call()
             except StoreUnavailableError as error:
-                if not error.transient or self._run.cancelled is not None:
+                if not error.transient or (has_failed and self._run.cancelled is not None):
                     raise
-                if not is_logged:
-                    is_logged = True
+                if not has_failed:
+                    has_failed = True
                     log.warning("step %r of job %s waits for the job store: %s", name, self._job.id, error)
             await sleep(self._runs.clock, _RETRY_SECONDS)
 
@@ -146,6 +209,11 @@ class RecordedSteps:
     def _check_not_lost(self) -> None:
         if self._is_lost or self._run.is_over:
             raise LeaseLostError(f"job {self._job.id}", self._job.fence)
+
+
+def _end(wait: asyncio.Future[None]) -> None:
+    if not wait.done():
+        wait.set_result(None)
 
 
 def _result_of(name: str) -> str:

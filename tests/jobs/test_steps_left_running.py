@@ -1,0 +1,112 @@
+"""Steps that still run when their handler or the event loop ends."""
+
+import asyncio
+import threading
+from datetime import timedelta
+
+import pytest
+
+from acemq import JobContext, Jobs, MemoryJobStore
+from tests.jobs.program import AT_ONCE
+from tests.jobs.simulation import Link
+from tests.waiting import until
+
+SECOND = timedelta(seconds=1)
+
+
+async def fail_once(job: JobContext) -> None:
+    if job.attempt == 1:
+        raise OSError("the carrier did not answer")
+
+
+async def test_a_step_beside_a_failed_one_is_recorded_before_the_retry_and_no_other_begins(sim):
+    done = []
+
+    async def charge(job: JobContext) -> None:
+        await sim.sleep(5)
+        done.append((job.step_key[-1], job.attempt))
+
+    async def pay(job: JobContext):
+        for name in "ab":
+            await job.step(name, charge, job)
+
+    @sim.jobs.task("t", retry=AT_ONCE)
+    async def task(job: JobContext):
+        await asyncio.gather(pay(job), job.step("ship", fail_once, job))
+
+    handle = await task.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance(30)
+    assert (await sim.state(handle), done) == (("succeeded", 2), [("a", 1), ("b", 2)])
+
+
+@pytest.mark.parametrize(("in_thread", "state"), [(False, "retrying"), (True, "timeout")])
+async def test_the_timeout_cancels_or_abandons_a_step_beside_a_failed_one(sim, in_thread, state):
+    never = threading.Event() if in_thread else asyncio.Event()
+
+    @sim.jobs.task("t", timeout=10 * SECOND)
+    async def task(job: JobContext):
+        await asyncio.gather(job.step("hangs", never.wait), job.step("ship", fail_once, job))
+
+    handle = await task.enqueue()
+    await sim.jobs.work("default", stop_grace=SECOND / 10)
+    await sim.advance(9)
+    assert await sim.state(handle) == ("running", 1)
+    await sim.advance(1.2)
+    assert (await sim.state(handle), (await handle.get()).abandoned) == ((state, 1), in_thread)
+    never.set()
+
+
+def end_loop_during(handler, store, has_begun):
+    """Return the state and the steps of a job whose worker was never closed."""
+
+    async def program():
+        jobs = Jobs(store)
+        handle = await jobs.task("t")(handler).enqueue()
+        await jobs.work("default")
+        await until(has_begun.is_set)
+        return handle.id
+
+    async def read(job_id):
+        await store.open()
+        return (await store.get(job_id)).state, list(await store.steps(job_id))
+
+    return asyncio.run(read(asyncio.run(program())))
+
+
+@pytest.mark.parametrize(("returns", "found"), [(True, ("pending", ["a"])), (False, ("running", []))])
+def test_the_end_of_the_event_loop_gives_no_job_back_whose_step_runs_in_a_thread(returns, found):
+    has_begun, go_on = threading.Event(), threading.Event()
+
+    def charge(job: JobContext) -> None:
+        has_begun.set()
+        while not go_on.wait(0.01) and not (returns and job.cancelled):
+            pass
+
+    async def handler(job: JobContext):
+        await job.step("a", charge, job)
+
+    try:
+        assert end_loop_during(handler, MemoryJobStore(), has_begun) == found
+    finally:
+        go_on.set()
+
+
+@pytest.mark.parametrize("is_async", [True, False])
+def test_the_end_of_the_event_loop_completes_the_record_of_a_step(is_async):
+    has_begun = threading.Event()
+
+    class SlowOnce(Link):
+        async def record_step(self, *step):
+            if not has_begun.is_set():
+                has_begun.set()
+                await asyncio.Event().wait()
+            return await self.store.record_step(*step)
+
+    async def awaiting(job: JobContext):
+        await job.step("a", asyncio.sleep, 0)
+
+    def plain(job: JobContext):
+        job.step_sync("a", int)
+
+    assert end_loop_during(awaiting if is_async else plain, SlowOnce(MemoryJobStore()), has_begun) == ("pending", ["a"])
