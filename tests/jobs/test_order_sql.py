@@ -262,3 +262,15 @@ async def test_concurrent_steps_of_every_kind_strand_no_job(bench, engine):
     bench.accepted.update(jobs)
     await requeue_and_work_off(bench)
     assert (await bench.store.count(Place.ARCHIVE, JobFilter(), 100_000)).value == len(jobs)
+
+
+@on(*SERVERS)
+async def test_a_job_whose_dependency_was_committed_too_late_runs_after_a_requeue(bench, engine):
+    parent = bench.job()
+    async with engine.execution_options(isolation_level="REPEATABLE READ").begin() as caller:
+        await bench.store.insert_in(caller, [child := bench.job(after=(parent.id,))])
+    assert await states(bench, child.id) == ["dependency"]
+    await bench.insert(parent)
+    assert await work_off(bench) == [[parent.id]]
+    await bench.store.requeue([child.id], Requeue(), OPERATOR)
+    assert await work_off(bench) == [[child.id]]

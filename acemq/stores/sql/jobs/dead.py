@@ -91,7 +91,7 @@ def _requeue(tx: JobTransaction, row: Row, how: Requeue, due: int, actor: Actor)
         "last_error": row["error"],
         "last_reason": row["reason"],
     }
-    waits.forget_deleted(tx, row)
+    waits.renew_waits(tx, row)
     more: Values = {"state": waits.come_back(tx, row), "waiting": DELAYED if due > tx.now else 0}
     ensure_subqueues(tx, [(row["queue"], row["task"], row["node"], rank_key)])
     tx.wakes.add(row["queue"])

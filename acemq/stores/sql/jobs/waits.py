@@ -83,12 +83,14 @@ def has_dead_dependency(tx: JobTransaction, row: Row) -> bool:
     return tx.first(dead.limit(1)) is not None
 
 
-def forget_deleted(tx: JobTransaction, row: Row) -> None:
-    """Let a job no longer wait for the dependencies that were deleted."""
+def renew_waits(tx: JobTransaction, row: Row) -> None:
+    """Forget the deleted dependencies of a job, and look at the others again: one may have been committed late."""
     if row["after_end"] is not None:
         w = tx.tables.waits
         parents = set(tx.connection.scalars(sa.select(w.c.parent).where(w.c.job_id == row["id"])))
-        tx.delete_each(w, [{"job_id": row["id"], "parent": each} for each in parents - find_jobs(tx, parents).keys()])
+        stored = find_jobs(tx, parents).keys()
+        tx.delete_each(w, [{"job_id": row["id"], "parent": each} for each in parents - stored])
+        tx.followups["parent"].update(stored)
 
 
 def come_back(tx: JobTransaction, row: Row) -> int:
