@@ -41,10 +41,12 @@ class JobFetcher:
         reporter: JobReporter,
         outage: Outage,
         describe: Callable[[], WorkerRecord],
+        on_idle: Callable[[], Coroutine[Any, Any, None]] | None = None,
     ) -> None:
+        """`on_idle` replaces the wait when no job runs and none can start."""
         self._store, self._clock, self._tasks = jobs.store, jobs.clock, jobs.tasks
         self._runs, self._settings, self._reporter, self._outage = runs, runs.settings, reporter, outage
-        self._heartbeats, self._describe = heartbeats, describe
+        self._heartbeats, self._describe, self._on_idle = heartbeats, describe, on_idle
         self._rates = jobs.rates
         self._rotation = 0
         self._is_stopped = False
@@ -73,8 +75,8 @@ class JobFetcher:
                     continue
                 if found.contended:
                     await self._idle(sleep(self._clock, random.uniform(0.02, 0.06)))
-                elif was_idle and self._settings.until_idle:
-                    runs.stop_worker()
+                elif was_idle and self._on_idle is not None:
+                    await self._idle(self._on_idle())
                 else:
                     await self._idle(self._store.wait(worker.queues, self._longest_wait(found), since=found.seen))
             except StoreError as error:

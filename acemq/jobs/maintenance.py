@@ -26,11 +26,12 @@ RETENTION_LEASE = timedelta(seconds=30)
 """After this time another worker continues the deletion of a killed one."""
 LONGEST_RETENTION_LEASE = timedelta(hours=1)
 """A worker with a very long `Retention.every` must not block the workers that replace it."""
+_CATCH_UP_SECONDS = 1.0
 LAG_INTERVAL = timedelta(seconds=10)
 
 
 class Maintenance:
-    """Each public method is an endless loop."""
+    """Each public method but `catch_up` is an endless loop."""
 
     def __init__(
         self,
@@ -44,6 +45,7 @@ class Maintenance:
         self._settings, self._retention, self._reporter = settings, retention, reporter
         self.lag: Mapping[str, float] = {}
         """Seconds by queue, at the last read."""
+        self._has_caught_up = False
 
     async def recover(self) -> None:
         await self._every(self._settings.recovery_interval, self._recover, "recover the jobs of lost workers")
@@ -53,6 +55,29 @@ class Maintenance:
 
     async def read_lag(self) -> None:
         await self._every(LAG_INTERVAL, self._read_lag, "read the lag")
+
+    async def catch_up(self, worker: str) -> bool:
+        """Do one round for an idle worker that stops before the loops are due. `False`: fetch, then call it again."""
+        try:
+            if self._has_caught_up or not await self._has_lost_jobs(worker):
+                await self._purge(worker, waits=False)
+                return True
+            if self._heartbeats.are_steady:
+                await self._recover()
+                self._has_caught_up = True
+            else:
+                await sleep(self._clock, _CATCH_UP_SECONDS)
+        except StoreError as error:
+            log.warning("the worker could not recover or delete jobs, and leaves that to the next one: %s", error)
+            return True
+        return False
+
+    async def _has_lost_jobs(self, worker: str) -> bool:
+        """Whether jobs are fetched or running although no other worker is alive."""
+        since = await self._store.now() - self._settings.heartbeat_timeout
+        if any(each.id != worker and (each.heartbeat_at or since) > since for each in await self._store.workers()):
+            return False
+        return any(queue.fetched or queue.running for queue in await self._store.queues())
 
     async def _every(self, interval: timedelta, step: Callable[[], Awaitable[None]], what: str) -> None:
         pause = min(interval, FIRST_PAUSE)
@@ -72,13 +97,17 @@ class Maintenance:
             if recovered.total < RECOVERED_AT_ONCE:
                 return
 
-    async def _purge(self, worker: str) -> None:
+    async def _purge(self, worker: str, *, waits: bool = True) -> None:
         """Wait for the lease, and delete all that has expired. The lease then keeps others from repeating that."""
         every = self._retention.every
         while True:
             if left := await self._store.lease_retention(worker, RETENTION_LEASE):
+                if not waits:
+                    return
                 await sleep(self._clock, min(left, every).total_seconds())
-            elif (await self._store.purge_expired(self._retention, PURGED_AT_ONCE)).total >= PURGED_AT_ONCE:
+                continue
+            purged = await self._store.purge_expired(self._retention, PURGED_AT_ONCE)
+            if purged.total >= PURGED_AT_ONCE or purged.is_cut_short:
                 await sleep(self._clock, PURGE_PAUSE_SECONDS)
             else:
                 # The lease expires before this worker's next round, so that the others are watching that round.

@@ -89,7 +89,8 @@ class Worker(Closable):
         self._outages = outages = Outages(jobs.store.name, self._clock, report)
         self._runs = runs = Runs(jobs, middlewares, settings, reporter, outages.of("settle"), self.stop)
         self._heartbeats = Heartbeats(jobs, runs, settings, reporter, outages.of("heartbeat"), self._describe)
-        self._fetcher = JobFetcher(jobs, runs, self._heartbeats, reporter, outages.of("fetch"), self._describe)
+        on_idle = self._stop_after_maintenance if settings.until_idle else None
+        self._fetcher = JobFetcher(jobs, runs, self._heartbeats, reporter, outages.of("fetch"), self._describe, on_idle)
         self._maintenance = Maintenance(jobs, self._heartbeats, settings, retention, reporter)
         self._ticker = Ticker(jobs, schedules, reporter)
         self._watchdog = Watchdog(report, runs.task_names)
@@ -230,6 +231,10 @@ class Worker(Closable):
             self._fetcher.stop()
             self._ticker.stop()
             self._outages.try_now()
+
+    async def _stop_after_maintenance(self) -> None:
+        if await self._maintenance.catch_up(self.id):
+            self.stop()
 
     def _check_loop(self) -> None:
         if asyncio.get_running_loop() is not self._loop:

@@ -39,6 +39,8 @@ class Purged(msgspec.Struct, frozen=True, kw_only=True):
     dead: int = 0
     keys: int = 0
     other: int = 0
+    is_cut_short: bool = False
+    """The store has stopped at a limit of its own, and has more to delete."""
 
     @property
     def total(self) -> int:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from datetime import timedelta
 from typing import Any
 
@@ -13,8 +14,11 @@ from acemq.stores.job_values.schedules import NODE_KEPT, Scope
 from acemq.stores.sql.jobs.controls import lock_queue, write_audit
 from acemq.stores.sql.jobs.dead import delete_ended
 from acemq.stores.sql.jobs.ending import MINUTE
-from acemq.stores.sql.jobs.rows import to_microseconds
+from acemq.stores.sql.jobs.rows import maybe_microseconds, to_microseconds
 from acemq.stores.sql.jobs.transaction import JobTransaction
+
+MAX_DETAILS_PER_TRANSACTION = 5_000
+"""Steps, attempts and waits of deleted jobs, each. A transaction that exceeds its time limit would delete nothing."""
 
 
 def keep(tx: JobTransaction, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
@@ -51,9 +55,12 @@ def purge_expired(tx: JobTransaction, retention: Retention, most: int) -> Purged
         (tables.results, tables.results.c.expires_at, timedelta()),
         (tables.starts, tables.starts.c.expires_at, timedelta()),
     )
+    done, after_done = _purge_ended(tx, tables.done.c.finished_at, tables.queues.c.keep_done, retention.done, most)
+    dead, after_dead = _purge_ended(tx, tables.dead.c.dead_at, tables.queues.c.keep_dead, retention.dead, most)
     return Purged(
-        done=_purge_ended(tx, tables.done, tables.done.c.finished_at, tables.queues.c.keep_done, retention.done, most),
-        dead=_purge_ended(tx, tables.dead, tables.dead.c.dead_at, tables.queues.c.keep_dead, retention.dead, most),
+        done=done,
+        dead=dead,
+        is_cut_short=after_done or after_dead,
         keys=_purge(tx, tables.dedupe_keys, tables.dedupe_keys.c.expires_at, timedelta(), most)
         + _purge(tx, tables.claims, t.expires_at, timedelta(), most)
         + _delete(tx, tables.claims, is_orphan, most),
@@ -63,22 +70,42 @@ def purge_expired(tx: JobTransaction, retention: Retention, most: int) -> Purged
     )
 
 
-def _purge_ended(tx: JobTransaction, table: sa.Table, at: Any, own_time: Any, kept: timedelta | None, most: int) -> int:
-    """Delete jobs that have ended. The time of their queue wins, if it has one."""
-    q = tx.tables.queues
-    special = tx.all(sa.select(q.c.name, own_time.label("kept")).where(own_time.is_not(None)))
-    groups: list[tuple[sa.ColumnElement[bool], int | None]] = [
-        (table.c.queue == row["name"], row["kept"]) for row in special
-    ]
-    others = table.c.queue.not_in([row["name"] for row in special]) if special else sa.true()
-    groups.append((others, None if kept is None else to_microseconds(kept)))
+def _purge_ended(tx: JobTransaction, at: Any, own_time: Any, kept: timedelta | None, most: int) -> tuple[int, bool]:
+    """Delete jobs that have ended. Returns how many, and whether some were left for their many details."""
+    table: sa.Table = at.table
     ids: list[str] = []
-    for is_in, time in groups:
-        if time is not None and len(ids) < most:
-            old = sa.select(table.c.id).where(is_in, at <= tx.now - time).order_by(at).limit(most - len(ids))
-            ids += [row["id"] for row in tx.lock(old, skip=True)]  # another worker may delete at the same time
-    delete_ended(tx, table, sorted(ids))
-    return len(ids)
+    for is_expired in _expired(tx, at, own_time, maybe_microseconds(kept)):
+        old = sa.select(table.c.id).where(is_expired).order_by(at).limit(most - len(ids))
+        ids += [row["id"] for row in tx.lock(old, skip=True)]  # another worker may delete at the same time
+        if len(ids) >= most:
+            break
+    chosen = _within_detail_limit(tx, sorted(ids))
+    delete_ended(tx, table, chosen)
+    return len(chosen), len(chosen) < len(ids)
+
+
+def _expired(tx: JobTransaction, at: Any, own_time: Any, kept: int | None) -> Iterator[sa.ColumnElement[bool]]:
+    """Return ranges of an index, so that no job is read that its queue keeps for longer than the others."""
+    special = tx.all(sa.select(tx.tables.queues.c.name, own_time.label("kept")).where(own_time.is_not(None)))
+    if not special:
+        if kept is not None:
+            yield at <= tx.now - kept
+        return
+    times, queue, name = {row["name"]: row["kept"] for row in special}, at.table.c.queue, ""
+    oldest_of_next = sa.select(queue, at).where(queue > sa.bindparam("after")).order_by(queue, at).limit(1)
+    while rows := tx.all(oldest_of_next, {"after": name}):
+        name, oldest = rows[0].values()
+        if (time := times.get(name, kept)) is not None and oldest <= tx.now - time:
+            yield (queue == name) & at.between(oldest, tx.now - time)
+
+
+def _within_detail_limit(tx: JobTransaction, ids: list[str]) -> list[str]:
+    """Return the first of these sorted jobs, until the one whose details pass the limit."""
+    for t in (tx.tables.steps, tx.tables.attempts, tx.tables.waits):
+        details = sa.select(t.c.job_id).where(tx.by_id(t, ids, "job_id")).order_by(t.c.job_id)
+        if ids and (last := tx.connection.scalar(details.offset(MAX_DETAILS_PER_TRANSACTION).limit(1))):
+            ids = ids[: ids.index(last) + 1]
+    return ids
 
 
 def _purge(tx: JobTransaction, table: sa.Table, at: Any, kept: timedelta | None, most: int, *, unit: int = 1) -> int:
