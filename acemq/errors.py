@@ -12,6 +12,9 @@ AcemqError
 │   ├── PartitionCountError             keys would move to other partitions  .name .wanted .found
 │   ├── TaskDefinitionError             a function that cannot be a task
 │   ├── JobRefusedError                 a value beyond the limits of jobs    .field .value .rule
+│   ├── ScheduleError                   a wrong CRON expression or zone      .expression .position
+│   ├── ScheduleConflictError           changed without a higher version     .schedule .version
+│   ├── NodeIdRequiredError             a schedule per node, and no node     .schedule
 │   └── WrongDatabaseError              a transaction on another database
 ├── ConnectionFailedError               no server could be reached           .hosts .last
 │   └── AuthenticationError             the server refused the credentials
@@ -40,6 +43,8 @@ AcemqError
 ├── JobError
 │   ├── UnknownTaskError                this program has no such task        .task
 │   ├── UnknownQueueError               no job and no worker has used it     .queue
+│   ├── UnknownScheduleError            the store has no such schedule       .schedule
+│   ├── ScheduleBusyError               its earlier job has not ended        .schedule .job_id
 │   ├── StaleRevisionError              changed by another caller since      .seen .found
 │   ├── JobFailedError                  the job is dead, and has no result   .job_id .reason
 │   ├── UnreadableResultError (also FatalError)  a stored result does not decode

@@ -1,4 +1,4 @@
-"""CRON expressions: what they mean, and what is refused."""
+"""CRON expressions: what they mean, and what is refused. Case JC-55."""
 
 import os
 import random

@@ -1,4 +1,4 @@
-"""Late occurrences, overlap, nodes, deploys and manual runs."""
+"""Late occurrences, overlap, nodes, deploys and manual runs. Cases JC-56, JC-60, JC-61, JC-62, JC-63."""
 
 import asyncio
 

@@ -1,4 +1,4 @@
-"""Schedules in several processes, which are killed."""
+"""Schedules in several processes, which are killed. Cases JC-57, JC-58, JC-59."""
 
 import asyncio
 import os
