@@ -14,12 +14,20 @@ from tests.cli.test_jobs import run
 HOUR = timedelta(hours=1)
 PROGRAM = """
 import os
+from datetime import datetime
+from pydantic import BaseModel
 from acemq import DbJobStore, Jobs
 
 jobs = Jobs(DbJobStore(os.environ["ACEMQ_JOBS_URL"]))
 
 @jobs.task("send")
 def send(to: str, token: str = ""): ...
+
+class Order(BaseModel):
+    number: int
+
+@jobs.task("ship")
+def ship(order: Order, at: datetime): ...
 """
 APP = "--app repaired_shop:jobs"
 
@@ -180,3 +188,15 @@ async def test_show_has_the_whole_life_of_a_job_in_order(jobs, tmp_path):
         ("03:30", "started", "harness", 1, 4),
         ("03:30", "succeeded", "harness", 1, 4),
     ]
+
+
+async def test_arguments_of_the_types_of_a_program_are_shown_as_they_are_stored(jobs):
+    given = {"order": {"number": 7}, "at": "2027-01-01T08:00:00.500000"}
+    handle = await jobs.task("ship")(lambda order, at: None).enqueue(**given)
+    assert '{"number":7}' in (await acemq(f"show {handle.id} {APP}")).out
+    for command in ("ls", f"show {handle.id}"):
+        assert (await acemq(f"{command} {APP} --json")).json["items"][0]["arguments"] == given
+
+
+async def test_a_period_that_rounds_to_zero_is_not_taken_for_the_default(dead):
+    assert (await acemq("limit default 1 --per 0.0001ms")).code == ExitCode.USAGE

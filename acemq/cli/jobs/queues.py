@@ -108,7 +108,7 @@ def limit_queue(
 ) -> None:
     """Limit the rate at which all workers together start the jobs of a queue."""
     starts = _number_or_none(number)
-    rate = None if starts is None else Rate(starts, per=per or timedelta(seconds=1))
+    rate = None if starts is None else Rate(starts, per=timedelta(seconds=1) if per is None else per)
     is_changed = store.run(lambda jobs: jobs.queues.limit(queue, rate, by=operator(by)))
     store.acted(f"The rate limit of queue {queue} is {rate or 'removed'}.", int(is_changed))
 

@@ -8,7 +8,8 @@ import msgspec
 import typer
 
 from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, find_job, operator, store_command
-from acemq.errors import ConfigurationError
+from acemq.codec import JsonCodec
+from acemq.errors import ConfigurationError, EncodeError
 from acemq.jobs import JobEvent, Jobs
 from acemq.stores.job_values import AttemptRecord, DeadReason, JobFilter, JobRecord, JobState, JobView, Place
 
@@ -39,7 +40,7 @@ def list_jobs(
     place = Place.DEAD if dead else Place.ARCHIVE if done else Place.ACTIVE
     match = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault)
     page = store.run(lambda jobs: jobs.read.page(place, match, most=limit))
-    output.json_items("jobs", page.rows, more=page.next is not None)
+    output.json_items("jobs", [_with_plain_arguments(job) for job in page.rows], more=page.next is not None)
     if not page.rows:
         output.line("There are no such jobs.")
         return
@@ -51,6 +52,15 @@ def list_jobs(
     )
     if page.next is not None:
         output.line("There are older ones; raise --limit, or select with --queue and --task.")
+
+
+def _with_plain_arguments(job: JobRecord) -> JobRecord:
+    """With --app they have the program's own types, such as pydantic models."""
+    try:
+        plain = msgspec.json.decode(JsonCodec().encode(job.arguments))
+    except EncodeError:  # another codec can write more; the stored payload is shown then
+        plain = None
+    return msgspec.structs.replace(job, arguments=plain)
 
 
 def _dependencies(job: JobRecord) -> str:
@@ -91,7 +101,8 @@ def show_job(
 
     async def read(jobs: Jobs) -> tuple[JobRecord, list[JobEvent], list[str]]:
         revealed = await jobs.read.reveal(id, by=operator(by)) if reveal else None
-        return revealed or await find_job(jobs, id), await jobs.read.explain(id), sorted(await jobs.store.steps(id))
+        job = _with_plain_arguments(revealed or await find_job(jobs, id))
+        return job, await jobs.read.explain(id), sorted(await jobs.store.steps(id))
 
     output, (job, history, steps) = store.output, store.run(read)
     next_step = job.reason.next_step if job.reason and job.state is JobState.DEAD else None
