@@ -19,7 +19,7 @@ from acemq.security import CredentialsSource, Tls
 from acemq.transport import NotConnected
 
 from .address import RedisAddress, RedisNode
-from .connection import Argument, RedisConnection
+from .connection import Argument, RedisConnection, check_driver
 from .connector import RedisConnector, listen_on
 from .errors import ReplyLost, error_code
 from .primaries import RedisPrimaries
@@ -56,6 +56,7 @@ class RedisClient:
         on_lost: Callable[[str], None] | None = None,
     ) -> None:
         """`on_lost` gets the reason when the shared connection to a primary has ended."""
+        check_driver()
         self.address = address
         self._allow_eviction = allow_eviction
         self._on_lost = on_lost

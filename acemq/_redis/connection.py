@@ -7,13 +7,17 @@ import ssl
 from collections import deque
 from collections.abc import Callable, Sequence
 from contextvars import Context
+from importlib import import_module
+from importlib.util import find_spec
 from typing import Any, NoReturn
 
+import redis
 from redis import exceptions
 from redis.asyncio import Connection
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
+from acemq.errors import MissingExtraError
 from acemq.security import Credentials
 from acemq.security.handshake import certificate_error
 from acemq.transport import NotConnected
@@ -24,10 +28,17 @@ from .scripts import LuaScript
 
 Argument = bytes | str | int | float
 
+OLDEST_DRIVER = (8, 2)
 CONNECT_SECONDS = 5.0
 REPLY_SECONDS = 10.0
 """A connection on which a reply is due counts as lost after this time without progress."""
 _CHECK_SECONDS = 0.5
+
+
+def check_driver() -> None:
+    """Refuse a redis-py that another package has installed, if it is too old or lacks hiredis."""
+    if tuple(map(int, redis.__version__.split(".")[:2])) < OLDEST_DRIVER or find_spec("hiredis") is None:
+        raise MissingExtraError(f"Redis with redis-py {redis.__version__}", "redis")
 
 
 class _RedisPyConnection(Connection):
@@ -59,6 +70,8 @@ class RedisConnection:
         self.lost: str | None = None
         """Why the connection has ended. `None` while it is open."""
         self._driver = driver
+        # redis-py calls the same function, after looking at each argument three times.
+        self._pack: Callable[[tuple[Argument, ...]], bytes] = import_module("hiredis").pack_command
         self._stream = driver.stream
         self._loop = asyncio.get_running_loop()
         self._replies: deque[asyncio.Future[Any]] = deque()
@@ -105,7 +118,7 @@ class RedisConnection:
         if self.lost is not None:
             reply.set_result(NotConnected(f"the connection to Redis at {self.node} has ended", last=self.lost))
             return reply
-        self._stream.write(b"".join(self._driver.pack_command(*command)))
+        self._stream.write(self._pack(command))
         if not self._replies:
             self._waited = -blocks
         self._replies.append(reply)

@@ -228,7 +228,8 @@ async def test_private_queue_goes_with_its_owner_and_returns_with_it(
     proxy.cut()
     for marker in redis_server.execute("KEYS", "*:client:*"):
         redis_server.execute("EXPIRE", marker, 3600)  # as if it had not been renewed for days
-    await until(lambda: not redis_server.execute("HEXISTS", key("m", "mine"), "id"))
+    while await other.transport.exists("mine"):
+        await asyncio.sleep(0.02)
     await reconnected(remote, lambda: proxy.refuse(False))
     assert await other.publish(b"x", to="mine") == [ROUTED]
     assert await sink.wait_for(1) == [b"x"]

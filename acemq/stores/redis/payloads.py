@@ -24,7 +24,7 @@ class RedisPayloadStore(RedisKeyStore):
     async def put(self, payload: bytes) -> str:
         key = new_id()
         name = self._name_of(key)
-        await self._client().call("SET", name, payload, *self._expiry, key=name)
+        await self._client().call("SET", name, bytes(payload), *self._expiry, key=name)
         return key
 
     async def get(self, key: str) -> bytes:

@@ -51,6 +51,7 @@ class Coalescer(Generic[Item, Answer]):
         )
         self._waiting: deque[BatchRequest[Item, Answer]] = deque()
         self._tasks: set[asyncio.Task[None]] = set()
+        self._loop = asyncio.get_running_loop()  # once, as it is a system call on Python 3.11
         self._is_scheduled = False
         self._open: dict[BatchRequest[Item, Answer], None] = {}
         self._timer: asyncio.TimerHandle | None = None
@@ -59,7 +60,7 @@ class Coalescer(Generic[Item, Answer]):
         """Items without a result."""
 
     def submit(self, items: Sequence[Item], within: float) -> BatchRequest[Item, Answer]:
-        loop = asyncio.get_running_loop()
+        loop = self._loop
         request: BatchRequest[Item, Answer] = BatchRequest(items, loop.create_future(), loop.time() + within)
         self._waiting.append(request)
         self._open[request] = None
@@ -82,12 +83,12 @@ class Coalescer(Generic[Item, Answer]):
     def _set_timer(self, deadline: float) -> None:
         if self._timer is not None:
             self._timer.cancel()
-        self._timer = asyncio.get_running_loop().call_at(deadline, self._time_out_requests)
+        self._timer = self._loop.call_at(deadline, self._time_out_requests)
 
     def _time_out_requests(self) -> None:
         assert self._timer is not None
         # A timer may fire slightly early, and on a busy loop much too late.
-        now, self._timer = max(self._timer.when(), asyncio.get_running_loop().time()), None
+        now, self._timer = max(self._timer.when(), self._loop.time()), None
         for request in self._open:
             if request.deadline <= now:
                 request.time_out()
@@ -132,7 +133,7 @@ class Coalescer(Generic[Item, Answer]):
         # At the end of this turn of the loop, so that all calls of the turn share the round trip.
         if not self._is_scheduled and len(self._tasks) < self._max_concurrent:
             self._is_scheduled = True
-            asyncio.get_running_loop().call_soon(self._send_next)
+            self._loop.call_soon(self._send_next)
 
     def _send_next(self) -> None:
         self._is_scheduled = False

@@ -117,7 +117,7 @@ def to_entry(out: Outgoing, limit: int) -> NewEntry | PublishResult:
     if priority or out.delay or lifetime is not None:
         delay = milliseconds(out.delay) if out.delay else 0
         options = b"%d %d %d" % (max(priority or 0, 0), delay, -1 if lifetime is None else milliseconds(lifetime))
-    return NewEntry(exchange, key, out.mandatory, priority, (options, headers, properties, out.body), size)
+    return NewEntry(exchange, key, out.mandatory, priority, (options, headers, properties, bytes(out.body)), size)
 
 
 @lru_cache(maxsize=256)

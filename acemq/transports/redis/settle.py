@@ -6,6 +6,7 @@ import logging
 from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from functools import partial
+from typing import cast
 
 from acemq._redis import Argument, ReplyLost
 from acemq.errors import ClosedError, ConfigurationError
@@ -111,7 +112,7 @@ class RedisSettler:
             raise
         log_missing(queue, missing)
         results = [Settled.DONE] * len(changes)
-        for index, looks_done in stale:
+        for index, looks_done in cast("list[tuple[int, int]]", stale):
             if not (looks_done and changes[index][0].is_unanswered):
                 results[index] = Settled.STALE
         return results
