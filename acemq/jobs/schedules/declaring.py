@@ -95,13 +95,21 @@ class DeclaredSchedules:
         has_scope = record.scope is Scope.CLUSTER or bool(self.node)
         return record.enabled and has_scope and record.call.task in self._jobs.tasks
 
+    async def was_removed(self, name: str) -> bool:
+        """Whether the store's audit shows a removal of the schedule."""
+        page = await self._jobs.store.audit(None, PAGE_LIMIT, name)
+        return any(each.action == "remove_schedule" for each in page.rows)
+
     async def read_served(self) -> list[ScheduleRecord]:
+        return [record for record in await self.read_all() if self.is_served(record)]
+
+    async def read_all(self) -> list[ScheduleRecord]:
         records: list[ScheduleRecord] = []
         while True:
             page = await self._jobs.store.schedules(records[-1].name if records else None, PAGE_LIMIT, self.node)
             records += page
             if len(page) < PAGE_LIMIT:
-                return [record for record in records if self.is_served(record)]
+                return records
 
 
 def change_of(old: ScheduleRecord | None, new: ScheduleRecord) -> ScheduleChange:

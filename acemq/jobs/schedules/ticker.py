@@ -37,6 +37,8 @@ class Ticker:
         self._store, self._clock, self._declared, self._reporter = jobs.store, jobs.clock, declared, reporter
         self._due: dict[str, tuple[datetime, ScheduleRecord]] = {}
         self._applied = set[str]()
+        self._stored = set[str]()
+        """Declarations that the store has accepted, and that no operator has removed since."""
         self._warned = set[str]()
         """Schedules whose problem is in the log, until their next tick succeeds."""
         self._changes_seen, self._read_at = -1, -inf
@@ -62,7 +64,11 @@ class Ticker:
                 self._applied.add(name)  # a worker that runs already goes on with the others
                 raise
             self._applied.add(name)
-        records = await self._declared.read_served()
+            self._stored.add(name)
+        found = await self._declared.read_all()
+        if await self._restore_lost(found):
+            found = await self._declared.read_all()
+        records = [record for record in found if self._declared.is_served(record)]
         known, self._due = self._due, {}
         for record in records:
             if (entry := known.get(record.name)) and entry[1] == record:  # thousands would block the event loop
@@ -71,6 +77,20 @@ class Ticker:
                 self._remember(record)
         self._warned.intersection_update(record.name for record in records)
         self._changes_seen, self._read_at = changes, self._clock.monotonic()
+
+    async def _restore_lost(self, found: list[ScheduleRecord]) -> bool:
+        """Apply the declarations again that an emptied or replaced server lacks. Returns whether there were any."""
+        versions = {record.name: inf if record.unreadable else record.version for record in found}
+        restored = 0
+        for name in [name for name in self._stored if versions.get(name, 0) < self._declared.records[name].version]:
+            if await self._declared.was_removed(name):
+                self._stored.discard(name)
+            else:
+                await self._declared.apply(self._declared.records[name])
+                restored += 1
+        if restored:
+            log.warning("the job store has lost %d schedules of this program; they were stored again", restored)
+        return restored > 0
 
     async def tick(self) -> None:
         """Tick each due schedule once. A schedule with more than 100 jobs to catch up on stays due."""

@@ -146,7 +146,7 @@ class RedisJobRunner(RedisKeyStore):
         if self._created_at:
             log.error(
                 "Redis at %s has lost the job store, by FLUSHALL or a restart without its data. The store begins "
-                "empty: enqueue the lost jobs again, set pauses and caps again, and restart a worker for the schedules",
+                "empty: enqueue the lost jobs again, and set pauses, caps, and saved or edited schedules again",
                 self._endpoint,
             )
         self._created_at = created_at
