@@ -32,13 +32,13 @@ _LOG_INTERVAL_SECONDS = 30.0
 class FailureLog:
     """Logs the failed attempts of a transport's connections: the first as an error, then a count every 30 s."""
 
-    def __init__(self, log: logging.Logger) -> None:
-        self._log, self._logged_at = log, float("-inf")
+    def __init__(self, log: logging.Logger, text: str = "%s: cannot connect, %d rounds so far: %s") -> None:
+        self._log, self._text, self._logged_at = log, text, float("-inf")
 
     def log(self, name: str, rounds: int, error: str | None, now: float) -> None:
         if now - self._logged_at >= _LOG_INTERVAL_SECONDS:
             level = logging.ERROR if rounds == 1 else logging.WARNING
-            self._log.log(level, "%s: cannot connect, %d rounds so far: %s", name, rounds, error)
+            self._log.log(level, self._text, name, rounds, error)
             self._logged_at = now
 
     def reset(self) -> None:

@@ -51,7 +51,7 @@ class Reconnector(BaseReconnector):
             pause_clock=SYSTEM,
             backoff=options.reconnect,
             on_change=on_change,
-            failures=FailureLog(log),
+            failures=FailureLog(log, "cannot connect to %s, %d tries so far: %s"),
         )
         self.database = database
         self.since = options.clock.now()
