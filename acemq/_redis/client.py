@@ -144,6 +144,9 @@ class RedisClient:
             redirects += 1
             if code == "READONLY":
                 self._connector.abort(connection.node, "the server has become a replica")
+            elif code == "CLUSTERDOWN":  # the node may be cut off from the others, and have a successor there
+                self._primaries.ask_last(connection.node)
+                await self._refresh_if_due()
             if code not in ("NOSCRIPT", "MOVED", "ASK", "TRYAGAIN") or redirects > MAX_REDIRECTS:
                 connection.fail(reply)
             if code == "NOSCRIPT":
@@ -165,10 +168,13 @@ class RedisClient:
         connection = self._shared.get(self._primaries.of(key))
         if connection is not None and connection.lost is None:
             return connection
+        await self._refresh_if_due()
+        return await self._connection_to(self._primaries.of(key))
+
+    async def _refresh_if_due(self) -> None:
         if not self.is_connected or time.monotonic() >= self._refreshed_at + REFRESH_SECONDS:
             self._refreshed_at = time.monotonic()
             await self._once("refresh", self._primaries.refresh)
-        return await self._connection_to(self._primaries.of(key))
 
     async def _connection_to(self, node: RedisNode) -> RedisConnection:
         connection = self._shared.get(node)
@@ -193,7 +199,8 @@ class RedisClient:
         return connection
 
     def _report_loss(self, connection: RedisConnection) -> None:
-        if self._on_lost is not None and connection.node in self._shared:
+        # An event loop that ends cancels all tasks. That is no outage: closing connects again to return deliveries.
+        if self._on_lost is not None and connection.node in self._shared and not connection.reader.cancelled():
             self._on_lost(f"the connection to Redis at {connection.node} has ended: {connection.lost}")
 
     async def _once(self, name: RedisNode | str, work: Callable[[], Coroutine[Any, Any, Any]]) -> Any:

@@ -54,6 +54,17 @@ class _RedisPyConnection(Connection):
         assert self._writer is not None
         return self._writer.transport
 
+    def watch_data(self, on_data: Callable[[], None]) -> None:
+        """Report each arrival of bytes. The driver returns only whole replies, and a large one can take long."""
+        assert self._reader is not None
+        feed = self._reader.feed_data
+
+        def report_and_feed(data: Any) -> None:
+            on_data()
+            feed(data)
+
+        self._reader.feed_data = report_and_feed  # type: ignore[method-assign]
+
 
 class RedisConnection:
     """Sends commands without waiting for earlier replies. It never reconnects, and never repeats a command.
@@ -78,6 +89,7 @@ class RedisConnection:
         self._waited = 0.0
         self._unsent = 0
         self._timer: asyncio.TimerHandle | None = None
+        driver.watch_data(self._note_progress)
         self.reader = self._loop.create_task(self._read(), name=f"acemq redis {node}", context=Context())
         """Ends when the connection has ended."""
 
@@ -165,7 +177,6 @@ class RedisConnection:
                     if not (error.status_code or isinstance(error, exceptions.ResponseError)):
                         return self.abort(str(error))
                     reply = error.with_traceback(None)
-                self._waited = 0.0
                 if self.on_message is not None and isinstance(reply, list) and reply[0] == b"message":
                     self.on_message(reply[2])  # pyright: ignore[reportUnknownArgumentType]
                 elif self._replies:
@@ -178,6 +189,9 @@ class RedisConnection:
         waiter = self._replies.popleft()
         if not waiter.done():
             waiter.set_result(reply)
+
+    def _note_progress(self) -> None:
+        self._waited = 0.0
 
     def _check_progress(self) -> None:
         # Checks are counted, not time: a blocked event loop must not look like a frozen server.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import random
 from bisect import bisect_right
 from contextlib import suppress
 
@@ -55,6 +56,11 @@ class RedisPrimaries:
             raise failures[0]
         hosts = [str(node) for node in self._sources]
         raise NotConnected("; ".join(map(str, failures)), hosts=hosts, last=str(failures[-1]))
+
+    def ask_last(self, node: RedisNode) -> None:
+        """Prefer the other nodes, in a random order: some of them may be cut off together with this one."""
+        random.shuffle(self._sources)
+        self._sources.sort(key=node.__eq__)
 
     async def follow_sentinels(self) -> None:
         """Leave a primary as soon as a sentinel announces another one.

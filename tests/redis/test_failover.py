@@ -122,3 +122,18 @@ async def test_queue_moves_to_another_node_while_it_is_used(open_client):
         await sending
         assert await sink.wait_for(200) == numbered(200)
         await client.transport.close()
+
+
+@pytest.mark.slow
+async def test_client_leaves_a_node_that_is_cut_off_from_its_cluster(start_redis, open_client):
+    """Two clusters of one node stand for the two sides of a partition."""
+    cut_off, successor = nodes = [start_redis(cluster_enabled="yes") for _ in range(2)]
+    for node in nodes:
+        node.execute("CLUSTER", "ADDSLOTS", *range(16384))
+    await until(lambda: all("cluster_state:ok" in node.execute("CLUSTER", "INFO") for node in nodes))
+    client = await open_client(f"redis+cluster://127.0.0.1:{cut_off.port},127.0.0.1:{successor.port}")
+    await client.declare("q")
+    cut_off.execute("CLUSTER", "DELSLOTS", 0)
+    await until(lambda: "cluster_state:fail" in cut_off.execute("CLUSTER", "INFO"))
+    await client.send(b"x")
+    assert successor.execute("XLEN", key("s0")) == 1

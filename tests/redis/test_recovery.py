@@ -6,10 +6,10 @@ import random
 import pytest
 
 from acemq import Topology
-from acemq._redis import connection
+from acemq._redis import RedisClient, connection, parse
 from acemq.transport import ROUTED, AccessDenied, ApplyMode, Phase, Published, Settled, SubscriptionPhase, Verb
-from acemq.transports.redis import cleanup, fetch
-from tests.redis.client import SECOND, assert_drained, bodies, key, numbered, until_waiting
+from acemq.transports.redis import cleanup, fetch, transport
+from tests.redis.client import LIMIT, SECOND, Client, assert_drained, bodies, calls, key, numbered, until_waiting
 from tests.waiting import until
 
 
@@ -245,3 +245,68 @@ async def test_former_owner_does_not_delete_a_durable_queue_of_the_same_name(cli
     assert await remote.transport.exists("mine")
     await remote.transport.close()
     assert await client.drain("mine") == [b"x"]
+
+
+async def test_reply_that_arrives_slowly_is_not_taken_for_a_frozen_server(redis_server, monkeypatch):
+    client = RedisClient(parse(redis_server.url)[0])
+    try:
+        await client.call("SET", "large", payload := b"x" * 16_000_000)
+        shared = await client.connection_for("large")
+        stream = shared._stream.get_protocol()
+        receive = stream.data_received
+
+        def receive_and_let_time_pass(data):
+            receive(data)
+            shared._timer.cancel()
+            shared._check_progress()
+
+        monkeypatch.setattr(stream, "data_received", receive_and_let_time_pass)
+        assert len(await client.call("GET", "large")) == len(payload)
+    finally:
+        await client.close()
+
+
+async def test_exclusive_consumer_pauses_while_the_server_refuses_its_lapsed_messages(client, redis_server, caplog):
+    await client.send(b"x")
+    sink = await client.consume(exclusive=True, accept=False, prefetch=1, lease=SECOND)
+    await sink.wait_for(1)
+    redis_server.execute("CONFIG", "SET", "min-replicas-to-write", 1)
+    await until(lambda: caplog.text.count("settlements had no answer") >= 3)
+    first, _, third, *_ = (each.created for each in caplog.records if "settlements had no answer" in each.message)
+    assert third - first >= fetch.RETRY_SECONDS
+    redis_server.execute("CONFIG", "SET", "min-replicas-to-write", 0)
+    assert (await sink.wait_for(2))[1] == b"x"
+
+
+async def test_large_message_does_not_slow_down_its_queue_for_ever(client, redis_server):
+    await client.send(b"x" * 9_000_000)
+    await client.drain()
+    await client.send(*numbered(100))
+    before = calls(redis_server, "xrange")
+    await client.take(100)
+    assert calls(redis_server, "xrange") - before == 1
+
+
+@pytest.mark.parametrize("exclusive", [False, True])
+async def test_closing_at_the_end_of_the_event_loop_returns_deliveries(client, redis_server, exclusive):
+    async def serve(has_messages):
+        other = Client(transport(redis_server.url))
+        await other.transport.open(within=LIMIT)
+        try:
+            await (await other.consume(accept=False, exclusive=exclusive)).wait_for(5)
+            has_messages.set_result(None)
+            await asyncio.Event().wait()
+        finally:
+            await other.transport.close(LIMIT)
+
+    async def leave_it_running():
+        has_messages = asyncio.get_running_loop().create_future()
+        service = asyncio.create_task(serve(has_messages))
+        await asyncio.wait([service, has_messages], return_when="FIRST_COMPLETED")
+        assert not service.done()
+        return service
+
+    await client.send(*numbered(5))
+    await asyncio.to_thread(asyncio.run, leave_it_running())
+    assert (await client.transport.depth("q")).ready == 5
+    assert not await client.transport.is_claimed("q")

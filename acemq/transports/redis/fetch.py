@@ -112,7 +112,7 @@ class RedisFetcher:
                     result = await self._server.run(scripts.FETCH, queue.keys, arguments)
                 else:
                     result = await self._wait_and_fetch(connection, wait, fetch_id, arguments)
-            except ReplyLost:
+            except (ReplyLost, asyncio.CancelledError):
                 self._unanswered.append(fetch_id)
                 raise
             if result is None:

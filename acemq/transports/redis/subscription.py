@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Iterable
-from contextlib import suppress
 from datetime import timedelta
 from math import inf
 from typing import TYPE_CHECKING
@@ -144,10 +143,8 @@ class RedisSubscription(LeaseHolder):
     def release(self, lease: EntryLease, *, has_failed: bool = False) -> None:
         if has_failed and self._fetcher.is_exclusive:
             self._watch_lease(lease.until)  # it keeps its room, so that no later message passes it
-        else:
-            self.held.pop(lease, None)
-            if not self.wake_up.is_set:
-                self.wake_up.set()
+        elif self.held.pop(lease, None) is not None and not self.wake_up.is_set:
+            self.wake_up.set()
 
     def extend(self, lease: EntryLease, until: float) -> None:
         super().extend(lease, until)
@@ -156,8 +153,8 @@ class RedisSubscription(LeaseHolder):
     async def _close(self) -> None:
         try:
             if self._task is not None:
-                with suppress(TransportError, ClosedError):  # `start` has reported it
-                    await self._task
+                # `start` has reported its error. An event loop that ends has cancelled it.
+                await asyncio.gather(self._task, return_exceptions=True)
             unsettled = [lease for lease in self.held if not lease.is_released]
             await self._parts.settler.release([*self._lapsed, *unsettled], REQUEUE)
             await self._fetcher.close()

@@ -12,7 +12,8 @@ if stored[1] ~= queue_id then return false end
 local length = stream_lengths() + math.max(call('ZCARD', delayed), call('HLEN', delayed_entries))
 local is_woken = call('LLEN', wake_ups) > 0
 local version = extra_key and call('HGET', extra_key, 'version')
-local max_length, ttl, largest = tonumber(ARGV[3]), tonumber(ARGV[4]), tonumber(stored[2]) or LARGE_BYTES
+local max_length, ttl = tonumber(ARGV[3]), tonumber(ARGV[4])
+local largest = length > 0 and tonumber(stored[2]) or LARGE_BYTES -- since the queue was last empty
 local refused, wakes = {}, false
 
 local function add(options, headers, properties, body)
@@ -47,5 +48,6 @@ for at = 5, #ARGV, 5 do
     length = length + 1
   end
 end
+if stored[2] and largest == LARGE_BYTES then call('HDEL', meta, 'largest') end
 if wakes and not is_woken then call('RPUSH', wake_ups, 1) end
 return refused
