@@ -5,7 +5,6 @@ Every public name is imported from here. A transport is loaded when a URL first 
 
 import sys
 from importlib import import_module
-from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
 
 from acemq import _released
@@ -563,13 +562,23 @@ _LOADED_LATER = {
 """Module of each name that is loaded at its first use: not every program needs it, and some need an extra."""
 
 _released.add_names()
+_ALL = sorted((*__all__, *_released.NAMES))
 if not TYPE_CHECKING:  # type checkers would give released names the type `Any`
-    __all__ = sorted((*__all__, *_released.NAMES))
-    if find_spec("redis") is None:  # `from acemq import *` must not need this extra
-        __all__ = [name for name in __all__ if not name.startswith("Redis")]
+    del __all__  # `__getattr__` computes it
+
+
+def _usable_names() -> list[str]:
+    """`from acemq import *` must work without redis-py, and with an old one."""
+    try:
+        import_module("acemq._redis")
+    except MissingExtraError:
+        return [name for name in _ALL if not name.startswith("Redis")]
+    return _ALL
 
 
 def __getattr__(name: str) -> Any:
+    if name == "__all__":
+        return _usable_names()
     if name in _released.NAMES:
         return getattr(sys.modules[__name__], _released.NAMES[name])
     if name == "blocking":

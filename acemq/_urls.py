@@ -42,6 +42,11 @@ def read_scheme(url: object) -> tuple[str, str]:
     return _SCHEME_ALIASES.get(scheme, scheme), rest
 
 
+def is_meant_for_redis(url: str) -> bool:
+    """Also true for the schemes of other clients, so that their error names the schemes of Redis."""
+    return url.lower().startswith(("redis", "valkey", "sentinel"))
+
+
 def _shown(url: str | None) -> str:
     # It may have a password, as a mistyped URL or as `host=… password=…`.
     return "the text" if url and ("@" in url or "=" in url) else repr(url)
@@ -49,6 +54,8 @@ def _shown(url: str | None) -> str:
 
 def check_host(host: str) -> str:
     """Return the host. Refuses a text that cannot be the name of one."""
+    if "=" in host:  # it may be `password=…`
+        raise ConfigurationError("the URL has a setting in place of a host; write scheme://user:password@host:port")
     if not _HOST.fullmatch(host):
         raise ConfigurationError(f"{host!r} in the URL is not a host name. Was a variable not replaced by its value?")
     return host

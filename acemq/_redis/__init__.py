@@ -1,11 +1,13 @@
 """Code that the Redis transport and the Redis stores share. Importing it needs the extra `redis`."""
 
-from importlib.util import find_spec
-
 from acemq.errors import MissingExtraError
 
-if find_spec("redis") is None:
-    raise MissingExtraError("Redis", "redis")
+try:
+    from redis import VERSION, __version__  # pyright: ignore[reportUnknownVariableType]
+except ImportError:  # also for a folder of the program that has this name
+    raise MissingExtraError("Redis", "redis") from None
+if VERSION[:2] < (8, 2):  # other libraries, such as arq, install an older one
+    raise MissingExtraError(f"redis-py {__version__} is older than 8.2, so Redis", "redis")
 
 from .address import RedisAddress, check_prefix, parse
 from .client import RedisClient

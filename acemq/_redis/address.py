@@ -22,8 +22,17 @@ from acemq.security import Credentials
 Mode = Literal["standalone", "sentinel", "cluster"]
 
 _MODES: dict[str, Mode] = {"": "standalone", "sentinel": "sentinel", "cluster": "cluster"}
-_NODE = re.compile(r"(?:\[(?P<ipv6>[0-9A-Fa-f:.]+)\]|(?P<host>[^:\[\]]+))(?::(?P<port>[0-9]{1,5}))?")
+_NODE = re.compile(
+    r"(?:\[(?P<ipv6>[0-9A-Fa-f:]{2,39}(?:\.[0-9]{1,3}){0,3})\]|(?P<host>[^:\[\]]+))(?::(?P<port>[0-9]{1,5}))?"
+)
 _PREFIX = re.compile(r"[A-Za-z0-9._:-]{1,64}")
+_ADVICE_FOR_KEYS = {
+    "db|database": "write the number as in redis://host/1",
+    "user(name)?|password": "write redis://user:password@host",
+    "ssl|tls": "for TLS, begin the URL with rediss",
+    "ssl_.*": "leave it out of the URL, and give tls=Tls(…) for it",
+}
+"""Query keys of redis-py and Celery."""
 
 
 class RedisNode(NamedTuple):
@@ -62,6 +71,8 @@ def parse(url: object) -> tuple[RedisAddress, dict[str, str]]:
         )
     if rest != rest.rstrip():
         raise ConfigurationError("the URL ends with white space, perhaps the new line of a file; strip() it")
+    if re.search("[;,](rediss?|sentinel)://", rest):
+        raise ConfigurationError("the text has several URLs; write one, as redis+sentinel://host-1,host-2/mymaster")
     login, _, rest = rest.rpartition("@")
     if re.search("[/?#]", login):
         raise ConfigurationError("the URL has '/', '?' or '#' before its '@'; in a password write %2F, %3F, %23")
@@ -75,7 +86,9 @@ def parse(url: object) -> tuple[RedisAddress, dict[str, str]]:
         service, _, path = path.partition("/")
         if not service:
             raise ConfigurationError(f"the URL names no service; write {scheme}://host:26379/mymaster")
-    user, _, password = login.partition(":")
+    user, colon, password = login.partition(":")
+    if user and not colon:  # redis-cli reads it as a password, and redis-py as a user
+        raise ConfigurationError("the URL has no ':' before its '@'; write ':password@', 'user:password@' or 'user:@'")
     address = RedisAddress(
         mode=mode,
         nodes=nodes,
@@ -84,7 +97,18 @@ def parse(url: object) -> tuple[RedisAddress, dict[str, str]]:
         is_encrypted=plain == "rediss",
         credentials=Credentials(unquote(user), unquote(password)) if user or password else None,
     )
-    return address, dict(parse_qsl(query, keep_blank_values=True))
+    return address, _parse_query(query)
+
+
+def _parse_query(text: str) -> dict[str, str]:
+    query: dict[str, str] = {}
+    for key, value in parse_qsl(text, keep_blank_values=True):
+        for keys, advice in _ADVICE_FOR_KEYS.items():
+            if re.fullmatch(keys, key):
+                raise ConfigurationError(f"query key {key!r} of a Redis URL is unknown; {advice}")
+        if query.setdefault(key, value) != value:
+            raise ConfigurationError(f"query key {key!r} is in the URL twice; leave one of them out")
+    return query
 
 
 def _parse_node(text: str, default_port: int) -> RedisNode:

@@ -190,7 +190,8 @@ class RedisClient:
         except BaseException as error:
             connection.abort()
             if isinstance(error, ReplyLost):  # the caller's command was not sent
-                raise NotConnected(str(error), hosts=[str(node)], last=connection.lost) from None
+                hint = "" if self.address.is_encrypted else ". If it needs TLS, begin the URL with rediss"
+                raise NotConnected(f"{str(error).rstrip('.')}{hint}", hosts=[str(node)], last=connection.lost) from None
             raise
         self._shared[node] = connection
         connection.reader.add_done_callback(lambda _: self._report_loss(connection))

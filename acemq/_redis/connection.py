@@ -23,7 +23,7 @@ from acemq.security.handshake import certificate_error
 from acemq.transport import NotConnected
 
 from .address import RedisNode
-from .errors import ReplyLost, translate
+from .errors import ReplyLost, ends_connection, translate
 from .scripts import LuaScript
 
 Argument = bytes | str | int | float
@@ -114,7 +114,8 @@ class RedisConnection:
             async with asyncio.timeout(CONNECT_SECONDS):
                 await driver.connect()  # type: ignore[no-untyped-call]
         except TimeoutError:
-            raise translate(exceptions.TimeoutError(f"no reply within {CONNECT_SECONDS:g} s"), str(node)) from None
+            text = f"no reply within {CONNECT_SECONDS:g} s{'. Does it have TLS on this port?' if context else ''}"
+            raise translate(exceptions.TimeoutError(text), str(node)) from None
         except exceptions.RedisError as error:
             raise certificate_error(str(node), error) or translate(error, str(node)) from None
         return cls(node, driver)
@@ -174,7 +175,7 @@ class RedisConnection:
                 try:
                     reply = await driver.read_response(disconnect_on_error=False)
                 except exceptions.RedisError as error:
-                    if not (error.status_code or isinstance(error, exceptions.ResponseError)):
+                    if ends_connection(error):
                         return self.abort(str(error))
                     reply = error.with_traceback(None)
                 if self.on_message is not None and isinstance(reply, list) and reply[0] == b"message":

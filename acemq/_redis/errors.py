@@ -31,14 +31,21 @@ _BLOCKED = {
     "NOREPLICAS": "has fewer replicas than its min-replicas-to-write (NOREPLICAS)",
 }
 _CODE_IN_SCRIPT = re.compile(r"user_script: ?\d+: -?([A-Z]{3,}) ")
-"""Redis 6.2 puts the error of a command inside a text about the script."""
+"""The code of an error that a script raises. Redis 6.2 also puts that of a failed command there."""
 _DENIED_IN_SCRIPT = re.compile("The user executing the script|ACL failure")
+_UNKNOWN_COMMAND = re.compile(r"[Uu]nknown (\w+ )?command")
 
 
 def error_code(error: exceptions.RedisError) -> str:
     """Return the first word of the server's reply, such as `OOM`. Empty if the error is not a reply."""
     inner = _CODE_IN_SCRIPT.search(str(error))
     return inner[1] if inner else error.status_code or ""
+
+
+def ends_connection(error: exceptions.RedisError) -> bool:
+    """Whether the error is no reply to a command. A server that turns a client away says why, and then closes."""
+    is_reply = error.status_code or isinstance(error, exceptions.ResponseError)
+    return not is_reply or str(error).startswith(("DENIED ", "max number of clients"))
 
 
 def translate(error: exceptions.RedisError, endpoint: str) -> AcemqError:
@@ -48,9 +55,11 @@ def translate(error: exceptions.RedisError, endpoint: str) -> AcemqError:
     text = re.sub(r"User \S+ has", "this user has", str(error).partition(", with args beginning")[0])
     text = re.sub(r" script: [0-9a-f]{40}.*", "", text)
     if isinstance(error, exceptions.AuthenticationError):
-        return AccessDenied(f"{server} refused the credentials: {text.rstrip('.')}. Correct user and password")
+        return AccessDenied(f"{server} refused the credentials: {text.rstrip('.?')}. Correct user and password")
     if code == "NOPERM" or _DENIED_IN_SCRIPT.search(text):
         return AccessDenied(f"{server} refused a command: {text}. Give the user this right with ACL SETUSER")
+    if _UNKNOWN_COMMAND.search(text):
+        return AccessDenied(f"{server} lacks a command that acemq needs: {text}. Ask its operator to enable it")
     if code in _BLOCKED:
         return Blocked(f"{server} {_BLOCKED[code]}")
     if code == "WRONGTYPE":
@@ -59,7 +68,10 @@ def translate(error: exceptions.RedisError, endpoint: str) -> AcemqError:
             "another prefix="
         )
     if "DB index is out of range" in text:
-        return ConfigurationError(f"{server} has no database with the number in the URL; most servers have 0 to 15")
+        return ConfigurationError(
+            f"{server} has no database with the number in the URL; most servers have 0 to 15. For a cluster, "
+            "write redis+cluster://, without a database"
+        )
     if "SELECT is not allowed in cluster mode" in text:
         return ConfigurationError(f"{server} is a node of a cluster; write redis+cluster://, without a database")
     if code in _UNAVAILABLE or not isinstance(error, exceptions.ResponseError):

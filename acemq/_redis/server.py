@@ -64,9 +64,10 @@ async def check_primary(connection: RedisConnection, mode: Mode, *, allow_evicti
     _check_role(info, server, mode)
     eviction = info.get("maxmemory_policy", "unknown")
     if eviction != "noeviction" and not allow_eviction:
+        found = "does not report its maxmemory-policy" if eviction == "unknown" else f"has maxmemory-policy {eviction}"
         raise ConfigurationError(
-            f"{server} has maxmemory-policy {eviction}, so it deletes data when its memory is full. Set "
-            "maxmemory-policy to noeviction, or accept the loss with allow_eviction=True"
+            f"{server} {found}, so it may delete data when its memory is full. Set maxmemory-policy to noeviction, or "
+            "accept the loss with ?allow_eviction=true in the URL"
         )
     try:
         setting: list[bytes] = await connection.call("CONFIG", "GET", "appendfsync")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from acemq._urls import is_meant_for_redis
 from acemq.connection.runtime import Runtime
 from acemq.errors import CapabilityError, MissingExtraError
 from acemq.stores.jobs import JobStore
@@ -9,7 +10,7 @@ from acemq.stores.jobs import JobStore
 
 def store_at(url: str) -> JobStore:
     """Return a store with default options in Redis or a database."""
-    if url.lower().startswith("redis"):
+    if is_meant_for_redis(url):
         from acemq.stores.redis import RedisJobStore
 
         return RedisJobStore(url)

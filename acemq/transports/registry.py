@@ -43,7 +43,14 @@ TRANSPORTS = {
 
 _GROUP = "acemq.transports"
 """Group of entry points by which other packages offer a transport."""
-_MISTAKEN_SCHEMES = {"rabbitmq": "amqp", "http": "amqp", "file": "sqlite"}
+_MISTAKEN_SCHEMES = {
+    "rabbitmq": "amqp",
+    "http": "amqp",
+    "file": "sqlite",
+    "valkey": "redis",
+    "valkeys": "rediss",
+    "sentinel": "redis+sentinel",
+}
 
 
 def transport_for(url: str, **options: object) -> Transport:

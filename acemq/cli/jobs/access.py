@@ -15,6 +15,7 @@ from typing import Annotated, Any, TypeVar
 
 import typer
 
+from acemq._urls import is_meant_for_redis
 from acemq.cli.exit_codes import report_errors
 from acemq.cli.options import TEN_SECONDS, Json, Timeout, Wide
 from acemq.cli.output import Output
@@ -136,7 +137,7 @@ _SHARED = tuple(inspect.signature(StoreAccess, eval_str=True).parameters.values(
 
 
 def _store(url: str, prefix: str, schema: str | None, may_be_new: bool) -> JobStore:
-    if url.lower().startswith("redis"):
+    if is_meant_for_redis(url):
         from acemq.stores.redis import RedisJobStore
 
         if schema is not None:

@@ -8,6 +8,9 @@ local time = redis.call('TIME')
 local microseconds = time[1] * 1000000 + time[2]
 local now = math.floor(microseconds / 1000)
 local state, token, ends, fingerprint = unpack(redis.call('HMGET', key, 'state', 'token', 'ends', 'fingerprint'))
+if not (tonumber(token) and tonumber(ends)) and redis.call('HLEN', key) > 0 then
+  return redis.error_reply('WRONGTYPE a hash holds no idempotency claim')
+end
 
 local function digits(number)
   return string.format('%.0f', number)

@@ -15,7 +15,7 @@ from acemq.security import CredentialsSource, Tls
 
 _LONGEST_DURATION = timedelta(days=365_000)
 """Longer times are cut to this one, so that the numbers of Lua hold them exactly."""
-_FLAGS = {"true": True, "false": False}
+_FLAGS = {"true": True, "1": True, "yes": True, "false": False, "0": False, "no": False}
 
 
 class RedisKeyOptions(TypedDict, total=False):

@@ -127,19 +127,22 @@ def _check_target(exchange: str, key: str) -> None:
 
 
 @lru_cache(maxsize=16)
-def _time_of(milliseconds_text: bytes) -> datetime:
-    return datetime.fromtimestamp(int(milliseconds_text) / 1000, UTC)
+def _time_of(milliseconds_text: bytes) -> datetime | None:
+    """Another client can choose an id that is no time. Redis then gives all later entries such an id."""
+    try:
+        return datetime.fromtimestamp(int(milliseconds_text) / 1000, UTC)
+    except (ValueError, OverflowError, OSError):
+        return None
 
 
 def to_delivery(entry: FetchedEntry, fence: int, lease: EntryLease) -> Delivery:
     member, deliveries, header_text, property_text, body = entry
     headers: Headers = NONE
-    enqueued_at = fault = None
+    fault = None
     try:
-        enqueued_at = _time_of(member[2 : member.index(b"-")])
         headers = from_text(header_text)
         properties = _decode(property_text)
-    except (ValueError, OverflowError, OSError, RecursionError) as error:
+    except (ValueError, OverflowError, RecursionError) as error:
         properties = EntryProperties()
         fault = f"its stream entry cannot be read: {error if property_text else 'it has no field b'}"
     return Delivery(
@@ -155,7 +158,7 @@ def to_delivery(entry: FetchedEntry, fence: int, lease: EntryLease) -> Delivery:
         deliveries=deliveries,
         fence=fence,
         lease_until=lease.until,
-        enqueued_at=enqueued_at,
+        enqueued_at=_time_of(member[2 : member.index(b"-")]),
         priority=properties.priority,
         expires_in=properties.expires_in,
         ordering_key=properties.ordering_key,

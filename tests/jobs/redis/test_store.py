@@ -89,7 +89,7 @@ def test_a_closed_store_works_in_another_event_loop(redis_url):
 
 
 async def test_the_rights_in_the_manual_are_enough(redis_server):
-    redis_server.execute("ACL", "SETUSER", "jobs", "on", ">pass", f"~{PREFIX}*", f"&{PREFIX}*", *RIGHTS.split())
+    redis_server.execute(*f"ACL SETUSER jobs on >pass ~{PREFIX}* resetchannels &{PREFIX}* {RIGHTS}".split())
     await run_one(Jobs(redis_server.url.replace("//", "//jobs:pass@")))
 
 

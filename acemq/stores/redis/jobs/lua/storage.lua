@@ -6,7 +6,7 @@
 local MAX_WORDS_PER_COMMAND = 4000 -- `unpack` fails at 8,000
 
 local function foreign_key(key)
-  error({ err = 'WRONGTYPE ' .. key .. ' holds no record of a job store' })
+  error('WRONGTYPE ' .. key .. ' holds no record of a job store') -- Redis 6.2 cannot raise a table
 end
 
 -- A record is a string key `{kind}:{id}`. It holds a table as MessagePack, or a text.
@@ -31,7 +31,8 @@ end
 
 function Records:remember(id, value)
   if value and not self.is_text then
-    value = unpack_record(value)
+    local _, record = pcall(unpack_record, value)
+    value = record
     if type(value) ~= 'table' then
       foreign_key(self.prefix .. id)
     end
