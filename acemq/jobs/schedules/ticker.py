@@ -125,18 +125,17 @@ class Ticker:
         now = await self._store.now()  # raises in an outage, so that not every schedule waits for its own failure
         late = now - next_tick(record, record.checked_until or now)
         self._due[record.name] = now + min(max(late, _SHORTEST_RETRY), _LONGEST_RETRY), record
-        self._warn_once("this worker could not tick schedule %r, and keeps trying: %s", record, error)
-
-    def _warn_once(self, text: str, record: ScheduleRecord, error: Exception) -> None:
         if record.name not in self._warned:
             self._warned.add(record.name)
-            log.warning(text, record.name, error)
+            log.warning("this worker could not tick schedule %r, and keeps trying: %s", record.name, error)
 
     def _remember(self, record: ScheduleRecord) -> None:
         try:
             due = next_tick(record, record.checked_until or self._clock.now())
         except ScheduleError as error:  # for example a zone that only the host of the editor has
-            self._warn_once("this worker leaves out schedule %r: %s", record, error)
+            if record.name not in self._warned:
+                self._warned.add(record.name)
+                log.warning("this worker leaves out schedule %r: %s", record.name, error)
         else:
             self._due[record.name] = _AT_ONCE if record.checked_until is None else due, record
 
