@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Container, Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from hashlib import sha256
-from typing import TypedDict, Unpack
+from typing import Any, TypedDict, Unpack
 
 from msgspec.structs import replace
 
 from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError
 from acemq.stores.job_values import Acted, Actor, AuditRecord, DeadReason, JobEdit, NewJob, Place
-from acemq.stores.job_values.schedules import NewOccurrence, Overlap, Tick
+from acemq.stores.job_values.schedules import NewOccurrence, Overlap, ScheduledCall, ScheduleRecord, Tick
 
 PAGE_LIMIT = 200
 """Most rows of a page."""
@@ -146,3 +146,11 @@ def describe_edit(before: str, after: str, note: str) -> str:
     """Detail of an edit in the audit: digests of the arguments, which may be secret, and the editor's note."""
     digests = " → ".join(sha256(text.encode()).hexdigest()[:16] for text in (before, after))
     return f"{digests}; {note}" if note else digests
+
+
+def unreadable_schedule(stored: Mapping[Any, Any], error: Exception) -> ScheduleRecord:
+    """Return a record for a schedule that was edited by hand or written by a later acemq, so that the others run."""
+    # Its headers say which arguments are secret, and may be the damaged part.
+    call = ScheduledCall(task=stored["task"], queue=stored["queue"], payload="")
+    plain = {name: stored[name] for name in ("name", "cron", "zone", "version", "declared", "revision")}
+    return ScheduleRecord(**plain, call=call, enabled=bool(stored["enabled"]), unreadable=str(error))

@@ -1,8 +1,10 @@
 """Running workers store the declared schedules again that Redis has lost."""
 
 import pytest
+from msgspec.structs import replace
 
 from acemq import Jobs
+from acemq.stores.job_values.schedules import ScheduleChange
 from tests.jobs.program import times
 from tests.jobs.redis.test_faults import until_up
 from tests.waiting import until, until_async
@@ -34,3 +36,14 @@ async def test_the_highest_declared_version_returns(redis_server):
             return (await new.store.schedule("s")).version == 2
 
         await until_async(has_returned)
+
+
+async def test_a_schedule_with_an_option_of_a_later_version_hides_no_other(redis_server):
+    async with Jobs(redis_server.url) as jobs:
+        jobs.schedule("known", "@yearly", jobs.task("note")(lambda: None).call())
+        await jobs.work("default", **times())
+        later = replace(await jobs.store.schedule("known"), name="later", misfire="sometimes")
+        assert await jobs.store.save_schedule(ScheduleChange(record=later, restart=True))
+        known, later = await jobs.schedules.all()
+        assert known.unreadable is None
+        assert "sometimes" in later.unreadable

@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 from msgspec.structs import asdict, replace
 
-from acemq.stores.job_rules import check_new_jobs, check_page
+from acemq.stores.job_rules import check_new_jobs, check_page, unreadable_schedule
 from acemq.stores.job_values import Actor, Cursor, JobStoreCapabilities, Page
 from acemq.stores.job_values.schedules import NewOccurrence, Occurrence, Overlap, ScheduleChange, ScheduleRecord, Tick
 from acemq.stores.redis.jobs.encoding import from_lua, to_datetime
@@ -63,4 +63,8 @@ class RedisSchedules:
 
 def _record(shown: dict[str, Any]) -> ScheduleRecord:
     checked_until = to_datetime(shown["checked_until"]) if "checked_until" in shown else None
-    return replace(msgspec.json.decode(shown["json"], type=ScheduleRecord), checked_until=checked_until)
+    try:
+        return replace(msgspec.json.decode(shown["json"], type=ScheduleRecord), checked_until=checked_until)
+    except msgspec.ValidationError as error:
+        stored = msgspec.json.decode(shown["json"])
+        return unreadable_schedule(stored["call"] | stored, error)

@@ -10,14 +10,13 @@ import msgspec
 import sqlalchemy as sa
 
 from acemq.errors import ScheduleBusyError, UnknownScheduleError
-from acemq.stores.job_rules import check_page, decide_overlap
+from acemq.stores.job_rules import check_page, decide_overlap, unreadable_schedule
 from acemq.stores.job_values import Actor, Cursor, Page
 from acemq.stores.job_values.schedules import (
     NewOccurrence,
     Occurrence,
     Overlap,
     ScheduleChange,
-    ScheduledCall,
     ScheduleRecord,
     Scope,
     Tick,
@@ -31,7 +30,6 @@ from acemq.stores.sql.jobs.transaction import JobTransaction
 
 _SPANS = ("window", "tolerance", "node_timeout")
 _CALL_COLUMNS = ("task", "queue", "payload", "content_type")
-_PLAIN_COLUMNS = ("name", "cron", "zone", "version", "declared", "revision")
 _OCCURRENCE_TIMES = ("due_at", "made_at")
 
 
@@ -110,14 +108,10 @@ def _to_row(record: ScheduleRecord) -> Values:
 
 
 def _to_record(row: Row) -> ScheduleRecord:
-    """A row that was edited by hand, or that a later acemq wrote, must not keep workers from reading the others."""
     try:
         return _decode(row)
     except (msgspec.DecodeError, TypeError) as error:
-        # Its headers say which arguments are secret, and may be the damaged part.
-        call = ScheduledCall(task=row["task"], queue=row["queue"], payload="")
-        plain = {name: row[name] for name in _PLAIN_COLUMNS}
-        return ScheduleRecord(**plain, call=call, enabled=bool(row["enabled"]), unreadable=str(error))
+        return unreadable_schedule(row, error)
 
 
 def _decode(row: Row) -> ScheduleRecord:
