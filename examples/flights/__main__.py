@@ -202,7 +202,7 @@ def main() -> int:
         print("Stopped.", file=sys.stderr)
         return 130
     remove_file(url)
-    report.say(f"Nothing lost, nothing twice, in {time.monotonic() - began:.1f} s.")
+    report.say(f"Nothing lost, in {time.monotonic() - began:.1f} s.")
     return 0
 
 
