@@ -258,6 +258,7 @@ _READ_JSON = msgspec.json.Decoder(dict[str, Any])
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _PLAIN = frozenset({str, int, bool, type(None)})
 """Types that JSON holds unchanged."""
+_INTEGER_BITS = 64
 _MAX_DEPTH = 100
 """Levels that are read. Each costs stack, also when a copy is written, which may have less of it left."""
 _NOT_ASCII = re.compile(r"[^\x00-\x7f]+")
@@ -276,13 +277,14 @@ def to_text(headers: Headers, *, arrived: bool = False) -> str:
     spelled: Headers = headers
     for name, value in headers.items():
         # What is written for every message is short ASCII and small numbers: `check` is for the rest.
-        is_usual = value.isascii() if type(value) is str else type(value) is int and -(2**63) <= value < 2**63
-        is_name = name in _OF_EVERY_MESSAGE or (name.isascii() and 1 <= len(name) <= MAX_HEADER_NAME_BYTES)
-        if not is_usual or not is_name:
-            if not arrived:
-                check(name, value)
-            if type(value) not in _PLAIN:
-                spelled = cast("Headers", {each: _spell(given) for each, given in headers.items()})
+        if (value.isascii() if type(value) is str else type(value) is int and value.bit_length() < _INTEGER_BITS) and (
+            name in _OF_EVERY_MESSAGE or (name.isascii() and 1 <= len(name) <= MAX_HEADER_NAME_BYTES)
+        ):
+            continue
+        if not arrived:
+            check(name, value)
+        if type(value) not in _PLAIN:
+            spelled = cast("Headers", {each: _spell(given) for each, given in headers.items()})
     return in_ascii(as_json(spelled).decode())
 
 

@@ -41,8 +41,13 @@ class Coalescer(Generic[Item, Answer]):
         max_concurrent: int,
         max_items: int,
         may_send: Callable[[], bool],
+        on_timeout: Callable[[BatchRequest[Item, Answer]], None] | None = None,
     ) -> None:
-        """`may_send`: whether batches can be sent now. When that becomes true again, call `resume`."""
+        """`may_send`: whether batches can be sent now. When that becomes true again, call `resume`.
+
+        `on_timeout` may give a late request its results. Otherwise its future raises `TimeoutError`.
+        """
+        self._on_timeout = on_timeout
         self._run_batch, self._max_concurrent, self._max_items, self._may_send = (
             run_batch,
             max_concurrent,
@@ -60,6 +65,10 @@ class Coalescer(Generic[Item, Answer]):
         """Items without a result."""
 
     def submit(self, items: Sequence[Item], within: float) -> BatchRequest[Item, Answer]:
+        """Await the request's `future` for the results.
+
+        A cancelled or late caller only stops waiting. The batch, which others share, goes on.
+        """
         loop = self._loop
         request: BatchRequest[Item, Answer] = BatchRequest(items, loop.create_future(), loop.time() + within)
         self._waiting.append(request)
@@ -67,18 +76,9 @@ class Coalescer(Generic[Item, Answer]):
         if self._timer is None or request.deadline < self._timer.when():
             self._set_timer(request.deadline)
         self.outstanding += len(items)
-        self._schedule()
+        if not self._is_scheduled:
+            self._schedule()
         return request
-
-    async def result(self, request: BatchRequest[Item, Answer]) -> Sequence[Answer]:
-        """Wait for the results. Raises `TimeoutError` after the time limit.
-
-        A cancelled or late caller only stops waiting. The batch, which others share, goes on.
-        """
-        try:
-            return await request.future
-        finally:
-            del self._open[request]
 
     def _set_timer(self, deadline: float) -> None:
         if self._timer is not None:
@@ -89,18 +89,23 @@ class Coalescer(Generic[Item, Answer]):
         assert self._timer is not None
         # A timer may fire slightly early, and on a busy loop much too late.
         now, self._timer = max(self._timer.when(), self._loop.time()), None
-        for request in self._open:
-            if request.deadline <= now:
-                request.time_out()
+        self._time_out([request for request in self._open if request.deadline <= now])
         later = [request.deadline for request in self._open if request.deadline > now]
         if later:
             self._set_timer(min(later))
+
+    def _time_out(self, requests: list[BatchRequest[Item, Answer]]) -> None:
+        for request in requests:
+            if self._on_timeout is not None and not request.future.done():
+                self._on_timeout(request)
+            request.time_out()
 
     def withdraw(self, request: BatchRequest[Item, Answer]) -> bool:
         """Withdraw a request. Returns False if it was sent already."""
         if request.is_sent or request not in self._waiting:
             return False
         self._waiting.remove(request)
+        del self._open[request]
         self.outstanding -= len(request.items)
         return True
 
@@ -114,12 +119,11 @@ class Coalescer(Generic[Item, Answer]):
         self._schedule()
 
     def close(self) -> None:
-        """Cancel the timer. Callers that still wait get a `TimeoutError`."""
+        """Cancel the timer. Callers that still wait time out."""
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
-        for request in self._open:
-            request.time_out()
+        self._time_out(list(self._open))
 
     async def wait_idle(self) -> None:
         """Return when all requests have results."""
@@ -157,7 +161,6 @@ class Coalescer(Generic[Item, Answer]):
         try:
             answers = await self._run_batch(items)
         except BaseException as error:
-            self.outstanding -= len(items)
             for request in batch:
                 if not request.future.done():
                     request.future.set_exception(error)
@@ -165,7 +168,10 @@ class Coalescer(Generic[Item, Answer]):
             if not isinstance(error, Exception):
                 raise
             return
-        self.outstanding -= len(items)
+        finally:
+            self.outstanding -= len(items)
+            for request in batch:
+                del self._open[request]
         at = 0
         for request in batch:
             if not request.future.done():

@@ -7,7 +7,7 @@ from collections.abc import Callable, Coroutine, Mapping, Sequence
 from functools import partial
 from typing import Any, Generic, TypeVar
 
-from acemq.transports.base.coalescer import Coalescer
+from acemq.transports.base.coalescer import BatchRequest, Coalescer
 
 from .keys import RedisQueue
 
@@ -36,14 +36,10 @@ class QueueBatches(Generic[Item, Answer]):
         self._coalescers: dict[RedisQueue, Coalescer[Item, Answer]] = {}
         self._prune_at = MAX_IDLE_QUEUES
 
-    async def submit(self, queue: RedisQueue, items: Sequence[Item], within: float) -> Sequence[Answer]:
+    def submit(self, queue: RedisQueue, items: Sequence[Item], within: float) -> asyncio.Future[Sequence[Answer]]:
         """Return a result for each item. If the caller is cancelled, the items are still sent."""
         coalescer = self._coalescers.get(queue) or self._add(queue)
-        request = coalescer.submit(items, within)
-        try:
-            return await coalescer.result(request)
-        except TimeoutError:
-            return [self._unsent if coalescer.withdraw(request) else self._unanswered] * len(items)
+        return coalescer.submit(items, within).future
 
     async def submit_all(self, groups: Mapping[RedisQueue, Sequence[Item]], within: float) -> list[Sequence[Answer]]:
         """Return the results of each queue."""
@@ -61,6 +57,9 @@ class QueueBatches(Generic[Item, Answer]):
                 request.answer_all(self._unsent)
             coalescer.close()
 
+    def _time_out(self, queue: RedisQueue, request: BatchRequest[Item, Answer]) -> None:
+        request.answer_all(self._unsent if self._coalescers[queue].withdraw(request) else self._unanswered)
+
     def _add(self, queue: RedisQueue) -> Coalescer[Item, Answer]:
         if len(self._coalescers) >= self._prune_at:
             for idle in [each for each, coalescer in self._coalescers.items() if not coalescer.outstanding]:
@@ -71,5 +70,6 @@ class QueueBatches(Generic[Item, Answer]):
             max_concurrent=CONCURRENT_SCRIPTS,
             max_items=MAX_ITEMS_PER_SCRIPT,
             may_send=lambda: True,
+            on_timeout=partial(self._time_out, queue),
         )
         return self._coalescers[queue]

@@ -159,13 +159,15 @@ class RedisTransport(LifeCycle[RedisParts]):
         parts = self._require_open()
         if transaction is not None:
             return [refused(CapabilityError("redis", "transactions", "transaction=", "Use an outbox"))] * len(batch)
-        prepared = [to_entry(message, self.options.max_message) for message in batch]
-        entries = [each for each in prepared if isinstance(each, NewEntry)]
+        entries: list[NewEntry] = []
+        refusals: dict[int, PublishResult] = {}
+        for message in batch:
+            if isinstance(entry := to_entry(message, self.options.max_message), NewEntry):
+                entries.append(entry)
+            else:
+                refusals[len(entries) + len(refusals)] = entry
         results = await parts.publisher.publish(entries, within.total_seconds()) if entries else ()
-        if len(entries) == len(prepared):
-            return results
-        remaining = iter(results)
-        return [next(remaining) if isinstance(each, NewEntry) else each for each in prepared]
+        return _merge(results, refusals) if refusals else results
 
     async def subscribe(
         self,
@@ -211,3 +213,9 @@ class RedisTransport(LifeCycle[RedisParts]):
 
     async def renew(self, batch: Sequence[Delivery], lease: timedelta) -> Sequence[Renewal]:
         return await self._require_open().settler.renew(batch, check_lease("lease", lease))
+
+
+def _merge(results: Sequence[PublishResult], refusals: dict[int, PublishResult]) -> list[PublishResult]:
+    """Put each refusal at its position in the batch."""
+    remaining = iter(results)
+    return [refusals[at] if at in refusals else next(remaining) for at in range(len(results) + len(refusals))]

@@ -604,7 +604,7 @@ class SqlOperations:
 
     async def _requeue(self, commands: list[SettleCommand]) -> None:
         try:
-            await self.settling.result(self.settling.submit(commands, ANSWER_TIMEOUT_SECONDS))
+            await self.settling.submit(commands, ANSWER_TIMEOUT_SECONDS).future
         except (AcemqError, TimeoutError) as error:
             why = error_text(error)
             log.warning(

@@ -287,7 +287,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
                 return _same_result(ready, Published.REFUSED, NotConnected(str(error)))
         request = operations.publishing.submit(ready, max(until - operations.loop.time(), 0.0))
         try:
-            return await operations.publishing.result(request)
+            return await request.future
         except TimeoutError:
             if operations.publishing.withdraw(request):
                 return _same_result(ready, Published.REFUSED, TimedOut("nothing was written within the time"))
@@ -471,7 +471,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
 
     async def _settle(self, operations: SqlOperations, commands: list[SettleCommand]) -> Sequence[Settled]:
         try:
-            return await operations.settling.result(operations.settling.submit(commands, ANSWER_TIMEOUT_SECONDS))
+            return await operations.settling.submit(commands, ANSWER_TIMEOUT_SECONDS).future
         except (TimeoutError, TransportError, ClosedError) as error:
             log.warning("%d settlements had no answer (%s); these messages may come again", len(commands), error)
             return [Settled.FAILED] * len(commands)

@@ -23,7 +23,7 @@ async def test_each_call_is_given_up_when_its_own_time_is_over_and_no_other() ->
     async def ask(item: int, within: float) -> tuple[Sequence[int] | None, float]:
         began = time.monotonic()
         try:
-            return await coalescer.result(coalescer.submit([item], within)), time.monotonic() - began
+            return await coalescer.submit([item], within).future, time.monotonic() - began
         except TimeoutError:
             return None, time.monotonic() - began
 
@@ -43,7 +43,7 @@ async def test_each_call_is_given_up_when_its_own_time_is_over_and_no_other() ->
         assert answer is None
         assert 0.1 <= took < 3
         with pytest.raises(TimeoutError, match="no answer"):
-            await coalescer.result(coalescer.submit([6], 0))
+            await coalescer.submit([6], 0).future
         release.set()
         await coalescer.wait_idle()
     assert coalescer.outstanding == 0
@@ -59,7 +59,7 @@ async def test_who_is_cancelled_only_stops_waiting() -> None:
 
     coalescer: Coalescer[int, None] = Coalescer(act, max_concurrent=1, max_items=10, may_send=lambda: True)
     asked = coalescer.submit([1, 2], 5)
-    waiting = asyncio.create_task(coalescer.result(asked))
+    waiting = asked.future
     await asyncio.sleep(0.01)
     waiting.cancel()
     with pytest.raises(asyncio.CancelledError):
