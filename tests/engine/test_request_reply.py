@@ -335,13 +335,21 @@ async def test_5_000_requests_without_an_answer_leave_nothing_behind(mq: AceMQ, 
 
     async def ask(n: int) -> None:
         with pytest.raises(RequestTimeoutError):
-            await mq.request("", queue, n, int, timeout=SECOND)
+            await mq.request("", queue, n, int, timeout=60 * SECOND)
+
+    async def ask_a_thousand() -> None:
+        asking = asyncio.gather(*(ask(n) for n in range(1_000)))
+        await until(lambda: mq.requests.waiting == 1_000, within=30)
+        await clock.advance(60 * SECOND)
+        await asking
 
     async with mq.respond(queue, int, lambda message: 0):  # the first request ended before replies were consumed
         await mq.request("", queue, 0, int)
+    # The timeout also limits the publish, and a busy machine needs more than a second for a thousand of them.
+    clock = runtime_of(mq).clock = MovableClock()
     before, tasks = objects(), len(asyncio.all_tasks())
     for _ in range(5):
-        await asyncio.gather(*(ask(n) for n in range(1_000)))
+        await ask_a_thousand()
         await mq.purge(queue)
     assert mq.requests.waiting == 0
     assert mq.requests.timed_out == 5_001
