@@ -366,6 +366,10 @@ class TransportState(msgspec.Struct, frozen=True, kw_only=True):
     """Connections made so far."""
     outstanding: int = 0
     """Publishes without a result."""
+    restores: int = 0
+    """Times since opening that the broker had lost this transport's topology, which was then declared again."""
+    lost: Mapping[str, int] = {}
+    """Unacknowledged messages that another client has deleted since opening, by queue."""
 
 
 class SubscriptionPhase(StrEnum):

@@ -334,6 +334,8 @@ METRICS = {
     "acemq.idempotency.total": "idempotency claims, by result: claimed, duplicate, in_progress, failed, confirm_failed",
     "acemq.lease.renewals.total": "renewals of leases of deliveries, by outcome: renewed, lost, failed",
     "acemq.lease.lost.total": "leases that ended while the handler ran; `of` is delivery or claim",
+    "acemq.messages.lost.total": "unacknowledged messages that another client has deleted from Redis, by queue",
+    "acemq.topology.restored.total": "times that the broker had lost the topology, and acemq declared it again",
     "acemq.outbox.lag": "time from the writing of a record to its publish",
     "acemq.outbox.total": "publishes of a relay: published or failed",
     "acemq.outbox.oldest": "age of the oldest record that is still tried",

@@ -132,6 +132,7 @@ class Runtime:
         self.postponed = Postponed(self.clock)
         self._loop: asyncio.AbstractEventLoop | None = None
         self._lost = False
+        self._counted_state = self.transport.state
         self._close_timeout = options.get("close_timeout", timedelta(seconds=20))
         self._background: set[asyncio.Task[None]] = set()
         self._attached: dict[object, Callable[[timedelta], Awaitable[object]]] = {}
@@ -184,6 +185,9 @@ class Runtime:
 
     def _transport_changed(self, state: TransportState) -> None:
         self.producer.gate.set_blocked(state.blocked)
+        if self.telemetry.metering:
+            self.telemetry.transport_changed(self._counted_state, state)
+            self._counted_state = state
         is_away = state.phase is Phase.CONNECTING and state.last_error is not None and self._opens_at_once is not None
         if (is_away or state.phase is Phase.RECONNECTING) and not self._lost:
             self._lost = True

@@ -18,6 +18,7 @@ from acemq.envelope import Envelope
 from acemq.headers import Headers, HeaderValue
 from acemq.telemetry.diagnostics import Reporter
 from acemq.telemetry.spans import SCOPE, W3C, context_in, end_span, fail_span, is_sdk, span_context_in
+from acemq.transport import TransportState
 from acemq.transports.registry import TRANSPORTS
 
 _DURATION_BUCKETS = (0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10)
@@ -107,10 +108,20 @@ class Telemetry:
         self._claims = meter.create_counter("acemq.idempotency.total")
         self._renewals = meter.create_counter("acemq.lease.renewals.total")
         self._leases_lost = meter.create_counter("acemq.lease.lost.total")
+        self._messages_lost = meter.create_counter("acemq.messages.lost.total")
+        self._restores = meter.create_counter("acemq.topology.restored.total")
         self._outbox_lag = meter.create_histogram(
             "acemq.outbox.lag", "s", explicit_bucket_boundaries_advisory=LONG_DURATION_BUCKETS
         )
         self._outbox_total = meter.create_counter("acemq.outbox.total")
+
+    def transport_changed(self, before: TransportState, state: TransportState) -> None:
+        """Count what the broker has lost between two states."""
+        if state.restores > before.restores:
+            self._restores.add(state.restores - before.restores, {"transport": self._transport})
+        for queue, total in state.lost.items():
+            if (count := total - before.lost.get(queue, 0)) > 0:
+                self._messages_lost.add(count, {"queue": queue, "reason": "deleted", "transport": self._transport})
 
     # Publishing
 

@@ -565,6 +565,7 @@ async def test_what_a_wiped_server_has_forgotten_is_declared_again_once(
         lambda: subscription.state.phase is ACTIVE and subscription.state.generation == 2, "it is back", within=15
     )
     assert subscription.state.gap
+    assert broker.state.restores == 1
     assert await broker.exists(f"{queue}.dlq")
     (sent,) = await send(broker, outgoing("order.placed", exchange=exchange), within=timedelta(seconds=10))
     assert sent.outcome is Published.ROUTED

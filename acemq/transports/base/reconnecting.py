@@ -65,6 +65,7 @@ class BaseReconnector(ABC):
         """Connections made so far."""
         self.attempts: int = 0
         """Attempts since the last success."""
+        self.restores = 0
         self.last_error: str | None = None
         self.last_error_at: datetime | None = None
         self.has_failed_permanently = False
@@ -176,6 +177,11 @@ class BaseReconnector(ABC):
     def _connection_lost(self, why: str) -> None:
         self._record_error(why)
         self._enter_phase(Phase.RECONNECTING)
+
+    def report_restore(self) -> None:
+        """Count that the server had lost the topology, and that it was declared again."""
+        self.restores += 1
+        self._on_change()
 
     def _attempt_failed(self, error: TransportError | SecurityError, deadline: float | None) -> None:
         """Report the error. Raise it if a caller waits for the connection and waiting does not solve it."""

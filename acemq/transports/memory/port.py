@@ -76,7 +76,7 @@ class MemoryTransport:
         self._reported_state: tuple[Phase, str | None] = (Phase.NEW, None)
         self._last_error: str | None = None
         self._last_error_at = self._since
-        self._generation = self._attempts = self._outstanding = 0
+        self._generation = self._attempts = self._outstanding = self._restores = 0
         self._tries, self._connected_at = 0, 0.0
         self._epoch = 0
         self._publishes_in_turn = 0
@@ -119,6 +119,7 @@ class MemoryTransport:
             dials=self._attempts,
             generation=self._generation,
             outstanding=self._outstanding,
+            restores=self._restores,
         )
 
     # Connecting and closing
@@ -152,7 +153,7 @@ class MemoryTransport:
             raise ClosedError(f"{self._endpoint} is open already")
         broker = self._bind(self._broker or self._find_broker())
         self._loop = asyncio.get_running_loop()
-        self._tries = self._attempts = 0
+        self._tries = self._attempts = self._restores = 0
         self._applied, self._epoch = Topology(), broker.wipes
         self._enter_phase(Phase.CONNECTING)
         return broker
@@ -200,6 +201,9 @@ class MemoryTransport:
         if self._link is not None and self._phase is Phase.CONNECTED:
             self._epoch = self._link.broker.wipes
             self._declare_again(self._applied)
+            if self._applied != Topology():
+                self._restores += 1
+                self._notify_change()
 
     def _declare_again(self, topology: Topology) -> None:
         if self._link is None or topology == Topology():

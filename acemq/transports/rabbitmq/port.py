@@ -183,6 +183,7 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
             dials=max((reconnector.attempts for reconnector in reconnectors), default=0),
             generation=self._generation,
             outstanding=parts.publisher.outstanding if parts is not None else 0,
+            restores=sum(reconnector.restores for reconnector in reconnectors),
         )
 
     def _connections_changed(self) -> None:

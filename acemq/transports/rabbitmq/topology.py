@@ -68,6 +68,7 @@ class DeclaredTopology:
         self._exchange_seen_at: dict[str, float] = {}
         """When an exchange that this transport declared last existed, by the time of the event loop."""
         self._restored_on: AmqpConnection | None = None
+        self._counted_on: AmqpConnection | None = None
         self._restoring: asyncio.Task[None] | None = None
 
     # No I/O
@@ -129,6 +130,8 @@ class DeclaredTopology:
             await self._declare_again(connection, its_own)
         else:
             await self._restore_on(connection)
+            if not (declared.exclusive or declared.auto_delete):
+                self._count_restore(connection)
         return True
 
     async def _restore_on(self, connection: AmqpConnection) -> None:
@@ -137,6 +140,12 @@ class DeclaredTopology:
             self._restoring = self._reconnector.track(self._declare_again(connection, self._applied.values()))
         if self._restoring is not None:
             await asyncio.wait({self._restoring})
+
+    def _count_restore(self, connection: AmqpConnection) -> None:
+        """Count a successful restore once, however many consumers and publishers have waited for it."""
+        if self._restored_on is connection and self._counted_on is not connection:
+            self._counted_on = connection
+            self._reconnector.report_restore()
 
     async def _declare_again(self, connection: AmqpConnection, declarations: Iterable[Declaration]) -> None:
         log.warning("%s: the declared topology is missing; declaring it again", connection.endpoint)
@@ -168,7 +177,9 @@ class DeclaredTopology:
         """
         there = await self._has_exchange(connection, name)
         if not there and self._exchange_seen_at.get(name, connection.connected_at) < connection.connected_at:
-            await self._restore_on(self._reconnector.connection or connection)
+            current = self._reconnector.connection or connection
+            await self._restore_on(current)
+            self._count_restore(current)
             there = await self._has_exchange(connection, name)
         if name in self._exchange_seen_at:
             self._exchange_seen_at[name] = asyncio.get_running_loop().time()

@@ -20,11 +20,10 @@ from acemq.topology import dead_letter_queue_of
 from acemq.transport import ROUTED, Delivery, TransportError
 
 from . import scripts
-from .batches import MAX_ITEMS_PER_SCRIPT
 from .entries import EntryLease, FetchedEntry, LeaseHolder, NewEntry, milliseconds, to_delivery
 from .keys import RedisQueue
 from .reconnector import CALL_SECONDS, RETRY_SECONDS
-from .settle import REMOVE, UNDO_FETCH, log_missing
+from .settle import REMOVE, UNDO_FETCH
 
 if TYPE_CHECKING:
     from .parts import RedisParts
@@ -35,6 +34,8 @@ MAX_WAIT_SECONDS = 5.0
 """An idle consumer fetches this often, so a lost wake-up delays a message by at most this time."""
 EXCLUSIVE_LEASE_SECONDS = 15.0
 """Each fetch of the active consumer renews it."""
+MAX_MESSAGES_PER_FETCH = 1_000
+"""As many as `pull_many` may ask for."""
 MAX_UNANSWERED_FETCHES = 16
 _MAX_CLOCK_ERROR_SECONDS = 0.25
 _SERVER_TICK_SECONDS = 0.1
@@ -97,7 +98,7 @@ class RedisFetcher:
             self._count += 1
             queue, fetch_id, began = self.queue, b"%s:%d" % (self._name, self._count), self._clock.monotonic()
             exclusive_lease = int(EXCLUSIVE_LEASE_SECONDS * 1000) if self.is_exclusive else 0
-            most = 0 if self._is_withdrawn else min(most, MAX_ITEMS_PER_SCRIPT)
+            most = 0 if self._is_withdrawn else min(most, MAX_MESSAGES_PER_FETCH)
             arguments = (
                 *queue.arguments,
                 purpose,
@@ -192,7 +193,7 @@ class RedisFetcher:
         self._server.answered_at = self._server.time()
         self._due_at = self._server.answered_at + reply.wait / 1000
         self.term, self.has_found_expired = reply.term, bool(reply.expired)
-        log_missing(self.queue, reply.missing)
+        self._server.report_deleted(self.queue.name, reply.missing)
         until = self._lease_start(reply, began, has_waited) + self._lease_milliseconds / 1000
         if reply.expired:
             await self._dead_letter(reply.expired, fetch_id)

@@ -96,6 +96,8 @@ class RedisTransport(LifeCycle[RedisParts]):
             dials=server.attempts,
             generation=server.generation,
             outstanding=self._parts.publisher.outstanding,
+            restores=server.restores,
+            lost=server.lost,
         )
 
     def _make_parts(self) -> RedisParts:

@@ -28,6 +28,8 @@ CALL_SECONDS = 10.0
 """Time limit of a call that has none of its own."""
 PROBE_AFTER_SECONDS = 6.0
 """Silence after which the server is probed. An idle consumer has a reply sooner, and needs no probe."""
+MAX_QUEUES_WITH_LOSSES = 1_000
+"""Lost messages of further queues count as `other`."""
 BLOCKED_PROBE_SECONDS = 1.0
 RETRY_SECONDS = 0.2
 """Pause before a command is sent again that the server could not run."""
@@ -58,6 +60,8 @@ class RedisReconnector(BaseReconnector):
         self.facts: RedisFacts | None = None
         self.blocked: str | None = None
         """Why the server refuses publishes."""
+        self.lost: dict[str, int] = {}
+        """Messages that other clients have deleted, by queue. Replaced at each change, as states share it."""
         self.time = self._loop.time
         self.connected_at = self.answered_at = self.time()
         self._prepare = prepare
@@ -88,6 +92,15 @@ class RedisReconnector(BaseReconnector):
             log.warning("publishes are refused: %s", error)
             self.blocked, self._blocked_key = str(error), unused_key
             self._wake_up.set()
+            self._on_change()
+
+    def report_deleted(self, queue: str, count: int) -> None:
+        if count:
+            log.warning(
+                "another client has deleted %d unacknowledged messages of %r; never trim its streams", count, queue
+            )
+            name = queue if queue in self.lost or len(self.lost) < MAX_QUEUES_WITH_LOSSES else "other"
+            self.lost = {**self.lost, name: self.lost.get(name, 0) + count}
             self._on_change()
 
     async def stop(self) -> None:

@@ -110,7 +110,7 @@ class RedisSettler:
                 if lease.is_released:  # not a renewal
                     lease.is_unanswered = True
             raise
-        log_missing(queue, missing)
+        self._server.report_deleted(queue.name, missing)
         results = [Settled.DONE] * len(changes)
         for index, looks_done in cast("list[tuple[int, int]]", stale):
             if not (looks_done and changes[index][0].is_unanswered):
@@ -151,10 +151,3 @@ def log_stale(items: Iterable[Settlement]) -> None:
                 item.delivery.message_id,
                 item.delivery.queue,
             )
-
-
-def log_missing(queue: RedisQueue, count: int) -> None:
-    if count:
-        log.warning(
-            "another client has deleted %d unacknowledged messages of %r; never trim its streams", count, queue.name
-        )

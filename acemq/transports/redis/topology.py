@@ -179,6 +179,8 @@ class RedisTopology:
             bindings = tuple(each for each in lost.bindings if self._has_ends(each, lost))
             possible = Topology(exchanges=lost.exchanges, queues=lost.queues, bindings=bindings)
             if await self._declare(possible, self.stored):
+                if self._has_lost_declarations:
+                    self._server.report_restore()
                 self._has_lost_declarations = False
                 self.waiting_bindings = self.waiting_bindings.union(lost.bindings).difference(bindings)
                 log.warning("%s has lost declarations of this program; they were made again", self._server.name)

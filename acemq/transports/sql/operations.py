@@ -299,6 +299,7 @@ class SqlOperations:
         )
         if not self._is_being_restored:
             self._restored_by = self.loop.time() + RESTORE_SECONDS
+            self.reconnector.report_restore()  # once, although a backup may come back in several steps
             self.request_cleanup()
         # Two programs may each bind a queue to the other's exchange. Neither could begin with its bindings.
         for wanted in (self.applied, replace(self.applied, bindings=())):

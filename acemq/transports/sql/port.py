@@ -146,6 +146,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
             dials=reconnector.attempts if reconnector is not None else 0,
             generation=reconnector.generation if reconnector is not None else 0,
             outstanding=self._parts.publishing.outstanding if self._parts is not None else 0,
+            restores=reconnector.restores if reconnector is not None else 0,
         )
 
     def _on_connection_change(self) -> None:
