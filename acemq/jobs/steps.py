@@ -49,7 +49,7 @@ class RecordedSteps:
         self._names_lock, self._reading = threading.Lock(), asyncio.Lock()
         self._threads: set[asyncio.Future[object]] = set()
         self._callers: dict[asyncio.Future[None], asyncio.Task[Any] | None] = {}
-        """By the end of each running step, the task that awaits it."""
+        """By the end of each running step, the task that awaits it. `None` for a thread."""
         self._waits: set[asyncio.Future[None]] = set()
         self._is_closed = False
 
@@ -64,7 +64,7 @@ class RecordedSteps:
     def run_sync(self, name: str, call: Callable[[], Any]) -> Any:
         if threading.get_ident() == self._runs.loop_thread:
             raise FatalError(f"step {name!r}: step_sync() would block the event loop; use `await job.step(…)`")
-        with self._step(name, call) as codec:
+        with self._step(name, call) as codec, self._running_in_thread():
             if recorded := self._in_loop(self._find, name):
                 return codec.decode(recorded, _result_of(name))
             return self._in_loop(self._record, name, call(), codec)
@@ -102,8 +102,23 @@ class RecordedSteps:
         try:
             yield
         finally:
-            del self._callers[end]
-            _end(end)
+            self._note_end(end)
+
+    @contextmanager
+    def _running_in_thread(self) -> Generator[None]:
+        self._check_not_lost()
+        loop = self._runs.loop
+        end: asyncio.Future[None] = loop.create_future()
+        loop.call_soon_threadsafe(self._callers.__setitem__, end, None)
+        try:
+            yield
+        finally:
+            with suppress(RuntimeError):  # the event loop of an abandoned run may have ended
+                loop.call_soon_threadsafe(self._note_end, end)
+
+    def _note_end(self, end: asyncio.Future[None]) -> None:
+        del self._callers[end]
+        _end(end)
 
     @contextmanager
     def _step(self, name: str, call: Callable[[], Any]) -> Generator[ResultCodec]:

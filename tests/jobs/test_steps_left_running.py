@@ -9,7 +9,7 @@ import pytest
 from acemq import JobContext, Jobs, MemoryJobStore
 from tests.jobs.program import AT_ONCE
 from tests.jobs.simulation import Link
-from tests.waiting import until
+from tests.waiting import until, until_async
 
 SECOND = timedelta(seconds=1)
 
@@ -110,3 +110,41 @@ def test_the_end_of_the_event_loop_completes_the_record_of_a_step(is_async):
         job.step_sync("a", int)
 
     assert end_loop_during(awaiting if is_async else plain, SlowOnce(MemoryJobStore()), has_begun) == ("pending", ["a"])
+
+
+@pytest.mark.parametrize(("returns", "state"), [(True, ("succeeded", 2)), (False, ("timeout", 1))])
+async def test_a_run_waits_for_a_step_in_a_thread_of_its_handler(sim, returns, state):
+    has_begun, has_failed, go_on, threads, attempts = threading.Event(), asyncio.Event(), threading.Event(), [], []
+
+    def charge(job: JobContext) -> None:
+        attempts.append(job.attempt)
+        has_begun.set()
+        go_on.wait()
+
+    @sim.jobs.task("t", timeout=10 * SECOND, **({"retry": AT_ONCE} if returns else {}))
+    async def task(job: JobContext):
+        threads.append(asyncio.create_task(asyncio.to_thread(job.step_sync, "a", charge, job)))
+        if job.attempt == 1:
+            await asyncio.to_thread(has_begun.wait)
+        has_failed.set()
+        await fail_once(job)
+
+    async def has_ended():
+        await sim.advance(0.01)
+        return await sim.state(handle) == state
+
+    handle = await task.enqueue()
+    await sim.jobs.work("default", stop_grace=SECOND / 10)
+    try:
+        await until(has_failed.is_set)
+        await sim.advance(9)
+        assert await sim.state(handle) == ("running", 1)
+        if returns:
+            go_on.set()
+            await threads[0]
+        await sim.advance(1.2)
+        await until_async(has_ended)
+        assert attempts == [1]
+    finally:
+        go_on.set()
+        await asyncio.gather(*threads, return_exceptions=True)
