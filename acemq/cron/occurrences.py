@@ -16,6 +16,10 @@ HORIZON = timedelta(days=8 * 365 + 2)
 """How far ahead the next occurrence is sought. Leap days can be eight years apart."""
 MAX_ZONE_LENGTH = 64
 _EPOCH, _SECOND, _DAY_SECONDS = datetime(1970, 1, 1, tzinfo=UTC), timedelta(seconds=1), 86_400
+_EARLIEST, _LATEST = datetime(1, 1, 2, tzinfo=UTC), datetime(9999, 12, 31, tzinfo=UTC)
+"""Occurrences are sought between these. Beyond them, some zones have no local time."""
+_NOT_ZONES = ("localtime", "posix", "right/")
+"""Beginnings of files among the zones that differ from host to host, or count leap seconds."""
 
 
 class Cron:
@@ -38,7 +42,7 @@ class Cron:
     def next(self, after: datetime) -> datetime | None:
         """Return the next occurrence. `None`: there is none within eight years."""
         _seconds(after)  # refuses a wrong time before the addition does
-        return next(self.between(after, after + HORIZON), None)
+        return next(self.between(after, min(after, _LATEST - HORIZON) + HORIZON), None)
 
     def between(self, after: datetime, until: datetime) -> Iterator[datetime]:
         """Return the occurrences, the earliest first."""
@@ -115,15 +119,14 @@ def _seconds(at: object) -> int:
         raise ConfigurationError(f"{at!r} must be a datetime with a time zone, for example datetime.now(UTC)")
     if at.utcoffset() is None:
         raise ConfigurationError(f"{at.isoformat()} is naive; give it a time zone, for example UTC")
-    return (at - _EPOCH) // _SECOND
+    return (min(max(at, _EARLIEST), _LATEST) - _EPOCH) // _SECOND
 
 
 def _find_zone(name: object, expression: str) -> tzinfo:
     if name == "UTC":  # needs no database of zones
         return UTC
     advice = "expected an IANA name as text, such as 'Europe/Paris'"
-    # "localtime" is a file among the zones, and differs from host to host.
-    if isinstance(name, str) and len(name) <= MAX_ZONE_LENGTH and name != "localtime":
+    if isinstance(name, str) and len(name) <= MAX_ZONE_LENGTH and not name.startswith(_NOT_ZONES):
         try:
             return ZoneInfo(name)
         except (ZoneInfoNotFoundError, ValueError, OSError):

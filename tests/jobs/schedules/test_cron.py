@@ -2,7 +2,7 @@
 
 import os
 import random
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -89,7 +89,9 @@ def test_any_text_is_an_expression_or_a_schedule_error():
     assert valid > 100
 
 
-@pytest.mark.parametrize("zone", ["Europe/Pariss", "Europe", "", "../UTC", "\0", "localtime", None])
+@pytest.mark.parametrize(
+    "zone", ["Europe/Pariss", "Europe", "", "../UTC", "\0", "localtime", "posixrules", "right/UTC", None]
+)
 def test_an_unknown_zone_is_refused(zone):
     with pytest.raises(ScheduleError, match="is unknown; expected an IANA name"):
         Cron("@daily", zone)
@@ -149,3 +151,10 @@ def test_a_search_may_begin_and_end_anywhere_in_a_clock_change(expression, zone,
         at = utc(change) + timedelta(seconds=seconds)
         past = sum(each <= at for each in expected)
         assert (cron.count(after, at), cron.last(after, at), cron.next(at)) == (past, *expected[past - 1 : past + 1])
+
+
+@pytest.mark.parametrize("zone", ["UTC", "Pacific/Kiritimati", "America/New_York"])
+def test_the_ends_of_the_calendar_do_not_overflow(zone):
+    cron, first, last = Cron("0 0 1 6 *", zone), datetime.min.replace(tzinfo=UTC), datetime.max.replace(tzinfo=UTC)
+    assert (cron.next(first).year, cron.next(last.replace(year=9998)).year, cron.next(last)) == (1, 9999, None)
+    assert cron.count(last.replace(year=9998), last) == 1
