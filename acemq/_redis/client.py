@@ -53,12 +53,14 @@ class RedisClient:
         credentials: CredentialsSource | None = None,
         sentinel_credentials: CredentialsSource | None = None,
         allow_eviction: bool = False,
+        check: Callable[[RedisFacts], None] = lambda _: None,
         on_lost: Callable[[str], None] | None = None,
     ) -> None:
-        """`on_lost` gets the reason when the shared connection to a primary has ended."""
+        """`check` raises to refuse a primary. `on_lost` gets the reason when the shared connection to one has ended."""
         check_driver()
         self.address = address
         self._allow_eviction = allow_eviction
+        self._check = check
         self._on_lost = on_lost
         self._connector = RedisConnector(
             address, name=name, tls=tls, credentials=credentials, sentinel_credentials=sentinel_credentials
@@ -187,6 +189,7 @@ class RedisClient:
         connection = await self._connector.connect(node)
         try:
             self._facts[node] = await check_primary(connection, self.address.mode, allow_eviction=self._allow_eviction)
+            self._check(self._facts[node])
         except BaseException as error:
             connection.abort()
             if isinstance(error, ReplyLost):  # the caller's command was not sent

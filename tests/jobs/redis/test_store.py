@@ -252,3 +252,24 @@ async def test_recorded_steps_are_read_in_parts(bench):
     for name, result in reversed(steps.items()):
         await bench.store.record_step(job, name, result)
     assert await bench.store.steps(job.id) == steps
+
+
+async def test_each_new_connection_refuses_a_policy_that_deletes_any_key(start_redis):
+    server = start_redis(maxmemory_policy="volatile-lru")
+    async with Jobs(store := RedisJobStore(server.url, allow_eviction=True)):
+        server.execute("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        server.execute("CLIENT", "KILL", "TYPE", "normal")
+        with pytest.raises(StoreUnavailableError):  # it may still use the old connection
+            await store.get("a")
+        with pytest.raises(StoreUnavailableError, match="parts of jobs"):
+            await store.get("a")
+        server.execute("CONFIG", "SET", "maxmemory-policy", "noeviction")
+        assert await store.get("a") is None
+
+
+async def test_a_filter_may_name_a_time_in_the_far_future(redis_url):
+    async with Jobs(store := RedisJobStore(redis_url)) as jobs:
+        await jobs.task("nothing")(lambda: None).enqueue()
+        far = await store.now() + 365 * 365 * DAY
+        pages = [await store.page(Place.ACTIVE, JobFilter(**{end: far}), None, 9) for end in ("until", "since")]
+        assert [len(page.rows) for page in pages] == [1, 0]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Sequence
 from datetime import timedelta
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -78,6 +79,7 @@ _decode_reply = msgspec.msgpack.Decoder(StepReply).decode
 class RedisJobRunner(RedisKeyStore):
     def __init__(self, url: str | RedisAddress, clock: Clock | None, options: RedisKeyOptions) -> None:
         super().__init__(url, "jobs", options)
+        self._make_client = partial(self._make_client, check=self._check_eviction)
         self._prefix = f"{{{self._prefix.removesuffix(':')}}}:"
         # While a slot moves, a cluster runs a script only on a node with all its keys. One key never exists, so no step
         # sees half of the store.
@@ -92,17 +94,18 @@ class RedisJobRunner(RedisKeyStore):
         """Connect, and refuse a server that cannot keep jobs."""
         self._is_closed = False
         try:
-            facts = await self._client().open()
+            return await self._client().open()
         except ServerTooOld as error:
             raise ConfigurationError(str(error)) from error
         except TransportError as error:
             raise _unavailable(error) from error
+
+    def _check_eviction(self, facts: RedisFacts) -> None:
         if facts.eviction.startswith("allkeys"):
             raise ConfigurationError(
                 f"Redis at {self._endpoint} has maxmemory-policy {facts.eviction}, which would delete parts of jobs. "
                 "Set it to noeviction; for jobs, allow_eviction=True accepts only the volatile policies"
             )
-        return facts
 
     async def close(self) -> None:
         self._is_closed = True
