@@ -66,6 +66,12 @@ class _RedisPyConnection(Connection):
         self._reader.feed_data = report_and_feed  # type: ignore[method-assign]
 
 
+def _unsent_bytes(stream: asyncio.WriteTransport) -> int:
+    # With TLS most bytes wait in the transport below, to which asyncio has no public way, and uvloop has none at all.
+    below: asyncio.WriteTransport | None = getattr(getattr(stream, "_ssl_protocol", None), "_transport", None)
+    return stream.get_write_buffer_size() + (0 if below is None else below.get_write_buffer_size())
+
+
 class RedisConnection:
     """Sends commands without waiting for earlier replies. It never reconnects, and never repeats a command.
 
@@ -196,7 +202,7 @@ class RedisConnection:
 
     def _check_progress(self) -> None:
         # Checks are counted, not time: a blocked event loop must not look like a frozen server.
-        unsent, self._timer = self._stream.get_write_buffer_size(), None
+        unsent, self._timer = _unsent_bytes(self._stream), None
         self._waited = 0.0 if unsent < self._unsent else self._waited + _CHECK_SECONDS
         self._unsent = unsent
         if self._replies and self._waited > REPLY_SECONDS:

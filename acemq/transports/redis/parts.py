@@ -10,6 +10,7 @@ from typing import TypeVar
 from acemq._aio import OwnLoop, supervise
 from acemq._redis import RedisAddress
 from acemq.errors import AcemqError, ClosedError
+from acemq.transports.base.pruning import DeliveryPruner
 
 from .cleanup import keep_clean, keep_declarations
 from .entries import LeaseHolder
@@ -39,6 +40,7 @@ class RedisParts:
         self.subscriptions: set[RedisSubscription] = set()
         self.pulls: set[RedisPull] = set()
         self.pulled = LeaseHolder()
+        self.pruner = DeliveryPruner(self.pulled.held, lambda lease: lease.until)
         self.is_closing = False
         self._on_change = on_change
         self._background: list[asyncio.Task[None]] = []

@@ -37,6 +37,7 @@ from acemq.transport import (
 )
 from acemq.transports.base.coalescer import Coalescer
 from acemq.transports.base.events import TimedEvent
+from acemq.transports.base.pruning import DeliveryPruner
 from acemq.transports.base.topology import is_private
 
 from . import cleanup, topology
@@ -95,6 +96,7 @@ class SqlOperations:
         """Held while the topology is read or changed, so that an older version never replaces a newer one."""
         self.subscriptions: set[Subscription] = set()
         self.pulled = DeliveryHolder()
+        self.pruner = DeliveryPruner(self.pulled.held, lambda handle: handle.lease_until)
         self.own_loop = OwnLoop()
         self.loop = self.own_loop.loop
         self.reconnector = Reconnector(

@@ -351,6 +351,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
         self, queue: str, *, most: int, wait: timedelta, lease: timedelta | None = None
     ) -> Sequence[Delivery]:
         operations = self._require_open()
+        operations.pruner.prune(self._clock.monotonic())
         if most < 1:
             raise ConfigurationError(f"most={most} must be 1 or more")
         if lease is not None:
