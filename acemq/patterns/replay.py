@@ -316,6 +316,8 @@ class _ReplayRun:
         try:
             some = await self._transport.pull(self._replay.queue, most=most, wait=wait)
         except AcemqError as error:
+            # A pull can fail before the transport notices that its connection is lost.
+            self._in_doubt, self._unconfirmed_acks = self._in_doubt + self._unconfirmed_acks, 0
             raise _ReplayStopped(str(error)) from error
         self._held.update(dict.fromkeys(some))
         if self._is_link_lost:

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+import acemq
 from acemq import (
     AceMQ,
     Ack,
@@ -22,7 +23,9 @@ from acemq import (
 )
 from acemq import headers as h
 from acemq.connection import runtime_of
-from acemq.transport import Outgoing
+from acemq.transport import Outgoing, TransportError
+from acemq.transports.memory import MemoryBroker
+from acemq.transports.memory.faults import raises
 from tests.engine.also_on_redis import url as url
 from tests.waiting import until, until_async
 
@@ -276,3 +279,17 @@ async def test_a_filter_that_accepts_none_of_twenty_thousand_stops_at_ten_thousa
 
     await until_async(all_back, within=100)  # RabbitMQ 3.10 sorts ten thousand back in for half a minute
     assert await left(mq, dead) == list(range(1_000))
+
+
+async def test_acknowledgements_before_a_failed_pull_are_in_doubt(name: str) -> None:
+    """A broker that shuts down fails the pull before the transport counts as disconnected."""
+    broker = MemoryBroker.named(name)
+
+    def fail_next_pull(_: object) -> None:
+        broker.faults.next("pull", raises(TransportError("CONNECTION_FORCED")))
+
+    async with acemq.connect(f"memory://{name}") as mq:
+        await mq.declare(Topology().queue("q").queue("q.dlq", type="classic"))
+        await mq.send_many("q.dlq", range(5))
+        with pytest.raises(ReplayError, match="2 may be in both queues"):
+            await mq.replay("q.dlq").in_batches(2).reporting(fail_next_pull, every=1).run()
