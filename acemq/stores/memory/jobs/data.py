@@ -91,7 +91,7 @@ class JobData:
         self.audit_ids = count(1)
         self.keep_done: dict[str, timedelta | None] = {}
         self.keep_dead: dict[str, timedelta | None] = {}
-        self.retention_lease = "", clock.now()
+        self.retention_lease: tuple[str, datetime] = "", clock.now()
         """The worker that deletes expired rows, and until when."""
         self.changes = Changes(clock)
 
