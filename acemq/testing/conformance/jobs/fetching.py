@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 import random
 from collections import Counter
+from typing import cast
 
-from acemq.stores.job_values import CancelResult, FencedId, JobState, Succeed
-from acemq.stores.jobs import JobStore
+from acemq.stores.job_values import CancelResult, FencedId, JobState, StartPermit, Succeed, TaskLimits
+from acemq.stores.jobs import JobStore, StartingFetches
 from acemq.testing.conformance.jobs.bench import (
     DAY,
     FETCH_LEASE,
+    HEARTBEAT_TIMEOUT,
     HOUR,
     MINUTE,
     OPERATOR,
@@ -241,6 +243,21 @@ class FetchScenarios(JobStoreHooks):
                 await bench.store.recover(10)
                 assert await start(bench.store)
             await bench.succeed(*await self._running(bench, job))
+
+    @job_scenario("J-180", "a fetch with a permit starts its job, which can be undone", "starts_at_fetch")
+    async def test_j180_start_at_fetch(self, bench: Bench) -> None:
+        await bench.add(2)
+        tasks = frozenset({TaskLimits("t", 3, DAY, False)})
+        permit = StartPermit(heartbeat_at=(await bench.heartbeat()).now, lease=HEARTBEAT_TIMEOUT, tasks=tasks)
+        (fetched,) = await bench.fetch(start=permit, fetch_id="lost")
+        record = await bench.get(fetched.job)
+        assert (fetched.is_started, record.state, record.attempt) == (True, JobState.RUNNING, 1)
+        for _ in range(2):
+            await cast("StartingFetches", bench.store).undo_starts("w", "lost")
+            record = await bench.get(fetched.job)
+            assert (record.state, record.attempt) == (JobState.FETCHED, 0)
+        (late,) = await bench.fetch(start=permit)
+        assert not late.is_started, "the permit ends when its starts are undone"
 
     async def _running(self, bench: Bench, job: str) -> list[FencedId]:
         record = await bench.get(job)

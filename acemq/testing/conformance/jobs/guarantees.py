@@ -14,6 +14,7 @@ JOB_ROWS: tuple[GuaranteeRow, ...] = (
         refusal="",
     ),
     GuaranteeRow("notifies workers of other processes", ("J-110",), needs="push", refusal=""),
+    GuaranteeRow("fetch and start in one round trip", ("J-180",), needs="starts_at_fetch", refusal=""),
     GuaranteeRow("a worker that lost its job cannot change it", ("J-034", "J-035", "J-036", "J-040")),
     GuaranteeRow("one job for a dedupe key", ("J-006", "J-007", "J-008", "J-009")),
     GuaranteeRow("exact cap for all workers of a queue", ("J-024", "J-025")),
