@@ -1,5 +1,6 @@
 """Programs of the released version and of this one share an outbox, as they do during a deploy."""
 
+import asyncio
 import subprocess
 import sys
 from contextlib import contextmanager
@@ -46,6 +47,7 @@ async def test_records_of_a_key_leave_in_the_order_of_their_commits(kind, first,
     async with place_at(kind, url) as place:
 
         async def is_waiting():
+            await asyncio.sleep(0.15)  # MariaDB refreshes innodb_trx only after 0.1 s without a reader
             return bool(await place.execute(WAITING[kind]))
 
         with program(versions[0], url) as (tell, said), program(versions[1], url) as (tell_second, second_said):
