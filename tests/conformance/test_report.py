@@ -265,6 +265,7 @@ def _pytest(folder: Path, *options: str, **environment: str) -> subprocess.Compl
 URLS = {
     "memory": "memory://",
     "rabbitmq": "amqp://localhost",
+    "redis": "redis://localhost",
     "sqlite": "sqlite:///messages.db",
     "postgresql": "postgresql://localhost/shop",
     "mariadb": "mariadb://localhost/shop",
@@ -277,8 +278,9 @@ def test_a_published_report_is_of_this_kit_and_of_this_transport(path: Path) -> 
     now = capabilities_as_json(transport_for(URLS[report["transport"].partition(",")[0]]).capabilities)
     assert report["kit"] == KIT
     assert [each["id"] for each in report["scenarios"]] == list(ALL)
+    from_server = ["notes"] if report["transport"] == "redis" else []  # known only once it is connected
     for field in Capabilities.__struct_fields__:
-        if field not in ("lease", "max_message"):  # of memory, settings of its broker
+        if field not in ("lease", "max_message", *from_server):  # of memory, settings of its broker
             assert report["capabilities"][field] == now[field], field
     assert not [each for each in report["scenarios"] if each["outcome"] in ("failed", "gap")]
     cells = guarantees(report["capabilities"], {each["id"]: each for each in report["scenarios"]})

@@ -743,7 +743,7 @@ def a_key_that_is_missing_is_tried_again(patch: Patch) -> None:
 
 @mutant(CLAIM_CHECK)
 def a_key_may_have_129_characters(patch: Patch) -> None:
-    patch.setattr(claim_check, "_KEY", re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,128}"))
+    patch.setattr(claim_check, "PAYLOAD_KEY", re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,128}"))
 
 
 @mutant(CLAIM_CHECK)
@@ -752,7 +752,7 @@ def a_key_may_end_with_a_newline(patch: Patch) -> None:
         def fullmatch(self, key: str) -> object:
             return re.match(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}$", key)
 
-    patch.setattr(claim_check, "_KEY", Matching())
+    patch.setattr(claim_check, "PAYLOAD_KEY", Matching())
 
 
 # Section 11: encrypted bodies
