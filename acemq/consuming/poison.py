@@ -20,7 +20,7 @@ _DELIVERIES_BEFORE_SUSPICION = 2
 """Deliveries after which a message is a suspect and is handled alone. One lost connection can explain two."""
 
 _DELIVERIES_IN_RESERVE = 3
-"""A stop during the start counts a delivery that no consumer sees. So the limit is near this many before it."""
+"""Margin below `max_deliveries`. A stop during start-up can add a delivery that no consumer sees."""
 
 
 class PoisonDetector:

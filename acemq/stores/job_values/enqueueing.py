@@ -28,7 +28,7 @@ class Dedupe(msgspec.Struct, frozen=True):
 
     key: str
     until: Until | timedelta = msgspec.field()
-    """When the key is free again. A timedelta counts from the enqueue, whatever happens to the job."""
+    """When the key is free again. A timedelta counts from the enqueue, even if the job ends sooner."""
 
     def __post_init__(self) -> None:
         if not isinstance(self.key, str) or not 0 < len(self.key) <= DEDUPE_KEY_LIMIT:  # pyright: ignore[reportUnnecessaryIsInstance]

@@ -13,7 +13,7 @@ from acemq.stores.redis.key_store import RedisKeyOptions, RedisKeyStore, check_m
 class RedisPayloadStore(RedisKeyStore):
     """Keeps payloads in Redis.
 
-    Nothing outside of its prefix is touched, whatever key a message names.
+    A key in a message cannot refer to data outside the store's prefix.
     """
 
     def __init__(self, url: str, *, retention: timedelta | None = None, **options: Unpack[RedisKeyOptions]) -> None:
