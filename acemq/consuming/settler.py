@@ -50,6 +50,7 @@ _COPY_RETRY_SECONDS = (1.0, 2.0, 4.0, 8.0, 16.0, 30.0)
 """Seconds before a failed copy is tried again, by the number of failures. The last value repeats."""
 _MAX_TRACKED_FAILURES = 1_000
 """Messages whose failed copies are counted. With more, the oldest count is dropped."""
+_ACCEPT, _DONE = Verb.ACCEPT, Settled.DONE  # on Python 3.11, reading a member costs as much as a call
 
 
 def build_copy(
@@ -187,13 +188,14 @@ class Settler:
 
     async def acknowledge(self, delivery: Delivery) -> bool:
         """Acknowledge a delivery that needs no copy. Return whether that took effect."""
-        return self._took_effect(await self._settle(Settlement(delivery, Verb.ACCEPT)), delivery)
+        settled = await self._settle(Settlement(delivery, _ACCEPT))
+        return settled is _DONE or self._took_effect(settled, delivery)
 
     async def _settle(self, settlement: Settlement) -> Settled:
         if self.leases is not None:
             self.leases.release(settlement.delivery)
         (settled,) = await self.transport.settle((settlement,))
-        while settled is Settled.FAILED and self.in_place and settlement.verb is Verb.ACCEPT and not self._stopping:
+        while self.in_place and settled is Settled.FAILED and settlement.verb is Verb.ACCEPT and not self._stopping:
             # Nothing may start before it is known: otherwise this message could come again behind later ones.
             await self._pauses.pause(ACKNOWLEDGE_AGAIN_SECONDS)
             (settled,) = await self.transport.settle((settlement,))

@@ -57,10 +57,14 @@ class DeliveryChannel(ABC):
             at = 0
             self._route = frames.read_route(arguments[9:-4])  # the rest is the number of messages left
         else:
-            return False
+            return self.on_other_method(method)
         self._tag = frames.u64_at(arguments, at)[0]
         self._redelivered = arguments[at + 8] == 1
         return True
+
+    def on_other_method(self, method: int) -> bool:
+        """Handle a method that brings no delivery. False: aiormq gets it."""
+        return False
 
     def on_content(self, properties: bytes, body: bytes) -> None:
         fault = None
@@ -182,11 +186,11 @@ class ConsumerChannel(DeliveryChannel):
             for delivery in waiting:
                 settle(Settlement(delivery, Verb.REQUEUE))
 
-    def on_method(self, method: int, arguments: bytes) -> bool:
+    def on_other_method(self, method: int) -> bool:
         if method == frames.BASIC_CANCEL:
             self.was_cancelled = True
             self._subscription.on_cancelled(self)
-        return super().on_method(method, arguments)
+        return False
 
     def on_delivery(self, tag: int, delivery: Delivery) -> None:
         if self._subscription.requeues_arrivals:

@@ -203,6 +203,10 @@ def _header_error(name: object, value: object, error: Exception) -> BadHeader:
 
 # Reading
 
+_ID_HEAD = _encode_text_head(h.ID, 0)[:-1]
+"""How an id of up to 255 bytes begins. The last byte of its length follows."""
+_ID_LENGTH_AT = len(_ID_HEAD)
+
 
 class FieldTable(Mapping[str, HeaderValue]):
     """Headers of a delivery, decoded at the first request for a header that they may contain.
@@ -223,12 +227,8 @@ class FieldTable(Mapping[str, HeaderValue]):
             self._entries = decode(self._raw)
         return self._entries
 
-    def _is_absent(self, name: object) -> bool:
-        # The bytes of the name may also occur in a value. Only their absence proves something.
-        return self._entries is None and (type(name) is not str or _name_to_search(name) not in self._raw)
-
     def __getitem__(self, name: str) -> HeaderValue:
-        if self._is_absent(name):
+        if name not in self:
             raise KeyError(name)
         return self._decoded()[name]
 
@@ -239,15 +239,22 @@ class FieldTable(Mapping[str, HeaderValue]):
     def get(self, name: str, /, default: object = None) -> object:
         if self._entries is not None:
             return self._entries.get(name, default)
-        found_at = self._raw.rfind(_name_to_search(name)) if type(name) is str else -1
+        raw = self._raw
+        found_at = raw.rfind(_name_to_search(name)) if type(name) is str else -1
         if found_at < 0:
             return default
         # Most handlers ask for the id alone, which stands first in what acemq writes. Others need the whole table.
-        entries = decode(self._raw, first_only=True) if found_at == 0 else self._decoded()
-        return entries.get(name, default)
+        if found_at == 0 and raw[:_ID_LENGTH_AT] == _ID_HEAD and len(raw) > _ID_LENGTH_AT:
+            end = _ID_LENGTH_AT + 1 + raw[_ID_LENGTH_AT]
+            if end <= len(raw):
+                return _decode_string(raw[_ID_LENGTH_AT + 1 : end])
+        return self._decoded().get(name, default)
 
     def __contains__(self, name: object) -> bool:
-        return not self._is_absent(name) and name in self._decoded()
+        # The bytes of the name may also occur in a value. Only their absence proves something.
+        if self._entries is None and (type(name) is not str or self._raw.find(_name_to_search(name)) < 0):
+            return False
+        return name in self._decoded()
 
     # The mixins of Mapping would look up every name separately.
 
@@ -279,13 +286,12 @@ def _name_to_search(name: str) -> bytes:
     return bytes((len(text) & 255,)) + text
 
 
-def decode(raw: bytes, depth: int = 0, *, first_only: bool = False) -> dict[str, HeaderValue]:
+def decode(raw: bytes, depth: int = 0) -> dict[str, HeaderValue]:
     """Decode the entries of a table without its length, up to the first malformed one."""
     out: dict[str, HeaderValue] = {}
     at, end = 0, len(raw)
-    last_start = 1 if first_only else end
     try:
-        while at < last_start:
+        while at < end:
             name_end = at + 1 + raw[at]
             name = cached_text(raw[at + 1 : name_end])
             kind = raw[name_end]

@@ -59,6 +59,10 @@ class MalformedFrameError(Exception):
 
 # Typed here, because `unpack_from` only promises a tuple.
 head_at: Callable[[bytes, int], tuple[int, int, int]] = Struct(">BHI").unpack_from
+content_head_at: Callable[[bytes, int], tuple[int, int, int, int]] = Struct(">BHI4xQ").unpack_from
+"""Type, channel and size of a content header, and the size of its body."""
+end_and_head_at: Callable[[bytes, int], tuple[int, int, int, int]] = Struct(">BBHI").unpack_from
+"""Last byte of a frame, and type, channel and size of the next."""
 u16_at: Callable[[bytes, int], tuple[int]] = Struct(">H").unpack_from
 u32_at: Callable[[bytes, int], tuple[int]] = Struct(">I").unpack_from
 u64_at: Callable[[bytes, int], tuple[int]] = Struct(">Q").unpack_from
@@ -267,12 +271,21 @@ class MessageProperties(msgspec.Struct, frozen=True):
 
 
 NO_PROPERTIES = MessageProperties(None, field_table.NO_HEADERS, None, None, None, None, None)
+_USUAL_FLAGS = 0xB080
+"""Content type, headers, delivery mode and message id: what acemq sends without options."""
 
 
 def read_properties(raw: bytes) -> MessageProperties:
     """Decode the properties of a content header, from the flags on. Raises `IndexError` or `struct.error` for malformed
     ones."""
     (flags,) = u16_at(raw, 0)
+    if flags == _USUAL_FLAGS:
+        type_end = 3 + raw[2]
+        table_end = type_end + 4 + u32_at(raw, type_end)[0]
+        usual_id = raw[table_end + 2 :]
+        if len(usual_id) == raw[table_end + 1] and usual_id.isascii():
+            table = field_table.FieldTable(raw[type_end + 4 : table_end])
+            return MessageProperties(cached_text(raw[3:type_end]), table, None, None, None, usual_id.decode(), None)
     if not flags & 0xEFE8:
         return NO_PROPERTIES
     at = 2

@@ -305,7 +305,7 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
     async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
         if self._parts is not None:
             self._check_loop(self._parts)
-        return [unacked.settle(settlement) for settlement in batch]
+        return [*map(unacked.settle, batch)]
 
     async def dead_letter(self, delivery: Delivery) -> Settled | None:
         parts = self._parts

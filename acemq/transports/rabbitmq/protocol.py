@@ -210,6 +210,8 @@ class AmqpProtocol(StreamReaderProtocol, BufferedProtocol):
                 if passed < at:
                     super().data_received(data[passed:at])
                     self._aiormq_fed_at = now
+                if assembler.expected_type == HEADER:
+                    end = self._dispatch_whole_content(assembler, data, end)
                 passed = end
             elif channel == 0 and kind == METHOD:
                 self._on_control(frames.u32_at(data, at + 7)[0], data[at + 11 : end - 1])
@@ -273,6 +275,32 @@ class AmqpProtocol(StreamReaderProtocol, BufferedProtocol):
         if assembler.is_handled:
             self._dispatch_body(assembler, data[at:end])
         return assembler.is_handled
+
+    def _dispatch_whole_content(self, assembler: _Assembler, data: bytes, at: int) -> int:
+        """Dispatch a content header and its only body frame in one step, and return the position after them.
+
+        Most messages arrive like this. For anything else it returns `at`, and the frames are read one by one.
+        """
+        channel = assembler.channel
+        try:
+            kind, header_channel, size, body_size = frames.content_head_at(data, at)
+            header_end = at + 7 + size
+            body_end = header_end + 8 + body_size
+            if (
+                kind != HEADER
+                or header_channel != channel
+                or size < 12
+                or not body_size
+                or body_end - at > self.max_frame_bytes
+                or frames.end_and_head_at(data, header_end) != (FRAME_END_BYTE, BODY, channel, body_size)
+                or data[body_end] != FRAME_END_BYTE
+            ):
+                return at
+        except (IndexError, StructError):  # the rest has not arrived
+            return at
+        assembler.expected_type = METHOD
+        assembler.handler.on_content(data[at + 19 : header_end], data[header_end + 8 : body_end])
+        return body_end + 1
 
     def _dispatch_body(self, assembler: _Assembler, part: bytes) -> None:
         if assembler.body_left:

@@ -431,6 +431,8 @@ class Subscription:
     @property
     def requeues_arrivals(self) -> bool:
         """Whether deliveries that still arrive are requeued at once."""
+        if self._target is _Target.DELIVERIES:
+            return False
         if self._target is _Target.STOP:
             return self._lock is None
         # Not during `give_back`: deliveries that arrive then keep their place only if their channel is closed.

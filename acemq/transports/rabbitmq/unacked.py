@@ -29,6 +29,7 @@ _MIN_UNACKED_TO_DELAY = 32
 """With fewer unacknowledged deliveries no ack waits. With a small prefetch, the broker needs each to deliver more."""
 _MAX_REQUEUES_IN_PLACE = 100
 """For more requeues at once, a channel that is not used otherwise is closed instead."""
+_REQUEUE, _DONE = Verb.REQUEUE, Settled.DONE  # on Python 3.11, reading a member costs as much as a call
 
 
 class DeliveryHandle(msgspec.Struct, eq=False):
@@ -88,7 +89,7 @@ class UnackedDeliveries:
             self._is_turn_scheduled = True
             self._protocol.call_before_flush(self._end_turn)
         # A drop is an ack, too: a reject would feed the dead-letter exchange of the queue.
-        (self._requeues if verb is Verb.REQUEUE else self._acks).append(tag)
+        (self._requeues if verb is _REQUEUE else self._acks).append(tag)
         return True
 
     def dead_letter(self, tag: int) -> bool:
@@ -194,7 +195,7 @@ def settle(settlement: Settlement) -> Settled:
         log.error("settling %r of %r: %s", delivery.message_id, delivery.queue, refusal)
         return Settled.FAILED
     if handle.unacked.settle(handle.tag, settlement.verb):
-        return Settled.DONE
+        return _DONE
     return _report_stale(delivery, handle)
 
 
