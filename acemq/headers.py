@@ -314,7 +314,7 @@ def _is_nested(text: str | bytes) -> bool:
     """Whether there are nested values, which hardly any message has."""
     if isinstance(text, str):
         return "[" in text or text.rfind("{") > 0
-    return b"[" in text or text.rfind(b"{") > 0
+    return text.find(b"[") >= 0 or text.rfind(b"{") > 0  # `in` is twice as slow
 
 
 def _spell(value: object) -> object:

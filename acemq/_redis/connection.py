@@ -13,6 +13,7 @@ from typing import Any, NoReturn
 
 import redis
 from redis import exceptions
+from redis._parsers import BaseParser
 from redis.asyncio import Connection
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
@@ -54,16 +55,10 @@ class _RedisPyConnection(Connection):
         assert self._writer is not None
         return self._writer.transport
 
-    def watch_data(self, on_data: Callable[[], None]) -> None:
-        """Report each arrival of bytes. The driver returns only whole replies, and a large one can take long."""
+    def redirect_data(self, on_data: Callable[[bytes], None]) -> None:
+        """Pass all further bytes to `on_data`. The driver would need a turn of the event loop to return a reply."""
         assert self._reader is not None
-        feed = self._reader.feed_data
-
-        def report_and_feed(data: Any) -> None:
-            on_data()
-            feed(data)
-
-        self._reader.feed_data = report_and_feed  # type: ignore[method-assign]
+        self._reader.feed_data = on_data  # type: ignore[method-assign, assignment]
 
 
 def _unsent_bytes(stream: asyncio.WriteTransport) -> int:
@@ -75,7 +70,7 @@ def _unsent_bytes(stream: asyncio.WriteTransport) -> int:
 class RedisConnection:
     """Sends commands without waiting for earlier replies. It never reconnects, and never repeats a command.
 
-    Only its own task reads replies, so a cancelled caller cannot leave its reply to the next caller.
+    Replies are read as they arrive, so a cancelled caller cannot leave its reply to the next caller.
     """
 
     def __init__(self, node: RedisNode, driver: _RedisPyConnection) -> None:
@@ -87,16 +82,18 @@ class RedisConnection:
         self.lost: str | None = None
         """Why the connection has ended. `None` while it is open."""
         self._driver = driver
+        hiredis = import_module("hiredis")
+        self._parser = hiredis.Reader(protocolError=exceptions.InvalidResponse, replyError=BaseParser.parse_error)
         # redis-py calls the same function, after looking at each argument three times.
-        self._pack: Callable[[tuple[Argument, ...]], bytes] = import_module("hiredis").pack_command
+        self._pack: Callable[[tuple[Argument, ...]], bytes] = hiredis.pack_command
         self._stream = driver.stream
         self._loop = asyncio.get_running_loop()
         self._replies: deque[asyncio.Future[Any]] = deque()
         self._waited = 0.0
         self._unsent = 0
         self._timer: asyncio.TimerHandle | None = None
-        driver.watch_data(self._note_progress)
-        self.reader = self._loop.create_task(self._read(), name=f"acemq redis {node}", context=Context())
+        driver.redirect_data(self._read_replies)
+        self.reader = self._loop.create_task(self._wait_for_end(), name=f"acemq redis {node}", context=Context())
         """Ends when the connection has ended."""
 
     @classmethod
@@ -174,31 +171,35 @@ class RedisConnection:
         while self._replies:
             self._resolve(ReplyLost(f"the connection to Redis at {self.node} ended before the reply: {reason}"))
 
-    async def _read(self) -> None:
+    async def _wait_for_end(self) -> None:
+        """The driver still sees the end of the stream, and what a server has sent at once to turn a client away."""
         driver: Any = self._driver
         try:
-            while self.lost is None:
-                try:
-                    reply = await driver.read_response(disconnect_on_error=False)
-                except exceptions.RedisError as error:
-                    if ends_connection(error):
-                        return self.abort(str(error))
-                    reply = error.with_traceback(None)
-                if self.on_message is not None and isinstance(reply, list) and reply[0] == b"message":
-                    self.on_message(reply[2])  # pyright: ignore[reportUnknownArgumentType]
-                elif self._replies:
-                    self._resolve(reply)
+            await driver.read_response(disconnect_on_error=False)
+        except exceptions.RedisError as error:
+            self.abort(str(error))
         finally:
             self.abort()
             await driver.disconnect(nowait=True)
+
+    def _read_replies(self, data: bytes) -> None:
+        self._waited = 0.0
+        self._parser.feed(data)
+        try:
+            while self.lost is None and (reply := self._parser.gets()) is not False:
+                if isinstance(reply, exceptions.RedisError) and ends_connection(reply):
+                    self.abort(str(reply))
+                elif self.on_message is not None and isinstance(reply, list) and reply[0] == b"message":
+                    self.on_message(reply[2])  # pyright: ignore[reportUnknownArgumentType]
+                elif self._replies:
+                    self._resolve(reply)
+        except exceptions.InvalidResponse as error:
+            self.abort(str(error))
 
     def _resolve(self, reply: Any) -> None:
         waiter = self._replies.popleft()
         if not waiter.done():
             waiter.set_result(reply)
-
-    def _note_progress(self) -> None:
-        self._waited = 0.0
 
     def _check_progress(self) -> None:
         # Checks are counted, not time: a blocked event loop must not look like a frozen server.

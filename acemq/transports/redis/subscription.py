@@ -208,6 +208,8 @@ class RedisSubscription(LeaseHolder):
             self.held.update(fetched)
             self._watch_lease(next(iter(fetched)).until)
             self._notify_sink(self._sink.deliver, list(fetched.values()))
+            if len(fetched) < room:
+                await asyncio.sleep(0)  # the queue seems empty, so handlers are more urgent than the next fetch
 
     async def _pause_after(self, error: TransportError | ClosedError) -> None:
         text = f"{error}; consuming continues once it is declared" if isinstance(error, QueueMissing) else str(error)

@@ -10,9 +10,9 @@ local LOWER_LEVEL_TURN = 10
 
 local purpose, most, lease, fetch_id = ARGV[3], tonumber(ARGV[4]), tonumber(ARGV[5]), ARGV[6]
 local exclusive_lease = tonumber(ARGV[7])
-local stored = call('HMGET', meta, 'id', 'largest', 'active', 'active_until', 'active_fetch', 'term')
+local stored = call('HMGET', meta, 'id', 'largest', 'active', 'active_until', 'active_fetch', 'term', 'cursor0')
 if stored[1] ~= queue_id then return false end
-ignore_memory_limit(meta)
+if not extra_key then ignore_memory_limit(meta) end -- otherwise the next deletion does that
 
 local is_withdrawn = extra_key and call('DEL', extra_key) == 1
 if is_withdrawn then most = 0 end
@@ -119,8 +119,8 @@ end
 
 local retaken, cursors = {}, {}
 
--- Returns whether the level may have more ready messages.
-local function take_from(level)
+-- Both return whether the level may have more ready messages.
+local function take_returned(level)
   local wanted = most - #fresh + 1
   local again = call('ZRANGEBYSCORE', returned, level, level, 'LIMIT', 0, wanted)
   for _, sorted in ipairs(again) do
@@ -135,11 +135,15 @@ local function take_from(level)
       return true
     end
   end
-  if #again == wanted then return true end
+  return #again == wanted
+end
+
+local function take_unread(level)
   local field, prefix = 'cursor' .. level, level .. ':'
+  local cursor = level == 0 and stored[7] or call('HGET', meta, field)
   repeat
-    wanted = math.min(most - #fresh + 1, entries_per_read)
-    local entries = unread(level, cursors[field] or call('HGET', meta, field), wanted)
+    local wanted = math.min(most - #fresh + 1, entries_per_read)
+    local entries = unread(level, cursors[field] or cursor, wanted)
     for _, entry in ipairs(entries) do
       if not take(prefix .. entry[1], entry[2]) then return true end
       cursors[field] = entry[1]
@@ -165,14 +169,18 @@ if exclusive_lease > 0 and term == 0 then
   return {now, math.max(0, math.min((stored[4] or 0) - now, MAX_WAIT)), 0, 0, 0, {}, {}}
 end
 
-local due = next_due()
+local has_only_unread = call('EXISTS', leased, retrying, delayed, returned) == 0
+local due = has_only_unread and math.huge or next_due()
 if due <= now and most > 0 then
   make_due_messages_ready()
   due = next_due()
 end
 
 local has_more, fence, first = false, 0, first_level()
-for step = 0, levels - 1 do has_more = take_from((first - step) % levels) or has_more end
+for step = 0, levels - 1 do
+  local level = (first - step) % levels
+  has_more = (not has_only_unread and take_returned(level)) or take_unread(level) or has_more
+end
 if taken > 0 then
   local scores = {} -- the last member first, because Redis searches a small sorted set from its start
   for at = 1, 2 * taken, 2 do scores[at], scores[at + 1] = lease_end, owners[2 * taken - at] end
