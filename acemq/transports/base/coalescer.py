@@ -5,10 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable, Coroutine, Sequence
-from contextvars import copy_context
 from typing import Any, Generic, TypeVar
-
-from acemq._aio import start_eagerly
 
 Item = TypeVar("Item")
 Answer = TypeVar("Answer")
@@ -61,20 +58,16 @@ class Coalescer(Generic[Item, Answer]):
         self._tasks: set[asyncio.Task[None]] = set()
         self._loop = asyncio.get_running_loop()  # once, as it is a system call on Python 3.11
         self._is_scheduled = False
-        self._was_alone = False
-        """Whether the last batch had the only open request."""
         self._open: dict[BatchRequest[Item, Answer], None] = {}
         self._timer: asyncio.TimerHandle | None = None
         """One timer for all requests: one each would cost as much as the rest of a settlement here."""
         self.outstanding = 0
         """Items without a result."""
 
-    def submit(self, items: Sequence[Item], within: float, *, is_urgent: bool = False) -> BatchRequest[Item, Answer]:
+    def submit(self, items: Sequence[Item], within: float) -> BatchRequest[Item, Answer]:
         """Await the request's `future` for the results.
 
         A cancelled or late caller only stops waiting. The batch, which others share, goes on.
-
-        `is_urgent`: send before returning, as long as callers come one at a time. The caller must be a task.
         """
         loop = self._loop
         request: BatchRequest[Item, Answer] = BatchRequest(items, loop.create_future(), loop.time() + within)
@@ -83,9 +76,7 @@ class Coalescer(Generic[Item, Answer]):
         if self._timer is None or request.deadline < self._timer.when():
             self._set_timer(request.deadline)
         self.outstanding += len(items)
-        if is_urgent and self._was_alone and len(self._open) == 1:
-            self._send_next(at_once=True)
-        elif not self._is_scheduled:
+        if not self._is_scheduled:
             self._schedule()
         return request
 
@@ -148,7 +139,7 @@ class Coalescer(Generic[Item, Answer]):
             self._is_scheduled = True
             self._loop.call_soon(self._send_next)
 
-    def _send_next(self, *, at_once: bool = False) -> None:
+    def _send_next(self) -> None:
         self._is_scheduled = False
         if not self._waiting or len(self._tasks) >= self._max_concurrent or not self._may_send():
             return
@@ -159,11 +150,7 @@ class Coalescer(Generic[Item, Answer]):
             request.is_sent = True
             count += len(request.items)
             batch.append(request)
-        self._was_alone = len(self._open) == 1
-        if at_once:
-            task = start_eagerly(self._send(batch), self._loop, name="acemq sends a batch", context=copy_context())
-        else:
-            task = self._loop.create_task(self._send(batch))
+        task = asyncio.create_task(self._send(batch))
         self._tasks.add(task)
         task.add_done_callback(self._on_sent)
         if self._waiting:

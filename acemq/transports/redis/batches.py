@@ -36,15 +36,10 @@ class QueueBatches(Generic[Item, Answer]):
         self._coalescers: dict[RedisQueue, Coalescer[Item, Answer]] = {}
         self._prune_at = MAX_IDLE_QUEUES
 
-    def submit(
-        self, queue: RedisQueue, items: Sequence[Item], within: float, *, is_urgent: bool = False
-    ) -> asyncio.Future[Sequence[Answer]]:
-        """Return a result for each item. If the caller is cancelled, the items are still sent.
-
-        `is_urgent`: see `Coalescer.submit`.
-        """
+    def submit(self, queue: RedisQueue, items: Sequence[Item], within: float) -> asyncio.Future[Sequence[Answer]]:
+        """Return a result for each item. If the caller is cancelled, the items are still sent."""
         coalescer = self._coalescers.get(queue) or self._add(queue)
-        return coalescer.submit(items, within, is_urgent=is_urgent).future
+        return coalescer.submit(items, within).future
 
     async def submit_all(self, groups: Mapping[RedisQueue, Sequence[Item]], within: float) -> list[Sequence[Answer]]:
         """Return the results of each queue."""

@@ -60,7 +60,7 @@ class RedisPublisher:
             queue = self._only_queue(entries)
             if queue is None:
                 return await self._publish({entry: {} for entry in entries}, until)
-            results = await self.batches.submit(queue, entries, within, is_urgent=True)
+            results = await self.batches.submit(queue, entries, within)
             if results.count(ROUTED) == len(results):
                 return results
             progress = {entry: {queue.name: result} for entry, result in zip(entries, results, strict=True)}

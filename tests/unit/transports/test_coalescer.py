@@ -66,28 +66,3 @@ async def test_who_is_cancelled_only_stops_waiting() -> None:
         await waiting
     await coalescer.wait_idle()
     assert done == [1, 2]
-
-
-async def test_an_urgent_request_is_sent_at_once_only_while_callers_come_one_at_a_time():
-    sent = []
-
-    async def echo(items):
-        sent.append(items)
-        await asyncio.sleep(0)
-        return items
-
-    coalescer = Coalescer(echo, max_concurrent=2, max_items=10, may_send=lambda: True)
-
-    async def submit(*items):
-        """Return the batches that were sent at once, and all batches."""
-        sent.clear()
-        requests = [coalescer.submit([item], 30, is_urgent=True) for item in items]
-        at_once = sent[:]
-        assert [await request.future for request in requests] == [[item] for item in items]
-        return at_once, sent
-
-    assert await submit(1) == ([], [[1]])
-    assert await submit(2) == ([[2]], [[2]])
-    assert await submit(3, 4, 5) == ([[3]], [[3], [4, 5]])
-    assert await submit(6, 7) == ([], [[6, 7]])
-    coalescer.close()
