@@ -55,6 +55,10 @@ class _RedisPyConnection(Connection):
         assert self._writer is not None
         return self._writer.transport
 
+    @property
+    def is_at_end(self) -> bool:
+        return self._reader is None or self._reader.at_eof()
+
     def redirect_data(self, on_data: Callable[[bytes], None]) -> None:
         """Pass all further bytes to `on_data`. The driver would need a turn of the event loop to return a reply."""
         assert self._reader is not None
@@ -129,8 +133,11 @@ class RedisConnection:
         `blocks`: seconds for which the server may keep the reply back.
         """
         reply = self._loop.create_future()
-        if self._stream.is_closing():  # the reader has not noticed yet, and a repeated call must connect again
+        # The reader may not have noticed yet, and a repeated call must connect again.
+        if self._stream.is_closing():
             self.abort("it was reset")
+        elif self._driver.is_at_end:
+            self.abort("the server has closed it")
         if self.lost is not None:
             reply.set_result(NotConnected(f"the connection to Redis at {self.node} has ended", last=self.lost))
             return reply

@@ -1,4 +1,4 @@
-"""Wake-up events whose `wait` has a time limit."""
+"""Wake-up events whose `wait` has a time limit. Tasks wake in the order in which they began to wait."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ class TimedEvent:
     __slots__ = ("_is_set", "_waiting")
 
     def __init__(self) -> None:
-        self._waiting: set[asyncio.Future[None]] = set()
+        self._waiting: dict[asyncio.Future[None], None] = {}
         self._is_set = False
 
     @property
@@ -35,7 +35,7 @@ class TimedEvent:
         if seconds is not None and seconds <= 0:
             return False
         waiting: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._waiting.add(waiting)
+        self._waiting[waiting] = None
         timer = None
         if seconds is not None:
             timer = asyncio.get_running_loop().call_later(seconds, _resolve, waiting)
@@ -44,7 +44,7 @@ class TimedEvent:
         finally:
             if timer is not None:
                 timer.cancel()
-            self._waiting.discard(waiting)
+            self._waiting.pop(waiting, None)
         return self._is_set
 
 
@@ -59,7 +59,7 @@ class Condition:
     __slots__ = ("_waiting",)
 
     def __init__(self) -> None:
-        self._waiting: set[asyncio.Future[None]] = set()
+        self._waiting: dict[asyncio.Future[None], None] = {}
 
     def notify_all(self) -> None:
         for waiting in self._waiting:
@@ -72,12 +72,12 @@ class Condition:
         if within is not None and within <= 0:
             return False
         waiting: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._waiting.add(waiting)
+        self._waiting[waiting] = None
         try:
             async with asyncio.timeout(within):
                 await waiting
         except TimeoutError:
             return False
         finally:
-            self._waiting.discard(waiting)
+            self._waiting.pop(waiting, None)
         return True
