@@ -21,7 +21,7 @@ from acemq.transport import NotConnected
 from .address import RedisAddress, RedisNode
 from .connection import Argument, RedisConnection, check_driver
 from .connector import RedisConnector, listen_on
-from .errors import ReplyLost, error_code
+from .errors import ReplyLost, error_code, with_tls_advice
 from .primaries import RedisPrimaries
 from .scripts import LuaScript
 from .server import RedisFacts, check_primary
@@ -186,15 +186,19 @@ class RedisClient:
         return opened
 
     async def _open_shared(self, node: RedisNode) -> RedisConnection:
-        connection = await self._connector.connect(node)
+        try:
+            connection = await self._connector.connect(node)
+        except NotConnected as error:
+            text = with_tls_advice(error, is_encrypted=self.address.is_encrypted)
+            raise NotConnected(text, hosts=error.hosts, last=error.last) from None
         try:
             self._facts[node] = await check_primary(connection, self.address.mode, allow_eviction=self._allow_eviction)
             self._check(self._facts[node])
         except BaseException as error:
             connection.abort()
             if isinstance(error, ReplyLost):  # the caller's command was not sent
-                hint = "" if self.address.is_encrypted else ". If it needs TLS, begin the URL with rediss"
-                raise NotConnected(f"{str(error).rstrip('.')}{hint}", hosts=[str(node)], last=connection.lost) from None
+                text = with_tls_advice(error, is_encrypted=self.address.is_encrypted)
+                raise NotConnected(text, hosts=[str(node)], last=connection.lost) from None
             raise
         self._shared[node] = connection
         connection.reader.add_done_callback(lambda _: self._report_loss(connection))

@@ -33,6 +33,7 @@ _BLOCKED = {
 _CODE_IN_SCRIPT = re.compile(r"user_script: ?\d+: -?([A-Z]{3,}) ")
 """The code of an error that a script raises. Redis 6.2 also puts that of a failed command there."""
 _DENIED_IN_SCRIPT = re.compile("The user executing the script|ACL failure")
+_ENDED_AT_LOGIN = re.compile("Error while reading from|Connection closed by server")
 _UNKNOWN_COMMAND = re.compile(r"[Uu]nknown (\w+ )?command")
 
 
@@ -46,6 +47,13 @@ def ends_connection(error: exceptions.RedisError) -> bool:
     """Whether the error is no reply to a command. A server that turns a client away says why, and then closes."""
     is_reply = error.status_code or isinstance(error, exceptions.ResponseError)
     return not is_reply or str(error).startswith(("DENIED ", "max number of clients"))
+
+
+def with_tls_advice(error: AcemqError, *, is_encrypted: bool) -> str:
+    """Return the text of a failure to connect. A TLS port ends a plain connection at its first command."""
+    was_ended = isinstance(error, ReplyLost) or _ENDED_AT_LOGIN.search(str(error))
+    advice = ". If it needs TLS, begin the URL with rediss" if was_ended and not is_encrypted else ""
+    return f"{str(error).rstrip('.')}{advice}"
 
 
 def translate(error: exceptions.RedisError, endpoint: str) -> AcemqError:

@@ -14,7 +14,7 @@ from acemq.transport import NotConnected
 
 from .address import RedisAddress, RedisNode
 from .connector import RedisConnector, listen_on
-from .errors import ReplyLost
+from .errors import ReplyLost, with_tls_advice
 from .server import read_info
 
 SENTINEL_PAUSE_SECONDS = 1.0
@@ -55,7 +55,8 @@ class RedisPrimaries:
         if all(isinstance(error, ConfigurationError) for error in failures):
             raise failures[0]
         hosts = [str(node) for node in self._sources]
-        raise NotConnected("; ".join(map(str, failures)), hosts=hosts, last=str(failures[-1]))
+        reasons = (with_tls_advice(error, is_encrypted=self._address.is_encrypted) for error in failures)
+        raise NotConnected("; ".join(reasons), hosts=hosts, last=str(failures[-1]))
 
     def ask_last(self, node: RedisNode) -> None:
         """Prefer the other nodes, in a random order: some of them may be cut off together with this one."""
@@ -101,8 +102,14 @@ class RedisPrimaries:
         if not ranges:
             raise NotConnected(f"the cluster of Redis at {node} has assigned no slots")
         # A node without a host is on the host that was asked.
-        self._replace({row[0]: RedisNode((row[2][0] or b"").decode() or node.host, row[2][1]) for row in ranges})
-        self._sources = list(dict.fromkeys((*self.nodes, *self._address.nodes)))
+        shards = {
+            first_slot: [RedisNode((host or b"").decode() or node.host, port) for host, port, *_ in members]
+            for first_slot, _, *members in ranges
+        }
+        self._replace({first_slot: members[0] for first_slot, members in shards.items()})
+        # After a failover, a former replica may be the only known node that still runs.
+        replicas = (replica for members in shards.values() for replica in members[1:])
+        self._sources = list(dict.fromkeys((*self.nodes, *self._address.nodes, *replicas)))
 
     def _replace(self, by_first_slot: dict[int, RedisNode]) -> None:
         for former in set(self.nodes).difference(by_first_slot.values()):
