@@ -110,6 +110,14 @@ class Cluster(AsyncExitStack):
     def skip(self, **time):
         self._clock.ahead += timedelta(**time)
 
+    async def skip_waiting_times(self, killed):
+        """End the leases of the workers with these process ids, and make all retries due."""
+        for id, worker in await self.sql("SELECT id, worker FROM acemq_jobs WHERE state > 0"):
+            if int(worker.split(":")[-2]) in killed:
+                await self.sql(f"UPDATE acemq_jobs SET lease_until = 0 WHERE id = '{id}' AND worker = '{worker}'")
+        for (id,) in await self.sql("SELECT id FROM acemq_jobs WHERE state = 0 AND waiting = 2 AND due_at > 0"):
+            await self.sql(f"UPDATE acemq_jobs SET due_at = 0 WHERE id = '{id}'")
+
     async def recover(self):
         """Return once the leases of all fetched and running jobs have expired, and the jobs are recovered."""
 
@@ -134,10 +142,16 @@ class Cluster(AsyncExitStack):
     async def noted(self, what, count=1):
         await until(lambda: len(self.recorder.lines(what)) >= count, within=60)
 
+    async def is_idle(self):
+        return not await self.sql("SELECT id FROM acemq_jobs LIMIT 1")
+
+    async def dead_reasons(self):
+        return dict(await self.sql("SELECT id, reason FROM acemq_jobs_dead"))
+
     async def worked_off(self, within=100):
         """Wait until no job is active. Count the jobs by their end and their attempts."""
         async with asyncio.timeout(within):
-            while await self.sql("SELECT id FROM acemq_jobs LIMIT 1"):
+            while not await self.is_idle():
                 await asyncio.sleep(0.1)
         ends = "SELECT outcome, attempt FROM acemq_jobs_done", "SELECT reason, attempt FROM acemq_jobs_dead"
         return Counter([row for each in ends for row in await self.sql(each)])

@@ -9,6 +9,7 @@ from itertools import groupby, pairwise
 
 import pytest
 
+from acemq import JobFilter, Place
 from tests.waiting import until, until_async
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -21,16 +22,8 @@ PLAN = {"concurrency": 15, "times": {"heartbeat": 1, "heartbeat_timeout": 900, "
 
 async def work_off_with_kills(cluster, moments):
     """Kill two workers whenever so many runs have begun. Returns when each process was gone."""
-
-    async def skip_waiting_times():
-        for id, worker in await cluster.sql("SELECT id, worker FROM acemq_jobs WHERE state > 0"):
-            if int(worker.split(":")[-2]) in killed:
-                await cluster.sql(f"UPDATE acemq_jobs SET lease_until = 0 WHERE id = '{id}' AND worker = '{worker}'")
-        for (id,) in await cluster.sql("SELECT id FROM acemq_jobs WHERE state = 0 AND waiting = 2 AND due_at > 0"):
-            await cluster.sql(f"UPDATE acemq_jobs SET due_at = 0 WHERE id = '{id}'")
-
     workers, killed, moments = [cluster.spawn(**PLAN) for _ in range(4)], {}, sorted(moments)
-    while moments or await cluster.sql("SELECT id FROM acemq_jobs LIMIT 1"):
+    while moments or not await cluster.is_idle():
         await asyncio.sleep(0.1)
         began = cluster.recorder.lines("began")
         if moments and len(began) >= moments[0]:
@@ -42,8 +35,8 @@ async def work_off_with_kills(cluster, moments):
                 await until(lambda worker=worker: not worker.is_running)
                 killed[worker.pid] = time.monotonic_ns()
             workers += [cluster.spawn(**PLAN) for _ in range(2)]
-        await skip_waiting_times()
-    print(len(killed), "kills;", await cluster.sql("SELECT outcome, count(*) FROM acemq_job_attempts GROUP BY outcome"))
+        await cluster.skip_waiting_times(killed)
+    print(len(killed), "kills;", await cluster.worked_off())
     return killed
 
 
@@ -62,7 +55,7 @@ async def test_jobs_of_50_locks_run_in_order_and_never_two_at_once(cluster):
     }
     for line in cluster.recorder.lines("began"):
         runs[lock_of[line.id]].append(line)
-    dead = dict(await cluster.sql("SELECT id, reason FROM acemq_jobs_dead"))
+    dead = await cluster.dead_reasons()
     assert set(dead.values()) <= {"zombie", "exhausted"}
     unseen = dead.keys() - set(cluster.recorder.ids("began"))  # killed between the start and the handler
     for lock in set(locks):
@@ -89,7 +82,7 @@ async def test_in_a_graph_of_1_000_exactly_the_dependants_of_ten_failed_jobs_are
     moments = random.sample(range(1, 1_000 - len(doomed)), 2)  # a third could use up the attempts of a job
     await work_off_with_kills(cluster, moments)
 
-    dead = dict(await cluster.sql("SELECT id, reason FROM acemq_jobs_dead"))
+    dead = await cluster.dead_reasons()
     assert len(failing) == 10 < len(doomed)
     assert dead.keys() == {ids[number] for number in failing | doomed}
     assert {id for id in dead if dead[id] == "dependency"} == {ids[number] for number in doomed}
@@ -99,7 +92,7 @@ async def test_in_a_graph_of_1_000_exactly_the_dependants_of_ten_failed_jobs_are
     await cluster.jobs.dead.requeue_many([ids[number] for number in failing], by="amy")
 
     async def all_have_succeeded():
-        return await cluster.sql("SELECT count(*) FROM acemq_jobs_done") == [(1_000,)]
+        return (await cluster.jobs.store.count(Place.ARCHIVE, JobFilter(), 2_000)).value == 1_000
 
     await until_async(all_have_succeeded, within=300)
     first_begin = {line.id: line.at for line in reversed(cluster.recorder.lines("began"))}

@@ -1,10 +1,13 @@
 """The fixtures of `tests.jobs`, on Redis."""
 
 from collections import Counter
+from datetime import timedelta
 
+import msgspec
 import pytest
 
 from acemq import JobFilter, Place
+from acemq.stores.job_values import FencedId, Heartbeat
 from tests.jobs.cluster import BUG, Cluster
 from tests.waiting import until_async
 
@@ -27,6 +30,21 @@ class ProgramsOnRedis(Cluster):
             return not any(queue.fetched or queue.running for queue in await self.jobs.queues.all())
 
         await until_async(no_job_has_a_worker, within=90)
+
+    async def skip_waiting_times(self, killed):
+        """End only the leases. Retries keep their delay, as an edit would change the revision of the job."""
+        store = self.jobs.store
+        for job in await self.records(Place.ACTIVE):
+            if job.worker and int(job.worker.split(":")[-2]) in killed:
+                runs = (FencedId(job.id, job.fence),)
+                if job.state == "fetched":  # a heartbeat sets only the lease of a running job
+                    await store.release(runs)
+                elif workers := await store.workers():
+                    worker = msgspec.structs.replace(workers[0], id=job.worker)
+                    await store.heartbeat(Heartbeat(worker=worker, jobs=runs, lease=timedelta()))
+
+    async def dead_reasons(self):
+        return {job.id: job.reason for job in await self.records(Place.DEAD)}
 
     async def is_idle(self):
         return not (await self.jobs.read.count(Place.ACTIVE)).value

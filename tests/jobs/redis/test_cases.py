@@ -9,6 +9,7 @@ from tests.jobs import test_failures as failures
 from tests.jobs import test_killed as killed
 from tests.jobs import test_killed_steps_and_rates as steps_and_rates
 from tests.jobs import test_many_workers as many
+from tests.jobs import test_order_killed as order
 from tests.jobs import test_outages as outages
 from tests.jobs import test_surroundings as surroundings
 from tests.jobs.schedules import test_options as schedules
@@ -63,6 +64,17 @@ def spawn(redis_url, workers):
     ],
 )
 async def test_with_workers(case, cluster):
+    await case(cluster)
+
+
+@pytest.mark.timeout(900)
+@cases(
+    slow=[
+        order.test_jobs_of_50_locks_run_in_order_and_never_two_at_once,
+        order.test_in_a_graph_of_1_000_exactly_the_dependants_of_ten_failed_jobs_are_dead,
+    ]
+)
+async def test_locks_and_graphs_with_kills(case, cluster):
     await case(cluster)
 
 
