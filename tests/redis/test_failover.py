@@ -7,10 +7,19 @@ import pytest
 import acemq
 from acemq.errors import ConfigurationError
 from acemq.transport import ROUTED, Published, Settled
+from tests.jobs.program import times
+from tests.jobs.redis.conftest import ProgramsOnRedis
 from tests.redis.client import SECOND, bodies, key, numbered
-from tests.services import RedisCluster
+from tests.services import RedisCluster, RedisServer
 from tests.services.server import LOOPBACK
 from tests.waiting import until
+
+
+@pytest.fixture
+def own_cluster(redis_server):
+    """Ask for it before `open_client`, so that the clients close first. `redis_server` skips where Redis is missing."""
+    with RedisCluster.obtain() as cluster:
+        yield cluster
 
 
 async def test_cluster_carries_messages_of_queues_with_any_name(redis_cluster_url, redis_cluster, open_client):
@@ -137,3 +146,105 @@ async def test_client_leaves_a_node_that_is_cut_off_from_its_cluster(start_redis
     await until(lambda: "cluster_state:fail" in cut_off.execute("CLUSTER", "INFO"))
     await client.send(b"x")
     assert successor.execute("XLEN", key("s0")) == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("min_replicas", "confirmed", "lost"), [(0, 1200, 200), (1, 1000, 0)])
+async def test_promotion_in_a_cluster_loses_only_what_was_not_replicated(
+    own_cluster, open_client, min_replicas, confirmed, lost
+):
+    client = await open_client(own_cluster.url)
+    primary = own_cluster.node_of("q")
+    replica = own_cluster.add_replica(primary)
+    primary.execute("CONFIG", "SET", "min-replicas-to-write", min_replicas)
+    await client.declare("q")
+    results = list(await client.publish(*numbered(1000)))
+    replica.await_replication_of(primary)
+    with replica.frozen():
+        primary.execute("CLIENT", "KILL", "TYPE", "replica")
+        results += await client.publish(*numbered(1000, 1200), within=2 * SECOND)
+        primary.kill()
+    await asyncio.to_thread(own_cluster.await_promotion, replica)
+
+    await client.send(b"after")
+    found = await client.drain()
+    routed = {body for body, result in zip(numbered(1200), results, strict=True) if result is ROUTED}
+    assert (len(routed), len(routed - set(found))) == (confirmed, lost)
+    assert all("NOREPLICAS" in str(each.error) for each in results[confirmed:])
+    assert found == [*numbered(1000), b"after"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("has_topology", [False, True])
+async def test_publisher_and_consumer_continue_on_the_promoted_replica(own_cluster, has_topology):
+    node_of = own_cluster.node_of
+    queue = next(each for each in "abc" if (node_of(each) is node_of("topology")) == has_topology)
+    primary = node_of(queue)
+    replica = own_cluster.add_replica(primary)
+    confirmed, failed, handled = [], [], []
+
+    async def handle(message):
+        handled.append(message.payload)
+        return acemq.Ack.accept()
+
+    async def publish(numbers):
+        for number in numbers:
+            try:
+                await mq.send(queue, number)
+                confirmed.append(number)
+            except acemq.PublishFailedError:
+                failed.append(number)
+
+    async with acemq.connect(f"redis+cluster://{LOOPBACK}:{primary.port}?lease=5") as mq:
+        await mq.declare(acemq.Topology().queue(queue))
+        await mq.consume(queue, int, handle)
+        publishing = asyncio.gather(*(publish(range(first, 2000, 10)) for first in range(10)))
+        await until(lambda: len(handled) >= 100)
+        replica.await_replication_of(primary)  # it blocks the event loop, so no later publish is confirmed
+        primary.kill()
+        assert len(confirmed) < 2000
+        await asyncio.to_thread(own_cluster.await_promotion, replica)
+        await publishing
+        await until(lambda: replica.execute("XLEN", key("s0", queue)) == 0)
+    assert set(confirmed) <= set(handled)
+    assert len(failed) <= 10  # those that waited for a reply
+
+
+@pytest.mark.slow
+async def test_promotion_in_a_cluster_keeps_the_jobs_that_the_replica_had(own_cluster, tmp_path):
+    primary = own_cluster.node_of("acemq:jobs")
+    replica = own_cluster.add_replica(primary)
+    async with ProgramsOnRedis(f"redis+cluster://{LOOPBACK}:{primary.port}", tmp_path) as programs:
+        kept = await programs.jobs.enqueue_many([programs.tasks.wait.call()] * 100)
+        await programs.enter_async_context(programs.jobs.work("default", **times()))
+        await programs.noted("began", 10)
+        replica.await_replication_of(primary)
+        with replica.frozen():
+            primary.execute("CLIENT", "KILL", "TYPE", "replica")
+            lost = await programs.jobs.enqueue_many([programs.tasks.wait.call()] * 20)
+            primary.kill()
+        programs.recorder.note("go")  # ten handlers end while the store has no primary
+        await asyncio.to_thread(own_cluster.await_promotion, replica)
+        await programs.noted("ended", 100)
+
+        assert await programs.worked_off() == {("succeeded", 1): 100}
+        assert programs.ran_once(kept)
+        assert {await each.get() for each in lost} == {None}
+        await until(lambda: replica.execute("PUBSUB", "CHANNELS") == ["{acemq:jobs}:notify:0"])
+
+
+async def test_client_finds_the_replica_of_a_cluster_with_one_primary(redis_server, open_client):
+    primary = RedisServer.obtain(cluster_enabled="yes")
+    with RedisCluster([primary]) as cluster:
+        url, replica = cluster.url, cluster.add_replica(primary)
+        primary.execute("SET", "a", "")  # CLUSTER SLOTS omits a replica that has received nothing
+        await until(lambda: primary.execute("CLUSTER", "SLOTS")[0][3:])
+        client = await open_client(url)
+        await client.declare("q")
+        sink = await client.consume(accept=False)
+        primary.kill()
+        replica.execute("CLUSTER", "FAILOVER", "TAKEOVER")  # no other primary can vote
+        await until(lambda: client.transport.state.generation > 1)
+        await client.send(b"x")
+        assert await sink.wait_for(1) == [b"x"]
+        await client.transport.close()

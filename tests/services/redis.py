@@ -8,6 +8,7 @@ import signal
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import cache
 from typing import Any
 from urllib.parse import quote
 
@@ -51,6 +52,8 @@ class RedisServer(LocalServer):
         self.port, self.bus_port = free_ports(2)
         self.password = password
         self.ca_file = str(self.home / "ca.pem") if tls else None
+        self.cert_file = str(self.home / "server.pem") if tls else None
+        self.scheme = "rediss" if tls else "redis"
         self._program, self._replica_of = program, replica_of
         self._data = self.home / "data"
         self._data.mkdir()
@@ -69,7 +72,7 @@ class RedisServer(LocalServer):
 
     def url_through(self, port: int) -> str:
         """The URL for a proxy on this port."""
-        return f"{'rediss' if self.ca_file else 'redis'}://{_login(self.password)}{LOOPBACK}:{port}/0"
+        return f"{self.scheme}://{_login(self.password)}{LOOPBACK}:{port}/0"
 
     def execute(self, *command: str | bytes | int) -> Any:
         """Run one command on a new connection, and return its plain reply: text, a number or a list."""
@@ -82,7 +85,9 @@ class RedisServer(LocalServer):
             "decode_responses": True,
             "encoding_errors": "backslashreplace",
         }
-        connection = SSLConnection(ssl_ca_certs=self.ca_file, **options) if self.ca_file else Connection(**options)
+        if self.ca_file:  # tests choose the names in the certificate
+            options |= {"ssl_ca_certs": self.ca_file, "ssl_certfile": self.cert_file, "ssl_check_hostname": False}
+        connection = SSLConnection(**options) if self.ca_file else Connection(**options)
         try:
             connection.send_command(*command)
             return connection.read_response()
@@ -117,15 +122,19 @@ class RedisServer(LocalServer):
         offset = int(primary.info("replication")["master_repl_offset"])
         _await(lambda: int(self.info("replication")["slave_repl_offset"]) >= offset, "the replica has caught up")
 
+    def certify(self, *names: str) -> None:
+        """Give it a certificate for only these names, from its next start on."""
+        _authority().issue_cert(*names).private_key_and_cert_chain_pem.write_to_path(str(self.cert_file))
+
     def _tls_settings(self) -> dict[str, str]:
-        authority, pem = trustme.CA(), str(self.home / "server.pem")
-        authority.cert_pem.write_to_path(self.home / "ca.pem")
-        authority.issue_cert(LOOPBACK, "localhost").private_key_and_cert_chain_pem.write_to_path(pem)
+        _authority().cert_pem.write_to_path(str(self.ca_file))
+        self.certify(LOOPBACK, "localhost")
+        pem, between_nodes = str(self.cert_file), {"tls_cluster": "yes", "tls_replication": "yes"}
         files = {"tls_cert_file": pem, "tls_key_file": pem, "tls_ca_cert_file": str(self.ca_file)}
-        return {"port": "0", "tls_port": str(self.port), "tls_auth_clients": "no", **files}
+        return {"port": "0", "tls_port": str(self.port), "tls_auth_clients": "no", **files, **between_nodes}
 
     def _command(self) -> list[str]:
-        options = [word for name, value in self._settings.items() for word in (f"--{name.replace('_', '-')}", value)]
+        options = _options(self._settings)
         if self._replica_of:
             options += ["--replicaof", LOOPBACK, str(self._replica_of.port)]
         return [self._program, *options]
@@ -141,7 +150,8 @@ class _Sentinel(RedisServer):
     def _command(self) -> list[str]:
         file = self.home / "sentinel.conf"  # a sentinel keeps its state there
         file.touch()
-        return [self._program, str(file), "--sentinel", "--port", str(self.port), "--bind", LOOPBACK]
+        network = {name: value for name, value in self._settings.items() if name.startswith(("port", "bind", "tls"))}
+        return [self._program, str(file), "--sentinel", *_options(network)]
 
 
 class _Group(Server):
@@ -181,7 +191,7 @@ class RedisCluster(_Group):
 
     @property
     def url(self) -> str:
-        return f"redis+cluster://{_login(self.nodes[0].password)}{_addresses(self.nodes)}"
+        return f"{self.nodes[0].scheme}+cluster://{_login(self.nodes[0].password)}{_addresses(self.nodes)}"
 
     def start(self) -> None:
         super().start()
@@ -201,6 +211,33 @@ class RedisCluster(_Group):
         (port,) = (owner[1] for first, last, owner, *_ in ranges if first <= slot <= last)
         return next(node for node in self.nodes if node.port == port)
 
+    def add_replica(self, primary: RedisServer) -> RedisServer:
+        """Start a replica, and return it once the nodes would elect it. It has neither password nor TLS."""
+        replica = RedisServer.obtain(cluster_enabled="yes")
+        others, primary_id = list(self.nodes), primary.execute("CLUSTER", "MYID")
+        self.nodes.append(replica)
+        replica.start()
+        for node in others:
+            replica.execute("CLUSTER", "MEET", LOOPBACK, node.port, node.bus_port)
+        _await(lambda: primary_id in replica.execute("CLUSTER", "NODES"), "the replica knows its primary")
+        replica.execute("CLUSTER", "REPLICATE", primary_id)
+        replica.await_replication_of(primary)
+        _await(lambda: all(self.execute("CLUSTER", "REPLICAS", primary_id)), "all nodes know the replica")
+        return replica
+
+    def await_promotion(self, replica: RedisServer) -> None:
+        """Return once the nodes have elected the replica of a killed primary.
+
+        The node timeout is short only now, so that a busy machine starts no other failover.
+        """
+        running = list(filter(RedisServer.is_running, self.nodes))
+        for node in running:
+            node.execute("CONFIG", "SET", "cluster-node-timeout", 1_000, "cluster-replica-validity-factor", 0)
+        _await(lambda: replica.info("replication")["role"] == "master", "the replica is promoted")
+        for node in running:
+            node.execute("CONFIG", "SET", "cluster-node-timeout", 15_000)
+        _await(lambda: all("state:ok" in node.execute("CLUSTER", "INFO") for node in running), "the cluster is up")
+
     def _form(self) -> None:
         for index, node in enumerate(self.nodes):
             first, end = (CLUSTER_SLOTS * each // len(self.nodes) for each in (index, index + 1))
@@ -216,10 +253,10 @@ class RedisSentinels(_Group):
     service = "main"
 
     @classmethod
-    def obtain(cls, **settings: Any) -> RedisSentinels:
+    def obtain(cls, *, tls: bool = False, **settings: Any) -> RedisSentinels:
         """`settings` are those of the primary and the replica. The sentinel asks for no password."""
-        primary = RedisServer.obtain(**settings)
-        return cls([primary, RedisServer.obtain(replica_of=primary, **settings), _Sentinel.obtain()])
+        primary = RedisServer.obtain(tls=tls, **settings)
+        return cls([primary, RedisServer.obtain(replica_of=primary, tls=tls, **settings), _Sentinel.obtain(tls=tls)])
 
     def __init__(self, nodes: list[RedisServer]) -> None:
         super().__init__(nodes)
@@ -227,7 +264,8 @@ class RedisSentinels(_Group):
 
     @property
     def url(self) -> str:
-        return f"redis+sentinel://{_login(self.primary.password)}{_addresses([self.sentinel])}/{self.service}/0"
+        login = _login(self.primary.password)
+        return f"{self.sentinel.scheme}+sentinel://{login}{_addresses([self.sentinel])}/{self.service}/0"
 
     def start(self) -> None:
         super().start()
@@ -265,6 +303,16 @@ class RedisSentinels(_Group):
 
     def _primary_port(self) -> int:
         return int(_fields(self.sentinel.execute("SENTINEL", "MASTER", self.service))["port"])
+
+
+@cache
+def _authority() -> trustme.CA:
+    """One for all servers, as the nodes of a group check each other."""
+    return trustme.CA()
+
+
+def _options(settings: dict[str, str]) -> list[str]:
+    return [word for name, value in settings.items() for word in (f"--{name.replace('_', '-')}", value)]
 
 
 def _fields(reply: list[str]) -> dict[str, str]:
