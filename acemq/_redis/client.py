@@ -24,7 +24,7 @@ from .connector import RedisConnector, listen_on
 from .errors import ReplyLost, error_code, with_tls_advice
 from .primaries import RedisPrimaries
 from .scripts import LuaScript
-from .server import RedisFacts, check_primary
+from .server import RedisFacts, check_primary, refuse_eviction
 
 MAX_REDIRECTS = 20
 MAX_IDLE_CONNECTIONS = 16
@@ -192,8 +192,10 @@ class RedisClient:
             text = with_tls_advice(error, is_encrypted=self.address.is_encrypted)
             raise NotConnected(text, hosts=error.hosts, last=error.last) from None
         try:
-            self._facts[node] = await check_primary(connection, self.address.mode, allow_eviction=self._allow_eviction)
-            self._check(self._facts[node])
+            facts = self._facts[node] = await check_primary(connection, self.address.mode)
+            self._check(facts)
+            if not self._allow_eviction:
+                refuse_eviction(node, facts.eviction)
         except BaseException as error:
             connection.abort()
             if isinstance(error, ReplyLost):  # the caller's command was not sent

@@ -34,6 +34,7 @@ CONNECT_SECONDS = 5.0
 REPLY_SECONDS = 10.0
 """A connection on which a reply is due counts as lost after this time without progress."""
 _CHECK_SECONDS = 0.5
+_INCOMPLETE = object()
 
 
 def check_driver() -> None:
@@ -87,7 +88,9 @@ class RedisConnection:
         """Why the connection has ended. `None` while it is open."""
         self._driver = driver
         hiredis = import_module("hiredis")
-        self._parser = hiredis.Reader(protocolError=exceptions.InvalidResponse, replyError=BaseParser.parse_error)
+        self._parser = hiredis.Reader(
+            protocolError=exceptions.InvalidResponse, replyError=BaseParser.parse_error, notEnoughData=_INCOMPLETE
+        )
         # redis-py calls the same function, after looking at each argument three times.
         self._pack: Callable[[tuple[Argument, ...]], bytes] = hiredis.pack_command
         self._stream = driver.stream
@@ -95,6 +98,7 @@ class RedisConnection:
         self._replies: deque[asyncio.Future[Any]] = deque()
         self._waited = 0.0
         self._unsent = 0
+        self._naming = b""
         self._timer: asyncio.TimerHandle | None = None
         driver.redirect_data(self._read_replies)
         self.reader = self._loop.create_task(self._wait_for_end(), name=f"acemq redis {node}", context=Context())
@@ -127,6 +131,14 @@ class RedisConnection:
             raise certificate_error(str(node), error) or translate(error, str(node)) from None
         return cls(node, driver)
 
+    def set_name(self, name: str) -> None:
+        """Name the connection for operators, together with its first command. A refusal is ignored.
+
+        After a server has turned a client away, a second write would fail before the reason is read.
+        """
+        self._naming = self._pack(("CLIENT", "SETNAME", name))
+        self._replies.append(self._loop.create_future())
+
     def send(self, *command: Argument, blocks: float = 0.0) -> asyncio.Future[Any]:
         """Send a command now. The result is the reply, or an exception as a value: `fail` raises it.
 
@@ -139,9 +151,11 @@ class RedisConnection:
         elif self._driver.is_at_end:
             self.abort("the server has closed it")
         if self.lost is not None:
-            reply.set_result(NotConnected(f"the connection to Redis at {self.node} has ended", last=self.lost))
+            text = f"the connection to Redis at {self.node} has ended: {self.lost}"
+            reply.set_result(NotConnected(text, last=self.lost))
             return reply
-        self._stream.write(self._pack(command))
+        self._stream.write(self._naming + self._pack(command))
+        self._naming = b""
         if not self._replies:
             self._waited = -blocks
         self._replies.append(reply)
@@ -193,14 +207,14 @@ class RedisConnection:
         self._waited = 0.0
         self._parser.feed(data)
         try:
-            while self.lost is None and (reply := self._parser.gets()) is not False:
+            while self.lost is None and (reply := self._parser.gets()) is not _INCOMPLETE:
                 if isinstance(reply, exceptions.RedisError) and ends_connection(reply):
                     self.abort(str(reply))
                 elif self.on_message is not None and isinstance(reply, list) and reply[0] == b"message":
                     self.on_message(reply[2])  # pyright: ignore[reportUnknownArgumentType]
                 elif self._replies:
                     self._resolve(reply)
-        except exceptions.InvalidResponse as error:
+        except (exceptions.InvalidResponse, TypeError) as error:  # the second for a map whose key is a list
             self.abort(str(error))
 
     def _resolve(self, reply: Any) -> None:

@@ -81,7 +81,7 @@ class RedisConnector:
         if closings != self._closings:
             connection.abort()
             raise NotConnected(f"the client of Redis at {node} was closed")
-        connection.send("CLIENT", "SETNAME", self._name)  # only for operators, so a refusal does not matter
+        connection.set_name(self._name)
         return connection
 
 

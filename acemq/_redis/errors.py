@@ -33,6 +33,7 @@ _BLOCKED = {
 _CODE_IN_SCRIPT = re.compile(r"user_script: ?\d+: -?([A-Z]{3,}) ")
 """The code of an error that a script raises. Redis 6.2 also puts that of a failed command there."""
 _DENIED_IN_SCRIPT = re.compile("The user executing the script|ACL failure")
+_TURNED_AWAY = re.compile("DENIED |max number of clients")
 _ENDED_AT_LOGIN = re.compile("Error while reading from|Connection closed by server")
 _UNKNOWN_COMMAND = re.compile(r"[Uu]nknown (\w+ )?command")
 
@@ -46,13 +47,14 @@ def error_code(error: exceptions.RedisError) -> str:
 def ends_connection(error: exceptions.RedisError) -> bool:
     """Whether the error is no reply to a command. A server that turns a client away says why, and then closes."""
     is_reply = error.status_code or isinstance(error, exceptions.ResponseError)
-    return not is_reply or str(error).startswith(("DENIED ", "max number of clients"))
+    return not is_reply or bool(_TURNED_AWAY.match(str(error)))
 
 
 def with_tls_advice(error: AcemqError, *, is_encrypted: bool) -> str:
     """Return the text of a failure to connect. A TLS port ends a plain connection at its first command."""
     was_ended = isinstance(error, ReplyLost) or _ENDED_AT_LOGIN.search(str(error))
-    advice = ". If it needs TLS, begin the URL with rediss" if was_ended and not is_encrypted else ""
+    may_need_tls = was_ended and not is_encrypted and not _TURNED_AWAY.search(str(error))
+    advice = ". If it needs TLS, begin the URL with rediss" if may_need_tls else ""
     return f"{str(error).rstrip('.')}{advice}"
 
 

@@ -10,7 +10,7 @@ import msgspec
 from acemq.errors import ConfigurationError
 from acemq.transport import AccessDenied, NotConnected, ServerTooOld
 
-from .address import Mode
+from .address import Mode, RedisNode
 from .connection import RedisConnection
 from .errors import CommandRefused
 
@@ -44,7 +44,10 @@ class RedisFacts(msgspec.Struct, frozen=True, kw_only=True):
 
 async def read_info(connection: RedisConnection, expected: Mode) -> dict[str, str]:
     """Return the fields of INFO. Refuses another kind of server than the expected one."""
-    text: str = (await connection.call("INFO")).decode(errors="replace")
+    reply = await connection.call("INFO")
+    if not isinstance(reply, bytes):
+        raise ConfigurationError(f"the server at {connection.node} does not answer INFO as Redis does; check the URL")
+    text = reply.decode(errors="replace")
     info = dict(line.split(":", 1) for line in text.splitlines() if ":" in line)
     found = info.get("redis_mode") or info.get("server_mode", expected)  # Valkey 8 has the second name
     if found != expected and found in _URL_FOR:
@@ -52,8 +55,8 @@ async def read_info(connection: RedisConnection, expected: Mode) -> dict[str, st
     return info
 
 
-async def check_primary(connection: RedisConnection, mode: Mode, *, allow_eviction: bool) -> RedisFacts:
-    """Return the facts of the server. Refuses an old server, a replica, and a server that evicts keys."""
+async def check_primary(connection: RedisConnection, mode: Mode) -> RedisFacts:
+    """Return the facts of the server. Refuses an old server and a replica."""
     info = await read_info(connection, "cluster" if mode == "cluster" else "standalone")
     server, version = f"Redis at {connection.node}", info.get("redis_version", "0")
     if tuple(map(int, re.findall(r"\d+", version))) < OLDEST_VERSION:
@@ -62,13 +65,6 @@ async def check_primary(connection: RedisConnection, mode: Mode, *, allow_evicti
             f"{server} has version {version}; upgrade to {wanted} or newer", found=version, wanted=wanted
         )
     _check_role(info, server, mode)
-    eviction = info.get("maxmemory_policy", "unknown")
-    if eviction != "noeviction" and not allow_eviction:
-        found = "does not report its maxmemory-policy" if eviction == "unknown" else f"has maxmemory-policy {eviction}"
-        raise ConfigurationError(
-            f"{server} {found}, so it may delete data when its memory is full. Set maxmemory-policy to noeviction, or "
-            "accept the loss with ?allow_eviction=true in the URL"
-        )
     try:
         setting: list[bytes] = await connection.call("CONFIG", "GET", "appendfsync")
     except (AccessDenied, CommandRefused):  # most hosting providers forbid CONFIG
@@ -78,8 +74,17 @@ async def check_primary(connection: RedisConnection, mode: Mode, *, allow_evicti
         has_aof=info.get("aof_enabled") == "1",
         appendfsync=setting[1].decode() if setting else "unknown",
         replicas=int(info.get("connected_slaves", 0)),
-        eviction=eviction,
+        eviction=info.get("maxmemory_policy", "unknown"),
     )
+
+
+def refuse_eviction(node: RedisNode, policy: str) -> None:
+    if policy != "noeviction":
+        found = "does not report its maxmemory-policy" if policy == "unknown" else f"has maxmemory-policy {policy}"
+        raise ConfigurationError(
+            f"Redis at {node} {found}, so it may delete data when its memory is full. Set maxmemory-policy to "
+            "noeviction, or accept the loss with ?allow_eviction=true in the URL"
+        )
 
 
 def _check_role(info: Mapping[str, str], server: str, mode: Mode) -> None:

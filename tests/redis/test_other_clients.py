@@ -84,15 +84,38 @@ async def test_plain_url_for_a_server_with_tls(start_redis):
         (RedisIdempotencyStore, b"-ERR max number of clients reached", NotConnected, "max number of clients"),
         (acemq.connect, b"+OK\r\n-ERR unknown command 'INFO'", AuthenticationError, "lacks a command.*INFO"),
         (acemq.connect, b"+OK\r\n+redis_version:7.2.0", ConfigurationError, r"does not report.*\?allow_eviction=true"),
+        (acemq.connect, b"+OK\r\n#f", ConfigurationError, "does not answer INFO as Redis does"),
+        (RedisIdempotencyStore, b"%1\r\n*0\r\n:1", NotConnected, "unhashable"),
     ],
 )
 async def test_error_has_the_reason_of_the_server(use, replies, error, text):
     async def answer(reader, writer):
         await reader.readuntil(b"INFO\r\n")
         writer.write(replies + b"\r\n")
+        if await reader.read(100):  # CONFIG GET
+            writer.write(b"*0\r\n")
         writer.close()
+        ended.set()
 
+    ended = asyncio.Event()
     async with await asyncio.start_server(answer, LOOPBACK, 0) as server:
         with pytest.raises(error, match=text):
             async with use(f"redis://{LOOPBACK}:{server.sockets[0].getsockname()[1]}"):
                 pass
+        await ended.wait()
+
+
+async def test_a_server_with_too_many_clients_is_named_as_such_each_time(start_redis):
+    server = start_redis()
+    async with RedisIdempotencyStore(server.url):
+        server.execute("CONFIG", "SET", "maxclients", "1")
+        for _ in range(20):
+            with pytest.raises(NotConnected, match=r"max number of clients reached$"):
+                async with RedisIdempotencyStore(server.url):
+                    pass
+
+
+async def test_jobs_are_not_advised_to_allow_a_policy_that_they_refuse(start_redis):
+    with pytest.raises(ConfigurationError, match="would delete parts of jobs"):
+        async with Jobs(start_redis(maxmemory_policy="allkeys-lru").url):
+            pass

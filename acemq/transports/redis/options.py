@@ -59,7 +59,9 @@ def read_options(address: RedisAddress, query: Mapping[str, str], given: Mapping
     """Return the checked options. Refuses unknown ones by name."""
     options = merge_options(RedisOptions, "Redis", query, given, parsers=QUERY_PARSERS, checks=_OPTION_CHECKS)
     if options.replicas and address.mode == "cluster":
-        raise ConfigurationError("replicas= is not supported on a cluster; set min-replicas-to-write on its nodes")
+        raise ConfigurationError(
+            "replicas= is not supported on a cluster; to limit losses, set min-replicas-to-write on its nodes"
+        )
     make_client(address, options)  # checks TLS and credentials
     return options
 
