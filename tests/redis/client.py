@@ -2,9 +2,13 @@
 
 import asyncio
 import os
+import time
 from datetime import timedelta
 
+from redis import Redis
+
 from acemq import Topology
+from acemq.testing.conformance.timing import time_factor
 from acemq.testing.conformance.workbench import outgoing
 from acemq.transport import ROUTED, ApplyMode, Settlement, Verb
 from tests.waiting import until
@@ -12,6 +16,7 @@ from tests.waiting import until
 SECOND = timedelta(seconds=1)
 LIMIT = 30 * SECOND
 IS_FULL_SCALE = bool(os.environ.get("ACEMQ_FULL_SCALE"))
+TIME_FACTOR = time_factor()
 
 
 def numbered(*bounds):
@@ -32,6 +37,32 @@ def calls(server, *commands, field="calls"):
     return sum(int(row[field]) for row in rows)
 
 
+def scripts(server):
+    return calls(server, "eval", "evalsha")
+
+
+def read_atomically(server, *commands):
+    with Redis.from_url(server.url, decode_responses=True, protocol=2) as redis, redis.pipeline() as transaction:
+        for command in commands:
+            transaction.execute_command(*command)
+        return transaction.execute()
+
+
+def census(server):
+    """Count the ready, unacknowledged and delayed messages of "q", without the transport."""
+    return sum(read_atomically(server, ("XLEN", key("s0")), ("ZCARD", key("d"))))
+
+
+async def assert_within_limits(measure, limits):
+    """Each time must be below its limit in one of three runs, because other programs can delay any single run."""
+    runs = []
+    while limits and len(runs) < 3:
+        runs.append(await measure())
+        limits = {name: limit for name, limit in limits.items() if runs[-1][name] >= limit * TIME_FACTOR}
+    print("seconds:", runs)
+    assert not limits, runs
+
+
 async def until_waiting(server, consumers=1):
     await until(lambda: int(server.info("clients")["blocked_clients"]) == consumers)
 
@@ -44,9 +75,11 @@ def assert_drained(server):
 class Recorder:
     def __init__(self, on_deliver):
         self.deliveries, self.losses, self._on_deliver = [], [], on_deliver
+        self.times = []
 
     def deliver(self, batch):
         self.deliveries += batch
+        self.times += [time.time()] * len(batch)
         self._on_deliver(batch)
 
     def lost(self, batch, by):

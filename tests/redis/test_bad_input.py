@@ -3,6 +3,7 @@
 import asyncio
 
 import pytest
+import trustme
 
 import acemq
 from acemq import Credentials, Tls, Topology
@@ -15,10 +16,11 @@ from acemq.errors import (
     ConnectionFailedError,
     SecurityError,
 )
-from acemq.transport import ApplyMode, Published, Settled, TransportError, Verb
+from acemq.testing.conformance.workbench import outgoing
+from acemq.transport import ROUTED, ApplyMode, Published, Settled, TransportError, Verb
 from tests.redis.client import SECOND, key, numbered
 from tests.services.server import LOOPBACK
-from tests.waiting import until
+from tests.waiting import at_once, refused_at_once, until
 
 RIGHTS = ["~acemq:*", "+@read", "+@write", "+@scripting", "+@connection", "-@dangerous", "+info", "+time"]
 
@@ -163,6 +165,39 @@ async def test_t040_certificates(start_redis):
         assert refusal.value.setting == setting
 
 
+async def test_t040_only_the_right_authority_and_name_connect(start_redis, tmp_path):
+    server, authority = start_redis(tls=True, password="hunter2"), trustme.CA()
+    certificate = authority.issue_cert("mq.test")
+    ca_file, pem, without_key = (str(tmp_path / name) for name in ("ca.pem", "server.pem", "client.pem"))
+    authority.cert_pem.write_to_path(ca_file)
+    certificate.private_key_and_cert_chain_pem.write_to_path(pem)
+    certificate.cert_chain_pems[0].write_to_path(without_key)
+    right = {"ca_file": ca_file, "server_name": "mq.test"}
+
+    async def assert_refused(url, text, **tls):
+        with pytest.raises((SecurityError, ConfigurationError), match=text) as refusal:
+            await asyncio.wait_for(use(url, tls=Tls(**tls)), 5)
+        assert "hunter2" not in str(refusal.value)
+        assert "PRIVATE KEY" not in str(refusal.value)
+
+    server.execute("CONFIG", "SET", "tls-cert-file", pem, "tls-key-file", pem)  # both at once need Redis 7
+    await use(server.url, tls=Tls(**right))
+    await assert_refused(server.url, "ca_file")
+    await assert_refused(server.url, "server_name", ca_file=ca_file)
+    await assert_refused(server.url, "ca_file", ca_file=server.ca_file, server_name="mq.test")
+    await assert_refused(server.url, "key_file", **right, cert_file=without_key)
+    await assert_refused(server.url.replace("rediss", "redis"), "rediss", **right)
+
+
+@pytest.mark.slow
+@pytest.mark.xfail(raises=TimeoutError, reason="the failed handshake is repeated like an outage")
+async def test_t040_server_with_only_tls_1_1_is_refused_at_once(start_redis):
+    server = start_redis(tls=True)
+    server.execute("CONFIG", "SET", "tls-protocols", "TLSv1.1")
+    with pytest.raises(SecurityError, match="TLS"):
+        await asyncio.wait_for(use(server.url, tls=Tls(ca_file=server.ca_file)), 5)
+
+
 @pytest.mark.parametrize(
     "foreign",
     [
@@ -222,9 +257,28 @@ async def test_t050_full_memory_refuses_publishes_and_a_new_consumer_frees_it(cl
     await client.send(b"x")
 
 
+async def test_t050_publishes_that_fill_the_memory_are_stored_or_refused(client, redis_server):
+    redis_server.execute("CONFIG", "SET", "maxmemory", "50mb")
+    routed = []
+    for first in range(0, 10_000, 50):
+        batch = [body.ljust(10_000) for body in numbered(first, first + 50)]
+        if set(results := await client.publish(*batch)) != {ROUTED}:
+            break
+        routed += batch
+    assert all(each.outcome is Published.REFUSED and "OOM" in str(each.error) for each in results)
+    assert await client.drain() == routed
+    await client.send(b"x")
+
+
 async def test_t003_unsupported_options_are_refused_without_a_server(proxy, remote):
     proxy.swallow("to_server")
-    with pytest.raises(CapabilityError, match=r"priorities=11.*redis"):
-        await remote.transport.apply(Topology().queue("p", type="classic", priorities=11), ApplyMode.CREATE)
-    with pytest.raises(CapabilityError, match="consumer priority"):
-        await remote.consume(options={"priority": 1})
+    before, topology = dict(proxy.taken), Topology().queue("p", type="classic", priorities=11)
+    levels = await refused_at_once(lambda: remote.transport.apply(topology, ApplyMode.CREATE), CapabilityError)
+    priority = await refused_at_once(lambda: remote.consume(options={"priority": 1}), CapabilityError)
+    (result,) = await at_once(lambda: remote.transport.publish([outgoing("q")], within=SECOND, transaction=object()))
+    assert isinstance(result.error, CapabilityError)
+    for error, option in ((levels, "priorities=11"), (priority, "consumer priority"), (result.error, "transaction=")):
+        assert option in str(error)
+        assert "redis" in str(error)
+    await asyncio.sleep(0.05)  # the proxy reads what is under way
+    assert proxy.taken == before

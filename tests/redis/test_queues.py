@@ -1,6 +1,7 @@
 """Order, delays, priorities, limits and routes."""
 
 import asyncio
+import time
 from datetime import timedelta
 
 import pytest
@@ -9,30 +10,44 @@ import acemq
 from acemq.clock import SYSTEM
 from acemq.transport import ROUTED, ApplyMode, ExchangeMissing, Published, QueueFull, Verb
 from acemq.transports.redis import cleanup
-from tests.redis.client import SECOND, assert_drained, bodies, key, numbered, until_waiting
+from tests.redis.client import SECOND, TIME_FACTOR, assert_drained, bodies, census, key, numbered, until_waiting
 from tests.waiting import until
 
 
+class WrongClock(type(SYSTEM)):
+    def __init__(self, minutes):
+        self._error = timedelta(minutes=minutes)
+
+    def now(self):
+        return SYSTEM.now() + self._error
+
+
 async def test_t001_retry_makes_no_copy(client, redis_server):
-    seen = []
+    seen, counts = [], set()
 
     async def handle(message):
-        seen.append((message.attempt, redis_server.execute("XRANGE", key("s0"), "-", "+")))
+        seen.append((message.attempt, message.id, redis_server.execute("XRANGE", key("s0"), "-", "+")))
         if message.attempt < 3:
             raise ValueError("not yet")
 
     async with acemq.connect(redis_server.url) as mq:
         await mq.send("q", b"x")
-        async with mq.consume("q", bytes, handle, retry=acemq.RetryPolicy.exponential(3, first=SECOND / 20)):
-            await until(lambda: len(seen) == 3)
-    assert seen == [(attempt, seen[0][1][:1]) for attempt in (1, 2, 3)]
+        async with mq.consume("q", bytes, handle, retry=acemq.RetryPolicy.exponential(3, first=0.3 * SECOND)):
+            while len(seen) < 3:
+                counts.add(census(redis_server))
+                await asyncio.sleep(0.02)
+    _, message_id, entries = seen[0]
+    assert seen == [(attempt, message_id, entries[:1]) for attempt in (1, 2, 3)]
+    assert counts == {1}
     assert_drained(redis_server)
 
 
+@pytest.mark.slow
 async def test_t005_delayed_publish_is_routed_when_it_is_accepted(client):
     await client.fan_out("a")
-    await client.send(b"x", exchange="x", delay=SECOND / 5)
+    await client.send(b"x", exchange="x", delay=3 * SECOND)
     await client.fan_out("b")
+    assert (await client.transport.depth("a")).delayed == 1
     assert (await client.drain("a"), await client.drain("b")) == ([b"x"], [])
 
 
@@ -55,16 +70,33 @@ async def test_fan_out_with_one_full_queue_fails_and_names_it(client):
 
 @pytest.mark.parametrize("minutes", [-10, 10])
 async def test_t027_times_are_those_of_the_server(client, open_client, redis_server, minutes):
-    class WrongClock(type(SYSTEM)):
-        def now(self):
-            return SYSTEM.now() + timedelta(minutes=minutes)
-
-    wrong = await open_client(redis_server.url, clock=WrongClock())
+    wrong = await open_client(redis_server.url, clock=WrongClock(minutes))
     await wrong.send(b"later", delay=300 * SECOND)
     await wrong.send(b"soon", delay=SECOND / 20, expires_in=300 * SECOND)
     assert bodies(await wrong.take(1)) == [b"soon"]
     depth = await client.transport.depth("q")
     assert (depth.ready, depth.held, depth.delayed) == (0, 1, 1)
+
+
+@pytest.mark.slow
+async def test_t027_wrong_clocks_change_no_delay_lease_or_expiry(open_client, redis_server):
+    async def check(publisher, consumer, queue):
+        await publisher.declare(queue, dead_letter=True)
+        sink = await consumer.consume(queue, accept=False, lease=3 * SECOND)
+        sent_at = time.time()  # the server runs on this machine
+        await publisher.send(b"x", to=queue, delay=2 * SECOND, expires_in=5 * SECOND)
+        await sink.wait_for(1)
+        ((entry_id, fields),) = redis_server.execute("XRANGE", key("s0", queue), "-", "+")
+        fetched_at, expires_at = int(entry_id.split("-")[0]) / 1000, int(fields[1]) / 1000
+        lease_end = float(redis_server.execute("ZSCORE", key("h", queue), f"0:{entry_id}")) / 1000
+        for error in (fetched_at - sent_at - 2, lease_end - fetched_at - 3, expires_at - sent_at - 5):
+            assert 0 <= error < 0.5 * TIME_FACTOR
+        await until(lambda: sink.losses)
+        assert time.time() == pytest.approx(fetched_at + 3, abs=0.5 * TIME_FACTOR)
+        assert bodies(await publisher.take(1, f"{queue}.dlq")) == bodies(sink.deliveries) == [b"x"]
+
+    ahead, behind = [await open_client(redis_server.url, clock=WrongClock(minutes)) for minutes in (10, -10)]
+    await asyncio.gather(check(ahead, behind, "a"), check(behind, ahead, "b"))
 
 
 async def test_longest_delay_and_lifetime(client):
@@ -132,3 +164,18 @@ async def test_messages_expire_without_a_consumer(open_client, redis_url, monkey
 async def test_one_fetch_has_a_limited_size(client):
     await client.send(*[bytes(2**22)] * 6)
     assert len(await client.transport.pull("q", most=100, wait=SECOND)) == 4
+
+
+async def test_t052_all_keys_of_a_queue_are_in_one_slot(client, redis_server, start_redis):
+    node = start_redis(cluster_enabled="yes")
+    for queue in ("a", "{", "}", "{}", "}{", "a{b}c", "a:b"):
+        known = set(redis_server.execute("KEYS", "acemq:q:*"))
+        await client.declare(queue)
+        await client.send(*numbered(3), to=queue)
+        await client.send(b"x", to=queue, delay=3600 * SECOND)
+        first, second, _ = await client.take(3, queue)
+        await client.settle([first], Verb.REQUEUE)
+        await client.settle([second], Verb.REQUEUE, headers={"attempt": 2}, delay=3600 * SECOND)
+        keys = set(redis_server.execute("KEYS", "acemq:q:*")) - known
+        assert len(keys) >= 10
+        assert len({node.execute("CLUSTER", "KEYSLOT", each) for each in keys}) == 1, queue

@@ -2,6 +2,7 @@
 
 import asyncio
 import random
+from collections import Counter
 
 import pytest
 
@@ -9,7 +10,18 @@ from acemq import Topology
 from acemq._redis import RedisClient, connection, parse
 from acemq.transport import ROUTED, AccessDenied, ApplyMode, Phase, Published, Settled, SubscriptionPhase, Verb
 from acemq.transports.redis import cleanup, fetch, transport
-from tests.redis.client import LIMIT, SECOND, Client, assert_drained, bodies, calls, key, numbered, until_waiting
+from tests.redis.client import (
+    LIMIT,
+    SECOND,
+    Client,
+    assert_drained,
+    bodies,
+    calls,
+    census,
+    key,
+    numbered,
+    until_waiting,
+)
 from tests.waiting import until
 
 
@@ -35,6 +47,53 @@ async def test_t047_script_flush_is_not_noticed(client, redis_server):
     await client.wait_for_settlements()
     assert sink.subscription.state.generation == 1
     assert_drained(redis_server)
+
+
+@pytest.mark.slow
+async def test_t047_script_flushes_and_a_restart_under_load(client, redis_server):
+    sink, results = await client.consume(), {}
+
+    async def publish(body, after):
+        await asyncio.sleep(after)
+        (results[body],) = await client.publish(body)
+
+    async def load(seconds):
+        batch = numbered(len(results), len(results) + 200 * seconds)
+        await asyncio.gather(*(publish(body, index / 200) for index, body in enumerate(batch)))
+        return {results[body].outcome for body in batch}
+
+    async def load_and_flush(seconds):
+        loading = asyncio.create_task(load(seconds))
+        while not loading.done():
+            await asyncio.to_thread(redis_server.execute, "SCRIPT", "FLUSH")
+            await asyncio.sleep(0.1)
+        return await loading
+
+    assert await load_and_flush(5) == {Published.ROUTED}
+    assert sink.subscription.state.generation == 1
+    loading = asyncio.create_task(load(1))
+    await sink.wait_for(1050)
+    await asyncio.to_thread(redis_server.kill)
+    await asyncio.to_thread(redis_server.start)
+    assert await loading <= {Published.ROUTED, Published.FAILED}
+    assert await load_and_flush(5) == {Published.ROUTED}
+    await until(lambda: census(redis_server) == 0)
+    handled = Counter(bodies(sink.deliveries))
+    assert set(handled.values()) == {1}
+    assert {body for body, result in results.items() if result is ROUTED} <= set(handled)
+
+
+@pytest.mark.parametrize(
+    "callers", [1, pytest.param(20, marks=pytest.mark.xfail(reason="each NOSCRIPT reply loads the script again"))]
+)
+async def test_t047_script_is_loaded_once_for_each_flush(client, redis_server, callers):
+    await client.census()
+    before = calls(redis_server, "eval")
+    for _ in range(5):
+        redis_server.execute("SCRIPT", "FLUSH")
+        for _ in range(2):
+            await asyncio.gather(*(client.census() for _ in range(callers)))
+    assert calls(redis_server, "eval") - before == 5
 
 
 @pytest.mark.parametrize("loss", ["flushall", "restart", "keys of the queue"])
@@ -138,11 +197,37 @@ async def test_t056_trimmed_stream_is_reported_and_the_rest_flows(client, redis_
     assert_drained(redis_server)
 
 
+async def test_t056_entries_that_are_deleted_and_trimmed_count_once(client, redis_server):
+    await client.send(*numbered(100))
+    held = await client.take(5)
+    ids = [entry[0] for entry in redis_server.execute("XRANGE", key("s0"), "-", "+")]
+    redis_server.execute("XGROUP", "CREATE", key("s0"), "acemq", ids[59])
+    assert redis_server.execute("XREADGROUP", "GROUP", "acemq", "operator", "COUNT", 10, "STREAMS", key("s0"), ">")
+    redis_server.execute("XDEL", key("s0"), *ids[:5], *ids[80:85])
+    redis_server.execute("XTRIM", key("s0"), "MAXLEN", 50)
+    assert await client.settle(held) == {Settled.DONE}
+    assert await client.drain() == numbered(45, 80) + numbered(85, 100)
+    assert client.transport.state.lost == {"q": 5}
+    assert_drained(redis_server)
+
+
 async def test_t048_publish_without_a_reply_is_not_repeated(remote, proxy, redis_server):
     publishing = asyncio.create_task(remote.publish(b"x"))
     await lose_reply(proxy, lambda: redis_server.execute("XLEN", key("s0")))
     assert (await publishing)[0].outcome is Published.FAILED
     assert await remote.drain() == [b"x"]
+
+
+@pytest.mark.slow
+async def test_t048_every_twentieth_of_2000_replies_is_lost(remote, proxy, redis_server):
+    outcomes = []
+    for count, body in enumerate(numbered(2000), 1):
+        publishing = asyncio.create_task(remote.publish(body))
+        if count % 20 == 0:
+            await lose_reply(proxy, lambda count=count: redis_server.execute("XLEN", key("s0")) >= count)
+        outcomes.append((await publishing)[0].outcome)
+    assert outcomes == ([Published.ROUTED] * 19 + [Published.FAILED]) * 100
+    assert await remote.drain() == numbered(2000)
 
 
 async def test_fetch_without_a_reply_costs_no_lease_order_or_delivery(client, remote, proxy, redis_server):
