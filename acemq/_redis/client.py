@@ -139,6 +139,7 @@ class RedisClient:
         connection = await self.connection_for(key)
         redirects = 0
         while True:
+            loaded = connection.scripts
             reply = await (connection.send(*words) if script is None else connection.send_script(script, words))
             if not isinstance(reply, Exception):
                 return reply
@@ -152,7 +153,8 @@ class RedisClient:
             if code not in ("NOSCRIPT", "MOVED", "ASK", "TRYAGAIN") or redirects > MAX_REDIRECTS:
                 connection.fail(reply)
             if code == "NOSCRIPT":
-                connection.scripts.clear()
+                if connection.scripts is loaded:  # otherwise another call has noticed this flush
+                    connection.scripts = set()
             elif code == "MOVED":
                 await self._once("refresh", self._primaries.refresh)
             elif code == "TRYAGAIN":

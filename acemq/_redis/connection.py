@@ -20,7 +20,7 @@ from redis.backoff import NoBackoff
 
 from acemq.errors import MissingExtraError
 from acemq.security import Credentials
-from acemq.security.handshake import certificate_error
+from acemq.security.handshake import handshake_error
 from acemq.transport import NotConnected
 
 from .address import RedisNode
@@ -62,8 +62,8 @@ class _RedisPyConnection(Connection):
 
     def redirect_data(self, on_data: Callable[[bytes], None]) -> None:
         """Pass all further bytes to `on_data`. The driver would need a turn of the event loop to return a reply."""
-        assert self._reader is not None
-        self._reader.feed_data = on_data  # type: ignore[method-assign, assignment]
+        reader: Any = self._reader
+        reader.feed_data = on_data
 
 
 def _unsent_bytes(stream: asyncio.WriteTransport) -> int:
@@ -89,7 +89,9 @@ class RedisConnection:
         self._driver = driver
         hiredis = import_module("hiredis")
         self._parser = hiredis.Reader(
-            protocolError=exceptions.InvalidResponse, replyError=BaseParser.parse_error, notEnoughData=_INCOMPLETE
+            protocolError=exceptions.InvalidResponse,
+            replyError=BaseParser.parse_error,  # pyright: ignore[reportUnknownMemberType]
+            notEnoughData=_INCOMPLETE,
         )
         # redis-py calls the same function, after looking at each argument three times.
         self._pack: Callable[[tuple[Argument, ...]], bytes] = hiredis.pack_command
@@ -128,7 +130,7 @@ class RedisConnection:
             text = f"no reply within {CONNECT_SECONDS:g} s{'. Does it have TLS on this port?' if context else ''}"
             raise translate(exceptions.TimeoutError(text), str(node)) from None
         except exceptions.RedisError as error:
-            raise certificate_error(str(node), error) or translate(error, str(node)) from None
+            raise handshake_error(str(node), error) or translate(error, str(node)) from None
         return cls(node, driver)
 
     def set_name(self, name: str) -> None:

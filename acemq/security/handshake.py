@@ -43,14 +43,18 @@ def _check_server_name(context: ssl.SSLContext, name: str) -> None:
     setattr(context, "wrap_bio", wrap_bio)  # noqa: B010 - a checker knows it as a method, which is not to be replaced
 
 
-def certificate_error(endpoint: str, error: BaseException) -> SecurityError | None:
-    """Return an error if the server's certificate was refused; `None` for every other error."""
+def handshake_error(endpoint: str, error: BaseException) -> SecurityError | None:
+    """Return an error if the server's certificate or TLS version was refused; `None` for every other error."""
     for each in _causes(error):
         if isinstance(each, SecurityError):
             return each
         if isinstance(each, ssl.SSLCertVerificationError):
             return refused_certificate(endpoint, each)
     text = str(error)
+    if "TLSV1_ALERT_PROTOCOL_VERSION" in text or "UNSUPPORTED_PROTOCOL" in text:
+        return SecurityError(
+            f"{endpoint} offers no TLS version that is allowed here. Enable TLS 1.3 on it", setting="tls"
+        )
     if "certificate verify failed" in text:  # libpq's text
         return SecurityError(
             f"the certificate of {endpoint} is refused. If it has not expired, give its authority as Tls(ca_file=…)",

@@ -189,8 +189,6 @@ async def test_t040_only_the_right_authority_and_name_connect(start_redis, tmp_p
     await assert_refused(server.url.replace("rediss", "redis"), "rediss", **right)
 
 
-@pytest.mark.slow
-@pytest.mark.xfail(raises=TimeoutError, reason="the failed handshake is repeated like an outage")
 async def test_t040_server_with_only_tls_1_1_is_refused_at_once(start_redis):
     server = start_redis(tls=True)
     server.execute("CONFIG", "SET", "tls-protocols", "TLSv1.1")

@@ -83,9 +83,7 @@ async def test_t047_script_flushes_and_a_restart_under_load(client, redis_server
     assert {body for body, result in results.items() if result is ROUTED} <= set(handled)
 
 
-@pytest.mark.parametrize(
-    "callers", [1, pytest.param(20, marks=pytest.mark.xfail(reason="each NOSCRIPT reply loads the script again"))]
-)
+@pytest.mark.parametrize("callers", [1, 20])
 async def test_t047_script_is_loaded_once_for_each_flush(client, redis_server, callers):
     await client.census()
     before = calls(redis_server, "eval")

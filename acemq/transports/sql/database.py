@@ -40,7 +40,7 @@ from acemq._sql.statements import Statements, TableNames
 from acemq._sql.tls import libpq_options
 from acemq.errors import AcemqError, ConfigurationError
 from acemq.security import Credentials, is_loopback
-from acemq.security.handshake import certificate_error, make_tls_context
+from acemq.security.handshake import handshake_error, make_tls_context
 from acemq.transport import AccessDenied, MessageRefused, NotConnected, SchemaMissing, TransportError
 
 from . import schema
@@ -192,7 +192,7 @@ class ServerDatabase(Database):
         except AcemqError:
             raise
         except Exception as error:
-            translated = certificate_error(self.address.endpoint, error) or self.translate(error)
+            translated = handshake_error(self.address.endpoint, error) or self.translate(error)
             if isinstance(translated, ReadOnlyServer) and self._engine is not None:
                 await self._engine.dispose()  # the idle connections lead to the same server
             raise translated from error
