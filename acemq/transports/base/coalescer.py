@@ -150,7 +150,7 @@ class Coalescer(Generic[Item, Answer]):
             request.is_sent = True
             count += len(request.items)
             batch.append(request)
-        task = asyncio.create_task(self._send(batch))
+        task = self._loop.create_task(self._send(batch))
         self._tasks.add(task)
         task.add_done_callback(self._on_sent)
         if self._waiting:

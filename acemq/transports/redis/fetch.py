@@ -12,7 +12,9 @@ from collections import deque
 from contextlib import suppress
 from datetime import timedelta
 from secrets import token_urlsafe
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+from typing import TYPE_CHECKING, Any, Literal
+
+import msgspec
 
 from acemq._redis import Argument, RedisConnection, ReplyLost
 from acemq.errors import AcemqError
@@ -44,7 +46,7 @@ _SERVER_TICK_SECONDS = 0.1
 Purpose = Literal["consume", "expired", "leave"]
 
 
-class FetchReply(NamedTuple):
+class FetchReply(msgspec.Struct):
     now: int
     """The server's time in milliseconds."""
     wait: int

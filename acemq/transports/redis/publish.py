@@ -143,6 +143,8 @@ class RedisPublisher:
         return groups
 
     async def _write(self, queue: RedisQueue, entries: list[NewEntry]) -> list[PublishResult]:
+        if len(entries) == 1:
+            return await self._write_part(queue, entries)
         results: list[PublishResult] = []
         for part in _split(entries):
             # Later messages must not pass one that will be sent again.
@@ -154,11 +156,13 @@ class RedisPublisher:
         if not self._server.is_connected:
             return [refused(NotConnected(f"no connection to {self._server.name}"))] * len(entries)
         ttl, max_length = queue.queue.ttl, queue.queue.max_length
-        arguments: list[Argument] = [*queue.arguments, max_length or 0, milliseconds(ttl) if ttl else 0]
+        arguments: list[Argument] = [*queue.arguments, max_length or b"0", milliseconds(ttl) if ttl else b"0"]
+        version = b""
         for entry in entries:
+            version = version or entry.version
             arguments.append(entry.version)
             arguments += entry.arguments
-        keys = queue.keys if self._is_cluster else (*queue.keys, self._topology.key.encode())
+        keys = (*queue.keys, self._topology.key.encode()) if version and not self._is_cluster else queue.keys
         try:
             connection = await self.client.connection_for(keys[0]) if self._options.replicas else None
             rejected: list[tuple[int, bytes]] | None = await self.client.run(scripts.PUBLISH, keys, arguments)

@@ -49,5 +49,5 @@ for at = 5, #ARGV, 5 do
   end
 end
 if stored[2] and largest == LARGE_BYTES then call('HDEL', meta, 'largest') end
-if wakes and not is_woken then call('RPUSH', wake_ups, 1) end
+if wakes and not is_woken then call('RPUSH', wake_ups, '1') end
 return refused
