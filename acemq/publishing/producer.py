@@ -155,7 +155,7 @@ class Producer:
             raise error
         if not exchange:
             self._count_sent(routing_key)
-        return _receipt(outgoing, timedelta(seconds=took))
+        return _receipt(outgoing, timedelta(0, took))  # with a keyword it takes twice as long
 
     async def publish_many(
         self, exchange: str, routing_key: str, payloads: Iterable[object], options: PublishOptions | None = None

@@ -174,9 +174,9 @@ class Coalescer(Generic[Item, Answer]):
                 del self._open[request]
         at = 0
         for request in batch:
+            first, at = at, at + len(request.items)
             if not request.future.done():
-                request.future.set_result(answers[at : at + len(request.items)])
-            at += len(request.items)
+                request.future.set_result(answers[first:at])
 
     def _on_sent(self, task: asyncio.Task[None]) -> None:
         self._tasks.discard(task)

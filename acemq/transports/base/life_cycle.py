@@ -33,6 +33,8 @@ class OpenParts(Protocol):
         """Clean up after an `open` that has failed or was cancelled."""
 
 
+_ENDED_PHASES = (Phase.CLOSING, Phase.CLOSED)
+
 P = TypeVar("P", bound=OpenParts)
 
 
@@ -114,7 +116,7 @@ class LifeCycle(ABC, Generic[P]):
     def _require_open(self) -> P:
         """Return the parts. Raises `ClosedError` or `WrongLoop`."""
         parts = self._parts
-        if parts is None or self._phase in (Phase.CLOSING, Phase.CLOSED):
+        if parts is None or self._phase in _ENDED_PHASES:
             raise ClosedError(f"{self._name} is {'closed' if self._phase is not Phase.NEW else 'not open yet'}")
         if not parts.own_loop.is_current():  # saves a call for each publish
             self._check_loop(parts)

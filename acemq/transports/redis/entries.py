@@ -105,8 +105,7 @@ def to_entry(out: Outgoing, limit: int) -> NewEntry | PublishResult:
             )
         )
     except ConfigurationError as error:
-        name = next((name for name in out.headers if repr(name[:40]) in str(error)), "")
-        return refused(BadHeader(str(error), name=name))
+        return refused(_bad_header(str(error), out.headers))
     except UnicodeEncodeError as error:
         return refused(MessageRefused(f"{error.object[:40]!r} holds half of a surrogate pair, which UTF-8 lacks"))
     size = len(out.body) + len(headers) + len(properties)
@@ -118,6 +117,10 @@ def to_entry(out: Outgoing, limit: int) -> NewEntry | PublishResult:
         delay = milliseconds(out.delay) if out.delay else 0
         options = b"%d %d %d" % (max(priority or 0, 0), delay, -1 if lifetime is None else milliseconds(lifetime))
     return NewEntry(exchange, key, out.mandatory, priority, (options, headers, properties, bytes(out.body)), size)
+
+
+def _bad_header(reason: str, headers: Headers) -> BadHeader:
+    return BadHeader(reason, name=next((name for name in headers if repr(name[:40]) in reason), ""))
 
 
 @lru_cache(maxsize=256)

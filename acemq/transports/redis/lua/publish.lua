@@ -9,8 +9,17 @@ local stored = call('HMGET', meta, 'id', 'largest')
 if stored[1] ~= queue_id then return false end
 
 -- Reading each key first fails on a key of another type while nothing is written.
-local length = stream_lengths() + math.max(call('ZCARD', delayed), call('HLEN', delayed_entries))
 local is_woken = call('LLEN', wake_ups) > 0
+
+-- One small message without version, options or limits needs no further reads. Latency depends on this case.
+if #ARGV == 9 and not stored[2] and #ARGV[7] + #ARGV[9] <= LARGE_BYTES
+    and ARGV[3] == '0' and ARGV[4] == '0' and ARGV[5] == '' and ARGV[6] == '' then
+  call('XADD', stream(0), '*', 'e', '0', 'h', ARGV[7], 'p', ARGV[8], 'b', ARGV[9])
+  if not is_woken then call('RPUSH', wake_ups, '1') end
+  return {}
+end
+
+local length = stream_lengths() + math.max(call('ZCARD', delayed), call('HLEN', delayed_entries))
 local version = extra_key and call('HGET', extra_key, 'version')
 local max_length, ttl = tonumber(ARGV[3]), tonumber(ARGV[4])
 local largest = length > 0 and tonumber(stored[2]) or LARGE_BYTES -- since the queue was last empty
