@@ -743,3 +743,14 @@ async def takes_a_float(message: Message[float]) -> None: ...
 @pytest.mark.parametrize(("payload", "handler"), [(Order, takes_a_protocol), (int, takes_a_float)])
 def test_a_handler_of_a_wider_type_is_no_mistake(payload, handler):
     assert acemq.App().consume("q", payload)(handler) is handler
+
+
+async def test_a_broker_without_an_allowed_tls_version_is_refused_at_once():
+    async def refuse(reader, writer):
+        await reader.read(2**16)
+        writer.write(b"\x15\x03\x02\x00\x02\x02\x46")  # the alert protocol_version
+        writer.close()
+
+    async with await asyncio.start_server(refuse, "127.0.0.1", 0) as server, asyncio.timeout(10):
+        with pytest.raises(ConnectionFailedError, match=r"no TLS version.*Enable TLS 1\.3"):
+            await acemq.connect(f"amqps://guest:secret@127.0.0.1:{server.sockets[0].getsockname()[1]}")

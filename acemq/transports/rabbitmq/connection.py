@@ -338,6 +338,7 @@ _BROKER_HINTS = {
 }
 _PROTOCOL_HINTS = {
     "WRONG_VERSION_NUMBER": "This port speaks no TLS: write amqp://, or the port for TLS, which is mostly 5671",
+    "ALERT_PROTOCOL_VERSION": "It offers no TLS version that is allowed here. Enable TLS 1.3 on it",
     r"began with b'\x15\x03": "This port wants TLS: write amqps://",
     "began with b'HTTP": "This is a web server: write the port for AMQP, which is mostly 5672",
 }
