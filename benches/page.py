@@ -173,6 +173,8 @@ _SUMMARY = (
         "aio-pika",
     ),
     ("RabbitMQ: replay, 100 at a time", "rabbitmq", "replay of dead letters", "acemq, 100 at a time", None),
+    ("Redis: publish, 64 at once", "redis", "publish, 64 at once", "acemq", "FastStream"),
+    ("Redis: consume and acknowledge", "redis", "consume and acknowledge", "acemq", "FastStream"),
     ("PostgreSQL: send in batches of 100", "databases", "send in batches of 100, PostgreSQL", "acemq", "procrastinate"),
     (
         "PostgreSQL: consume and acknowledge",

@@ -74,7 +74,7 @@ def measures(server: RedisServer, backlogs: RedisServer, *, quick: bool = False)
         )
         return partial(run_client, python_client(CLIENTS[OURS], task), _PATIENCE_SECONDS)
 
-    paced = replace(base, rate=200, count=200 if quick else 300, limit=30)
+    paced = replace(base, rate=200, count=200 if quick else 800, limit=30)
     idle = replace(base, job="idle", limit=5 if quick else 10)
     backlog = replace(base, job="work", count=8_000 if quick else 16_000, prefetch=200, limit=10)
     return (
