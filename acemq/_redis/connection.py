@@ -9,11 +9,10 @@ from collections.abc import Callable, Sequence
 from contextvars import Context
 from importlib import import_module
 from importlib.util import find_spec
-from typing import Any, NoReturn
+from typing import Any, NoReturn, cast
 
 import redis
 from redis import exceptions
-from redis._parsers import BaseParser
 from redis.asyncio import Connection
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
@@ -60,6 +59,12 @@ class _RedisPyConnection(Connection):
     def is_at_end(self) -> bool:
         return self._reader is None or self._reader.at_eof()
 
+    @property
+    def parse_error(self) -> Callable[[str], Exception]:
+        """Makes the exception for an error reply."""
+        parser: Any = self._parser
+        return cast("Callable[[str], Exception]", parser.parse_error)
+
     def redirect_data(self, on_data: Callable[[bytes], None]) -> None:
         """Pass all further bytes to `on_data`. The driver would need a turn of the event loop to return a reply."""
         reader: Any = self._reader
@@ -89,9 +94,7 @@ class RedisConnection:
         self._driver = driver
         hiredis = import_module("hiredis")
         self._parser = hiredis.Reader(
-            protocolError=exceptions.InvalidResponse,
-            replyError=BaseParser.parse_error,  # pyright: ignore[reportUnknownMemberType]
-            notEnoughData=_INCOMPLETE,
+            protocolError=exceptions.InvalidResponse, replyError=driver.parse_error, notEnoughData=_INCOMPLETE
         )
         # redis-py calls the same function, after looking at each argument three times.
         self._pack: Callable[[tuple[Argument, ...]], bytes] = hiredis.pack_command
