@@ -267,10 +267,11 @@ def _fill_slots(slots: str) -> tuple[str, str]:
     former = ", ".join(f"({number})" for number in range(LEGACY_SLOTS))
     digits = " UNION ALL ".join(f"SELECT {digit} AS n" for digit in range(8))
     number = "a.n + 8 * b.n + 64 * c.n + 512 * d.n + 4096 * e.n"
+    unless_there = "ON DUPLICATE KEY UPDATE slot = slot"  # with INSERT IGNORE, a driver logs a warning for each row
     return (
-        f"INSERT IGNORE INTO {slots} (slot) VALUES {former}",
-        f"INSERT IGNORE INTO {slots} (slot) WITH digits AS ({digits}) SELECT {number} "
-        f"FROM digits a, digits b, digits c, digits d, digits e WHERE {number} >= {LEGACY_SLOTS}",
+        f"INSERT INTO {slots} (slot) VALUES {former} {unless_there}",
+        f"INSERT INTO {slots} (slot) WITH digits AS ({digits}) SELECT {number} "
+        f"FROM digits a, digits b, digits c, digits d, digits e WHERE {number} >= {LEGACY_SLOTS} {unless_there}",
     )
 
 
