@@ -4,7 +4,8 @@
 local key = KEYS[1]
 for _, command in ipairs({
   {'TIME'}, {'UNLINK', key}, {'GET', key}, {'HDEL', key, ''}, {'ZREM', key, ''}, {'XRANGE', key, '-', '+'},
-  {'XADD', key, 'NOMKSTREAM', '*', 'b', ''}, {'EXISTS', key}, {'EXPIRE', key, 10}, {'RPUSH', key, 1}, {'EXPIRE', key, 10},
+  {'XADD', key, 'NOMKSTREAM', '*', 'b', ''}, {'EXISTS', key},
+  {'EXPIRE', key, 10}, {'RPUSH', key, 1}, {'EXPIRE', key, 10},
 }) do
   local reply = redis.pcall(unpack(command))
   if type(reply) == 'table' and reply.err then return redis.error_reply(reply.err .. ' (' .. command[1] .. ')') end

@@ -119,7 +119,7 @@ end
 
 local retaken, cursors = {}, {}
 
--- Both return whether the level may have more ready messages.
+-- This and `take_unread` return whether the level may have more ready messages.
 local function take_returned(level)
   local wanted = most - #fresh + 1
   local again = call('ZRANGEBYSCORE', returned, level, level, 'LIMIT', 0, wanted)

@@ -11,7 +11,7 @@ if stored[1] ~= queue_id then return false end
 -- Reading each key first fails on a key of another type while nothing is written.
 local is_woken = call('LLEN', wake_ups) > 0
 
--- One small message without version, options or limits needs no further reads. Latency depends on this case.
+-- One small message without version, options or limits needs no further reads.
 if #ARGV == 9 and not stored[2] and #ARGV[7] + #ARGV[9] <= LARGE_BYTES
     and ARGV[3] == '0' and ARGV[4] == '0' and ARGV[5] == '' and ARGV[6] == '' then
   call('XADD', stream(0), '*', 'e', '0', 'h', ARGV[7], 'p', ARGV[8], 'b', ARGV[9])
