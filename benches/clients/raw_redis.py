@@ -32,7 +32,7 @@ async def publish(task: Task) -> Figures:
             arguments = [*queue.arguments, 0, 0]
             for order in orders(task.window, task.size):
                 arguments += (b"", b"", sample[b"h"], sample[b"p"], msgspec.json.encode(order))
-            await script(queue.keys, arguments)
+            await script(queue.publish_keys, arguments)
 
         figures = await pump(send, msgspec.structs.replace(task, batch=task.window, window=1))
         assert await redis.xlen(queue.key("s0")) == figures["messages"] + 1

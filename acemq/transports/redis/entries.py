@@ -19,6 +19,7 @@ from .keys import RedisQueue
 
 MAX_MILLISECONDS = 2**50
 """35,000 years. Sums of such lengths are still exact in the numbers of Lua."""
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MILLISECOND = timedelta(milliseconds=1)
 
 FetchedEntry = tuple[bytes, int, bytes, bytes, bytes]
@@ -133,8 +134,8 @@ def _check_target(exchange: str, key: str) -> None:
 def _time_of(milliseconds_text: bytes) -> datetime | None:
     """Another client can choose an id that is no time. Redis then gives all later entries such an id."""
     try:
-        return datetime.fromtimestamp(int(milliseconds_text) / 1000, UTC)
-    except (ValueError, OverflowError, OSError):
+        return _EPOCH + int(milliseconds_text) * _MILLISECOND
+    except (ValueError, OverflowError):
         return None
 
 

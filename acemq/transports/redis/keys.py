@@ -39,6 +39,8 @@ class RedisQueue:
         self._start = f"{prefix}:q:{{{quote(queue.name, safe='')}}}:"
         streams = [f"s{level}" for level in range(max(self.levels, 1))]
         self.keys = tuple(map(self.key, (*_QUEUE_KEYS, *streams)))
+        self.publish_keys = tuple(map(self.key, ("m", "d", "dm", "b", *streams)))
+        """Only those that `publish.lua` uses, as each key adds to the latency."""
         self.arguments = (queue_id.encode(), b"%d" % len(streams))
         """The first arguments of each script for this queue."""
 

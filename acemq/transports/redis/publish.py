@@ -162,7 +162,9 @@ class RedisPublisher:
             version = version or entry.version
             arguments.append(entry.version)
             arguments += entry.arguments
-        keys = (*queue.keys, self._topology.key.encode()) if version and not self._is_cluster else queue.keys
+        keys = queue.publish_keys
+        if version and not self._is_cluster:
+            keys += (self._topology.key.encode(),)
         try:
             connection = await self.client.connection_for(keys[0]) if self._options.replicas else None
             rejected: list[tuple[int, bytes]] | None = await self.client.run(scripts.PUBLISH, keys, arguments)
