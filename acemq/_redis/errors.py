@@ -54,8 +54,8 @@ def with_tls_advice(error: AcemqError, *, is_encrypted: bool) -> str:
     """Return the text of a failure to connect. A TLS port ends a plain connection at its first command."""
     was_ended = isinstance(error, ReplyLost) or _ENDED_AT_LOGIN.search(str(error))
     may_need_tls = was_ended and not is_encrypted and not _TURNED_AWAY.search(str(error))
-    advice = ". If it needs TLS, begin the URL with rediss" if may_need_tls else ""
-    return f"{str(error).rstrip('.')}{advice}"
+    reason = str(error).rstrip(".")
+    return f"{reason}. If it needs TLS, begin the URL with rediss" if may_need_tls else reason
 
 
 def translate(error: exceptions.RedisError, endpoint: str) -> AcemqError:

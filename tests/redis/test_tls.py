@@ -132,3 +132,16 @@ async def test_failover_with_client_certificates_and_certificates_for_addresses(
             await asyncio.to_thread(group.await_replication)
             await asyncio.to_thread(group.fail_over)
             await check()
+
+
+@pytest.mark.slow
+async def test_promotion_in_a_cluster():
+    with certified(RedisCluster) as cluster:
+        primary = cluster.node_of("acemq:jobs")
+        replica = cluster.add_replica(primary)
+        async with program(cluster.url, tls_of(cluster, server_name="localhost")) as check:
+            await check()
+            await asyncio.to_thread(replica.await_replication_of, primary)
+            primary.kill()
+            await asyncio.to_thread(cluster.await_promotion, replica)
+            await check()

@@ -212,8 +212,8 @@ class RedisCluster(_Group):
         return next(node for node in self.nodes if node.port == port)
 
     def add_replica(self, primary: RedisServer) -> RedisServer:
-        """Start a replica, and return it once the nodes would elect it. It has neither password nor TLS."""
-        replica = RedisServer.obtain(cluster_enabled="yes")
+        """Start a replica, and return it once the nodes would elect it."""
+        replica = RedisServer.obtain(cluster_enabled="yes", password=primary.password, tls=bool(primary.ca_file))
         others, primary_id = list(self.nodes), primary.execute("CLUSTER", "MYID")
         self.nodes.append(replica)
         replica.start()
