@@ -10,7 +10,17 @@ import acemq
 from acemq.clock import SYSTEM
 from acemq.transport import ROUTED, ApplyMode, ExchangeMissing, Published, QueueFull, Verb
 from acemq.transports.redis import cleanup
-from tests.redis.client import SECOND, TIME_FACTOR, assert_drained, bodies, census, key, numbered, until_waiting
+from tests.redis.client import (
+    SECOND,
+    TIME_FACTOR,
+    assert_drained,
+    assert_within_limits,
+    bodies,
+    census,
+    key,
+    numbered,
+    until_waiting,
+)
 from tests.waiting import until
 
 
@@ -141,6 +151,23 @@ async def test_paused_consumer_takes_nothing(client, redis_server):
     await client.send(b"x")
     assert (await client.take(1))[0].deliveries == 1
     assert sink.deliveries == []
+
+
+async def test_pull_that_ends_before_a_delay_passes_the_wake_up_on(client, redis_server):
+    async def measure():
+        pulling = asyncio.create_task(client.transport.pull("q", most=1, wait=SECOND))
+        await until(lambda: pulling.done() or redis_server.info("clients")["blocked_clients"] == "1")
+        sink = await client.consume()
+        await until(lambda: pulling.done() or redis_server.info("clients")["blocked_clients"] == "2")
+        due = time.time() + 1.5
+        await client.send(b"x", delay=1.5 * SECOND)
+        await sink.wait_for(1)
+        assert not await pulling
+        await client.wait_for_settlements()
+        await sink.subscription.close()
+        return {"late": sink.times[0] - due}
+
+    await assert_within_limits(measure, {"late": 0.5})
 
 
 async def test_waiting_pull_follows_a_queue_that_is_declared_again(client, redis_server):

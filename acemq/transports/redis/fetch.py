@@ -81,6 +81,8 @@ class RedisFetcher:
         self._unanswered: deque[bytes] = deque(maxlen=MAX_UNANSWERED_FETCHES)
         self._due_at = 0.0
         """Until this time of the event loop, a fetch finds something only after a wake-up."""
+        self._expects_message = False
+        """The last fetch found nothing, and a message is due before idle consumers fetch again."""
         self._clock_offset = 0.0
         """The transport's clock minus the server's, in seconds, or less."""
         self._connection: RedisConnection | None = None
@@ -133,10 +135,12 @@ class RedisFetcher:
 
     async def close(self) -> None:
         """Give up the exclusive queue and the messages of unanswered fetches. In an outage their leases run out."""
+        # If this consumer has taken the wake-up of a delayed message, no other one knows when that is due.
+        must_wake_another = self._connection is not None and self._expects_message
         if self._connection is not None:
             self._server.client.put_back(self._connection)
             self._connection = None
-        if (self.term or self._unanswered) and self._server.is_connected:
+        if (self.term or self._unanswered or must_wake_another) and self._server.is_connected:
             with suppress(TransportError):
                 await self.fetch(0, purpose="leave")
 
@@ -194,6 +198,7 @@ class RedisFetcher:
         self._unanswered.clear()
         self._server.answered_at = self._server.time()
         self._due_at = self._server.answered_at + reply.wait / 1000
+        self._expects_message = not reply.entries and reply.wait < MAX_WAIT_SECONDS * 1000
         self.term, self.has_found_expired = reply.term, bool(reply.expired)
         self._server.report_deleted(self.queue.name, reply.missing)
         until = self._lease_start(reply, began, has_waited) + self._lease_milliseconds / 1000
