@@ -223,7 +223,7 @@ async def test_foreign_key_beside_a_queue_refuses_the_whole_publish(client, redi
     assert redis_server.execute("XLEN", key("s0")) == 0
 
 
-@pytest.mark.parametrize("name", ["h", "t", "r", "w"])
+@pytest.mark.parametrize("name", ["h", "t", "r", "w", "b"])
 async def test_foreign_key_beside_a_queue_loses_no_message(client, redis_server, name):
     await client.send(b"x")
     redis_server.execute("SET", key(name), "x")

@@ -33,10 +33,9 @@ ARGUMENTS = {"id": "id", "levels": 1, "purpose": "consume", "most": 5, "lease": 
 FAST = {
     "idle": [],
     "room for one": {"most": 1},
-    "another wake-up": [("RPUSH", key("b"), 1)],
-    "long lease": [("ZADD", key("h"), NOW + 5_001, "0:1-0"), ("HSET", key("t"), "0:1-0", "c:8")],
-    "late retry": [("ZADD", key("w"), NOW + 5_001, "0:2-0")],
-    "long delay": [("ZADD", key("d"), NOW + 5_001, "1")],
+    "long lease": [("ZADD", key("h"), NOW + 5_000, "0:1-0"), ("HSET", key("t"), "0:1-0", "c:8")],
+    "late retry": [("ZADD", key("w"), NOW + 5_000, "0:2-0")],
+    "long delay": [("ZADD", key("d"), NOW + 5_000, "1")],
 }
 GENERAL = {
     "deleted queue": {"id": "old"},
@@ -47,6 +46,7 @@ GENERAL = {
     "unanswered fetch": {"unanswered": "c:8"},
     "priorities": {"levels": 2},
     "withdrawn": [("RPUSH", key("i:c:9"), 1)],
+    "another wake-up": [("RPUSH", key("b"), 1)],
     "first fetch": [("HDEL", key("m"), "cursor0")],
     "large message": [("HSET", key("m"), "largest", 20_000_000)],
     "no message": [("XDEL", key("s0"), "4-0")],

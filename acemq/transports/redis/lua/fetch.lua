@@ -169,6 +169,7 @@ if exclusive_lease > 0 and term == 0 then
   return {now, math.max(0, math.min((stored[4] or 0) - now, MAX_WAIT)), 0, 0, 0, {}, {}}
 end
 
+local is_woken = call('LLEN', wake_ups) > 0 -- fails on a key of another type while nothing is leased
 local has_only_unread = call('EXISTS', leased, retrying, delayed, returned) == 0
 local due = has_only_unread and math.huge or next_due()
 if due <= now and most > 0 then
@@ -196,7 +197,7 @@ end
 local wait = has_more and 0 or math.max(0, math.min(due - now, MAX_WAIT))
 if wait == 0 or (wait < MAX_WAIT and (taken > 0 or most == 0)) then
   wake(wake_ups) -- this consumer may not come back in time
-elseif taken > 0 then
+elseif taken > 0 and is_woken then
   call('DEL', wake_ups)
 end
 return {now, wait, term, fence, missing, fresh, expired}

@@ -15,14 +15,17 @@ repeat
   local e, expires, h, headers, p, properties, b, body = unpack(entry[2], 1, 8)
   if e ~= 'e' or h ~= 'h' or p ~= 'p' or b ~= 'b' or expires ~= '0' then break end
 
-  if call('EXISTS', extra_key, returned, leased, retrying, delayed) > 0 then
-    local other_work, soon = call('EXISTS', extra_key, returned), ('%.0f'):format(now + MAX_WAIT)
-    for _, set in ipairs({leased, retrying, delayed}) do other_work = other_work + call('ZCOUNT', set, '-inf', soon) end
-    if other_work > 0 then break end
+  if call('EXISTS', extra_key, wake_ups, returned, leased, retrying, delayed) > 0 then
+    if call('EXISTS', extra_key, wake_ups, returned) > 0 then break end
+    local due = math.huge
+    for _, set in ipairs({leased, retrying, delayed}) do
+      due = math.min(due, call('ZRANGE', set, '0', '0', 'WITHSCORES')[2] or due)
+    end
+    if due < now + MAX_WAIT then break end
   end
 
   local member = '0:' .. entry[1]
-  call('DEL', wake_ups) -- the first write, see `ignore_memory_limit`
+  ignore_memory_limit(meta)
   call('HSET', holders, member, fetch_id)
   call('ZADD', leased, ('%.0f'):format(now + lease), member)
   call('HSET', meta, 'cursor0', entry[1])

@@ -16,7 +16,7 @@ local stored_id, stored_largest = unpack(call('HMGET', meta, 'id', 'largest'))
 if stored_id ~= queue_id then return false end
 
 -- Reading each key first fails on a key of another type while nothing is written.
--- For one message without options, XADD does that.
+-- One message without options needs only the wake-ups and the stream of its first write.
 local is_woken = call('LLEN', wake_ups) > 0
 local is_one_plain_message = #ARGV == 9 and ARGV[6] == ''
 local length = 0
