@@ -1,6 +1,7 @@
 """Wrong URLs, and servers that cannot be used."""
 
 import asyncio
+import re
 
 import pytest
 import trustme
@@ -231,6 +232,29 @@ async def test_foreign_key_beside_a_queue_loses_no_message(client, redis_server,
         await client.take(1)
     redis_server.execute("DEL", key(name))
     assert await client.drain() == [b"x"]
+
+
+@pytest.mark.parametrize("name", ["r", "w", "n", "o", "b"])
+@pytest.mark.parametrize("verb", [Verb.ACCEPT, Verb.REQUEUE])
+async def test_foreign_key_beside_a_queue_refuses_the_whole_settlement(client, redis_server, caplog, name, verb):
+    await client.send(b"x")
+    taken = await client.take(1)
+    redis_server.execute("SET", key(name), "x")
+    assert await client.settle(taken, verb) == {Settled.FAILED}
+    assert re.search("settlements were refused.*another program", caplog.text)
+    assert (redis_server.execute("XLEN", key("s0")), redis_server.execute("ZCARD", key("h"))) == (1, 1)
+    redis_server.execute("DEL", key(name))
+    assert await client.settle(taken, verb) == {Settled.DONE}
+
+
+async def test_fetch_that_a_foreign_key_stops_counts_no_delivery(client, redis_server):
+    await client.send(b"x")
+    await client.settle(await client.take(1), Verb.REQUEUE)
+    redis_server.execute("SET", key("o"), "x")
+    with pytest.raises(TransportError, match="another program"):
+        await client.take(1)
+    redis_server.execute("DEL", key("o"))
+    assert [each.deliveries for each in await client.take(1)] == [2]
 
 
 async def test_foreign_entries_do_not_stop_their_queue(client, redis_server):

@@ -354,8 +354,8 @@ async def test_exclusive_consumer_pauses_while_the_server_refuses_its_lapsed_mes
     sink = await client.consume(exclusive=True, accept=False, prefetch=1, lease=SECOND)
     await sink.wait_for(1)
     redis_server.execute("CONFIG", "SET", "min-replicas-to-write", 1)
-    await until(lambda: caplog.text.count("settlements had no answer") >= 3)
-    first, _, third, *_ = (each.created for each in caplog.records if "settlements had no answer" in each.message)
+    await until(lambda: caplog.text.count("settlements were refused") >= 3)
+    first, _, third, *_ = (each.created for each in caplog.records if "settlements were refused" in each.message)
     assert third - first >= fetch.RETRY_SECONDS
     redis_server.execute("CONFIG", "SET", "min-replicas-to-write", 0)
     assert (await sink.wait_for(2))[1] == b"x"

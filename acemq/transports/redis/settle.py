@@ -95,7 +95,10 @@ class RedisSettler:
                 results += await self._server.retry(partial(self._write_part, queue, part), until)
         except (TransportError, ClosedError) as error:
             count = len(changes) - len(results)
-            log.warning("%d settlements had no answer (%s); these messages may come again", count, error)
+            if isinstance(error, NotConnected | ClosedError):
+                log.warning("%d settlements had no answer (%s); these messages may come again", count, error)
+            else:
+                log.warning("%d settlements were refused (%s); these messages may come again", count, error)
             results += [Settled.FAILED] * count
         return results
 

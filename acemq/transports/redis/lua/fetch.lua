@@ -108,8 +108,8 @@ local function take(member, fields, is_returned)
   if not has_room() or (purpose == 'expired' and not is_expired) then return false end
   local deliveries = 1
   if is_returned then
-    deliveries = 1 + call('HINCRBY', counts, member, 1)
     headers = call('HGET', rewritten, member) or headers
+    deliveries = 1 + call('HINCRBY', counts, member, 1)
   end
   table.insert(is_expired and expired or fresh, {member, deliveries, headers, properties, body})
   taken, bytes = taken + 1, bytes + #headers + #body
