@@ -1,7 +1,7 @@
 import asyncio
 from datetime import timedelta
 
-from acemq import Dedupe, JobContext, Jobs, MemoryJobStore, RetryPolicy, Until
+from acemq import Dedupe, JobContext, Jobs, MemoryJobStore, RetryPolicy
 
 jobs = Jobs(MemoryJobStore())  # create_pool(RedisSettings())
 
@@ -21,9 +21,10 @@ async def count(job: JobContext, text: str) -> int:
 async def main() -> None:
     async with jobs, jobs.work("default"):
         # redis.enqueue_job("count", "to be or not", _job_id="hamlet")
-        once = count.options(dedupe=Dedupe("hamlet", until=Until.DONE))
+        once = count.options(dedupe=Dedupe("hamlet", until=timedelta(hours=1)))
         handle = await once.enqueue("to be or not")
         print(await handle.result(timedelta(seconds=30)), "words")
 
 
-asyncio.run(main())
+if __name__ == "__main__":
+    asyncio.run(main())
