@@ -80,6 +80,8 @@ class RedisClient:
 
     def is_quiet(self, key: str | bytes) -> bool:
         """Whether there is a connection to the primary of a key, and no unnoticed end of it."""
+        if self.address.mode == "sentinel":  # an unread announcement of a sentinel would end it
+            return False
         connection = self._shared.get(self._primaries.of(key))
         return connection is not None and connection.is_quiet
 

@@ -3,6 +3,7 @@
 import asyncio
 
 import pytest
+from redis import Redis
 
 import acemq
 from acemq.errors import ConfigurationError
@@ -30,6 +31,22 @@ async def test_cluster_carries_messages_of_queues_with_any_name(redis_cluster_ur
     await client.send(b"x", exchange="x")
     assert [await sink.wait_for(1) for sink in sinks] == [[b"x"]] * len(queues)
     assert all(redis_cluster.execute("DBSIZE"))
+
+
+async def test_send_after_an_unread_announcement_goes_to_the_new_primary(redis_sentinels, open_client):
+    client, sentinel = await open_client(redis_sentinels.url), redis_sentinels.sentinel
+    await client.declare("q")
+    await client.send(b"before")
+    await until(lambda: sentinel.execute("CLIENT", "LIST", "TYPE", "pubsub"))
+    redis_sentinels.await_replication()
+    with Redis.from_url(sentinel.url, protocol=2) as redis, redis.pubsub() as events:
+        events.subscribe("+switch-master")
+        assert events.get_message(timeout=30)["type"] == "subscribe"
+        redis_sentinels.fail_over(kill=False)  # blocks the event loop
+        assert events.get_message(timeout=30)["type"] == "message"
+    sentinel.execute("PING")  # by its reply, the sentinel has written to all subscribers
+    await client.send(b"after")
+    assert await client.drain() == [b"before", b"after"]
 
 
 async def test_sentinels_name_the_primary(redis_sentinels, open_client):

@@ -169,7 +169,8 @@ class Coalescer(Generic[Item, Answer]):
         if at_once:
             task = start_eagerly(self._send(batch), self._loop, name=_TASK_NAME, context=copy_context())
         else:
-            task = self._loop.create_task(self._send(batch), name=_TASK_NAME)
+            # An eager task factory would write before the loop has read this turn's input, such as a connection's end.
+            task = asyncio.Task(self._send(batch), loop=self._loop, name=_TASK_NAME)
         self._tasks.add(task)
         task.add_done_callback(self._on_sent)
         if self._waiting:

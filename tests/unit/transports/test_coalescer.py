@@ -95,3 +95,27 @@ async def test_only_callers_that_come_one_at_a_time_are_sent_at_once():
     assert await submit(9) == ([], [[9]])
     is_allowed = False
     assert await submit(10) == ([], [[10]])
+
+
+async def test_a_batch_begins_after_a_turn_with_input_also_under_an_eager_task_factory():
+    loop, events = asyncio.get_running_loop(), []
+
+    def factory(loop, work, **options):
+        """As `asyncio.eager_task_factory`, which Python 3.11 lacks."""
+        task = asyncio.Task(work, loop=loop, **options)
+        loop._ready.pop()._run()
+        return task
+
+    async def act(items):
+        events.append("batch")
+        return items
+
+    coalescer = Coalescer(act, max_concurrent=1, max_items=10, may_send=lambda: True)
+    loop.set_task_factory(getattr(asyncio, "eager_task_factory", factory))
+    try:
+        request = coalescer.submit([1], 30)
+        loop.call_soon(events.append, "input")
+        await request.future
+    finally:
+        loop.set_task_factory(None)
+    assert events == ["input", "batch"]
