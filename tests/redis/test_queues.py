@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
 import pytest
@@ -166,6 +167,32 @@ async def test_pull_that_ends_before_a_delay_passes_the_wake_up_on(client, redis
         await client.wait_for_settlements()
         await sink.subscription.close()
         return {"late": sink.times[0] - due}
+
+    await assert_within_limits(measure, {"late": 0.5})
+
+
+@pytest.mark.parametrize("has_stopped", [False, True])
+async def test_consumer_that_pauses_with_an_unread_reply_passes_the_wake_up_on(client, redis_server, has_stopped):
+    async def send_from_another_program():
+        async with acemq.connect(redis_server.url) as mq:
+            await mq.send("q", b"x", delay=0.5 * SECOND)
+
+    async def measure():
+        first = await client.consume()
+        await until_waiting(redis_server)
+        second = await client.consume()
+        await until_waiting(redis_server, 2)
+        with ThreadPoolExecutor() as pool:  # blocks the event loop
+            pool.submit(asyncio.run, send_from_another_program()).result()
+        due = time.time() + 0.5
+        first.subscription.pause()
+        if has_stopped:
+            await first.subscription.stop()
+        await second.wait_for(1)
+        await client.wait_for_settlements()
+        await first.subscription.close()
+        await second.subscription.close()
+        return {"late": second.times[0] - due}
 
     await assert_within_limits(measure, {"late": 0.5})
 

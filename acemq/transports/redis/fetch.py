@@ -124,7 +124,10 @@ class RedisFetcher:
                 self.repairs, self.term = self.repairs + 1, 0
                 self.queue = await self._parts.topology.repair(queue.name)
             elif not isinstance(result, Exception):
-                return await self._accept(FetchReply(*result), fetch_id, began, has_waited=connection is not None)
+                fetched = await self._accept(FetchReply(*result), fetch_id, began, has_waited=connection is not None)
+                # Withdrawn too late, it may have taken the wake-up of a delayed message. An empty fetch passes that on.
+                if not (self._is_withdrawn and most and self._expects_message) or self.is_exclusive:
+                    return fetched
             connection = None  # the shared connection loads scripts, follows redirects and explains errors
 
     def withdraw(self) -> None:
