@@ -247,14 +247,26 @@ async def test_foreign_key_beside_a_queue_refuses_the_whole_settlement(client, r
     assert await client.settle(taken, verb) == {Settled.DONE}
 
 
-async def test_fetch_that_a_foreign_key_stops_counts_no_delivery(client, redis_server):
-    await client.send(b"x")
-    await client.settle(await client.take(1), Verb.REQUEUE)
-    redis_server.execute("SET", key("o"), "x")
+@pytest.mark.parametrize("name", ["h", "t", "w", "n", "o", "d", "dm", "b", "s0"])
+async def test_fetch_and_purge_that_a_foreign_key_stops_change_nothing(client, redis_server, name):
+    await client.declare("p", type="classic", priorities=2)
+    await client.send(b"x", to="p", priority=1)
+    await client.settle(await client.take(1, "p"), Verb.REQUEUE)
+    redis_server.execute("SET", key(name, "p"), "x")
     with pytest.raises(TransportError, match="another program"):
-        await client.take(1)
-    redis_server.execute("DEL", key("o"))
-    assert [each.deliveries for each in await client.take(1)] == [2]
+        await client.take(1, "p")
+    with pytest.raises(TransportError, match="another program"):
+        await client.transport.purge("p")
+    redis_server.execute("DEL", key(name, "p"))
+    assert [each.deliveries for each in await client.take(1, "p")] == [2]
+
+
+async def test_user_who_may_not_wait_for_replicas_is_refused_at_connect(redis_server):
+    redis_server.execute("ACL", "SETUSER", "default", "-wait")
+    with pytest.raises(AuthenticationError, match="'wait'"):
+        await use(f"{redis_server.url}?replicas=1")
+    assert redis_server.execute("XLEN", key("s0")) == 0
+    await use(redis_server.url)
 
 
 async def test_foreign_entries_do_not_stop_their_queue(client, redis_server):

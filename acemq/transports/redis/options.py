@@ -60,7 +60,8 @@ def read_options(address: RedisAddress, query: Mapping[str, str], given: Mapping
     options = merge_options(RedisOptions, "Redis", query, given, parsers=QUERY_PARSERS, checks=_OPTION_CHECKS)
     if options.replicas and address.mode == "cluster":
         raise ConfigurationError(
-            "replicas= is not supported on a cluster; to limit losses, set min-replicas-to-write on its nodes"
+            "replicas= is not supported on a cluster; to limit losses, set min-replicas-to-write on its nodes "
+            "(Redis 7 or newer)"
         )
     make_client(address, options)  # checks TLS and credentials
     return options

@@ -147,6 +147,8 @@ class RedisReconnector(BaseReconnector):
         key = topology_key(self.options.prefix, f"check:{new_id()}")
         await self.client.run(scripts.CHECK_RIGHTS, [key])
         await self.client.call("BLPOP", key, 1, key=key)
+        if self.options.replicas:
+            await self.client.call("WAIT", 0, 1)
 
     async def _wait_for_loss(self) -> None:
         while self.is_connected:

@@ -171,6 +171,7 @@ end
 
 local is_woken = call('LLEN', wake_ups) > 0 -- fails on a key of another type while nothing is leased
 local has_only_unread = call('EXISTS', leased, retrying, delayed, returned) == 0
+if not has_only_unread then check_types() end -- otherwise nothing is written before the leases
 local due = has_only_unread and math.huge or next_due()
 if due <= now and most > 0 then
   make_due_messages_ready()

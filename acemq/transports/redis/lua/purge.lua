@@ -4,6 +4,7 @@ local MAX_BYTES = 16 * 1024 * 1024
 
 local stored = call('HMGET', meta, 'id', 'largest')
 if stored[1] ~= queue_id then return false end
+check_types()
 ignore_memory_limit(meta)
 
 for _, set in ipairs({leased, retrying}) do

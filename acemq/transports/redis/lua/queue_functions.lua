@@ -14,6 +14,14 @@ local function stream_lengths()
   return total
 end
 
+-- Fails on a key of another type, so it comes before the first write.
+local function check_types()
+  for _, set in ipairs({leased, returned, retrying, delayed}) do call('ZCARD', set) end
+  for _, hash in ipairs({holders, counts, rewritten, delayed_entries}) do call('HLEN', hash) end
+  call('LLEN', wake_ups)
+  stream_lengths()
+end
+
 local function due_in(set, most)
   return call('ZRANGEBYSCORE', set, '-inf', now, 'LIMIT', 0, most)
 end

@@ -4,11 +4,7 @@
 -- Actions: "" removes; "requeue {delay} {headers or nothing}"; "undo 0 " also takes back the count; "renew {lease} ".
 -- Returns the stale changes as {index from 0, 1 if it looks done}, and the number of messages deleted by others.
 
--- Reading each key first fails on a key of another type while nothing is written.
-for _, set in ipairs({leased, returned, retrying}) do call('ZCARD', set) end
-for _, hash in ipairs({counts, rewritten}) do call('HLEN', hash) end
-call('LLEN', wake_ups)
-
+check_types()
 ignore_memory_limit(meta)
 local members, removed, stale, wakes = {}, {}, {}, false
 for at = 3, #ARGV, 3 do table.insert(members, ARGV[at]) end
