@@ -78,13 +78,6 @@ class RedisClient:
         """Whether it has a connection to at least one primary."""
         return any(connection.lost is None for connection in self._shared.values())
 
-    def is_quiet(self, key: str | bytes) -> bool:
-        """Whether there is a connection to the primary of a key, and no unnoticed end of it."""
-        if self.address.mode == "sentinel":  # an unread announcement of a sentinel would end it
-            return False
-        connection = self._shared.get(self._primaries.of(key))
-        return connection is not None and connection.is_quiet
-
     async def open(self) -> RedisFacts:
         """Connect to the primaries that can be reached. Returns the facts of the one that keeps the least."""
         await self._once("refresh", self._primaries.refresh)

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-import select
 import ssl
 from collections import deque
 from collections.abc import Callable, Sequence
 from contextvars import Context
-from functools import partial
 from importlib import import_module
 from importlib.util import find_spec
 from typing import Any, NoReturn, cast
@@ -79,16 +77,6 @@ def _unsent_bytes(stream: asyncio.WriteTransport) -> int:
     return stream.get_write_buffer_size() + (0 if below is None else below.get_write_buffer_size())
 
 
-def _input_check(stream: asyncio.WriteTransport) -> Callable[[], object]:
-    """Return a function whose result is true if the socket may have unread bytes, or has ended."""
-    sock = stream.get_extra_info("socket")
-    if not hasattr(select, "poll") or sock is None or sock.fileno() < 0:
-        return lambda: True
-    poll = select.poll()
-    poll.register(sock.fileno(), select.POLLIN)
-    return partial(poll.poll, 0)
-
-
 class RedisConnection:
     """Sends commands without waiting for earlier replies. It never reconnects, and never repeats a command.
 
@@ -111,7 +99,6 @@ class RedisConnection:
         # redis-py calls the same function, after looking at each argument three times.
         self._pack: Callable[[tuple[Argument, ...]], bytes] = hiredis.pack_command
         self._stream = driver.stream
-        self._has_input = _input_check(self._stream)
         self._loop = asyncio.get_running_loop()
         self._replies: deque[asyncio.Future[Any]] = deque()
         self._waited = 0.0
@@ -148,11 +135,6 @@ class RedisConnection:
         except exceptions.RedisError as error:
             raise handshake_error(str(node), error) or translate(error, str(node)) from None
         return cls(node, driver)
-
-    @property
-    def is_quiet(self) -> bool:
-        """Whether the next turn of the event loop would find nothing on it: no reply and no end."""
-        return self.lost is None and not self.reader.cancelling() and not self._has_input()
 
     def set_name(self, name: str) -> None:
         """Name the connection for operators, together with its first command. A refusal is ignored.

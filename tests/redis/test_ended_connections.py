@@ -1,32 +1,12 @@
-"""Sends that begin when their connection has ended or is about to, and the lone send that does not wait."""
+"""Sends that begin when their connection has ended, or is about to."""
 
 import asyncio
-import time
 
 import pytest
 
 import acemq
 from acemq import Tls, Topology
-from tests.redis.client import SECOND, census
-from tests.waiting import until
-
-
-async def test_a_lone_send_is_written_before_the_next_turn_and_survives_its_caller(client, redis_server):
-    await client.send(b"first")
-    stored = []
-
-    def wait_and_cancel():
-        until_stored = time.monotonic() + 5
-        while census(redis_server) < 2 and time.monotonic() < until_stored:  # blocks the event loop
-            pass
-        stored.append(census(redis_server))
-        sending.cancel()
-
-    sending = asyncio.create_task(client.send(b"second"))
-    asyncio.get_running_loop().call_soon(wait_and_cancel)
-    await until(sending.cancelled)
-    await client.send(b"third")
-    assert (stored, await client.drain()) == ([2], [b"first", b"second", b"third"])
+from tests.redis.client import SECOND
 
 
 @pytest.mark.parametrize("has_tls", [False, True])

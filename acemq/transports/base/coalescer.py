@@ -5,15 +5,10 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable, Coroutine, Sequence
-from contextvars import copy_context
 from typing import Any, Generic, TypeVar
-
-from acemq._aio import start_eagerly
 
 Item = TypeVar("Item")
 Answer = TypeVar("Answer")
-
-_TASK_NAME = "acemq sends a batch"
 
 
 class BatchRequest(Generic[Item, Answer]):
@@ -46,17 +41,13 @@ class Coalescer(Generic[Item, Answer]):
         max_concurrent: int,
         max_items: int,
         may_send: Callable[[], bool],
-        may_send_at_once: Callable[[], bool] = lambda: False,
         on_timeout: Callable[[BatchRequest[Item, Answer]], None] | None = None,
     ) -> None:
         """`may_send`: whether batches can be sent now. When that becomes true again, call `resume`.
 
-        `may_send_at_once`: whether `submit` itself may start a batch, while callers come one at a time. They must be
-        tasks. That saves two turns of the event loop.
-
         `on_timeout` may give a late request its results. Otherwise its future raises `TimeoutError`.
         """
-        self._on_timeout, self._may_send_at_once = on_timeout, may_send_at_once
+        self._on_timeout = on_timeout
         self._run_batch, self._max_concurrent, self._max_items, self._may_send = (
             run_batch,
             max_concurrent,
@@ -67,8 +58,6 @@ class Coalescer(Generic[Item, Answer]):
         self._tasks: set[asyncio.Task[None]] = set()
         self._loop = asyncio.get_running_loop()  # once, as it is a system call on Python 3.11
         self._is_scheduled = False
-        self._was_alone = False
-        """Whether the last batch had the only open request."""
         self._open: dict[BatchRequest[Item, Answer], None] = {}
         self._timer: asyncio.TimerHandle | None = None
         """One timer for all requests: one each would cost as much as the rest of a settlement here."""
@@ -87,11 +76,7 @@ class Coalescer(Generic[Item, Answer]):
         if self._timer is None or request.deadline < self._timer.when():
             self._set_timer(request.deadline)
         self.outstanding += len(items)
-        if self._is_scheduled:
-            return request
-        if self._was_alone and len(self._open) == 1 and self._may_send_at_once():
-            self._send_next(at_once=True)
-        else:
+        if not self._is_scheduled:
             self._schedule()
         return request
 
@@ -154,7 +139,7 @@ class Coalescer(Generic[Item, Answer]):
             self._is_scheduled = True
             self._loop.call_soon(self._send_next)
 
-    def _send_next(self, *, at_once: bool = False) -> None:
+    def _send_next(self) -> None:
         self._is_scheduled = False
         if not self._waiting or len(self._tasks) >= self._max_concurrent or not self._may_send():
             return
@@ -165,12 +150,8 @@ class Coalescer(Generic[Item, Answer]):
             request.is_sent = True
             count += len(request.items)
             batch.append(request)
-        self._was_alone = len(self._open) == 1
-        if at_once:
-            task = start_eagerly(self._send(batch), self._loop, name=_TASK_NAME, context=copy_context())
-        else:
-            # An eager task factory would write before the loop has read this turn's input, such as a connection's end.
-            task = asyncio.Task(self._send(batch), loop=self._loop, name=_TASK_NAME)
+        # An eager task factory would write before the loop has read this turn's input, such as a connection's end.
+        task = asyncio.Task(self._send(batch), loop=self._loop)
         self._tasks.add(task)
         task.add_done_callback(self._on_sent)
         if self._waiting:

@@ -30,11 +30,9 @@ class QueueBatches(Generic[Item, Answer]):
         *,
         unsent: Answer,
         unanswered: Answer,
-        may_send_at_once: Callable[[RedisQueue], bool] = lambda _: False,
     ) -> None:
         """`unsent` and `unanswered` are the results of items whose time has run out."""
         self._run, self._unsent, self._unanswered = run, unsent, unanswered
-        self._may_send_at_once = may_send_at_once
         self._coalescers: dict[RedisQueue, Coalescer[Item, Answer]] = {}
         self._prune_at = MAX_IDLE_QUEUES
 
@@ -72,7 +70,6 @@ class QueueBatches(Generic[Item, Answer]):
             max_concurrent=CONCURRENT_SCRIPTS,
             max_items=MAX_ITEMS_PER_SCRIPT,
             may_send=lambda: True,
-            may_send_at_once=partial(self._may_send_at_once, queue),
             on_timeout=partial(self._time_out, queue),
         )
         return self._coalescers[queue]

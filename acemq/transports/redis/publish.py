@@ -49,13 +49,7 @@ class RedisPublisher:
         self._is_cluster = address.mode == "cluster"
         # WAIT blocks its connection, and consumers must not wait behind it.
         self.client = make_client(address, self._options) if self._options.replicas else server.client
-        self.batches = QueueBatches(
-            self._write,
-            unsent=_UNSENT,
-            unanswered=_UNANSWERED,
-            # A write to a connection that has ended unnoticed would leave the publish in doubt.
-            may_send_at_once=lambda queue: self.client.is_quiet(queue.keys[0]),
-        )
+        self.batches = QueueBatches(self._write, unsent=_UNSENT, unanswered=_UNANSWERED)
         self.outstanding = 0
         self._idle = Condition()
 

@@ -68,35 +68,6 @@ async def test_who_is_cancelled_only_stops_waiting() -> None:
     assert done == [1, 2]
 
 
-async def test_only_callers_that_come_one_at_a_time_are_sent_at_once():
-    batches, is_allowed = [], True
-
-    async def act(items):
-        batches.append(items)
-        await asyncio.sleep(0)
-        return items
-
-    coalescer = Coalescer(
-        act, max_concurrent=2, max_items=10, may_send=lambda: True, may_send_at_once=lambda: is_allowed
-    )
-
-    async def submit(*items):
-        """Return the batches that began during the calls, and those that began later."""
-        batches.clear()
-        futures = [coalescer.submit([item], 30).future for item in items]
-        at_once = batches[:]
-        assert await asyncio.gather(*futures) == [[item] for item in items]
-        return at_once, batches[len(at_once) :]
-
-    assert await submit(1) == ([], [[1]])
-    assert await submit(2) == ([[2]], [])
-    assert await submit(3, 4, 5) == ([[3]], [[4, 5]])
-    assert await submit(6, 7, 8) == ([], [[6, 7, 8]])
-    assert await submit(9) == ([], [[9]])
-    is_allowed = False
-    assert await submit(10) == ([], [[10]])
-
-
 async def test_a_batch_begins_after_a_turn_with_input_also_under_an_eager_task_factory():
     loop, events = asyncio.get_running_loop(), []
 
