@@ -39,7 +39,7 @@ class Authenticator:
         latest = self._latest
         is_old = (
             latest is not None
-            and latest.done()
+            and latest not in self._requests  # `done()` is true a turn before `_answered_at` is set
             and self._clock.monotonic() - self._answered_at > _SHARED_ANSWER_SECONDS
         )
         if latest is None or connection_name in self._served_connections or is_old:
