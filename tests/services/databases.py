@@ -1,8 +1,14 @@
-"""PostgreSQL and MariaDB servers of one's own. Everybody on this machine may log in: they hold only test data."""
+"""PostgreSQL, MariaDB and MySQL servers of one's own. Everybody on this machine may log in: they hold only test data.
+
+`ACEMQ_POSTGRES_BIN` names the `bin` folder of another PostgreSQL than the installed one. `ACEMQ_MYSQL_BIN` names that
+of MySQL, which then takes the place of MariaDB in every test.
+"""
 
 from __future__ import annotations
 
+import grp
 import os
+import pwd
 import shutil
 import signal
 import subprocess
@@ -58,6 +64,9 @@ class PostgreSQL(Database):
     def obtain(cls, **settings: str) -> PostgreSQL:
         """A server, not yet started, by the nearest route; `settings` as in `postgresql.conf`."""
 
+        if os.environ.get("ACEMQ_POSTGRES_BIN"):
+            return LocalPostgreSQL(settings)
+
         def installed() -> PostgreSQL:
             install("postgresql")
             return LocalPostgreSQL(settings)
@@ -76,13 +85,19 @@ class PostgreSQL(Database):
 
 
 class MariaDB(Database):
-    """A MariaDB server, user `root` without a password."""
+    """A MariaDB server, user `root` without a password; or MySQL in its place, user `test` with a password."""
+
+    scheme: ClassVar[str] = "mysql" if os.environ.get("ACEMQ_MYSQL_BIN") else "mariadb"
+    """Which of the two it is, as URLs name it."""
 
     _first_database = "test"
 
     @classmethod
     def obtain(cls, **settings: str) -> MariaDB:
         """A server, not yet started, by the nearest route; `settings` as options of `mariadbd`."""
+
+        if cls.scheme == "mysql":
+            return LocalMySQL(settings)
 
         def installed() -> MariaDB:
             install("mariadb-server")
@@ -112,7 +127,7 @@ class LocalDatabase(LocalServer, Database):
         if os.geteuid() == 0:
             self.data.mkdir()
             for folder in (self.home, self.data):
-                shutil.chown(folder, self.runs_as, self.runs_as)
+                shutil.chown(folder, *account_of(self.runs_as))
 
     def start(self) -> None:
         if not (self.home / "made").exists():
@@ -131,19 +146,21 @@ class LocalDatabase(LocalServer, Database):
     def _identity(self) -> Identity:
         if os.geteuid() != 0:
             return {}
-        return {"user": self.runs_as, "group": self.runs_as, "extra_groups": []}
+        user, group = account_of(self.runs_as)
+        return {"user": user, "group": group, "extra_groups": []}
 
-    def _run(self, command: list[str]) -> str:
-        done = subprocess.run(
-            command,
-            cwd=self.home,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=60,
-            check=False,
-            **self._identity(),
-        )
+    def _run(self, command: list[str], stdin: str = os.devnull) -> str:
+        with Path(stdin).open("rb") as given:
+            done = subprocess.run(
+                command,
+                cwd=self.home,
+                stdin=given,
+                capture_output=True,
+                text=True,
+                timeout=60,
+                check=False,
+                **self._identity(),
+            )
         if done.returncode != 0:
             raise RuntimeError(f"{command[0]} ended with {done.returncode}: {done.stderr or done.stdout}")
         return done.stdout
@@ -154,7 +171,8 @@ class LocalPostgreSQL(LocalDatabase, PostgreSQL):
     stop_signal = signal.SIGINT  # SIGTERM waits for every client to leave
 
     def __init__(self, settings: dict[str, str]) -> None:
-        self._binaries = _folder_of("postgres", *sorted(Path("/usr/lib/postgresql").glob("*/bin"), reverse=True))
+        debian = sorted(Path("/usr/lib/postgresql").glob("*/bin"), reverse=True)
+        self._binaries = _named_folder("ACEMQ_POSTGRES_BIN", "postgres") or _folder_of("postgres", *debian)
         super().__init__(settings)
 
     def url_of(self, database: str) -> str:
@@ -265,6 +283,71 @@ class LocalMariaDB(LocalDatabase, MariaDB):
         return ["mariadb", "--no-defaults", "--batch", "--skip-column-names", *self._where(), *arguments]
 
 
+class LocalMySQL(LocalDatabase, MariaDB):
+    """MySQL with its default login, `caching_sha2_password`.
+
+    Each start logs `test` in once, so that engines which a test makes itself need no option. A new user is not in the
+    server's cache of logins, and no user is after `FLUSH PRIVILEGES`.
+    """
+
+    runs_as = "mysql"
+    _USER, _PASSWORD = "test", "Tq7-of-tests"
+
+    def __init__(self, settings: dict[str, str]) -> None:
+        self._binaries = _named_folder("ACEMQ_MYSQL_BIN", "mysqld") or _folder_of("mysqld")
+        super().__init__(settings)
+
+    def url_of(self, database: str) -> str:
+        return f"mysql://{self._USER}:{self._PASSWORD}@{LOOPBACK}:{self.port}/{database}"
+
+    def execute(self, statement: str, database: str | None = None) -> str:
+        return self._run(self._client(*(["-D", database] if database else []), "-e", statement))
+
+    def dump(self, database: str) -> str:
+        file = str(self.home / f"{database}.sql")
+        self._run(self._program("mysqldump", "--set-gtid-purged=OFF", f"--result-file={file}", database))
+        return file
+
+    def restore(self, database: str, dump: str) -> None:
+        self._run(self._client("-D", database), stdin=dump)  # from version 9 on, the client refuses `source`
+
+    def start(self) -> None:
+        super().start()
+        self.create_database(self._first_database)
+        self.execute(
+            f"CREATE USER IF NOT EXISTS {self._USER} IDENTIFIED BY '{self._PASSWORD}';"
+            f"GRANT ALL ON *.* TO {self._USER} WITH GRANT OPTION"
+        )
+        self._run(self._client("-u", self._USER, f"--password={self._PASSWORD}", "-e", "DO 1"))
+
+    def _mysqld(self, *options: str) -> list[str]:
+        files = (f"--datadir={self.data}", f"--tmpdir={self.home}")
+        return [str(self._binaries / "mysqld"), "--no-defaults", *files, "--innodb-flush-method=nosync", *options]
+
+    def _initialise(self) -> list[str]:
+        return self._mysqld("--initialize-insecure")
+
+    def _command(self) -> list[str]:
+        return self._mysqld(
+            f"--port={self.port}",
+            f"--bind-address={LOOPBACK}",
+            "--mysqlx=OFF",  # its port would listen on every interface
+            f"--socket={self.home / 's.sock'}",
+            f"--pid-file={self.home / 'pid'}",
+            *(f"--{name.replace('_', '-')}={value}" for name, value in self._settings.items()),
+        )
+
+    def _answers(self) -> bool:
+        return subprocess.run(self._program("mysqladmin", "ping"), capture_output=True, check=False).returncode == 0
+
+    def _program(self, name: str, *arguments: str) -> list[str]:
+        where = (f"--socket={self.home / 's.sock'}", "-u", "root", "--default-character-set=utf8mb4")
+        return [str(self._binaries / name), "--no-defaults", *where, *arguments]
+
+    def _client(self, *arguments: str) -> list[str]:
+        return self._program("mysql", "--batch", "--skip-column-names", *arguments)
+
+
 class DockerPostgreSQL(DockerServer, PostgreSQL):
     image = "postgres:15"
     listens_on = 5432
@@ -322,6 +405,24 @@ class DockerMariaDB(DockerServer, MariaDB):
     def _answers(self) -> bool:
         code, _ = self.run("mariadb-admin", "-h", LOOPBACK, "-u", "root", "ping")
         return code == 0
+
+
+def account_of(wanted: str) -> tuple[str, str]:
+    """User and group of a server that root starts. Only the system's own package creates the user `wanted`."""
+    try:
+        user = pwd.getpwnam(wanted)
+    except KeyError:
+        user = pwd.getpwnam("nobody")
+    return user.pw_name, grp.getgrgid(user.pw_gid).gr_name
+
+
+def _named_folder(variable: str, program: str) -> Path | None:
+    """The folder that the variable names, if it is set. No other server may stand in for the one that was asked for."""
+    if not (named := os.environ.get(variable)):
+        return None
+    if not (Path(named) / program).exists():
+        raise CannotBeHad(f"{variable} names {named}, which has no {program}")
+    return Path(named).absolute()
 
 
 def _folder_of(program: str, *elsewhere: Path) -> Path:

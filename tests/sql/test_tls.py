@@ -18,6 +18,7 @@ from acemq import AceMQ, Credentials, Message, Opening, SecurityError, Tls, Topo
 from acemq.errors import ConnectionFailedError
 from acemq.security import development
 from tests.services import Database, LocalDatabase, MariaDB, PostgreSQL
+from tests.services.databases import account_of
 from tests.waiting import until
 
 PATIENT = timedelta(seconds=20)
@@ -52,7 +53,7 @@ def certificate(folder: Path, authority: trustme.CA, who: str) -> dict[str, str]
     chain.write_bytes(b"".join(each.bytes() for each in issued.cert_chain_pems))
     key.chmod(0o600)
     if os.geteuid() == 0:
-        shutil.chown(key, who, who)
+        shutil.chown(key, *account_of(who))
     return {"cert": str(chain), "key": str(key)}
 
 
