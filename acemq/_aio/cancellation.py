@@ -3,12 +3,19 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import sys
-from collections.abc import Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AbstractContextManager, nullcontext
+from dataclasses import dataclass
 from typing import Any, TypeVar
 
+from acemq.errors import AcemqError
+
 T = TypeVar("T")
+_Errors = type[BaseException] | tuple[type[BaseException], ...]
+
+log = logging.getLogger("acemq")
 
 
 def is_cancelled() -> bool:
@@ -18,6 +25,50 @@ def is_cancelled() -> bool:
     """
     task = asyncio.current_task()
     return task is None or task.cancelling() > 0
+
+
+def shielded(work: Awaitable[T], *, expected: _Errors = (AcemqError, OSError)) -> asyncio.Future[T]:
+    """Wait for `work`, which goes on if the caller is cancelled. The caller then stops waiting at once.
+
+    A failure that comes after that is logged as an error, unless it is `expected`. `asyncio.shield` reports all of them
+    since Python 3.14, also that a closed transport is not connected.
+    """
+    inner = asyncio.ensure_future(work)
+    if inner.done():
+        return inner
+    outer: asyncio.Future[T] = inner.get_loop().create_future()
+
+    def pass_on(_: object) -> None:
+        if outer.cancelled():
+            return
+        if inner.cancelled():
+            outer.cancel()
+        elif (error := inner.exception()) is not None:
+            outer.set_exception(error)
+        else:
+            outer.set_result(inner.result())
+
+    def leave(_: object) -> None:
+        if not outer.cancelled():
+            return
+        # However many callers come and go, long work keeps only one callback.
+        inner.remove_done_callback(pass_on)
+        inner.remove_done_callback(_LogUnexpected(expected))
+        inner.add_done_callback(_LogUnexpected(expected))
+
+    inner.add_done_callback(pass_on)
+    outer.add_done_callback(leave)
+    return outer
+
+
+@dataclass(frozen=True)
+class _LogUnexpected:
+    expected: _Errors
+
+    def __call__(self, work: asyncio.Future[Any]) -> None:
+        error = None if work.cancelled() else work.exception()
+        if error is not None and not isinstance(error, self.expected):
+            log.error("work failed inside the library after its caller had stopped waiting", exc_info=error)
 
 
 async def run_to_end(work: Coroutine[Any, Any, T], *, on_cancel: Callable[[], object] | None = None) -> T:

@@ -10,6 +10,8 @@ from typing import Any, TypeAlias
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from acemq._aio import shielded
+
 from .driver_connection import is_closed, terminate
 
 CONNECT_TIMEOUT_SECONDS = 10.0
@@ -33,7 +35,7 @@ async def connect_outside_pool(engine: AsyncEngine) -> Connection:
         driver = pooled.driver_connection
         pooled.detach()
     except BaseException:
-        await asyncio.shield(connection.close())
+        await shielded(connection.close(), expected=Exception)
         raise
     return driver, connection
 
@@ -90,7 +92,7 @@ class PostgresListener:
                 terminate(connection)
             if source is not None:
                 with suppress(Exception):
-                    await asyncio.shield(source.close())
+                    await shielded(source.close(), expected=Exception)
 
     async def listen(self) -> None:
         """Listen until cancelled. Raises `ConnectionError` when the connection is lost."""

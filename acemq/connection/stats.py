@@ -8,6 +8,7 @@ from datetime import timedelta
 
 import msgspec
 
+from acemq._aio import shielded
 from acemq.clock import Clock
 from acemq.connection.topology import TransportCall
 from acemq.consuming.outcomes import ConsumerCounters
@@ -67,7 +68,7 @@ class DepthCache:
             asking = self._asking[queue] = asyncio.create_task(self._look(queue), name=f"depth of {queue}")
             asking.add_done_callback(lambda done: self._answered(queue, done))
         # Shared: a caller that stops waiting does not take the answer from the others.
-        return await asyncio.shield(asking)
+        return await shielded(asking)
 
     def known(self, within: timedelta) -> dict[str, Depth]:
         """Return the depths that are at most this old. No I/O."""

@@ -8,6 +8,7 @@ from typing import Any, Protocol, TypeVar
 
 from msgspec.structs import replace
 
+from acemq._aio import shielded
 from acemq.consuming.priority_lanes import PriorityLanes
 from acemq.errors import DriftError, TopologyError
 from acemq.publishing.lane_cache import LaneCache
@@ -118,7 +119,7 @@ class BrokerTopology:
             queues = SCHEDULER_TOPOLOGY if self._transport.capabilities.dead_letter_routes else DUE_QUEUE_TOPOLOGY
             self._delay_queues = asyncio.create_task(self.ensure(queues), name="ensures delay queues")
             self._delay_queues.add_done_callback(self._ensured_delay_queues)
-        await asyncio.shield(self._delay_queues)
+        await shielded(self._delay_queues)
 
     def _ensured_delay_queues(self, task: asyncio.Task[tuple[str, ...]]) -> None:
         if task.cancelled() or task.exception() is not None:

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from typing import Any
 
-from acemq._aio import ThreadPool
+from acemq._aio import ThreadPool, shielded
 from acemq.clock import Clock
 from acemq.consuming.annotations import is_async
 from acemq.errors import HandlerTimeoutError
@@ -67,7 +67,7 @@ class HandlerCall:
         cancelled: asyncio.CancelledError | None = None
         while not thread.done():
             try:
-                await asyncio.shield(thread)
+                await shielded(thread, expected=BaseException)
             except asyncio.CancelledError as error:
                 if self._abandons_threads:
                     self._abandoned.append(given)

@@ -273,7 +273,7 @@ async def _result_within(asked: asyncio.Task[R], limit: float) -> R:
     A store that hangs may also ignore a cancellation, so this never waits for its end.
     """
     limit = min(max(limit, _MIN_CALL_SECONDS), MAX_CALL_SECONDS)
-    # Cheaper than `asyncio.timeout` around `asyncio.shield`: each message waits here twice.
+    # Cheaper than `asyncio.timeout` around `shielded`: each message waits here twice.
     loop = asyncio.get_running_loop()
     over: asyncio.Future[None] = loop.create_future()
 

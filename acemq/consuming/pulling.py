@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Any, TypeVar
 
+from acemq._aio import shielded
 from acemq.ack import Ack
 from acemq.clock import Clock
 from acemq.codec import Reader
@@ -100,7 +101,7 @@ async def fetch(pulled: Sequence[PulledMessage[Any]]) -> None:
         for each in pulled:
             await each.fetch()
     except BaseException:
-        await asyncio.shield(asyncio.gather(*(each.release() for each in pulled)))
+        await shielded(asyncio.gather(*(each.release() for each in pulled)))
         raise
 
 
@@ -140,7 +141,7 @@ class Puller:
             if fit:
                 return fit
             # Shielded, so that the copies finish even if the caller is cancelled. Without its copy, a message returns.
-            if not all(await asyncio.shield(asyncio.gather(*moves.values()))):
+            if not all(await shielded(asyncio.gather(*moves.values()))):
                 return []
             if early is not None:
                 await early.wait_until_idle()  # otherwise the next pull could return them
@@ -180,7 +181,7 @@ class Puller:
 
     async def _requeue(self, taken: Sequence[Delivery]) -> None:
         if taken:
-            await asyncio.shield(self._transport.settle([Settlement(each, Verb.REQUEUE) for each in taken]))
+            await shielded(self._transport.settle([Settlement(each, Verb.REQUEUE) for each in taken]))
 
 
 def _has_ended(pull: asyncio.Task[Sequence[Delivery]]) -> bool:
@@ -191,5 +192,5 @@ async def _collect(pulls: Sequence[asyncio.Task[Sequence[Delivery]]]) -> list[De
     """Cancel the pulls, and return all that they have fetched. A cancelled pull requeues what arrives later."""
     for pull in pulls:
         pull.cancel()
-    results = await asyncio.shield(asyncio.gather(*pulls, return_exceptions=True))
+    results = await shielded(asyncio.gather(*pulls, return_exceptions=True))
     return [delivery for result in results if not isinstance(result, BaseException) for delivery in result]

@@ -16,6 +16,7 @@ from opentelemetry import trace
 
 from acemq import headers as h
 from acemq import transport as port
+from acemq._aio import shielded
 from acemq.clock import Clock, InterruptibleSleep
 from acemq.consuming.extra_prefetch import ExtraPrefetch
 from acemq.consuming.leases import LeaseKeeper
@@ -184,7 +185,7 @@ class Settler:
         if self._active:
             if self._idle is None:
                 self._idle = asyncio.get_running_loop().create_future()
-            await asyncio.shield(self._idle)
+            await shielded(self._idle)
 
     async def acknowledge(self, delivery: Delivery) -> bool:
         """Acknowledge a delivery that needs no copy. Return whether that took effect."""

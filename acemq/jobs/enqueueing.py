@@ -10,7 +10,7 @@ from itertools import count
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
-from acemq._aio import Portal
+from acemq._aio import Portal, shielded
 from acemq.clock import Clock, check_duration, sleep
 from acemq.codec import Codecs
 from acemq.errors import (
@@ -142,7 +142,7 @@ class Enqueuer:
         elif opening.get_loop() is not asyncio.get_running_loop():
             raise LoopError("these jobs are open in another event loop; close them there first: `async with jobs:`")
         if not opening.done():
-            await asyncio.shield(opening)
+            await shielded(opening)
         return self.store
 
     async def close(self) -> None:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Protocol, cast
 
 from msgspec import UNSET
 
-from acemq._aio import shield_from_anyio, start_eagerly
+from acemq._aio import shield_from_anyio, shielded, start_eagerly
 from acemq.ack import Ack
 from acemq.clock import Timer
 from acemq.errors import CapabilityError, FatalError, LeaseLostError, StoreError
@@ -195,7 +195,7 @@ class JobRun:
     async def _call_in_thread(self, call: Callable[[], object]) -> object:
         self._thread = thread = self._runs.threads.start(call)
         try:
-            result = await asyncio.shield(thread)
+            result = await shielded(thread, expected=BaseException)
         except asyncio.CancelledError:  # by a middleware or the event loop. A retry would run beside the thread.
             if not thread.done() and not self.is_over:
                 self.cancel(CancelReason.SHUTDOWN if self._runs.loop_ends else CancelReason.TIMEOUT)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from weakref import WeakSet, WeakValueDictionary
 
+from acemq._aio import shielded
 from acemq.stores.jobs import JobStore
 
 _by_id: WeakValueDictionary[int, SharedStore] = WeakValueDictionary()
@@ -33,4 +34,4 @@ class SharedStore:
             if not self.users:
                 self._closing = asyncio.create_task(self._store.close())
         if self._closing is not None and not self._closing.done():
-            await asyncio.shield(self._closing)
+            await shielded(self._closing)

@@ -13,7 +13,7 @@ from typing import Any
 
 import msgspec
 
-from acemq._aio import Closable, supervise, wait_until_done
+from acemq._aio import Closable, shielded, supervise, wait_until_done
 from acemq.clock import InterruptibleSleep, check_duration
 from acemq.connection.health import HealthPart, without_secrets
 from acemq.errors import LoopError, StoreError
@@ -214,7 +214,7 @@ class Worker(Closable):
 
     async def stopped(self) -> WorkerDrainResult:
         """Return when the worker has drained, whatever has stopped it."""
-        return await asyncio.shield(self._life)
+        return await shielded(self._life)
 
     def within(self, limit: timedelta) -> None:
         """Shorten a drain that is under way, or one to come."""

@@ -15,7 +15,7 @@ from typing import Any, TypeAlias, TypedDict, TypeVar, cast
 import msgspec
 
 from acemq import headers as h
-from acemq._aio import Opening
+from acemq._aio import Opening, shielded
 from acemq._options import check_option_names
 from acemq.ack import Ack
 from acemq.clock import check_duration, sleep
@@ -281,7 +281,7 @@ class Requester:
                 # In a task of its own, which goes on if the request that started it times out.
                 self._opening = asyncio.create_task(self._open(queue), name=f"opens {queue.name}")
                 self._opening.add_done_callback(self._opened)
-            await asyncio.shield(self._opening)
+            await shielded(self._opening)
         elif consumer.state is ConsumerState.RECOVERING and self._runtime.transport.state.phase is Phase.CONNECTED:
             await self._declare(queue)  # it was deleted; its consumer resumes when it is back
         return queue.name

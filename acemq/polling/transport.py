@@ -10,6 +10,7 @@ from datetime import timedelta
 from typing import Any, NoReturn, TypeVar
 from weakref import WeakSet
 
+from acemq._aio import shielded
 from acemq.clock import SYSTEM
 from acemq.errors import AcemqError, CapabilityError, ClosedError
 from acemq.polling.subscription import MAX_RETRY_SECONDS, PollingSubscription
@@ -149,7 +150,7 @@ class PollingTransport(ABC):
             self._enter_phase(Phase.CLOSING)
             self._closing = asyncio.create_task(self._close(grace.total_seconds()))
         if self._closing is not None:
-            await asyncio.shield(self._closing)
+            await shielded(self._closing)
 
     async def _close(self, grace: float) -> None:
         try:
@@ -431,7 +432,7 @@ class PollingTransport(ABC):
         """Wait for a task without ever cancelling it. Raises an `AcemqError`."""
         try:
             async with asyncio.timeout(within.total_seconds()):
-                return await asyncio.shield(task)
+                return await shielded(task, expected=Exception)
         except Exception as error:
             self._raise(error)
 

@@ -95,10 +95,11 @@ async def to_its_end(transaction: Coroutine[Any, Any, None]) -> None:
     """Finish the transaction even if the caller is cancelled. Otherwise aiosqlite would leave the file locked."""
     task = asyncio.create_task(transaction)
     try:
-        await asyncio.shield(task)
+        await asyncio.wait({task})
     except asyncio.CancelledError:
         await asyncio.wait({task})
         raise
+    task.result()
 
 
 @asynccontextmanager

@@ -10,7 +10,7 @@ from typing import Any, cast
 
 import msgspec
 
-from acemq._aio import Closable, Opening, is_cancelled
+from acemq._aio import Closable, Opening, is_cancelled, shielded
 from acemq._aio.deadline import Deadline
 from acemq.clock import sleep
 from acemq.connection import Connection, runtime_of
@@ -252,5 +252,5 @@ class OrderedConsumer(Closable):
 
     async def _release(self, partition: int) -> None:
         # If this loop is cancelled, it stops waiting, and the running handler still finishes.
-        await asyncio.shield(asyncio.ensure_future(self._own[partition].drain()))
+        await shielded(self._own[partition].drain())
         self._own.pop(partition, None)

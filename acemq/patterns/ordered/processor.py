@@ -11,7 +11,7 @@ from typing import Any, Literal
 
 from opentelemetry.trace import Span
 
-from acemq._aio import is_cancelled
+from acemq._aio import is_cancelled, shielded
 from acemq.ack import ACCEPT
 from acemq.clock import sleep
 from acemq.consuming.interceptors import call_listeners
@@ -105,7 +105,7 @@ class PartitionProcessor(Processor):
             return blocked.message_id
         blocked.halt, blocked.skipping = None, asyncio.get_running_loop().create_future()
         self._retry_now(blocked)
-        return await asyncio.shield(blocked.skipping)
+        return await shielded(blocked.skipping)
 
     # Events of the subscription
 

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from datetime import timedelta
 from typing import Generic, Protocol, TypeVar
 
-from acemq._aio import OwnLoop, run_to_end
+from acemq._aio import OwnLoop, run_to_end, shielded
 from acemq.clock import Clock, check_duration
 from acemq.errors import ClosedError
 from acemq.transport import NotConnected, Phase, TransportState, WrongLoop
@@ -93,7 +93,7 @@ class LifeCycle(ABC, Generic[P]):
             self._enter_phase(Phase.CLOSING)
             self._closing = asyncio.create_task(self._close(self._parts, grace.total_seconds()))
         # All callers wait for the same task; a cancelled one does not stop it.
-        await asyncio.shield(self._closing)
+        await shielded(self._closing)
 
     def _begin(self) -> P:
         if self._phase not in (Phase.NEW, Phase.CLOSED):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import ssl
 
-from acemq._aio import run_in_own_thread
+from acemq._aio import run_in_own_thread, shielded
 from acemq._credentials import Source
 from acemq.clock import Clock
 from acemq.security import Credentials, CredentialsSource, Tls, check_presented
@@ -50,7 +50,7 @@ class Authenticator:
         try:
             # A connection that gives up its attempt must not take the answer from the other, nor from its own next
             # attempt.
-            return await asyncio.shield(latest)
+            return await shielded(latest, expected=Exception)
         finally:
             if latest.done() and latest is self._latest:
                 self._served_connections.add(connection_name)

@@ -7,6 +7,7 @@ from collections import OrderedDict
 from collections.abc import Coroutine, Iterable, Sequence
 from typing import Any
 
+from acemq._aio import shielded
 from acemq.transport import Delivery, NotConnected, TimedOut, TransportError, Verb
 
 from .broker_errors import queue_error
@@ -148,7 +149,7 @@ class _QueuePuller:
             # A separate task: a cancelled pull must not take the channel from another that waits for it.
             self._opening = self._reconnector.track(self._open(connection))
             self._opening.add_done_callback(self._opened)
-        return await asyncio.shield(self._opening)
+        return await shielded(self._opening)
 
     def _opened(self, opening: asyncio.Task[GetChannel]) -> None:
         self._opening = None

@@ -8,6 +8,7 @@ import random
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
+from acemq._aio import shielded
 from acemq.clock import Clock
 from acemq.errors import SecurityError
 from acemq.retry import Backoff
@@ -66,7 +67,7 @@ class Reconnector(BaseReconnector):
         aiormq closes the channel of a cancelled call. If the broker does the same at that moment, the second close
         costs the whole connection.
         """
-        return await asyncio.shield(self.track(work))
+        return await shielded(self.track(work))
 
     async def close(self, within: float) -> None:
         self._enter_phase(Phase.CLOSING)

@@ -12,7 +12,7 @@ from typing import Any, cast
 import msgspec
 from msgspec.structs import replace
 
-from acemq._aio import supervise
+from acemq._aio import shielded, supervise
 from acemq.clock import Clock
 from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
 from acemq.headers import HeaderValue, check
@@ -158,7 +158,7 @@ class Subscription:
             self._set_phase(SubscriptionPhase.PAUSED, soon=True)
             self._reopening = self._reconnector.track(self._reopen())
         if self._reopening is not None:
-            await asyncio.shield(self._reopening)
+            await shielded(self._reopening)
 
     async def _reopen(self) -> None:
         """Close the channel, because only that requeues in place. Open another, which will notice a lost connection."""

@@ -25,7 +25,7 @@ from sqlalchemy import event, exc
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 from sqlalchemy.util import await_only
 
-from acemq._aio import SingleThreadExecutor
+from acemq._aio import SingleThreadExecutor, shielded
 from acemq._credentials import Source
 from acemq._sql.address import Address
 from acemq._sql.dialects import Dialect, ErrorKind
@@ -220,7 +220,7 @@ class ServerDatabase(Database):
         try:
             done = await connection.run_sync(work)
         except BaseException:
-            await asyncio.shield(connection.close())
+            await shielded(connection.close(), expected=Exception)
             raise
         self._idle.append(connection)
         return done

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import sqlalchemy as sa
 from sqlalchemy import exc
 
+from acemq._aio import shielded
 from acemq._sql.statements import Statements, decode_text
 from acemq.transport import TransportError
 
@@ -81,7 +82,7 @@ class ExclusiveLease:
         await reconnector.wait_connected(loop.time() + 10)
         if not self._is_released:
             self._asking = reconnector.track(self._ask(queue))
-            await asyncio.shield(self._asking)
+            await shielded(self._asking)
 
     async def _ask(self, queue: int) -> None:
         operations = self._operations

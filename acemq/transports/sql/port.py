@@ -13,6 +13,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from acemq._aio import shielded
 from acemq._sql.address import Address
 from acemq.clock import check_duration
 from acemq.errors import AcemqError, ClosedError, ConfigurationError
@@ -193,9 +194,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
         for queue in topology.queues:
             if queue.lease is not None:
                 check_lease(f"lease of queue {queue.name!r}:", queue.lease)
-        return await asyncio.shield(
-            operations.reconnector.track(operations.apply(with_dead_letter_queues(topology), mode))
-        )
+        return await shielded(operations.reconnector.track(operations.apply(with_dead_letter_queues(topology), mode)))
 
     async def depth(self, queue: str) -> Depth:
         operations = self._require_open()
@@ -225,7 +224,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
 
     async def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
         operations = self._require_open()
-        return await asyncio.shield(operations.reconnector.track(self._delete(operations, name, kind, only_if_empty)))
+        return await shielded(operations.reconnector.track(self._delete(operations, name, kind, only_if_empty)))
 
     async def _delete(self, operations: SqlOperations, name: str, kind: Kind, only_if_empty: bool) -> bool:
         def work(connection: Any) -> bool:
@@ -329,7 +328,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
         operations.subscriptions.add(subscription)
         starting = operations.reconnector.track(subscription.start())
         try:
-            await asyncio.shield(starting)
+            await shielded(starting)
         except asyncio.CancelledError:
             # The database may still give it the lease of an exclusive queue. Others would wait until that ends.
             subscription.stop_fetching()
@@ -360,7 +359,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
         wake_up, is_cancelled = TimedEvent(), asyncio.Event()
         pulling = operations.reconnector.track(self._pull(operations, queue, most, until, lease, wake_up, is_cancelled))
         try:
-            return await asyncio.shield(pulling)
+            return await shielded(pulling)
         except asyncio.CancelledError:
             # The pull ends after its current fetch, and returns the messages that it got.
             is_cancelled.set()

@@ -9,6 +9,7 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from typing import Any, TypeVar
 
+from acemq._aio import shielded
 from acemq._sql.dialects import ErrorKind
 from acemq._sql.errors import error_text
 from acemq.clock import SYSTEM
@@ -87,7 +88,7 @@ class Reconnector(BaseReconnector):
 
     async def run_now(self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> T:
         """Run the work now. A cancelled caller only stops waiting. After a deadlock or lock timeout it is run again."""
-        return await asyncio.shield(self.run_background(work, autocommit=autocommit, read_only=read_only))
+        return await shielded(self.run_background(work, autocommit=autocommit, read_only=read_only))
 
     async def probe(self, work: Work[T]) -> T:
         """Run a small query on the connection that is reserved for probes."""
