@@ -14,7 +14,7 @@ from sqlalchemy.engine.interfaces import IsolationLevel
 from sqlalchemy.exc import DBAPIError, NoSuchTableError
 from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.pool import SingletonThreadPool, StaticPool
-from sqlalchemy.schema import CreateIndex, CreateTable
+from sqlalchemy.schema import CreateIndex, ExecutableDDLElement
 
 from acemq._sql.caller_transaction import sqlite_connection
 from acemq._sql.dialects import MYSQL, POSTGRESQL, SQLITE, DatabaseKind, ErrorKind, find_dialect
@@ -22,6 +22,7 @@ from acemq._sql.errors import error_code, is_rolled_back
 from acemq._sql.install_lock import install_lock, lock_of
 from acemq._sql.isolation import isolation_level
 from acemq._sql.joining import CallerTransactions, check_same_database, database_identity
+from acemq._sql.storage_parameters import table_statements
 from acemq.errors import ConfigurationError, TopologyError
 
 R = TypeVar("R")
@@ -124,10 +125,10 @@ class StoreEngine:
         NOT EXISTS for an index."""
         dialect = self.dialect if kind is None else _sqlalchemy_dialect(kind)
         once = dialect.name in ("mysql", "mariadb")
-        made: list[CreateTable | CreateIndex] = []
+        made: list[ExecutableDDLElement] = []
         for table in metadata.sorted_tables:
             indexes = sorted(table.indexes, key=lambda each: str(each.name))
-            made += [CreateTable(table, if_not_exists=True)]
+            made += table_statements(table, dialect.name, if_not_exists=True)
             made += [CreateIndex(index, if_not_exists=not once) for index in indexes]
         return [str(each.compile(dialect=dialect)).strip() for each in made]
 

@@ -23,6 +23,7 @@ from sqlalchemy import (
 from sqlalchemy.dialects import mysql
 
 from acemq._sql.dialects import DatabaseKind
+from acemq._sql.storage_parameters import storage_parameters
 from acemq.stores import ERROR_LIMIT, ID_LIMIT
 
 _MYSQL = ("mysql", "mariadb")
@@ -66,7 +67,7 @@ def outbox_table(name: str, metadata: MetaData, kind: DatabaseKind) -> Table:
         Column("leased_until", BigInteger),
         Column("lease_token", BigInteger, nullable=False, server_default="0"),
         Column("published_at", BigInteger),
-        postgresql_with={"fillfactor": 70},  # an update then stays on its page and changes no index
+        **storage_parameters(fillfactor=70),  # an update then stays on its page and changes no index
         sqlite_autoincrement=True,  # never gives a number twice
         **_MYSQL_OPTIONS,
     )

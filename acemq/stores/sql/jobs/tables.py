@@ -11,6 +11,7 @@ from typing import Any, TypeAlias
 import sqlalchemy as sa
 from sqlalchemy.dialects import mysql
 
+from acemq._sql.storage_parameters import storage_parameters
 from acemq.errors import ConfigurationError
 
 MYSQL = ("mysql", "mariadb")
@@ -147,7 +148,7 @@ class JobTables:
             _maybe("fetch_id", _name(36)),
             _maybe("lease_until", BIG),
             # A heartbeat then stays on its page and changes no index.
-            postgresql_with={"fillfactor": 70, "autovacuum_vacuum_scale_factor": 0.02},
+            **storage_parameters(fillfactor=70, autovacuum_vacuum_scale_factor=0.02),
         )
         self._index_jobs(dialect in MYSQL)
         self.done = self._table(

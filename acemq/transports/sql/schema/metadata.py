@@ -9,6 +9,7 @@ from sqlalchemy.dialects import mysql
 
 from acemq._sql.dialects import DIALECTS
 from acemq._sql.statements import TableNames
+from acemq._sql.storage_parameters import storage_parameters
 from acemq.errors import ConfigurationError
 
 
@@ -96,7 +97,7 @@ class _TableBuilder:
             self._column("headers", self._long),
             self._column("properties", self._long),
             self._column("body", self._bytes),
-            postgresql_with={"fillfactor": 85, "autovacuum_vacuum_scale_factor": 0.02},
+            **storage_parameters(fillfactor=85, autovacuum_vacuum_scale_factor=0.02),
         )
         c, name = table.c, f"{self._prefix}message"
         if self._is_mysql:
