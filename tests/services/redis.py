@@ -1,4 +1,7 @@
-"""Private Redis servers: a single one, a cluster of three, and a primary with a replica under sentinels."""
+"""Private Redis servers: a single one, a cluster of three, and a primary with a replica under sentinels.
+
+`ACEMQ_REDIS_BIN` names the `bin` folder of another Redis or Valkey than the installed one.
+"""
 
 from __future__ import annotations
 
@@ -45,9 +48,10 @@ class RedisServer(LocalServer):
         return nearest("Redis", local, installed)
 
     def __init__(self, password: str, tls: bool, replica_of: RedisServer | None, settings: dict[str, str]) -> None:
-        program = shutil.which("redis-server") or shutil.which("valkey-server")
+        folder = os.environ.get("ACEMQ_REDIS_BIN") or None
+        program = shutil.which("redis-server", path=folder) or shutil.which("valkey-server", path=folder)
         if program is None:
-            raise CannotBeHad("no redis-server on this machine")
+            raise CannotBeHad(f"no redis-server in {folder}" if folder else "no redis-server on this machine")
         super().__init__()
         self.port, self.bus_port = free_ports(2)
         self.password = password
