@@ -21,6 +21,9 @@ from tests.services.server import LOOPBACK, CannotBeHad, LocalServer, Server, fr
 
 Setting = bool | int | str | timedelta
 
+BIN_VARIABLE = "ACEMQ_RABBITMQ_BIN"
+"""Names the `bin` folder of a RabbitMQ from conda-forge, to be used instead of the machine's own."""
+
 RIPE = 2.5
 """Seconds after which a new queue survives the death of its broker: a node writes the table of its queues late."""
 
@@ -158,6 +161,7 @@ class LocalRabbitMQ(LocalServer, RabbitMQ):
             kept
             | {
                 "HOME": str(self.home / "home"),  # where the cookie is looked for
+                "PATH": _search_path(),
                 "LANG": "C.UTF-8",
                 "ERL_EPMD_PORT": str(self._epmd_port),
                 "ERL_EPMD_ADDRESS": LOOPBACK,
@@ -210,8 +214,19 @@ class DockerRabbitMQ(DockerServer, RabbitMQ):
         return self.demand("rabbitmqctl", "--quiet", *arguments)
 
 
+def _search_path() -> str:
+    """The chosen installation comes first, as it needs its own Erlang."""
+    return os.pathsep.join(filter(None, (os.environ.get(BIN_VARIABLE), os.environ.get("PATH"))))
+
+
 def _rabbitmq_scripts() -> Path:
     """The folder of the distribution's own scripts."""
+    if chosen := os.environ.get(BIN_VARIABLE):
+        # The script in `bin` is a wrapper that changes the folder and may set HOME.
+        scripts = Path(chosen).parent / "lib" / "rabbitmq" / "sbin"
+        if not (scripts / "rabbitmq-server").exists():
+            raise RuntimeError(f"{BIN_VARIABLE}={chosen} is not the bin folder of a RabbitMQ from conda-forge")
+        return scripts
     found = shutil.which("rabbitmq-server", path="/usr/lib/rabbitmq/bin") or shutil.which("rabbitmq-server")
     if found is None:
         raise CannotBeHad("no rabbitmq-server on this machine")
