@@ -10,6 +10,7 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from typing import TYPE_CHECKING, Any, TypeVar, Unpack
 
 from acemq._aio import Opening
+from acemq._inspection import signature_of
 from acemq.ack import Ack
 from acemq.app.program import Program, Registered
 from acemq.codec import Payload, PayloadType
@@ -254,7 +255,7 @@ def _check_hook(kind: str, call: Any) -> str:
 
 def _check_argument(name: str, call: Callable[..., Any]) -> None:
     try:
-        inspect.signature(call).bind(None)
+        signature_of(call).bind(None)
     except ValueError:
         pass  # a builtin without a signature
     except TypeError as error:

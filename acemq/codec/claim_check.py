@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any, Protocol, TypeVar
 
 from acemq._aio import is_cancelled
+from acemq._inspection import implements
 from acemq.clock import check_duration
 from acemq.codec.formats import AnyCodec, WrappingCodec, as_bytes
 from acemq.envelope import new_id
@@ -147,7 +148,7 @@ class ClaimCheckCodec:
             raise ConfigurationError(f"threshold={threshold} must be 0 or more bytes; 0 stores everything")
         self._inner, self._store, self._threshold = inner, store, threshold
         self._timeout = check_duration("timeout", timeout).total_seconds()
-        self._wrapping = inner if isinstance(inner, WrappingCodec) else None
+        self._wrapping = inner if implements(inner, WrappingCodec) else None
         self.content_type = inner.content_type
 
     def can_decode(self, content_type: str | None) -> bool:

@@ -6,6 +6,7 @@ import inspect
 from functools import lru_cache
 from typing import Any, TypeVar, cast
 
+from acemq._inspection import implements
 from acemq._options import check_object
 from acemq.codec.formats import (
     ENCRYPTED,
@@ -40,7 +41,8 @@ class Codecs:
         self.encrypts = _encrypts(write)
         """Whether it encrypts the bodies that it encodes."""
         self._reads_plain = not all(map(_encrypts, self._read))
-        self._wrapping = cast("WrappingCodec", write) if _wraps(type(write)) else None
+        self._wrapping = write if implements(write, WrappingCodec) else None
+        self._unwrapping = tuple(codec for codec in self._read if implements(codec, WrappingCodec))
 
     @staticmethod
     def default() -> Codecs:
@@ -127,8 +129,8 @@ class Codecs:
 
         Raises `DecodeError` for a plain body if every codec encrypts.
         """
-        for codec in self._read:
-            if _wraps(type(codec)) and cast("WrappingCodec", codec).unwraps(content_type):
+        for codec in self._unwrapping:
+            if codec.unwraps(content_type):
                 return codec
         if self._reads_plain:
             return None
@@ -147,11 +149,6 @@ def is_async_class(kind: type[AnyCodec]) -> bool:
 
 def _encrypts(codec: AnyCodec) -> bool:
     return media_type(codec.content_type) == ENCRYPTED
-
-
-@lru_cache(256)
-def _wraps(kind: type[AnyCodec]) -> bool:
-    return issubclass(kind, WrappingCodec)
 
 
 def _not_written(payload: object, error: Exception) -> EncodeError:

@@ -6,6 +6,7 @@ import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
+from acemq._inspection import implements
 from acemq.codec.codecs import is_async
 from acemq.codec.formats import ENCRYPTED, Codec, WrappingCodec, as_bytes, media_type
 from acemq.errors import ConfigurationError, DecodeError, DecryptError, MissingExtraError
@@ -93,7 +94,7 @@ class EncryptedCodec:
                 "ClaimCheckCodec(EncryptedCodec(…), store)"
             )
         self._inner, self._keyring = inner, keyring
-        self._wraps = isinstance(inner, WrappingCodec)
+        self._wraps = implements(inner, WrappingCodec)
         self._aesgcm, self._invalid = AESGCM, InvalidTag
         self._ciphers: dict[bytes, AESGCM] = {}
 

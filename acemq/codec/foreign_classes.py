@@ -10,13 +10,13 @@ import re
 import sys
 from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property, lru_cache
-from inspect import signature
 from math import isfinite
 from typing import Any, get_args
 
 import msgspec
 from msgspec import inspect
 
+from acemq._inspection import signature_of
 from acemq.headers import to_builtin
 from acemq.telemetry import text_of
 
@@ -153,7 +153,7 @@ def pydantic_reader(into: Any) -> Callable[[Any], Any] | None:
     import pydantic
 
     adapter_of: Any = pydantic.TypeAdapter
-    if "by_name" not in signature(adapter_of.validate_python).parameters:
+    if "by_name" not in signature_of(adapter_of.validate_python).parameters:
         return None  # before pydantic 2.11
     try:
         adapter = adapter_of(into)

@@ -8,6 +8,7 @@ from typing import Any, Protocol, TypeAlias, runtime_checkable
 
 import msgspec
 
+from acemq._inspection import type_name
 from acemq.codec.foreign_classes import (
     MAX_CACHED_CLASSES,
     PLAIN_CLASSES,
@@ -145,7 +146,7 @@ class MsgpackCodec:
 def _class_hint(error: BaseException, into: Any) -> str:
     """Advice for a body that can be parsed but does not fit the payload class."""
     is_broken = type(error) is msgspec.DecodeError or isinstance(error, RecursionError)
-    return "" if is_broken else f". The body does not fit {class_name(into)}: correct the sender or the class"
+    return "" if is_broken else f". The body does not fit {type_name(into)}: correct the sender or the class"
 
 
 def _encode(encoder: msgspec.json.Encoder | msgspec.msgpack.Encoder, payload: object) -> bytes:
@@ -257,7 +258,7 @@ class BytesCodec:
     def decode(self, body: bytes, into: Any) -> Any:
         if into in (bytes, object, Any):
             return body
-        raise DecodeError(f"{OCTET_STREAM} gives bytes, not {class_name(into)}", content_type=self.content_type)
+        raise DecodeError(f"{OCTET_STREAM} gives bytes, not {type_name(into)}", content_type=self.content_type)
 
 
 def as_bytes(payload: object) -> bytes | None:
@@ -270,8 +271,3 @@ def as_bytes(payload: object) -> bytes | None:
 
 def media_type(content_type: str | None) -> str | None:
     return content_type.partition(";")[0].strip().lower() or None if content_type else None
-
-
-def class_name(into: Any) -> str:
-    name: object = getattr(into, "__name__", None)
-    return str(name or into)

@@ -10,16 +10,14 @@ from typing import Any, Generic, TypeAlias, TypeVar, cast, overload
 
 import msgspec
 
+from acemq._inspection import annotation_texts, is_union, type_name
 from acemq.codec.codecs import Codecs, is_async_class
 from acemq.codec.foreign_classes import (
     decode_foreign,
     is_pydantic,
     unreadable_in,
 )
-from acemq.codec.formats import (
-    AnyCodec,
-    class_name,
-)
+from acemq.codec.formats import AnyCodec
 from acemq.errors import ConfigurationError, DecodeError, HandlerTypeError, PayloadStoreError
 
 T = TypeVar("T")
@@ -36,7 +34,7 @@ class PayloadType(Generic[T]):
         self.into, self.names = into, names
 
     def __repr__(self) -> str:
-        return f"one_of({class_name(self.into)})"
+        return f"one_of({type_name(self.into)})"
 
 
 Payload: TypeAlias = type[T] | PayloadType[T]
@@ -91,7 +89,7 @@ class Reader(Generic[T]):
             check_payload(into)
             if codecs.are_builtin and into is not bytes and (unreadable := unreadable_in(into)) is not None:
                 raise HandlerTypeError(
-                    f"{class_name(into)} cannot be read: no codec makes a {unreadable.__name__}; make it a dataclass"
+                    f"{type_name(into)} cannot be read: no codec makes a {unreadable.__name__}; make it a dataclass"
                 )
         self.by_name = self._names is not None
         """Whether `read` needs the envelope's type."""
@@ -160,7 +158,7 @@ def check_payload(into: Any) -> None:
         raise HandlerTypeError(_unresolved(into, error)) from error
     except TypeError as error:
         raise HandlerTypeError(
-            f"no decoder can be built for {class_name(into)}: {error}{_advice(into, error)}"
+            f"no decoder can be built for {type_name(into)}: {error}{_advice(into, error)}"
         ) from error
 
 
@@ -169,15 +167,15 @@ def _advice(into: Any, error: TypeError) -> str:
         return "; the payload class stands before the handler"
     if "union" in str(error).lower():
         return "; give one_of() names=, a map from envelope type to class"
-    return "" if callable(into) else "; give the class itself, for example dict"
+    return "" if callable(into) or is_union(into) else "; give the class itself, for example dict"
 
 
 def _unresolved(into: Any, error: NameError) -> str:
     for kind in getattr(into, "__mro__", (into,)):
-        for name, annotation in getattr(kind, "__annotations__", {}).items():
-            if isinstance(annotation, str) and error.name and error.name in annotation:
+        for name, annotation in annotation_texts(kind).items():
+            if error.name and error.name in annotation:
                 return (
-                    f"field {name!r} of {class_name(into)} is of type {annotation!r}, which can not be imported at run "
+                    f"field {name!r} of {type_name(into)} is of type {annotation!r}, which can not be imported at run "
                     f"time; move the import of {error.name!r} out of `if TYPE_CHECKING`"
                 )
-    return f"{class_name(into)} names a type that can not be imported at run time: {error}"
+    return f"{type_name(into)} names a type that can not be imported at run time: {error}"

@@ -12,6 +12,7 @@ from typing import Any, TypeVar
 
 from acemq._aio import Opening, ThreadPool
 from acemq._aio.deadline import Deadline
+from acemq._inspection import implements
 from acemq.ack import Ack
 from acemq.clock import SYSTEM, Clock, check_duration
 from acemq.codec import Codecs, Payload, Reader
@@ -484,6 +485,6 @@ class Runtime:
 
 
 def _opens_at_once(transport: Transport) -> Callable[[], Awaitable[None]]:
-    if not isinstance(transport, OpensAtOnce):
+    if not implements(transport, OpensAtOnce):
         raise CapabilityError(transport.capabilities.transport, "opening without a connection", "wait=False")
     return transport.open_at_once

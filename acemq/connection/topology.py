@@ -9,6 +9,7 @@ from typing import Any, Protocol, TypeVar
 from msgspec.structs import replace
 
 from acemq._aio import shielded
+from acemq._inspection import implements
 from acemq.consuming.priority_lanes import PriorityLanes
 from acemq.errors import DriftError, TopologyError
 from acemq.publishing.lane_cache import LaneCache
@@ -77,7 +78,7 @@ class BrokerTopology:
         # Transports know queues, exchanges and bindings, but no priority lanes.
         topology = topology.in_lanes()
         check_names(topology)
-        advice = tuple(self._transport.advice(topology)) if isinstance(self._transport, Adviser) else ()
+        advice = tuple(self._transport.advice(topology)) if implements(self._transport, Adviser) else ()
         try:
             found = await self._ask(self._transport.apply(topology, mode))
         except DriftError as drift:

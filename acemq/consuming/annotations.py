@@ -5,11 +5,11 @@ from __future__ import annotations
 import functools
 import inspect
 import logging
-import types
 import typing
 from collections.abc import Mapping
 from typing import Any
 
+from acemq._inspection import is_union, signature_of, type_name
 from acemq.errors import HandlerTypeError
 from acemq.message import Message, callable_name
 
@@ -34,7 +34,7 @@ def check_handler(handler: Any, payload: Any, given: type = Message) -> None:
             f"handler {callable_name(handler)!r} has a `yield`, so calling it runs nothing; use `return`"
         )
     try:
-        signature = inspect.signature(handler)
+        signature = signature_of(handler)
     except ValueError:
         return  # builtins without a signature cannot be checked
     try:
@@ -45,7 +45,7 @@ def check_handler(handler: Any, payload: Any, given: type = Message) -> None:
         ) from None
     parameter = next(iter(signature.parameters.values()))
     annotated = resolve_annotations(handler).get(parameter.name)
-    if annotated is None or annotated is Any:
+    if annotated is None or annotated is Any or is_union(annotated):
         return
     origin = typing.get_origin(annotated) or annotated
     if not (isinstance(origin, type) and (issubclass(given, origin) or issubclass(origin, given))):
@@ -67,9 +67,9 @@ def is_assignable(gives: Any, takes: Any) -> bool:
     """Whether a value of class `gives` may be passed as `takes`. True where the classes do not tell."""
     if gives is Any or takes is Any:
         return True
-    if typing.get_origin(takes) in _UNIONS:
+    if is_union(takes):
         return any(is_assignable(gives, kind) for kind in typing.get_args(takes))
-    if typing.get_origin(gives) in _UNIONS:
+    if is_union(gives):
         return all(is_assignable(kind, takes) for kind in typing.get_args(gives))
     if not (isinstance(gives, type) and isinstance(takes, type)):
         return True
@@ -79,9 +79,6 @@ def is_assignable(gives: Any, takes: Any) -> bool:
         return issubclass(gives, takes) or (gives, takes) == (int, float)
     except TypeError:  # a protocol, which only a type checker can compare
         return True
-
-
-_UNIONS = (typing.Union, types.UnionType)
 
 
 def resolve_annotations(handler: Any) -> Mapping[str, Any]:
@@ -96,7 +93,3 @@ def resolve_annotations(handler: Any) -> Mapping[str, Any]:
         return typing.get_type_hints(target)
     except Exception:  # a type checker reports these; the payload class decides
         return {}
-
-
-def type_name(kind: Any) -> str:
-    return getattr(kind, "__name__", None) or str(kind)

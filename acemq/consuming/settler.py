@@ -17,6 +17,7 @@ from opentelemetry import trace
 from acemq import headers as h
 from acemq import transport as port
 from acemq._aio import shielded
+from acemq._inspection import implements
 from acemq.clock import Clock, InterruptibleSleep
 from acemq.consuming.extra_prefetch import ExtraPrefetch
 from acemq.consuming.leases import LeaseKeeper
@@ -359,7 +360,7 @@ class Settler:
                 result = await publish_smaller_copy(self.producer, copy, delivery, keep_all=own)
                 if decision.outcome.attempt == "+1" and is_too_large(result):
                     raise _HeadersTooLarge
-                if is_too_large(result) and not own and isinstance(self.transport, port.DeadLetters):
+                if is_too_large(result) and not own and implements(self.transport, port.DeadLetters):
                     settled = await self.transport.dead_letter(delivery)
                     if settled is not None:
                         envelope, target = envelope_of(delivery, self.clock), dead_letter_queue_of(delivery.queue)

@@ -11,6 +11,7 @@ from typing import Any
 
 import msgspec
 
+from acemq._inspection import signature_of
 from acemq.codec import Codecs, Reader
 from acemq.errors import (
     ConfigurationError,
@@ -103,7 +104,7 @@ class Arguments:
 def _parameters(task: str, function: Callable[..., Any]) -> list[inspect.Parameter]:
     """Return the parameters with their annotations resolved, without those that a `partial` supplies."""
     try:
-        parameters = None if inspect.isclass(function) else inspect.signature(function).parameters
+        parameters = None if inspect.isclass(function) else signature_of(function).parameters
     except (TypeError, ValueError):
         parameters = None
     if parameters is None:

@@ -11,6 +11,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
 from acemq._aio import Portal, shielded
+from acemq._inspection import implements
 from acemq.clock import Clock, check_duration, sleep
 from acemq.codec import Codecs
 from acemq.errors import (
@@ -213,7 +214,7 @@ class Enqueuer:
         return self.telemetry.enqueue_span(call.task, call.options.queue or call.defaults.queue)
 
     def _transactional(self, option: str) -> TransactionalJobWriter:
-        if self.store.capabilities.transactional and isinstance(self.store, TransactionalJobWriter):
+        if self.store.capabilities.transactional and implements(self.store, TransactionalJobWriter):
             return self.store
         raise CapabilityError(f"the {self.store.name} job store", "transactions of the caller", option, "Use enqueue()")
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import re
 from collections.abc import Callable, Iterable, Mapping
 from datetime import UTC, datetime, timedelta
@@ -11,6 +10,7 @@ from typing import TypeVar, cast
 
 import msgspec
 
+from acemq._inspection import signature_of
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError, JobRefusedError
 from acemq.retry import RetryPolicy
@@ -130,7 +130,7 @@ def check_kind(option: str, value: object, kind: type) -> None:
 def check_function(option: str, function: Callable[..., object], *parameters: str) -> None:
     """Refuse what cannot be called with these parameters. It would fail with each job."""
     try:
-        inspect.signature(function, follow_wrapped=False).bind(*parameters)
+        signature_of(function, follow_wrapped=False).bind(*parameters)
     except (TypeError, ValueError):
         raise ConfigurationError(f"{option}={function!r} must be a function of ({', '.join(parameters)})") from None
 

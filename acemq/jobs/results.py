@@ -6,11 +6,11 @@ import inspect
 import typing
 from collections.abc import Awaitable, Callable, Coroutine
 from functools import lru_cache, partial, reduce
-from types import SimpleNamespace, UnionType
 from typing import Any
 
 import msgspec
 
+from acemq._inspection import is_union, return_annotation, without_alias
 from acemq.ack import Ack
 from acemq.codec import Codecs, Reader
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
@@ -76,10 +76,8 @@ def _return_annotation(function: Callable[..., object]) -> Any:
     target = inspect.unwrap(function)
     if not inspect.isroutine(target):
         target = inspect.unwrap(target.__call__)
-    # Without the parameters, whose types may be imported for type checkers only.
-    alone = SimpleNamespace(__annotations__={"return": getattr(target, "__annotations__", {}).get("return", Any)})
     try:
-        return typing.get_type_hints(alone, getattr(target, "__globals__", {}), include_extras=True)["return"]
+        return return_annotation(target)
     except Exception as error:  # an annotation is any expression
         raise HandlerTypeError(
             f"its return annotation cannot be resolved: {error}; import what it names at run time"
@@ -88,10 +86,11 @@ def _return_annotation(function: Callable[..., object]) -> Any:
 
 def _value_type(annotation: Any) -> Any:
     """Return the type of the value after `await`. An `Ack` is an outcome, and never kept."""
+    annotation = without_alias(annotation)
     origin, parts = typing.get_origin(annotation), typing.get_args(annotation)
     if origin in (Awaitable, Coroutine) and parts:
         return _value_type(parts[-1])
-    if origin in (typing.Union, UnionType):
+    if is_union(annotation):
         return reduce(lambda one, other: one | other, [_value_type(each) for each in parts if each is not Ack])
     return Any if isinstance(annotation, typing.TypeVar) else annotation
 

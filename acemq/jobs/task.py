@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol
 
 import msgspec
 
+from acemq._inspection import signature_of
 from acemq.consuming.annotations import is_async
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError, JobRefusedError, TaskDefinitionError
 from acemq.jobs.arguments import Arguments
@@ -301,7 +302,7 @@ class Register(Protocol):
 
 def _key_parameters(task: str, key: Callable[..., str]) -> tuple[str, ...]:
     try:
-        signature = inspect.signature(key)
+        signature = signature_of(key)
         signature.bind(**signature.parameters)
     except (TypeError, ValueError):
         raise TaskDefinitionError(

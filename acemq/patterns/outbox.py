@@ -6,6 +6,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Unpack
 
 from acemq._aio import Opening
+from acemq._inspection import implements
 from acemq.clock import check_duration
 from acemq.codec import Codecs
 from acemq.connection import Connection, Runtime, runtime_of
@@ -32,7 +33,7 @@ class Outbox:
     """An outbox store, and the connection that publishes its records. Nothing is open until a relay is started."""
 
     def __init__(self, connection: Connection, store: OutboxStore) -> None:
-        if not isinstance(store, OutboxStore):  # pyright: ignore[reportUnnecessaryIsInstance]
+        if not implements(store, OutboxStore):
             raise ConfigurationError(
                 f"store={store!r} is not an outbox store; "
                 "it needs claim, published, failed, give_back and pending_count"
@@ -65,7 +66,7 @@ class Outbox:
         return await OutboxPublisher(runtime_of(self.connection), self.store).sweep(_check_batch_size("most", most))
 
     def _writer(self) -> OutboxWriter:
-        if isinstance(self.store, OutboxWriter):
+        if implements(self.store, OutboxWriter):
             return self.store
         raise ConfigurationError(f"{type(self.store).__name__} has no add(), so it can be relayed, but not written to")
 

@@ -15,10 +15,11 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._aio import Closable, Opening, described, run_to_end
+from acemq._inspection import signature_of, type_name, without_alias
 from acemq._options import check_option_names
 from acemq.ack import Ack
 from acemq.connection import Connection, runtime_of
-from acemq.consuming.annotations import is_assignable, is_async, resolve_annotations, type_name
+from acemq.consuming.annotations import is_assignable, is_async, resolve_annotations
 from acemq.consuming.consumer import Consumer
 from acemq.consuming.options import ConsumeOptions
 from acemq.consuming.shutdown import DrainResult
@@ -135,7 +136,7 @@ class Pipeline(Generic[In, Out]):
         self._check_new(name)
         check_option_names("step", options, StepOptions.__annotations__)
         annotations = resolve_annotations(call)
-        takes, gives = _first_annotation(call, annotations, name), annotations.get("return", Any)
+        takes, gives = _first_annotation(call, annotations, name), without_alias(annotations.get("return", Any))
         if not is_async(call) and gives is not Any and not _is_awaitable(gives):
             raise ConfigurationError(f"step {name!r}: {callable_name(call)!r} must be `async def`")
         before = self._output_before(name)
@@ -444,7 +445,7 @@ def _first_annotation(call: Any, annotations: Mapping[str, Any], step: str) -> A
     if not callable(call):
         raise ConfigurationError(f"step {step!r}: {call!r} is not a function")
     try:
-        signature = inspect.signature(call)
+        signature = signature_of(call)
         signature.bind(None)
     except (TypeError, ValueError) as error:
         raise ConfigurationError(

@@ -18,6 +18,7 @@ from opentelemetry.trace import Span
 from acemq import headers as h
 from acemq._aio import Closable
 from acemq._aio.deadline import Deadline
+from acemq._inspection import implements
 from acemq.clock import sleep
 from acemq.connection import Connection, Runtime, runtime_of
 from acemq.connection.health import HealthPart
@@ -139,8 +140,8 @@ class OutboxPublisher:
 
     async def _mark(self, batch: OutboxBatch, results: Sequence[PublishResult], lease_until: float) -> RelaySweep:
         store, token, errors = self._store, batch.token, list[BaseException]()
-        keeper = store if isinstance(store, OutboxKeeper) else None
-        retiring = store if isinstance(store, OutboxRetiring) else None
+        keeper = store if implements(store, OutboxKeeper) else None
+        retiring = store if implements(store, OutboxRetiring) else None
         out = [record.id for record, result in zip(batch.records, results, strict=False) if _is_published(result)]
         failures = [
             (record, result)
@@ -262,16 +263,16 @@ class OutboxRelay(Closable):
     async def start(self) -> Self:
         store = self._store
         self._runtime.check_usable()
-        if isinstance(store, OutboxKeeper):
+        if implements(store, OutboxKeeper):
             await store.check()
         self._runtime.attach(self, self.close)  # after the last wait, so that a close finds all tasks
         names = (self.name if n == 1 else f"{self.name} ({n})" for n in itertools.count(1))
         self.name = next(name for name in names if not self._runtime.checks.has(name))
         self._runtime.checks.add(self.name, self._health)
         self._start_task(self._run())
-        if isinstance(store, OutboxListening):
+        if implements(store, OutboxListening):
             self._start_task(self._listen(store))
-        if isinstance(store, OutboxKeeper):
+        if implements(store, OutboxKeeper):
             self._start_task(self._maintain(store))
         return self
 
@@ -408,7 +409,7 @@ class OutboxRelay(Closable):
             return HealthPart("", "down", "the relay does not run any more; start it again")
         if self.state is RelayState.FAILING:
             return HealthPart("", "down", f"the outbox store fails: {self.last_error}")
-        if isinstance(self._store, OutboxKeeper):
+        if implements(self._store, OutboxKeeper):
             status = await self._store.status()
             if status.retired:
                 return HealthPart("", "degraded", f"{status.retired} records are retired; see retired()")

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from opentelemetry.trace import Span
 
 from acemq._aio import run_to_end, shield_from_anyio
+from acemq._inspection import without_alias
 from acemq.clock import SYSTEM, Clock, check_duration, sleep
 from acemq.connection import Connection, Runtime, runtime_of
 from acemq.consuming.annotations import is_async, resolve_annotations
@@ -137,7 +138,7 @@ def _check_name(what: str, name: str) -> str:
 def _check_async(what: str, name: str, call: Any) -> None:
     if not callable(call):
         raise ConfigurationError(f"{what} {name!r}: {call!r} is not a function")
-    gives = resolve_annotations(call).get("return", Any)
+    gives = without_alias(resolve_annotations(call).get("return", Any))
     # A function without annotations may return an awaitable. That shows when it runs.
     if not is_async(call) and gives is not Any and not hasattr(gives, "__await__"):
         raise ConfigurationError(f"{what} {name!r}: {callable_name(call)!r} must be `async def`")

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, Unpack, runtime_checkable
 
+from acemq._inspection import implements, signature_of
 from acemq.ack import DUPLICATE, Ack, Verdict
 from acemq.clock import check_duration
 from acemq.consuming.annotations import is_async, resolve_annotations
@@ -97,7 +97,7 @@ class Once(Generic[T]):
             raise HandlerTypeError(
                 f"{callable_name(handler)!r} must be `async def`, and take a message and a UnitOfWork"
             )
-        takes = inspect.signature(handler)
+        takes = signature_of(handler)
         try:
             takes.bind(None, None)
         except TypeError as error:
@@ -121,7 +121,7 @@ class Once(Generic[T]):
             key = check_claim_key(self._key(message))
         except Exception as error:  # a later attempt would fail in the same way
             raise FatalError(f"no idempotency key: {text_of(error)}") from error
-        if isinstance(self._inbox, PurgingInbox):
+        if implements(self._inbox, PurgingInbox):
             await self._inbox.purge_periodically()
         for _ in range(_MAX_RUNS):
             try:

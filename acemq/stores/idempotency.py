@@ -9,6 +9,7 @@ from typing import Any, Literal, Protocol, runtime_checkable
 
 import msgspec
 
+from acemq._inspection import implements
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError
 from acemq.message import Message
@@ -129,7 +130,7 @@ class Idempotency(msgspec.Struct, frozen=True, kw_only=True):
     """
 
     def __post_init__(self) -> None:
-        if not isinstance(self.store, IdempotencyStore):  # pyright: ignore[reportUnnecessaryIsInstance]
+        if not implements(self.store, IdempotencyStore):
             raise ConfigurationError(
                 f"idempotency={self.store!r} is not a store: it needs claim, renew, confirm and release"
             )

@@ -57,6 +57,7 @@ async def test_waiting_in_vain_leaves_nothing_behind(name: str) -> None:
             for _ in range(20):
                 with pytest.raises(TimeoutError):
                     await asyncio.wait_for(anext(receiving), 0.001)
+            await asyncio.sleep(0)  # the step that a cancelled future has woken refers to it
             assert abandoned() <= before
             await mq.send("orders", 1)
             assert (await anext(receiving)).payload == 1

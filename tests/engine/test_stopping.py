@@ -301,6 +301,7 @@ async def test_a_later_and_shorter_limit_shortens_a_stop_and_no_limit_does_not(u
     with pytest.raises(TimeoutError):
         await asyncio.wait_for(consumer.close(), 0.3)
     closing = asyncio.ensure_future(busy.close(timedelta(minutes=5)))
+    await asyncio.sleep(0)  # the task makes its call first
     with pytest.raises(TimeoutError):
         await asyncio.wait_for(busy.close(), 0.3)
     assert consumer.in_flight == 1

@@ -13,7 +13,7 @@ from enum import Enum
 from functools import cached_property
 from gzip import compress
 from pathlib import PurePosixPath
-from typing import Annotated, Any, ClassVar, Literal, TypedDict
+from typing import Any, ClassVar, Literal, TypedDict
 from uuid import UUID
 
 import attrs
@@ -576,8 +576,8 @@ def test_classes_that_look_alike_need_names_when_the_consumer_is_made(payload: P
 
 
 def test_classes_that_python_cannot_join_are_refused_with_the_reason() -> None:
-    with pytest.raises(HandlerTypeError, match=r"one_of\(\) cannot join .* 'list'; annotate none"):
-        one_of(Annotated[int, ["unit"]], str)
+    with pytest.raises(HandlerTypeError, match=r"one_of\(\) cannot join .*ClassVar.*; annotate none"):
+        one_of(ClassVar[int], str)
 
 
 def test_names_of_a_class_that_is_not_one_of_them_are_refused() -> None:

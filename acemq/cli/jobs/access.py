@@ -119,7 +119,7 @@ def store_command(
     """Register a function whose first parameter is a `StoreAccess`. The command gets the options of both."""
 
     def register(function: Callable[..., None]) -> Callable[..., None]:
-        _, *own = inspect.signature(function, eval_str=True).parameters.values()
+        _, *own = inspect.signature(function, eval_str=True).parameters.values()  # noqa: TID251
 
         def command(**given: Any) -> None:
             store = StoreAccess(**{each.name: given.pop(each.name) for each in _SHARED})
@@ -133,7 +133,7 @@ def store_command(
     return register
 
 
-_SHARED = tuple(inspect.signature(StoreAccess, eval_str=True).parameters.values())
+_SHARED = tuple(inspect.signature(StoreAccess, eval_str=True).parameters.values())  # noqa: TID251
 
 
 def _store(url: str, prefix: str, schema: str | None, may_be_new: bool) -> JobStore:

@@ -12,6 +12,7 @@ from typing import Any, Literal
 from opentelemetry.trace import Span
 
 from acemq._aio import is_cancelled, shielded
+from acemq._inspection import implements
 from acemq.ack import ACCEPT
 from acemq.clock import sleep
 from acemq.consuming.interceptors import call_listeners
@@ -296,7 +297,7 @@ class PartitionProcessor(Processor):
             await asyncio.sleep(0)  # without a pause, other tasks might never run
         elif self._subscriber.state is not ConsumerState.DRAINING and delivery not in self._settlements.taken_back:
             turn = self._turn = asyncio.get_running_loop().create_future()
-            can_give_back = blocked.halt is not None and isinstance(self._subscriber.subscription, GivesBack)
+            can_give_back = blocked.halt is not None and implements(self._subscriber.subscription, GivesBack)
             limit = (
                 self._clock.call_later(self.partition.hold.total_seconds(), self._expire_hold)
                 if can_give_back
@@ -328,7 +329,7 @@ class PartitionProcessor(Processor):
     async def _give_back(self, blocked: BlockedHead) -> None:
         """Return a message after its longest wait. This process keeps the partition, and fetches when it is due."""
         subscription = self._subscriber.subscription
-        assert isinstance(subscription, GivesBack)
+        assert implements(subscription, GivesBack)
         self._subscriber.buffer.ready.clear()
         self._is_given_back = True
         await subscription.give_back()
@@ -342,7 +343,7 @@ class PartitionProcessor(Processor):
         if self._is_redelivered_anyway(delivery):
             return
         subscription, ready = self._subscriber.subscription, self._subscriber.buffer.ready
-        if isinstance(subscription, GivesBack):
+        if implements(subscription, GivesBack):
             ready.clear()
             await subscription.give_back()
             self._resume_fetching()

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar, Unpack, cast
 from msgspec.structs import replace
 
 from acemq._aio import Opening
+from acemq._inspection import implements
 from acemq._options import check_option_names
 from acemq.clock import check_duration
 from acemq.connection import Connection, runtime_of
@@ -173,7 +174,7 @@ class OrderedQueue(Generic[T]):
         option = f"ordered({self.name!r})"
         if not can.exclusive:
             raise CapabilityError(can.transport, "exclusive consumers", option)
-        if self._described.share is not None and not isinstance(transport, Claims):
+        if self._described.share is not None and not implements(transport, Claims):
             raise CapabilityError(can.transport, "a check for consumers of a queue", "sharing()")
         if can.hold_limit is not None and self._described.delay > can.hold_limit * 0.9:
             longest = f"holding a delivery for longer than {can.hold_limit}"

@@ -10,6 +10,7 @@ from datetime import timedelta
 
 import pytest
 
+from acemq._inspection import implements
 from acemq.errors import CapabilityError, ClosedError, ConfigurationError
 from acemq.testing.conformance.hooks import ZERO, Hooks
 from acemq.testing.conformance.scenario import scenario
@@ -198,7 +199,7 @@ class OpeningScenarios(Hooks):
     @scenario("C-128", "opened without a server")
     async def test_c128_opened_while_nobody_listens(self, workbench: Workbench) -> None:
         t, queue = workbench.make(), await workbench.queue()
-        if not isinstance(t, OpensAtOnce):
+        if not implements(t, OpensAtOnce):
             with pytest.raises(CapabilityError, match="wait=False"):
                 async with workbench.connection(wait=False):
                     pass
@@ -222,7 +223,7 @@ class OpeningScenarios(Hooks):
     @scenario("C-129", "opened at once with a wrong password")
     async def test_c129_opened_at_once_with_a_wrong_password(self, workbench: Workbench) -> None:
         t, _ = workbench.suite.no_access()
-        if isinstance(t, OpensAtOnce):
+        if implements(t, OpensAtOnce):
             workbench.transports.append(t)
             await t.open_at_once()
             await workbench.eventually(lambda: t.state.terminal, "the state is terminal")

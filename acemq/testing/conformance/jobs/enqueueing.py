@@ -6,6 +6,7 @@ from datetime import timedelta
 
 import pytest
 
+from acemq._inspection import implements
 from acemq.errors import JobRefusedError, StoreFullError, WrongDatabaseError
 from acemq.stores.job_values import Dedupe, Inserted, JobFilter, JobState, JobView, Place, Until
 from acemq.stores.jobs import JobStore, TransactionalJobWriter
@@ -196,7 +197,7 @@ class EnqueueScenarios(JobStoreHooks):
     @job_scenario("J-012", "enqueueing in the caller's transaction", "transactional")
     async def test_j012_transaction(self, bench: Bench) -> None:
         store = bench.store
-        assert isinstance(store, TransactionalJobWriter)
+        assert implements(store, TransactionalJobWriter)
         undone, done, inner, outer, sync = (bench.job(dedupe=KEY if place < 2 else None) for place in range(5))
         engine = self.engine()
         async with engine.connect() as connection:
@@ -227,7 +228,7 @@ class EnqueueScenarios(JobStoreHooks):
     @job_scenario("J-013", "no job in another database", "transactional")
     async def test_j013_wrong_database(self, bench: Bench) -> None:
         store, engine = bench.store, self.other_engine()
-        assert isinstance(store, TransactionalJobWriter)
+        assert implements(store, TransactionalJobWriter)
         try:
             async with engine.begin() as connection:
                 with pytest.raises(WrongDatabaseError):

@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TypeVar
 
+from acemq._inspection import implements
 from acemq.errors import StoreUnavailableError
 from acemq.stores.job_values import Dedupe, FencedId, JobState, Succeed, Until
 from acemq.stores.jobs import TransactionalJobWriter
@@ -73,7 +74,7 @@ class FailureScenarios(JobStoreHooks):
     @job_scenario("J-125", "an open transaction of a caller delays no other job", "transactional")
     async def test_j125_open_transaction(self, bench: Bench) -> None:
         store = bench.store
-        assert isinstance(store, TransactionalJobWriter)
+        assert implements(store, TransactionalJobWriter)
         if self.one_writer:
             raise Impossible("the store has one writer at a time")
         await bench.add()

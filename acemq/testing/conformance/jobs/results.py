@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import AsyncExitStack
 from datetime import timedelta
 
+from acemq._inspection import implements
 from acemq.stores.job_values import (
     MAX_RESULT_BYTES,
     STEP_NAME_LIMIT,
@@ -69,7 +70,7 @@ class ResultScenarios(JobStoreHooks):
     async def test_j162_finish_in(self, bench: Bench) -> None:
         (job,) = await bench.add()
         run, store = await bench.run_one(), bench.store
-        assert isinstance(store, TransactionalJobWriter)
+        assert implements(store, TransactionalJobWriter)
         async with AsyncExitStack() as stack:
             engine = self.engine()
             stack.push_async_callback(engine.dispose)

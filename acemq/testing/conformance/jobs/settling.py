@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Any
 
+from acemq._inspection import implements
 from acemq.errors import WrongDatabaseError
 from acemq.stores.job_values import (
     Bury,
@@ -293,7 +294,7 @@ class OutcomeScenarios(JobStoreHooks):
     @job_scenario("J-053", "finishing in the caller's transaction", "transactional")
     async def test_j053_finish_in(self, bench: Bench) -> None:
         store = bench.store
-        assert isinstance(store, TransactionalJobWriter)
+        assert implements(store, TransactionalJobWriter)
         engine = self.engine()
         await bench.add(3)
         job, other, lost = await bench.run(3, limits={"retry_after_crash": True})
@@ -325,7 +326,7 @@ class OutcomeScenarios(JobStoreHooks):
     @job_scenario("J-121", "no finish in another database", "transactional")
     async def test_j121_wrong_database(self, bench: Bench) -> None:
         store = bench.store
-        assert isinstance(store, TransactionalJobWriter)
+        assert implements(store, TransactionalJobWriter)
         await bench.add()
         job, engine = await bench.run_one(), self.other_engine()
         try:

@@ -1,0 +1,102 @@
+"""Reads signatures, annotations and methods of the user's code, with the same result on every version of Python."""
+
+from __future__ import annotations
+
+import inspect
+import sys
+import typing
+from collections.abc import Callable, Mapping
+from functools import cache
+from types import SimpleNamespace, UnionType
+from typing import TYPE_CHECKING, Any, TypeVar
+
+if TYPE_CHECKING:
+    from typing_extensions import TypeIs
+
+if sys.version_info >= (3, 14):
+    from annotationlib import Format, get_annotations
+
+T = TypeVar("T")
+
+# Annotations. Since Python 3.14 they are evaluated when they are read, and an unknown name raises `NameError` there.
+
+
+def signature_of(call: Callable[..., Any], *, follow_wrapped: bool = True) -> inspect.Signature:
+    """Return the signature, also if an annotation names a class that is imported for type checkers only.
+
+    Its annotations are not resolved. Raises `TypeError` and `ValueError` as `inspect.signature` does.
+    """
+    options: dict[str, Any] = {"follow_wrapped": follow_wrapped}
+    if sys.version_info >= (3, 14):
+        options["annotation_format"] = Format.FORWARDREF
+    return inspect.signature(call, **options)  # noqa: TID251
+
+
+def annotation_texts(kind: Any) -> Mapping[str, str]:
+    """Return the annotations of a class as text, without those that Python evaluated when it made the class."""
+    if sys.version_info >= (3, 14):
+        return get_annotations(kind, format=Format.STRING) if isinstance(kind, type) else {}
+    written = {name: getattr(each, "__forward_arg__", each) for name, each in _written(kind).items()}
+    return {name: text for name, text in written.items() if isinstance(text, str)}
+
+
+def return_annotation(function: Any) -> Any:
+    """Resolve the return annotation alone: those of the parameters may name classes that are not imported.
+
+    `Any` if there is none. Raises what its expression raises.
+    """
+    alone = SimpleNamespace(__annotations__={"return": _written(function).get("return", Any)})
+    type_parameters = {each.__name__: each for each in getattr(function, "__type_params__", ())}
+    module = getattr(function, "__globals__", {})
+    return typing.get_type_hints(alone, module, type_parameters, include_extras=True)["return"]
+
+
+def _written(annotated: Any) -> Mapping[str, Any]:
+    if sys.version_info >= (3, 14):
+        return get_annotations(annotated, format=Format.FORWARDREF)
+    return getattr(annotated, "__annotations__", {})
+
+
+def without_alias(annotation: Any) -> Any:
+    """Return what the name of a `type` statement stands for. Other annotations stay as they are."""
+    if sys.version_info >= (3, 12):
+        while isinstance(annotation, typing.TypeAliasType):
+            annotation = annotation.__value__
+    return annotation
+
+
+def is_union(annotation: Any) -> bool:
+    return typing.get_origin(annotation) in (typing.Union, UnionType)
+
+
+def type_name(kind: Any) -> str:
+    """Return the name of a class or an annotation, for an error."""
+    if is_union(kind):  # whose `__name__` is "Union"
+        return " | ".join(map(type_name, typing.get_args(kind)))
+    return "None" if kind is type(None) else str(getattr(kind, "__name__", None) or kind)
+
+
+# Protocols
+
+
+def implements(value: object, protocol: Callable[..., T]) -> TypeIs[T]:
+    """Whether the object has all members of a `Protocol`, also through `__getattr__`, as a forwarding wrapper has them.
+
+    Since Python 3.12, `isinstance` does not call `__getattr__`. A method that is set to `None` is missing.
+    """
+    for name, is_method in _members(protocol):
+        member = getattr(value, name, _MISSING)
+        if member is _MISSING or (is_method and member is None):
+            return False
+    return True
+
+
+_MISSING = object()
+
+
+@cache
+def _members(protocol: Any) -> tuple[tuple[str, bool], ...]:
+    """The public names of a protocol, each with whether it is a method."""
+    bases: tuple[type, ...] = protocol.__mro__
+    names = {name for base in bases for name in (*base.__dict__, *_written(base)) if not name.startswith("_")}
+    return tuple((name, callable(getattr(protocol, name, None))) for name in sorted(names))

@@ -1,0 +1,163 @@
+"""Annotations of the user's code, in each way in which a version of Python keeps them."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from datetime import timedelta
+from textwrap import dedent
+from types import ModuleType
+
+import pytest
+from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+
+import acemq
+from acemq import AceMQ, HandlerTypeError, Message, TaskDefinitionError
+from acemq.stores.sql import DbIdempotencyStore
+from tests.waiting import until
+
+Load = Callable[[str], ModuleType]
+
+IMPORTS = """
+import dataclasses, typing
+import attrs, msgspec
+if typing.TYPE_CHECKING:
+    from decimal import Decimal
+    from acemq import AceMQ, Message, UnitOfWork
+"""
+deferred = pytest.mark.skipif(sys.version_info < (3, 14), reason="Python defers annotations since 3.14")
+type_syntax = pytest.mark.skipif(sys.version_info < (3, 12), reason="Python has this syntax since 3.12")
+
+
+@pytest.fixture(
+    params=[
+        pytest.param("from __future__ import annotations", id="text"),
+        pytest.param("", id="deferred", marks=deferred),
+    ]
+)
+def load(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Load:
+    """Makes a module from source code. It imports `Decimal` and the names of acemq for type checkers only."""
+
+    def load(source: str) -> ModuleType:
+        module = ModuleType("shop")
+        monkeypatch.setitem(sys.modules, "shop", module)
+        exec(compile(request.param + IMPORTS + dedent(source), "shop.py", "exec", dont_inherit=True), vars(module))
+        return module
+
+    return load
+
+
+@pytest.fixture
+def jobs() -> acemq.Jobs:
+    return acemq.Jobs(acemq.MemoryJobStore())
+
+
+@pytest.mark.parametrize("handler", ["handle", "in_thread", "Handler()", "functools.partial(two, 0)", "decorated"])
+async def test_a_handler_may_name_classes_that_are_not_imported(
+    load: Load, mq: AceMQ, queue: str, handler: str
+) -> None:
+    shop = load(f"""
+        import functools
+        seen = []
+        async def handle(message: Message[int]) -> None: seen.append(message.payload)
+        def in_thread(message: Message[int]) -> None: seen.append(message.payload)
+        async def two(rate: Decimal, message: Message[int]) -> None: seen.append(message.payload)
+        class Handler:
+            async def __call__(self, message: Message[int]) -> None: seen.append(message.payload)
+        @functools.wraps(handle)
+        async def decorated(*given): await handle(*given)
+        handler = {handler}
+    """)
+    async with mq.consume(queue, int, shop.handler):
+        await mq.send(queue, 7)
+        await until(lambda: shop.seen == [7])
+
+
+async def test_so_may_steps_hooks_and_units_of_work(load: Load, mq: AceMQ) -> None:
+    shop = load("""
+        async def price(amount: Decimal) -> Decimal: ...
+        async def start(mq: AceMQ) -> None: ...
+        async def book(message: Message[int], work: UnitOfWork) -> None: ...
+    """)
+    engine = create_async_engine("sqlite+aiosqlite:///never-opened.db")
+
+    assert [step.name for step in mq.pipeline("orders", int).step("price", shop.price).steps] == ["price"]
+    assert acemq.App("memory://").on_start(shop.start) is shop.start
+    assert mq.once(shop.book, session=async_sessionmaker(engine), inbox=DbIdempotencyStore(engine)).__name__ == "book"
+
+
+async def test_so_may_the_key_of_a_task_and_the_parameters_of_a_recorded_step(load: Load, jobs: acemq.Jobs) -> None:
+    shop = load("""
+        from acemq import JobContext
+        def key(order: Decimal) -> str: return str(order)
+        async def double(amount: Decimal) -> tuple[int, int]: return amount, amount
+        async def bill(job: JobContext, order: int) -> str: return repr(await job.step("double", double, order))
+    """)
+    bill = jobs.task(
+        name="bill",
+        idempotency=acemq.JobIdempotency(key=shop.key, retention=timedelta(hours=1)),
+        keep_result=timedelta(hours=1),
+    )(shop.bill)
+    async with jobs, jobs.work("default"):
+        assert await (await bill.enqueue(7)).result() == "(7, 7)"
+
+
+def test_a_task_whose_parameter_is_not_imported_is_refused_with_the_remedy(load: Load, jobs: acemq.Jobs) -> None:
+    shop = load("async def bill(amount: Decimal) -> None: ...")
+    with pytest.raises(TaskDefinitionError, match=r"'Decimal' is not defined; import .* outside of `if TYPE_CHECKING`"):
+        jobs.task(name="bill")(shop.bill)
+
+
+@pytest.mark.parametrize(
+    "head",
+    [
+        "@dataclasses.dataclass\nclass Order:",
+        "@attrs.define\nclass Order:",
+        "class Order(msgspec.Struct):",
+        "class Order(typing.TypedDict):",
+        "class Order(typing.NamedTuple):",
+    ],
+)
+async def test_a_payload_class_whose_field_is_not_imported_is_refused_with_the_field(
+    load: Load, mq: AceMQ, queue: str, head: str
+) -> None:
+    shop = load(f"{head}\n    id: int\n    prices: list[Decimal]")
+    with pytest.raises(HandlerTypeError, match=r"field 'prices' of Order is of type 'list\[Decimal\]'.* TYPE_CHECKING"):
+        await mq.pull(queue, shop.Order)
+
+
+@pytest.mark.parametrize("takes", [Message[int] | Message[str], Message | None], ids=["two", "optional"])
+async def test_a_handler_may_take_a_union(mq: AceMQ, queue: str, takes: object) -> None:
+    seen = []
+
+    async def handle(message):
+        seen.append(message.payload)
+
+    handle.__annotations__ = {"message": takes}
+    async with mq.consume(queue, int, handle):
+        await mq.send(queue, 7)
+        await until(lambda: seen == [7])
+
+
+async def test_an_error_names_the_classes_of_a_union(mq: AceMQ, queue: str) -> None:
+    async def handle(message: Message[bytes | None]) -> None: ...
+
+    with pytest.raises(HandlerTypeError, match=r"takes Message\[bytes \| None\], but the payload class is int \| str"):
+        await mq.consume(queue, acemq.one_of(int, str), handle)
+
+
+@type_syntax
+async def test_a_return_annotation_may_be_an_alias_or_a_type_parameter(load: Load, jobs: acemq.Jobs, mq: AceMQ) -> None:
+    shop = load("""
+        from collections.abc import Awaitable
+        from acemq import Ack, JobContext
+        type Outcome = tuple[int, int] | Ack
+        type Later = Awaitable[int]
+        async def same[T](value: T) -> T: return value
+        async def bill(job: JobContext, order: int) -> Outcome: return order, await job.step("same", same, order)
+        def price(order: int) -> Later: return same(order)
+    """)
+    assert len(mq.pipeline("orders", int).step("price", shop.price).steps) == 1
+    bill = jobs.task(name="bill", keep_result=timedelta(hours=1))(shop.bill)
+    async with jobs, jobs.work("default"):
+        assert await (await bill.enqueue(7)).result() == (7, 7)
