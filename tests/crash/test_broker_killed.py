@@ -279,19 +279,23 @@ async def test_a_copy_whose_rung_expires_while_the_broker_is_away_comes_home(
         handled[message.payload] += 1
         return Ack.retry("not yet") if message.attempt == 1 else None
 
-    policy = RetryPolicy.fixed(3, timedelta(seconds=2)).wait_in_broker_from(timedelta(seconds=2))
+    delay = timedelta(seconds=10)
+    policy = RetryPolicy.fixed(3, delay).wait_in_broker_from(delay)
     async with acemq.connect(server.url, reconnect=Backoff(ceiling=timedelta(seconds=1))) as mq:
         await mq.declare(Topology().queue(name, type=kind))
-        ripe_at = time.monotonic() + RIPE
         async with mq.consume(name, int, handle, retry=policy) as consumer:
+            ripe_at = time.monotonic() + RIPE
             await until(lambda: time.monotonic() > ripe_at)
             await mq.send_many(name, range(10))
             await until(lambda: consumer.counters.retried == 10)
-            await asyncio.to_thread(server.stop)
-            expired_at = time.monotonic() + 2
-            await until(lambda: time.monotonic() > expired_at)
-            await asyncio.to_thread(server.start)
-            await until(lambda: consumer.counters.acked == 10, within=20)
+        expired_at = time.monotonic() + delay.total_seconds()
+        # Without a consumer: a broker that is slow to stop would deliver the copies, and lose their acknowledgements.
+        await asyncio.to_thread(server.stop)
+        await until(lambda: mq.state.phase != "connected" and time.monotonic() > expired_at)
+        await asyncio.to_thread(server.start)
+        await until(lambda: mq.state.phase == "connected")
+        async with mq.consume(name, int, handle, retry=policy) as consumer:
+            await until(lambda: consumer.counters.acked == 10)
     assert handled == dict.fromkeys(range(10), 2)
 
 

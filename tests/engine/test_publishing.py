@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from collections import Counter
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
@@ -274,8 +275,9 @@ async def test_took_counts_from_the_write_and_not_the_wait_for_a_permit(url: str
         waiting = asyncio.ensure_future(small.send(queue, 1))
         await asyncio.sleep(0.5)
         assert not waiting.done()
+        permitted_at = time.perf_counter()
         runtime_of(small).producer.permits.give(1)
-        assert (await waiting).took < timedelta(seconds=0.4)
+        assert (await waiting).took <= timedelta(seconds=time.perf_counter() - permitted_at)
 
 
 async def test_cancelled_publishes_give_back_their_permits(mq: AceMQ, queue: str) -> None:

@@ -103,22 +103,25 @@ async def test_requests_that_run_out_of_time_before_there_is_a_reply_queue_leave
 
 
 async def test_late_answers_time_out_and_are_never_anybody_elses(mq: AceMQ, queue: str) -> None:
+    have_timed_out = asyncio.Event()
+
     async def slow(message: Message[int]) -> int:
-        await asyncio.sleep(message.payload * 0.3)  # the work itself
+        if message.payload > 3:
+            await have_timed_out.wait()
         return message.payload
 
     async def ask(n: int) -> Any:
         began = time.monotonic()
         try:
-            return await mq.request("", queue, n, int, timeout=SECOND)
+            return await mq.request("", queue, n, int, timeout=SECOND if n > 3 else 30 * SECOND)
         except RequestTimeoutError:
-            return round(time.monotonic() - began, 1)
+            assert 0.9 < time.monotonic() - began < 2
+            return "timed out"
 
     async with mq.respond(queue, int, slow, concurrency=20):
-        answers = await asyncio.gather(*(ask(n) for n in range(1, 11)))
-        assert answers[:3] == [1, 2, 3]
-        assert all(abs(late - 1.0) <= 0.3 for late in answers[3:]), answers
-        await until(lambda: mq.requests.unmatched == 7, within=5)
+        assert await asyncio.gather(*(ask(n) for n in range(1, 11))) == [1, 2, 3, *["timed out"] * 7]
+        have_timed_out.set()
+        await until(lambda: mq.requests.unmatched == 7)
         assert [await mq.request("", queue, 0, int) for _ in range(20)] == [0] * 20
     counted = mq.requests
     assert (counted.waiting, counted.answered, counted.timed_out, counted.unmatched) == (0, 23, 7, 7)

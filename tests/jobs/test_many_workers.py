@@ -31,9 +31,13 @@ async def test_a_cancel_reaches_handlers_in_another_process_without_a_heartbeat(
 @on(slow=DATABASES)
 async def test_the_result_of_a_cancel_at_any_moment_agrees_with_the_end_of_the_job(cluster):
     """JC-28"""
-    results = {}
+    # The first cancel surely comes before the fetch, and the second after the end. The others race with the worker.
+    early, late = [await cluster.tasks.once.enqueue(0.02) for _ in range(2)]
+    results = {early: await early.cancel(by="amy")}
     async with cluster.jobs.work("default", **times(heartbeat=0.03)):
-        for n in range(300):
+        await end_of(late)
+        results[late] = await late.cancel(by="amy")
+        for n in range(298):
             handle = await cluster.tasks.once.enqueue(0.02)
             await asyncio.sleep(n % 50 / 500)
             results[handle] = await handle.cancel(by="amy")
