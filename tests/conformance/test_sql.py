@@ -9,6 +9,7 @@ from collections.abc import AsyncGenerator, Callable, Iterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from datetime import timedelta
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
 from sqlalchemy.ext.asyncio import AsyncConnection, create_async_engine
@@ -18,6 +19,7 @@ from acemq.testing.conformance import Impossible, TcpFaults, Timing, TransportCo
 from acemq.transport import Transport
 from acemq.transports.sql import transport
 from tests.services import Database, MariaDB, PostgreSQL
+from tests.services.databases import with_login
 from tests.sql.killed_transport import simulate_kill
 
 pytestmark = pytest.mark.timeout(150)
@@ -201,18 +203,18 @@ class TestPostgreSQL(OnServer):
 
 @pytest.mark.slow  # tests/sql runs on it every time
 class TestMariaDB(OnServer):
-    label = "mariadb"
-    driver = "mariadb+asyncmy"
+    label = MariaDB.scheme
+    driver = f"{MariaDB.scheme}+asyncmy"
     hex = "X'{}'"
     # Nobody tells a consumer on MariaDB: it looks, every second at the latest.
     timing = Timing(step=STEP, late=timedelta(seconds=1.5), silence=timedelta(seconds=12))
 
     def server(self) -> str:
-        return f"MariaDB {self.database.execute('SELECT VERSION()').partition('-')[0]}"
+        return f"{MariaDB.title} {self.database.execute('SELECT VERSION()').strip().partition('-')[0]}"
 
     def no_access(self) -> tuple[Transport, str]:
         secret = "not-the-password"
-        return self.tcp.behind(lambda url: transport(url.replace("root@", f"root:{secret}@"))), secret
+        return self.tcp.behind(lambda url: transport(with_login(url, f"{urlsplit(url).username}:{secret}"))), secret
 
     @pytest.fixture
     def server_of_module(self, mariadb_of_module: MariaDB) -> Database:

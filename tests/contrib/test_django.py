@@ -231,7 +231,7 @@ def test_the_outbox_works_on_other_databases(database: str, request: pytest.Fixt
         url = f"sqlite+aiosqlite:///{tmp_path}/shop.db"
         settings = {"ENGINE": "django.db.backends.sqlite3", "NAME": f"{tmp_path}/shop.db"}
     else:
-        url = request.getfixturevalue("mariadb_url").replace("mariadb:", "mariadb+asyncmy:")
+        url = request.getfixturevalue("mariadb_url").replace("://", "+asyncmy://")
         at = urlsplit(url)
         settings = {
             "ENGINE": "django.db.backends.mysql",

@@ -11,6 +11,7 @@ import acemq
 from acemq import DbJobStore
 from acemq.testing.conformance import Impossible, JobStoreConformance, TcpFaults
 from tests.jobs.databases import async_engine, changed, execute, sync_engine
+from tests.services import MariaDB
 
 
 class OnDatabase(JobStoreConformance):
@@ -123,7 +124,7 @@ class TestPostgresql(OnServer):
 
 
 class TestMariadb(OnServer):
-    label = "jobs on MariaDB"
+    label = f"jobs on {MariaDB.title}"
 
     @pytest.fixture(autouse=True)
     def database(self, mariadb, on_mariadb):
@@ -140,7 +141,7 @@ class TestPsycopg(TestPostgresql):
 
 @pytest.mark.slow
 class TestSyncEngineWithOneConnection(TestMariadb):
-    label = "jobs on MariaDB, one connection of PyMySQL"
+    label = f"jobs on {MariaDB.title}, one connection of PyMySQL"
 
     def store(self, url, **options):
         engine = sync_engine(url, pool_size=1, max_overflow=0)

@@ -11,6 +11,7 @@ from acemq.testing.conformance import JobStoreConformance
 from acemq.testing.conformance.jobs import schedule_steps
 from acemq.testing.conformance.jobs.bench import HOUR, OPERATOR, Bench
 from tests.jobs.databases import DATABASES, new_database, sync_engine
+from tests.sql.engines import explain_on
 
 LARGE = ("acemq_jobs", "acemq_jobs_done", "acemq_jobs_dead")
 ANY_LARGE = r"acemq_jobs(_done|_dead)?\b"
@@ -32,7 +33,7 @@ def fill(connection, table):
 
 def scans(connection, statement, values):
     """Whether the statement reads all rows of a large table, or all of their primary keys."""
-    explain = "EXPLAIN QUERY PLAN" if connection.dialect.name == "sqlite" else "EXPLAIN"
+    explain = explain_on(connection.dialect.name)
     plan = connection.exec_driver_sql(f"{explain} {statement}", values).all()
     if connection.dialect.name == "postgresql":
         return any(re.search(f"Seq Scan on {ANY_LARGE}", row[0]) for row in plan)

@@ -25,7 +25,12 @@ from acemq import (
 from acemq.stores import OutboxRecord
 
 YEARS = timedelta(days=36_500)
-DRIVERS = {"sqlite": "sqlite+aiosqlite", "postgresql": "postgresql+asyncpg", "mariadb": "mariadb+asyncmy"}
+DRIVERS = {
+    "sqlite": "sqlite+aiosqlite",
+    "postgresql": "postgresql+asyncpg",
+    "mariadb": "mariadb+asyncmy",
+    "mysql": "mysql+asyncmy",
+}
 
 
 async def messages(url: str, folder: str) -> None:

@@ -89,6 +89,7 @@ class MariaDB(Database):
 
     scheme: ClassVar[str] = "mysql" if os.environ.get("ACEMQ_MYSQL_BIN") else "mariadb"
     """Which of the two it is, as URLs name it."""
+    title: ClassVar[str] = "MySQL" if scheme == "mysql" else "MariaDB"
 
     _first_database = "test"
 
@@ -108,6 +109,17 @@ class MariaDB(Database):
     def create_database(self, name: str) -> str:
         self.execute(f"CREATE DATABASE IF NOT EXISTS {self._quoted(name)} CHARACTER SET utf8mb4")
         return self.url_of(name)
+
+    @staticmethod
+    def numbers(count: int) -> str:
+        """SQL for a table with the numbers from 1 to `count` in column `seq`."""
+        if MariaDB.scheme == "mariadb":
+            return f"seq_1_to_{count}"
+        digits = " UNION ALL ".join(f"SELECT {digit} AS n" for digit in range(10))
+        places = range(len(str(count - 1)))
+        number = " + ".join(f"{10**place} * d{place}.n" for place in places)
+        tables = ", ".join(f"({digits}) AS d{place}" for place in places)
+        return f"(SELECT 1 + {number} AS seq FROM {tables} WHERE {number} < {count} ORDER BY seq LIMIT {count}) AS seq"
 
     def _quoted(self, name: str) -> str:
         return f"`{name}`"
@@ -405,6 +417,12 @@ class DockerMariaDB(DockerServer, MariaDB):
     def _answers(self) -> bool:
         code, _ = self.run("mariadb-admin", "-h", LOOPBACK, "-u", "root", "ping")
         return code == 0
+
+
+def with_login(url: str, login: str) -> str:
+    """The URL with another `user:password`, or with none."""
+    scheme, _, rest = url.partition("://")
+    return f"{scheme}://{login and f'{login}@'}{rest.rpartition('@')[2]}"
 
 
 def account_of(wanted: str) -> tuple[str, str]:

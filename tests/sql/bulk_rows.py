@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
+from tests.services import MariaDB
+
 COLUMNS = "queue_id, state, rank_key, visible_at, enqueued_at, exchange, routing_key, headers, properties, body"
 _NUMBERS = {
     "postgresql": "generate_series(1, {count}) AS n",
-    "mariadb": "(SELECT seq AS n FROM seq_1_to_{count}) AS n",
     "sqlite": "(WITH RECURSIVE g (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM g WHERE n < {count}) SELECT n FROM g)",
 }
-_ANALYZE = {"postgresql": "ANALYZE {}", "mariadb": "ANALYZE TABLE {}", "sqlite": "ANALYZE {}"}
 
 
 def numbers(connection: sa.Connection, count: int) -> str:
     """Return SQL for a table with the numbers up to `count` in column `n`."""
+    if connection.dialect.name == MariaDB.scheme:
+        return f"(SELECT seq AS n FROM {MariaDB.numbers(count)}) AS n"
     return _NUMBERS[connection.dialect.name].format(count=count)
 
 
@@ -30,4 +32,4 @@ def fill(connection: sa.Connection, queue: str, count: int, *, state: int = 0, v
 
 def analyze(connection: sa.Connection, table: str = "acemq_message") -> None:
     """Update the statistics, as the database does by itself within a minute."""
-    connection.exec_driver_sql(_ANALYZE[connection.dialect.name].format(table))
+    connection.exec_driver_sql(f"ANALYZE {'TABLE' if connection.dialect.name == MariaDB.scheme else ''} {table}")

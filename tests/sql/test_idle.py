@@ -21,11 +21,12 @@ from acemq.transports.sql import reconnector, subscription
 from acemq.transports.sql.database import ServerDatabase
 from acemq.transports.sql.notifications import Debounce, PostgresNotifier
 from acemq.transports.sql.operations import SqlOperations
-from tests.services import Database, PostgreSQL
+from tests.services import Database, MariaDB, PostgreSQL
+from tests.services.databases import with_login
 from tests.sql.test_living import operations_of
 from tests.waiting import until
 
-DRIVERS = {"asyncpg": "postgresql:", "psycopg": "postgresql+psycopg:", "asyncmy": "mariadb:"}
+DRIVERS = {"asyncpg": "postgresql:", "psycopg": "postgresql+psycopg:", "asyncmy": f"{MariaDB.scheme}:"}
 
 
 def end_sessions(server: Database, database: str) -> None:
@@ -191,7 +192,7 @@ async def test_connections_are_replaced_with_the_password_that_is_valid_now(mari
     database = user = mariadb_url.rpartition("/")[2]
     account, password = f"{user}@'127.0.0.1'", "first"
     mariadb.execute(f"CREATE USER {account} IDENTIFIED BY 'first'; GRANT ALL ON {database}.* TO {account}")
-    url = f"{mariadb_url.replace('root@', '')}?create_schema=true"
+    url = f"{with_login(mariadb_url, '')}?create_schema=true"
     async with acemq.connect(url, credentials=lambda: acemq.Credentials(user, password)) as mq:
         await mq.declare(Topology().queue("q"))
         password = "second"

@@ -193,7 +193,7 @@ async def test_a_server_that_is_killed_again_and_again_keeps_what_it_confirmed(s
 @pytest.mark.slow
 async def test_a_commit_that_is_cut_off_commits_row_and_message_or_neither(server: Database) -> None:
     url = server.create_database("mine")
-    driver = "postgresql+asyncpg" if isinstance(server, PostgreSQL) else "mariadb+asyncmy"
+    driver = "postgresql+asyncpg" if isinstance(server, PostgreSQL) else f"{MariaDB.scheme}+asyncmy"
     server.execute("CREATE TABLE business (n INT)", "mine")
     chance = random.Random(4)
     with TcpFaults(url) as faults:

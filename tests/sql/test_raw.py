@@ -72,7 +72,12 @@ async def dial(driver: str, url: str) -> Any:
         case _:
             parts = make_url(plain)
             return await import_module("asyncmy").connect(
-                host=parts.host, port=parts.port, user=parts.username, database=parts.database, autocommit=True
+                host=parts.host,
+                port=parts.port,
+                user=parts.username,
+                password=parts.password or "",
+                database=parts.database,
+                autocommit=True,
             )
 
 

@@ -13,6 +13,7 @@ import acemq
 from acemq import AceMQ, ConnectionFailedError, DbIdempotencyStore, Message, PublishError, PublishRefusedError, Topology
 from acemq.transport import Phase
 from tests.services import MariaDB, PostgreSQL
+from tests.services.databases import with_login
 from tests.sql.engines import engine_for
 from tests.waiting import QUICK, until, until_async
 
@@ -86,7 +87,7 @@ async def test_a_store_leaves_connections_that_only_read(start_postgresql: Calla
 
 async def test_a_server_that_only_reads_is_not_connected_to(start_mariadb: Callable[..., MariaDB]) -> None:
     server = start_mariadb()
-    url = server.create_database("mine").replace("root@", "app@")
+    url = with_login(server.create_database("mine"), "app")
     server.execute("CREATE USER app; GRANT ALL ON mine.* TO app")
     async with acemq.connect(f"{url}?create_schema=true", reconnect=QUICK) as mq:
         await mq.declare(Topology().queue("q"))

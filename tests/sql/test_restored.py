@@ -19,6 +19,7 @@ from acemq.connection import runtime_of
 from acemq.transport import NotConnected
 from acemq.transports.sql.port import SqlTransport
 from tests.services import Database
+from tests.sql.engines import database_of
 from tests.sql.test_living import operations_of
 from tests.waiting import QUICK, until, until_async
 
@@ -30,7 +31,7 @@ Backup = Callable[[], Callable[[], None]]
 
 @pytest.fixture
 def backup(request: pytest.FixtureRequest, url: str) -> Backup:
-    scheme, path = urlsplit(url).scheme, urlsplit(url).path
+    scheme, path = database_of(url), urlsplit(url).path
     if scheme == "sqlite":
         return lambda: copy_of(Path(path[1:]))
     server: Database = request.getfixturevalue(scheme)

@@ -22,7 +22,7 @@ from acemq.connection import runtime_of
 from acemq.transports.sql import cleanup, exclusive
 from acemq.transports.sql.operations import SqlOperations
 from tests.sql.bulk_rows import analyze, fill
-from tests.sql.engines import engine_for
+from tests.sql.engines import database_of, engine_for, explain_on
 from tests.sql.test_living import operations_of
 from tests.waiting import until, until_async
 
@@ -59,7 +59,7 @@ def statements() -> Iterator[list[tuple[str, Any]]]:
 
 
 async def plan_of(engine: AsyncEngine, statement: str, parameters: Any) -> str:
-    explain = "EXPLAIN QUERY PLAN " if engine.dialect.name == "sqlite" else "EXPLAIN "
+    explain = f"{explain_on(engine.dialect.name)} "
     async with engine.connect() as connection:
         rows = await connection.exec_driver_sql(explain + statement, parameters)
         return "\n".join("\t".join(map(str, row)) for row in rows)
@@ -87,7 +87,7 @@ ROWS = [20_000, pytest.param(1_000_000, marks=[pytest.mark.slow, pytest.mark.tim
 async def test_claim_renewal_and_settlement_use_the_indexes(
     mq: AceMQ, url: str, engine: AsyncEngine, rows: int
 ) -> None:
-    database = url.partition(":")[0]
+    database = database_of(url)
     await fill_up(mq, engine, rows)
     with statements() as said:
         pulled = await mq.pull_many("q", int, most=20)
@@ -190,7 +190,7 @@ async def test_purging_reads_no_other_queue(mq: AceMQ, engine: AsyncEngine) -> N
 
 async def plans_of(engine: AsyncEngine, said: list[tuple[str, Any]]) -> dict[str, str]:
     """Of what reads messages, in one transaction, as some of it says how the rest is to be carried out."""
-    explain = "EXPLAIN QUERY PLAN " if engine.dialect.name == "sqlite" else "EXPLAIN "
+    explain = f"{explain_on(engine.dialect.name)} "
     plans: dict[str, str] = {}
     async with engine.connect() as connection:
         for statement, parameters in said:
@@ -236,7 +236,7 @@ async def test_a_call_on_one_queue_reads_no_message_of_the_others(
             await until_async(lambda holder=holder: seeks(operations, holder))
     plans = await plans_of(engine, said)
     assert len(plans) >= 8
-    assert {statement: plan for statement, plan in plans.items() if scans(url.partition(":")[0], plan)} == {}
+    assert {statement: plan for statement, plan in plans.items() if scans(database_of(url), plan)} == {}
 
 
 async def seeks(operations: SqlOperations, holder: str) -> bool:

@@ -14,10 +14,15 @@ from sqlalchemy.orm import Session
 
 import acemq
 from acemq import AceMQ, CapabilityError, Message, PublishRefusedError, Topology
-from tests.sql.engines import engine_for
+from tests.sql.engines import database_of, engine_for
 from tests.waiting import until
 
-_SYNC = {"sqlite": "sqlite", "postgresql": "postgresql+psycopg", "mariadb": "mariadb+pymysql"}
+_SYNC = {
+    "sqlite": "sqlite",
+    "postgresql": "postgresql+psycopg",
+    "mariadb": "mariadb+pymysql",
+    "mysql": "mysql+pymysql",
+}
 
 
 @pytest.fixture
@@ -166,7 +171,7 @@ _COMMITS_EACH = {"sqlite": {"isolation_level": None}, "mariadb": {"autocommit": 
 
 @pytest.mark.parametrize("by", ["engine", "connection", "driver"])
 async def test_a_session_or_connection_in_autocommit_mode_is_refused(mq: AceMQ, url: str, by: str) -> None:
-    database = url.partition(":")[0]
+    database = database_of(url)
     if by == "driver" and database not in _COMMITS_EACH:
         pytest.skip("asyncpg has no such option")
     told = {"engine": {"isolation_level": "AUTOCOMMIT"}, "driver": {"connect_args": _COMMITS_EACH.get(database)}}

@@ -22,6 +22,7 @@ from acemq.connection import runtime_of
 from acemq.transport import Phase
 from acemq.transports.sql import reconnector
 from acemq.transports.sql.database import Database, FileDatabase, ServerDatabase, Work
+from tests.sql.engines import database_of
 from tests.waiting import until
 
 WORKERS, TOTAL = 4, 1_000
@@ -90,7 +91,7 @@ async def test_what_goes_by_is_done_again_and_reaches_nobody(
     mq: AceMQ, url: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.INFO, "acemq")
-    database, handled = url.partition(":")[0], list[int]()
+    database, handled = database_of(url), list[int]()
 
     async def take(message: Message[int]) -> None:
         handled.append(message.payload)

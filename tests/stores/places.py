@@ -30,7 +30,7 @@ from acemq.clock import MovableClock
 from acemq.envelope import from_millis, to_millis
 from acemq.stores.redis import idempotency as redis_idempotency
 from acemq.stores.sql import store_engine
-from tests.services import RedisServer
+from tests.services import MariaDB, RedisServer
 
 Outbox: TypeAlias = DbOutboxStore | MemoryOutboxStore
 DATABASES = ("sqlite", "postgresql", "mariadb")
@@ -39,7 +39,7 @@ DRIVERS = {
     "sqlite": "sqlite+aiosqlite",
     "postgresql": "postgresql+asyncpg",
     "psycopg": "postgresql+psycopg",
-    "mariadb": "mariadb+asyncmy",
+    "mariadb": f"{MariaDB.scheme}+asyncmy",
 }
 
 

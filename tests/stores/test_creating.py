@@ -216,7 +216,7 @@ def test_the_lock_of_a_long_name_fits_on_mysql() -> None:
 async def test_a_binary_log_of_statements_is_named() -> None:
     server = await asyncio.to_thread(MariaDB.obtain, log_bin="bin", binlog_format="STATEMENT")
     with server:
-        engine = engine_for(server.create_database("mine").replace("mariadb:", "mariadb+asyncmy:"))
+        engine = engine_for(server.create_database("mine").replace("://", "+asyncmy://"))
         for store in (DbOutboxStore(engine), DbIdempotencyStore(engine)):
             with pytest.raises(ConfigurationError, match="set binlog_format=ROW or MIXED"):
                 await _made_and_used(store)

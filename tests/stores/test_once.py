@@ -313,7 +313,7 @@ async def test_a_claim_that_waited_in_vain_uses_no_attempt_where_the_server_then
     start_mariadb: Callable[..., MariaDB], mq: AceMQ
 ) -> None:
     server = start_mariadb(innodb_rollback_on_timeout="ON")
-    engine = create_async_engine(f"mariadb+asyncmy:{server.url.partition(':')[2]}")
+    engine = create_async_engine(f"{server.scheme}+asyncmy:{server.url.partition(':')[2]}")
     inbox, sessions = DbIdempotencyStore(engine), async_sessionmaker(engine)
     await inbox.create()
     await mq.declare(Topology().queue("orders"))

@@ -21,6 +21,8 @@ from acemq.connection import runtime_of
 from acemq.patterns.relay import OutboxPublisher, OutboxRelay, RelayState
 from acemq.stores import OutboxBatch
 from acemq.transports.memory import MemoryBroker
+from tests.services import MariaDB
+from tests.sql.engines import explain_on
 from tests.stores.places import DATABASES, Place, Sql, place_at, url_for
 from tests.waiting import until, until_async
 
@@ -146,7 +148,8 @@ async def test_claims_that_meet_other_transactions_under_snapshot_isolation_do_n
     @event.listens_for(place.engine.sync_engine, "connect")
     def connected(connection: Any, _: object) -> None:
         with closing(connection.cursor()) as cursor:
-            cursor.execute("SET SESSION innodb_snapshot_isolation = ON")
+            if MariaDB.scheme == "mariadb":  # MySQL has no such setting
+                cursor.execute("SET SESSION innodb_snapshot_isolation = ON")
 
     store = await place.outbox()
     published: list[str] = []
@@ -674,7 +677,7 @@ async def test_a_claim_walks_along_the_index_whatever_was_sent(place: Sql) -> No
         await place.execute(f"{numbers} INSERT INTO acemq_outbox ({columns}) {rows}")
         await place.execute("ANALYZE")
     await place.add(store, *(record(f"m-{n}", key="k" if n % 2 else None) for n in range(20)))
-    explain = "EXPLAIN QUERY PLAN" if place.name == "sqlite" else "EXPLAIN"
+    explain = explain_on(place.engine.dialect.name)
     plan = str(
         await place.execute(f"{explain} {store._statements.fetch.text}", ceiling=10, most=10, lease=1, looked_at=40)
     )
@@ -708,7 +711,7 @@ async def test_with_statistics_of_a_held_key_a_claim_goes_through_no_table(place
             f"SELECT '{name}-' || n, {key}, '', 'q', '', '{{}}', n, 0, {published_at} FROM n"
         )
     await place.execute("ANALYZE")
-    explain = "EXPLAIN QUERY PLAN" if place.name == "sqlite" else "EXPLAIN"
+    explain = explain_on(place.engine.dialect.name)
     plan = str(
         await place.execute(f"{explain} {store._statements.fetch.text}", ceiling=10, most=10, lease=1, looked_at=40)
     )
@@ -747,7 +750,7 @@ async def test_a_claim_reads_no_keys_of_published_records_while_hundreds_wait_be
     for key, count, published_at in (("'k'", 500, "NULL"), ("CONCAT('p-', seq)", 20_000, "1")):
         await place.execute(
             f"INSERT INTO acemq_outbox ({columns}) SELECT CONCAT({key}, '-', seq), {key}, '', 'q', '', '{{}}', 1, "
-            f"{key} = 'k' AND seq = 1, {published_at} FROM seq_1_to_{count}"
+            f"{key} = 'k' AND seq = 1, {published_at} FROM {MariaDB.numbers(count)}"
         )
     await place.add(store, record("other", key="a"))
     due = {"most": 100, "ceiling": 1, "lease": 1_000, "looked_at": 400}
