@@ -12,7 +12,11 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: demo demo-jobs test test-quick test-slow fuzz check bench bench-quick bench-peers docs docs-update screens clean
 
-demo: $(VENV)/demo.stamp
+# The extra with the driver that ACEMQ_URL needs, if the demo does not install it anyway.
+DEMO_URL := $(value ACEMQ_URL)
+DEMO_DRIVER := $(if $(filter postgres%,$(DEMO_URL)),postgres)$(if $(filter mariadb% mysql%,$(DEMO_URL)),mysql)
+
+demo: $(VENV)/demo.stamp $(DEMO_DRIVER:%=$(VENV)/driver-%.stamp)
 	@$(BIN)/python -m examples.flights $(ARGS)
 
 demo-jobs: $(VENV)/demo.stamp
@@ -77,6 +81,10 @@ clean:
 
 $(VENV)/demo.stamp: pyproject.toml | $(BIN)/python
 	$(PIP) --editable '.[rabbitmq,redis,sql]' 'rich>=13,<16'
+	@touch $@
+
+$(VENV)/driver-%.stamp: $(VENV)/demo.stamp
+	$(PIP) --editable '.[$*]'
 	@touch $@
 
 $(VENV)/dev.stamp: pyproject.toml | $(BIN)/python
