@@ -31,6 +31,7 @@ class SqliteFile:
         self._driver.isolation_level = None  # `run` begins the transactions
         try:
             self._pragma(f"synchronous={'FULL' if durability == 'power' else 'NORMAL'}")
+            self._pragma("fullfsync=ON")  # on macOS, `fsync` leaves the data in the cache of the drive
             self._pragma("journal_size_limit=67108864")
         except BaseException:
             self.close()

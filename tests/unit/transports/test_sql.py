@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import subprocess
 import sys
+from contextlib import closing
 from datetime import timedelta
 from typing import Any
 
@@ -17,6 +18,7 @@ from acemq._sql.address import parse
 from acemq._sql.dialects import DIALECTS, MARIADB, MYSQL, POSTGRESQL, SQLITE
 from acemq._sql.errors import error_text
 from acemq._sql.server import ServerInfo, check_mysql_server
+from acemq._sql.sqlite_file import SqliteFile
 from acemq._sql.statements import Statements, TableNames
 from acemq.topology import Queue
 from acemq.transport import ServerTooOld
@@ -170,3 +172,8 @@ def test_a_queue_is_described_by_what_differs_and_read_back_equal() -> None:
     assert decode_queue("q", encode_queue(queue)) == queue
     assert encode_queue(Queue("q")) == "{}"
     assert decode_queue("q", '{"of_the_future": 1}') == Queue("q")
+
+
+def test_a_file_is_synced_in_the_way_that_reaches_the_drive_on_macos(tmp_path):
+    with closing(SqliteFile(sa.make_url(f"sqlite:///{tmp_path}/messages.db"), "power")) as file:
+        assert file.run(lambda connection: connection.exec_driver_sql("PRAGMA fullfsync").scalar()) == 1
