@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import sqlite3
 from collections.abc import Callable
 from typing import Any
 
 from sqlalchemy import Connection
+from sqlalchemy.util import await_only
 
 
 def is_autocommit(connection: Connection) -> bool:
@@ -23,26 +25,37 @@ def is_autocommit(connection: Connection) -> bool:
 
 
 def is_outside_transaction(connection: Any) -> bool:
-    """Whether a driver's connection is in no transaction, and the next statement will not begin one."""
+    """Whether a driver's connection is in no transaction, and the next statement will not begin one. Call it in a
+    greenlet if the driver is asynchronous."""
     package = type(connection).__module__.partition(".")[0]
     return _IS_OUTSIDE_TRANSACTION[package](connection) if package in _IS_OUTSIDE_TRANSACTION else True
 
 
 def _is_sqlite_outside_transaction(connection: Any) -> bool:
-    driver = sqlite_connection(connection)
-    mode = getattr(driver, "autocommit", None)  # from Python 3.12 on; if it is not a bool, `isolation_level` decides
-    commits = mode if isinstance(mode, bool) else driver.isolation_level is None
-    return commits and not driver.in_transaction
+    return not sqlite_connection(connection).in_transaction and not _begins_by_itself(connection)
 
 
 def begins_at_first_write(connection: Connection) -> bool:
     """Whether SQLite has not begun the transaction yet: by default Python's driver waits for the first write."""
     if connection.dialect.name != "sqlite":
         return False
-    driver = sqlite_connection(connection.connection.driver_connection)
-    if driver.in_transaction or isinstance(getattr(driver, "autocommit", None), bool):
+    driver = connection.connection.driver_connection
+    return not sqlite_connection(driver).in_transaction and _begins_by_itself(driver)
+
+
+def _begins_by_itself(connection: Any) -> bool:
+    """Whether Python's driver begins a transaction before a write. For aiosqlite, call it in a greenlet."""
+    driver = sqlite_connection(connection)
+    if driver.isolation_level is None:
         return False
-    return driver.isolation_level is not None
+    try:
+        mode = getattr(driver, "autocommit", None)  # from Python 3.12 on; if it is not a bool, the level decides
+    except sqlite3.ProgrammingError:
+        if driver is connection:
+            raise
+        # Only the connection's own thread may read it, and aiosqlite has no public way there.
+        mode = await_only(connection._execute(getattr, driver, "autocommit"))
+    return not isinstance(mode, bool)
 
 
 _IS_OUTSIDE_TRANSACTION: dict[str, Callable[[Any], bool]] = {

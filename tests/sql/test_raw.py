@@ -240,3 +240,21 @@ async def test_a_program_without_an_event_loop_sends_on_it(mq: AceMQ, handle: Ha
 
     await asyncio.to_thread(program)
     assert await bodies(mq, "q") == [1, 3]
+
+
+@pytest.mark.parametrize("driver", ["aiosqlite"], indirect=True)
+async def test_aiosqlite_begins_its_transaction_at_the_first_write_by_default(mq: AceMQ, url: str) -> None:
+    async with import_module("aiosqlite").connect(url.removeprefix("sqlite:///")) as raw:
+        for number, end in ((1, raw.rollback), (2, raw.commit)):
+            await mq.send("q", number, transaction=raw)
+            await end()
+    assert await bodies(mq, "q") == [2]
+
+
+@pytest.mark.skipif(sys.version_info < (3, 12), reason="sqlite3 has no `autocommit` yet")
+@pytest.mark.parametrize("driver", ["aiosqlite"], indirect=True)
+async def test_aiosqlite_in_autocommit_mode_is_refused(mq: AceMQ, url: str) -> None:
+    async with import_module("aiosqlite").connect(url.removeprefix("sqlite:///"), autocommit=True) as raw:
+        with pytest.raises(PublishRefusedError, match="no transaction is in progress"):
+            await mq.send("q", 1, transaction=raw)
+    assert await bodies(mq, "q") == []

@@ -93,7 +93,7 @@ async def _run_raw(transaction: object, work: Callable[[sa.Connection], T]) -> T
             "Session or Connection, or a connection of asyncpg, psycopg, aiosqlite, sqlite3 or asyncmy"
         )
     try:
-        idle = is_outside_transaction(transaction)
+        idle = await greenlet_spawn(is_outside_transaction, transaction)
     except Exception as error:  # drivers have different errors for a closed connection
         raise TransportError(f"the connection given cannot be used: {error_text(error)}") from error
     if idle:
