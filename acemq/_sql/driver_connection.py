@@ -4,7 +4,7 @@ tells whether it has ended."""
 from __future__ import annotations
 
 import inspect
-import select
+import selectors
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache
 from importlib import import_module
@@ -148,12 +148,22 @@ def is_ended_by_server(raw: Any) -> bool:
     if is_closed(raw):
         return True
     if hasattr(raw, "pgconn"):
-        return bool(select.select([raw], [], [], 0)[0])  # an idle connection is readable only at its end
+        return _is_readable(raw)  # an idle connection is readable only at its end
     transport, reader = (
         getattr(raw, "_transport", None),
         getattr(raw, "_reader", None),
     )  # of asyncmy, depending on its version
     return bool(transport.is_closing() if transport is not None else reader is not None and reader.at_eof())
+
+
+# `select` refuses sockets with numbers above 1,023, except on Windows, which has no `poll`. `epoll` would need a file.
+_Selector: type[selectors.BaseSelector] = getattr(selectors, "PollSelector", selectors.SelectSelector)
+
+
+def _is_readable(raw: Any) -> bool:
+    with _Selector() as selector:
+        selector.register(raw, selectors.EVENT_READ)
+        return bool(selector.select(0))
 
 
 def is_closed(raw: Any) -> bool:

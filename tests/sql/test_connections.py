@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import os
+import resource
 import time
 import weakref
 from collections.abc import Callable
+from contextlib import ExitStack
 
 import sqlalchemy as sa
 
@@ -77,3 +80,18 @@ async def test_what_is_kept_in_hand_makes_room_for_transactions(postgres_url: st
         began = time.monotonic()
         await asyncio.gather(*(link.run_now(sleeping(2)) for _ in range(2)))
         assert time.monotonic() - began < 3.5  # side by side, and not one after the other
+
+
+async def test_psycopg_works_in_a_process_with_more_than_1024_open_files(postgres_url: str) -> None:
+    with ExitStack() as stack:
+        soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, 2_048), hard))
+        stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, (soft, hard))
+        for _ in range(1_024):
+            stack.callback(os.close, os.open(os.devnull, os.O_RDONLY))
+        url = postgres_url.replace("postgresql:", "postgresql+psycopg:")
+        async with acemq.connect(f"{url}?create_schema=true") as mq, mq.jobs() as jobs:
+            await mq.declare(Topology().queue("q"))
+            await mq.send("q", 1)
+            assert (await mq.depth("q")).ready == 1
+            assert await jobs.get("none") is None
