@@ -762,6 +762,33 @@ async def test_a_claim_reads_no_keys_of_published_records_while_hundreds_wait_be
         assert sum(int(count) for _, count in read) < 10_000
 
 
+@pytest.mark.parametrize("place", ["mariadb"], indirect=True)
+@pytest.mark.parametrize(("keys", "published", "has_statistics"), [(100, 0, True), (10, 0, True), (100, 20_000, False)])
+async def test_a_claim_reads_as_many_rows_with_a_long_backlog_as_with_a_short_one(
+    place: Sql, keys: int, published: int, has_statistics: bool
+) -> None:
+    async def rows_read(backlog: int) -> int:
+        store = await place.outbox(table=f"outbox_{backlog}")
+        await place.execute(f"ALTER TABLE {store.name} STATS_AUTO_RECALC = 0")
+        await place.execute(
+            f"INSERT INTO {store.name} (id, order_key, exchange_name, routing_key, body, headers, created_at, "
+            f"published_at) SELECT seq, MOD(seq, {keys}), '', 'q', '', '{{}}', seq, IF(seq <= {published}, seq, NULL) "
+            f"FROM {MariaDB.numbers(published + backlog)}"
+        )
+        if has_statistics:
+            await place.execute(f"ANALYZE TABLE {store.name}")
+        before = await reads()
+        assert len((await store.claim(100)).records) == keys
+        return await reads() - before
+
+    async def reads() -> int:
+        """Of the pool's only connection."""
+        return sum(int(count) for _, count in await place.execute("SHOW SESSION STATUS LIKE 'Handler_read%'"))
+
+    short, long = await rows_read(1_000), await rows_read(40_000)
+    assert 100 < long <= 1.5 * short < 15_000
+
+
 @EACH
 async def test_status_tells_what_waits(place: Sql, mq: AceMQ, log: Log) -> None:
     store = await place.outbox(max_attempts=1)

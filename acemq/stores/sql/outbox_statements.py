@@ -49,7 +49,12 @@ class OutboxStatements:
             ]
             return text(statement).bindparams(*given)
 
-        due = _DueRecords(t, kind)
+        # MySQL and MariaDB are told each index: by their statistics they would read the whole backlog.
+        name = dialect.identifier_preparer.quote
+        by_age, by_key = (
+            f" FORCE INDEX ({name(f'{table.name}_{each}')})" if kind == "mysql" else "" for each in ("pending", "order")
+        )
+        due = _DueRecords(t, kind, by_key)
         taken = f"SET lease_token = 1 + (SELECT max(lease_token) FROM due), leased_until = {now} + :lease"
         values, columns = _INSERTED_VALUES, COLUMNS
         if kind == "mysql":
@@ -104,8 +109,6 @@ class OutboxStatements:
                     f"WHERE former.slot = :former_lock + 0 * own.slot LOCK IN SHARE MODE) FOR UPDATE"
                 )
                 self.add_keyed_legacy = sql(f"{keyed} WHERE slot = :former_lock FOR UPDATE")
-                name = dialect.identifier_preparer.quote
-                by_age, by_key = (f" FORCE INDEX ({name(f'{table.name}_{each}')})" for each in ("pending", "order"))
                 taking, locking = "SELECT r.seq, r.order_key, r.lease_token FROM", "FOR UPDATE SKIP LOCKED"
                 self.fetch = sql(
                     # In the order of `o`: sorting would lock more rows than are taken.
@@ -130,8 +133,8 @@ class OutboxStatements:
         # The rest of a fetch on MySQL. It reads locked rows as they are now, but keys as they were when the transaction
         # began.
         self.first_of_keys = sql(
-            f"SELECT order_key, min(seq) AS seq FROM {t} WHERE published_at IS NULL AND order_key IN :keys "
-            f"GROUP BY order_key"
+            f"SELECT order_key, min(seq) AS seq FROM {t}{by_key} "
+            f"WHERE published_at IS NULL AND order_key IN :keys GROUP BY order_key"
         )
         self.lease = sql(f"UPDATE {t} SET lease_token = :token, leased_until = {now} + :lease WHERE seq IN :seqs")
         self.read_leased = sql(f"SELECT {columns}, lease_token FROM {t} WHERE seq IN :seqs")
@@ -192,8 +195,8 @@ class _DueRecords:
     behind others, they search from key to key, so that the number of records of a key does not matter.
     """
 
-    def __init__(self, table: str, kind: DatabaseKind) -> None:
-        self._table, self._kind, now = table, kind, NOW_MILLISECONDS[kind]
+    def __init__(self, table: str, kind: DatabaseKind, by_key: str) -> None:
+        self._table, self._kind, self._by_key, now = table, kind, by_key, NOW_MILLISECONDS[kind]
         # Written as in the index of the order.
         self._is_pending = "{}.published_at IS NULL" if kind == "mysql" else "COALESCE({}.published_at, 0) = 0"
         self._is_free = f"(r.leased_until IS NULL OR r.leased_until <= {now})"
@@ -250,9 +253,12 @@ class _DueRecords:
         return f"likelihood({condition}, 0.00001)" if self._kind == "sqlite" else condition
 
     def _first_of_key(self, key: str) -> str:
+        # Asked for an order, MySQL and MariaDB may read and sort all records of the key. The forced index has them in
+        # the order of `seq` anyway, and `first_of_keys` checks the result.
+        order = "" if self._kind == "mysql" else " ORDER BY f.seq"
         return (
-            f"(SELECT f.seq FROM {self._table} f WHERE f.order_key = {key} AND {self._is_pending.format('f')} "
-            f"ORDER BY f.seq LIMIT 1)"
+            f"(SELECT f.seq FROM {self._table} f{self._by_key} "
+            f"WHERE f.order_key = {key} AND {self._is_pending.format('f')}{order} LIMIT 1)"
         )
 
 
