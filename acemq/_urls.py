@@ -73,3 +73,18 @@ def option_hint(key: str) -> str:
     """End of an error text: the option of `connect()` for a key that other libraries read from the URL."""
     keyword = next((keyword for keyword, keys in _KEYWORD_OF.items() if keys.match(key.lower())), None)
     return f". Leave it out of the URL, and give connect() {keyword} for it" if keyword else ""
+
+
+def parse_bool(option: str, value: object) -> bool:
+    if isinstance(value, bool):
+        return value
+    words = {"true": True, "1": True, "yes": True, "false": False, "0": False, "no": False}
+    if not isinstance(value, str) or value.lower() not in words:
+        raise ConfigurationError(f"{option}={value!r} must be true or false")
+    return words[value.lower()]
+
+
+def parse_number(option: str, text: str) -> int:
+    if not (text.isascii() and text.isdigit()):
+        raise ConfigurationError(f"{option}={text!r} must be a whole number")
+    return int(text)

@@ -16,6 +16,7 @@ from typing import Any
 from typer.main import get_command
 
 from acemq import _released, errors, telemetry, topology
+from acemq._sql.address import ACEMQ_OPTIONS
 from acemq.cli.commands import app as cli
 from acemq.cli.exit_codes import ExitCode
 from acemq.connection.options import ConnectOptions
@@ -27,7 +28,7 @@ from acemq.publishing.options import PublishOptions
 from acemq.testing.conformance import guarantees as proved
 from acemq.testing.conformance.report import counts
 from acemq.transports.redis.options import QUERY_PARSERS, RedisOptions
-from acemq.transports.sql.options import QUERY_OPTIONS, DatabaseOptions
+from acemq.transports.sql.options import DatabaseOptions
 from benches import page
 from benches.page import table
 from docs.api import SUBJECTS, api, docstring_below, packages, paragraph_of
@@ -426,7 +427,7 @@ TABLES: dict[str, Callable[[], str]] = {
     "publish-options": publish_options,
     "consume-options": consume_options,
     "queue-options": queue_options,
-    "database-options": lambda: query_options(DatabaseOptions, QUERY_OPTIONS),
+    "database-options": lambda: query_options(DatabaseOptions, ACEMQ_OPTIONS),
     "redis-options": lambda: query_options(RedisOptions, QUERY_PARSERS),
     "diagnostics": diagnostics,
     "error-texts": error_texts,

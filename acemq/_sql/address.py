@@ -8,6 +8,7 @@ Errors never quote a text that may hold a part of the password.
 
 from __future__ import annotations
 
+from collections.abc import Collection, Mapping
 from pathlib import Path
 
 import msgspec
@@ -17,9 +18,15 @@ from sqlalchemy.exc import ArgumentError
 from acemq._urls import check_host, read_scheme
 from acemq.errors import ConfigurationError
 
+from . import asyncmy_driver
 from .dialects import DIALECTS, Dialect
 
 _DEFAULT_PORTS = {"postgresql": 5432, "mariadb": 3306, "mysql": 3306}
+ACEMQ_OPTIONS = ("prefix", "schema", "create_schema", "lease", "poll", "listen", "pool", "max_message", "durability",
+                 "keep_dead_letters")  # fmt: skip
+"""Keys of the query that are meant for acemq, and for no driver."""
+_ASYNCPG_OPTIONS = ("ssl", "host", "port", "user", "password", "database", "dsn", "passfile", "service", "servicefile",
+                    "krbsrvname", "gsslib", "target_session_attrs", "prepared_statement_cache_size")  # fmt: skip
 _DRIVERS = {
     "postgresql": {"", "asyncpg", "psycopg"},
     "mariadb": {"", "asyncmy"},
@@ -31,17 +38,23 @@ _DRIVERS = {
 class Address(msgspec.Struct, frozen=True):
     dialect: Dialect
     url: sa.URL
+    """With its driver. On MariaDB and MySQL, its query has the options of that driver."""
     endpoint: str
     """Host, port and database for logs and errors, without user and password."""
     path: str = ""
     """Path of the SQLite file."""
+
+    @property
+    def has_tls(self) -> bool:
+        """Whether the options in the URL make the driver use TLS."""
+        return asyncmy_driver.asks_for_tls(self.url.query)
 
     def __repr__(self) -> str:
         return f"<Address {self.endpoint}>"
 
 
 def parse(url: object) -> tuple[Address, dict[str, str]]:
-    """Return the address and the query options of a URL. Refuses a wrong URL before any I/O."""
+    """Return the address and the remaining options of a URL. Refuses a wrong URL before any I/O."""
     scheme, rest = read_scheme(url)
     name, _, driver = scheme.partition("+")
     dialect = DIALECTS.get(name)
@@ -55,7 +68,7 @@ def parse(url: object) -> tuple[Address, dict[str, str]]:
     ):  # drivers would try one after the other
         raise ConfigurationError("the URL names several hosts; name one, or give an engine= that knows them all")
     parsed = parse_database_url(f"{scheme}://{rest}")
-    query = {key: value if isinstance(value, str) else value[-1] for key, value in parsed.query.items()}
+    query = _query_of(parsed)
     plain = parsed.set(query={})
     if name == "sqlite":
         return _file_address(dialect, plain, rest), query
@@ -67,9 +80,38 @@ def parse(url: object) -> tuple[Address, dict[str, str]]:
         for host in parsed.host.split(","):
             check_host(host)
     chosen = plain.set(drivername=f"{name}+{driver}" if driver else dialect.driver)
+    if dialect.kind == "mysql":
+        of_driver = {key: query.pop(key) for key in tuple(query) if key in asyncmy_driver.URL_OPTIONS}
+        chosen = with_driver_options(chosen, of_driver)
     port = parsed.port or _DEFAULT_PORTS[name]
     host = f"[{parsed.host}]" if ":" in parsed.host else parsed.host
     return Address(dialect, chosen.set(port=port), f"{host}:{port}/{parsed.database}"), query
+
+
+def with_driver_options(url: sa.URL, more: Mapping[str, str] | None = None) -> sa.URL:
+    """Return the URL of a server with its own and `more` options, as its driver names them. Refuses those that the
+    driver would fail on."""
+    query, driver = _query_of(url) | dict(more or {}), url.get_driver_name()
+    if driver == "asyncmy":
+        _check_keys(query, asyncmy_driver.URL_OPTIONS, "is unknown to asyncmy; leave it out")
+        asyncmy_driver.check_url_options(query)
+    elif driver == "asyncpg":
+        query = {"ssl" if key == "sslmode" else key: value for key, value in query.items()}
+        _check_keys(query, _ASYNCPG_OPTIONS, "is unknown to asyncpg; for options of libpq, write postgresql+psycopg://")
+    elif driver == "psycopg":
+        query = {"sslmode" if key == "ssl" else key: value for key, value in query.items()}
+    # A key may be repeated, as `host` is for several hosts.
+    return url.set(query={key: url.query.get(key, value) if key == "host" else value for key, value in query.items()})
+
+
+def _check_keys(query: Collection[str], known: Collection[str], fault: str) -> None:
+    for key in query:
+        if key not in known:
+            raise ConfigurationError(f"query key {key!r} of the URL {fault}")
+
+
+def _query_of(url: sa.URL) -> dict[str, str]:
+    return {key: value if isinstance(value, str) else value[-1] for key, value in url.query.items()}
 
 
 def _file_address(dialect: Dialect, url: sa.URL, rest: str) -> Address:

@@ -12,7 +12,7 @@ from sqlalchemy import exc
 from acemq.errors import ConfigurationError
 from acemq.transport import ServerTooOld
 
-from .errors import MISSING_IN_SQLITE, error_code
+from .errors import MISSING_IN_SQLITE, error_code, is_refused_login
 
 DatabaseKind: TypeAlias = Literal["postgresql", "mysql", "sqlite"]
 """Databases whose statements are alike. MariaDB is of the kind of MySQL."""
@@ -56,6 +56,7 @@ class Dialect(msgspec.Struct, frozen=True):
     """Error codes, or their first characters."""
     read_only: frozenset[str] = frozenset()
     denied: frozenset[str] = frozenset()
+    """Error codes of missing rights. Those of refused logins stand with their advice."""
     schema: frozenset[str] = frozenset()
     database: frozenset[str] = frozenset()
     value: tuple[str, ...] = ()
@@ -79,7 +80,7 @@ class Dialect(msgspec.Struct, frozen=True):
             return ErrorKind.TRANSIENT
         if code in self.read_only:
             return ErrorKind.READ_ONLY
-        if code in self.denied:
+        if code in self.denied or is_refused_login(error):
             return ErrorKind.DENIED
         if code in self.schema:
             return ErrorKind.SCHEMA
@@ -115,7 +116,7 @@ _MYSQL_TRANSIENT = frozenset({"1020", "1205", "1213"})
 _MYSQL_LOST = ("2003", "2006", "2013", "2014", "2055", "1040", "1053", "1077", "1079", "1152", "1158", "1159", "1160",
                "1161", "1927", "4031")  # fmt: skip
 _MYSQL_READ_ONLY = frozenset({"1290", "1792", "1836"})
-_MYSQL_DENIED = frozenset({"1044", "1045", "1142", "1698"})
+_MYSQL_DENIED = frozenset({"1142"})
 _MYSQL_SCHEMA = frozenset({"1146", "1054", "1176"})
 _MYSQL_DATABASE = frozenset({"1049"})
 _MYSQL_VALUE = ("1264", "1300", "1366", "1406", "3854", "3988")
@@ -132,7 +133,7 @@ POSTGRESQL = Dialect(
     transient=frozenset({"40001", "40P01", "55P03"}),
     lost=("08", "25P03", "57P", "53300"),
     read_only=frozenset({"25006"}),
-    denied=frozenset({"28000", "28P01", "42501"}),
+    denied=frozenset({"42501"}),
     schema=frozenset({"42P01", "42703", "3F000"}),
     database=frozenset({"3D000"}),
     value=("22", "54"),

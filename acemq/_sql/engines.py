@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import sys
-from importlib import import_module
+from collections.abc import AsyncGenerator, Generator
+from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
 from importlib.util import find_spec
 from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy import event, exc
-from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_engine
 
+from acemq.errors import AcemqError
+
+from . import asyncmy_driver
 from .driver_connection import is_ended_by_server
 
 
@@ -21,7 +25,7 @@ def create_server_engine(url: sa.URL, *, keeps_session: bool, **pool: int) -> As
     """
     given: dict[str, Any] = {}
     if url.get_driver_name() == "asyncmy":
-        given["async_creator_fn"] = _connect_asyncmy
+        given["async_creator_fn"] = asyncmy_driver.connect
     elif url.get_driver_name() == "psycopg":
         given["client_encoding"] = "utf8"  # the database may have no encoding
         if not keeps_session:
@@ -46,12 +50,23 @@ def _refuse_ended(connection: Any, record: object, proxy: object) -> None:
         raise exc.DisconnectionError("the server has ended this connection")
 
 
-async def _connect_asyncmy(**parameters: Any) -> Any:
-    """Connect as the driver does, but close the socket if that is interrupted."""
-    connection = import_module("asyncmy.connection").Connection(**parameters)
+@asynccontextmanager
+async def connection_of(engine: AsyncEngine) -> AsyncGenerator[AsyncConnection]:
+    """Like `engine.connect()`, with the errors of `connecting`."""
+    async with AsyncExitStack() as stack:
+        with connecting():
+            connection = await stack.enter_async_context(engine.connect())
+        yield connection
+
+
+@contextmanager
+def connecting() -> Generator[None]:
+    """Around the taking of a connection. A `ValueError` from there must not pass for a value that cannot be stored."""
     try:
-        await connection.connect()
-    except BaseException:
-        connection.close()
-        raise
-    return connection
+        yield
+    except (ValueError, OverflowError) as error:
+        if isinstance(error, OSError | AcemqError):  # a refused certificate is both
+            raise
+        # The text of a `UnicodeError` would show a part of the password.
+        reason = "the driver cannot encode its user or password" if isinstance(error, UnicodeError) else error
+        raise ConnectionError(f"no connection could be opened: {reason}") from None

@@ -11,6 +11,9 @@ from acemq.security import redact_user
 MISSING_IN_SQLITE = "no such table"
 """Stands for a code that SQLite lacks."""
 _MISSING = re.compile(r"no such (table|column)|has no column named")
+_REFUSED_LOGIN = re.compile(
+    r'authentication failed|no password supplied|pg_hba\.conf|not permitted to log in|FATAL: +role ".*" does not exist'
+)
 
 
 def error_code(error: object) -> str | None:
@@ -23,21 +26,41 @@ def error_code(error: object) -> str | None:
     if arguments and isinstance(arguments[0], int) and not isinstance(error, OSError):
         return str(arguments[0])  # MySQL's own number is more exact than the SQL state
     seen: object = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
+    if seen is None and type(error).__module__.startswith("psycopg") and _REFUSED_LOGIN.search(str(error)):
+        return "28000"  # psycopg gives the reason of a failed connection as text alone
     return seen if isinstance(seen, str) else None
 
 
 def advice_for(error: BaseException) -> str:
     """Return what to do about an error, if its code alone tells that."""
-    return _ADVICE.get(error_code(getattr(error, "orig", None) or error) or "", "")
+    return _ADVICE.get(_code_of(error), "")
+
+
+def is_refused_login(error: BaseException) -> bool:
+    """Whether the server, or the driver on its behalf, has refused to open a connection for this user."""
+    return _code_of(error) in _LOGIN_ADVICE
+
+
+def _code_of(error: BaseException) -> str:
+    return error_code(getattr(error, "orig", None) or error) or ""
 
 
 _GRANT_ADVICE = ". Give this user the right to SELECT, INSERT, UPDATE and DELETE in its tables"
-_LOGIN_ADVICE = ". Correct user and password"
+_LOGIN_ADVICE = {
+    **dict.fromkeys(("28000", "28P01", "1045", "1698"), ". Correct user and password"),
+    "1044": ". Correct the name of the database, or give this user rights in it",
+    "1130": ". Create the user for the host that it connects from",
+    **dict.fromkeys(("1820", "1862"), ". Give this user a new password"),
+    **dict.fromkeys(("3118", "3955", "4151"), ". Unlock the account"),
+    **dict.fromkeys(("1251", "1524", "2059"), ". Let this user log in by the server's default plugin"),
+    "2061": ". Use TLS, or write allow_public_key_retrieval=true in the query of the URL",
+    "3159": ". Use TLS: give tls=Tls(…), or write ssl=true or ssl_ca=… in the query of the URL",
+}
 _POOLER_ADVICE = ". Behind a pooler such as PgBouncer, switch `listen` off and use the driver psycopg"
 _ADVICE = {
     **dict.fromkeys(("26000", "42P05"), _POOLER_ADVICE),
     **dict.fromkeys(("42501", "1142"), _GRANT_ADVICE),
-    **dict.fromkeys(("28000", "28P01", "1045", "1698"), _LOGIN_ADVICE),
+    **_LOGIN_ADVICE,
 }
 
 
@@ -71,4 +94,4 @@ def is_duplicate_key(error: exc.DBAPIError) -> bool:
 
 
 def is_disk_full(error: BaseException) -> bool:
-    return error_code(getattr(error, "orig", None) or error) in ("53100", "1021", "1114", "13")
+    return _code_of(error) in ("53100", "1021", "1114", "13")

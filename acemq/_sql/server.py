@@ -30,7 +30,9 @@ def read_server_info(connection: sa.Connection) -> ServerInfo:
     dialect = find_dialect(connection.dialect.name)
     if dialect.kind == "mysql":
         found = ask("SELECT VERSION()")
-        dialect = check_mysql_server(found, ask("SELECT @@log_bin"), ask("SELECT @@binlog_format"))
+        # MySQL warns of `@@binlog_format`, which it is going to remove. Only the format ROW is left then.
+        binlog = connection.exec_driver_sql("SHOW VARIABLES LIKE 'binlog_format'").first()
+        dialect = check_mysql_server(found, ask("SELECT @@log_bin"), decode_text(binlog[1]) if binlog else "ROW")
         return ServerInfo(dialect, found, int(ask("SELECT @@max_allowed_packet")))
     found = ask("SELECT sqlite_version()" if dialect.kind == "sqlite" else "SHOW server_version")
     dialect.check_version(found)

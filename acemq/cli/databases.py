@@ -55,6 +55,7 @@ class OutboxLocation(msgspec.Struct, frozen=True, kw_only=True):
         from sqlalchemy.exc import DBAPIError
         from sqlalchemy.ext.asyncio import AsyncEngine
 
+        from acemq._sql.errors import advice_for
         from acemq.stores.sql.outbox import DbOutboxStore
 
         engine = _engine(url)
@@ -69,7 +70,7 @@ class OutboxLocation(msgspec.Struct, frozen=True, kw_only=True):
             raise ConnectionFailedError(said, hosts=(where,)) from None
         except (DBAPIError, OSError) as error:
             said = redact_user(without_secrets(str(error.orig if isinstance(error, DBAPIError) else error)))
-            raise ConnectionFailedError(f"{where}: {said}", hosts=(where,), last=said) from error
+            raise ConnectionFailedError(f"{where}: {said}{advice_for(error)}", hosts=(where,), last=said) from error
         finally:
             if isinstance(engine, AsyncEngine):
                 await engine.dispose()
@@ -104,7 +105,12 @@ def _engine(url: URL) -> AsyncEngine | Engine:
     from sqlalchemy.exc import NoSuchModuleError
     from sqlalchemy.ext.asyncio import create_async_engine
 
+    from acemq._sql.address import with_driver_options
+    from acemq._sql.engines import create_server_engine
+
     try:
+        if url.get_driver_name() in ("asyncpg", "asyncmy"):
+            return create_server_engine(with_driver_options(url), keeps_session=True)
         return create_async_engine(url) if url.get_dialect().is_async else create_engine(url)
     except (ModuleNotFoundError, NoSuchModuleError):
         raise MissingExtraError(f"The driver of {url.drivername}://", _DRIVERS[url.get_backend_name()][1]) from None

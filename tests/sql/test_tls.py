@@ -18,7 +18,7 @@ from acemq import AceMQ, Credentials, Message, Opening, SecurityError, Tls, Topo
 from acemq.errors import ConnectionFailedError
 from acemq.security import development
 from tests.services import Database, LocalDatabase, MariaDB, PostgreSQL
-from tests.services.databases import account_of
+from tests.services.databases import account_of, with_login
 from tests.waiting import until
 
 PATIENT = timedelta(seconds=20)
@@ -171,9 +171,19 @@ async def test_without_tls_a_user_who_must_have_it_is_refused(secured_mariadb: S
         await mq.declare(Topology().queue("q"))
 
 
+async def test_tls_in_the_url_of_mariadb_serves_the_transport_and_its_job_store(secured_mariadb: Secured) -> None:
+    url = with_login(secured_mariadb.url, f"{USER.user}:{USER.password}")  # this user must have TLS
+    async with acemq.connect(f"{url}&ssl_ca={secured_mariadb.ca_file}") as mq, mq.jobs() as jobs:
+        assert await jobs.get("none") is None
+    await is_refused_at_once(acemq.connect(f"{url}&ssl=true", connect_timeout=PATIENT), "ca_file")
+
+
 @pytest.mark.parametrize("kind", ["postgres_url", "mariadb_url"])
 async def test_a_server_without_tls_is_not_spoken_to_in_the_clear(kind: str, request: pytest.FixtureRequest) -> None:
-    url: str = request.getfixturevalue(kind)
+    if kind == "mariadb_url" and MariaDB.scheme == "mysql":  # which makes itself a certificate
+        url: str = request.getfixturevalue("start_mariadb")(tls_version="").url
+    else:
+        url = request.getfixturevalue(kind)
     with pytest.raises(ConnectionFailedError) as failed:
         await acemq.connect(url, tls=Tls(), connect_timeout=timedelta(seconds=3))
     assert "missing" not in str(failed.value)  # the tables, which only who came in can miss

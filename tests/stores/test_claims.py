@@ -22,6 +22,7 @@ from acemq.clock import MovableClock
 from acemq.stores import ClaimKey, Fingerprint
 from acemq.stores.idempotency import claim_key
 from acemq.stores.sql import idempotency
+from tests.services import MariaDB
 from tests.stores.places import DATABASES, Place, Sql, movable_place
 
 LEASE = timedelta(seconds=30)
@@ -230,6 +231,7 @@ async def test_a_claim_of_an_encrypted_message_is_the_same_for_the_released_vers
 
 
 @pytest.mark.parametrize("place", ["mariadb"], indirect=True)
+@pytest.mark.skipif(MariaDB.scheme == "mysql", reason="MySQL has no innodb_snapshot_isolation, which undoes the work")
 async def test_a_claim_that_undid_the_callers_work_does_not_say_in_progress(place: Sql) -> None:
     """Whoever is told "in progress" may go on and commit; what was written before must still be there."""
     store = await place.claims()

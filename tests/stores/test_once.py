@@ -278,9 +278,11 @@ async def test_units_that_the_database_undoes_for_each_other_use_no_attempt(shop
     await shop.place.execute("INSERT INTO stock VALUES (0)")
     met = asyncio.Barrier(2)
     first = set[str]()
+    # MySQL isolates no snapshots. With shared locks, the two meet in a deadlock.
+    lock = "FOR SHARE" if shop.place.engine.dialect.name == "mysql" else ""
 
     async def count(message: Message[int], unit: UnitOfWork) -> None:
-        ((n,),) = await unit.session.execute(text("SELECT n FROM stock"))
+        ((n,),) = await unit.session.execute(text(f"SELECT n FROM stock {lock}"))
         if message.id not in first:  # both have read before either writes
             first.add(message.id)
             await met.wait()
@@ -291,7 +293,7 @@ async def test_units_that_the_database_undoes_for_each_other_use_no_attempt(shop
             async with asyncio.TaskGroup() as group:
                 group.create_task(update)
 
-    if shop.place.name == "mariadb":
+    if shop.place.engine.dialect.name == "mariadb":
 
         @event.listens_for(shop.place.engine.sync_engine, "connect")
         def isolated(connection: Any, _: object) -> None:

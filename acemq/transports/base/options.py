@@ -56,26 +56,11 @@ def lease_terms(default: timedelta) -> LeaseTerms:
     return LeaseTerms(default=default, shortest=SHORTEST_LEASE, longest=LONGEST_LEASE, step=step, renewable=True)
 
 
-def parse_bool(option: str, value: object) -> bool:
-    if isinstance(value, bool):
-        return value
-    words = {"true": True, "1": True, "yes": True, "false": False, "0": False, "no": False}
-    if not isinstance(value, str) or value.lower() not in words:
-        raise ConfigurationError(f"{option}={value!r} must be true or false")
-    return words[value.lower()]
-
-
 def parse_seconds(option: str, text: str) -> timedelta:
     try:
         return timedelta(seconds=float(text))
     except (ValueError, OverflowError):
         raise ConfigurationError(f"{option}={text!r} must be a number of seconds") from None
-
-
-def parse_number(option: str, text: str) -> int:
-    if not (text.isascii() and text.isdigit()):
-        raise ConfigurationError(f"{option}={text!r} must be a whole number")
-    return int(text)
 
 
 def keep_text(option: str, text: str) -> str:

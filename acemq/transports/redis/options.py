@@ -8,6 +8,7 @@ from datetime import timedelta
 import msgspec
 
 from acemq._redis import RedisAddress, RedisClient, check_prefix
+from acemq._urls import parse_bool, parse_number
 from acemq.clock import SYSTEM, Clock, check_duration
 from acemq.errors import ConfigurationError
 from acemq.retry import Backoff
@@ -20,8 +21,6 @@ from acemq.transports.base.options import (
     check_between,
     keep_text,
     merge_options,
-    parse_bool,
-    parse_number,
     parse_seconds,
 )
 

@@ -30,7 +30,7 @@ from acemq._credentials import Source
 from acemq._sql.address import Address
 from acemq._sql.dialects import Dialect, ErrorKind
 from acemq._sql.driver_connection import is_closed, is_ended_by_server, terminate
-from acemq._sql.engines import create_server_engine
+from acemq._sql.engines import connecting, connection_of, create_server_engine
 from acemq._sql.errors import advice_for, error_text
 from acemq._sql.isolation import isolation_level
 from acemq._sql.notifications import connect_outside_pool
@@ -87,6 +87,10 @@ class Database(ABC):
 
         `read_only`: nothing is written, so that on a file no other program has to wait.
         """
+
+    def has_open_connection(self) -> bool:
+        """Whether some work can still be done without a new login."""
+        return True
 
     @abstractmethod
     def abort(self) -> None:
@@ -178,7 +182,7 @@ class ServerDatabase(Database):
     async def connect(self) -> None:
         host = self.address.url.host or ""
         tls = self.options.tls
-        if tls is None and not self._warned and not is_loopback(host):
+        if tls is None and not self.address.has_tls and not self._warned and not is_loopback(host):
             self._warned = True
             log.warning("the connection to %s is not encrypted; to encrypt it, give tls=Tls()", host)
         if tls is not None and not tls.is_verified:
@@ -187,7 +191,7 @@ class ServerDatabase(Database):
         if self._engine is None:
             self._make_engine()
         try:
-            async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS), self._transactional.connect() as connection:
+            async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS), connection_of(self._transactional) as connection:
                 await connection.run_sync(self._read_committed, self._check_server)
         except AcemqError:
             raise
@@ -201,11 +205,11 @@ class ServerDatabase(Database):
         if autocommit and self.dialect.array_statements:
             if self.options.engine is None:
                 return await self._run_autocommit(work)
-            async with self._autocommit.connect() as connection:
+            async with connection_of(self._autocommit) as connection:
                 return await self._do(connection, work)
         if self._idle:
             await self._idle.popleft().close()  # makes room in the pool for the next connection
-        async with self._transactional.connect() as connection:
+        async with connection_of(self._transactional) as connection:
             return await self._do(connection, partial(self._read_committed, work=work, commits=True))
 
     def _read_committed(self, connection: sa.Connection, work: Work[T], *, commits: bool = False) -> T:
@@ -232,7 +236,8 @@ class ServerDatabase(Database):
                 return kept
             await kept.invalidate()
             await kept.close()
-        return await self._autocommit.connect()
+        with connecting():
+            return await self._autocommit.connect()
 
     async def _close_idle(self) -> None:
         while self._idle:
@@ -269,6 +274,9 @@ class ServerDatabase(Database):
             password=self.credentials.password or None,
             ssl=self.tls_context,
         ), None
+
+    def has_open_connection(self) -> bool:
+        return not all(is_ended_by_server(raw) for raw in self._driver_connections)
 
     def abort(self) -> None:
         for raw in tuple(self._driver_connections):
@@ -313,7 +321,7 @@ class ServerDatabase(Database):
         try:
             return dialect.connect(*args, **parameters)
         except Exception as error:
-            # Not only after `DENIED`: psycopg gives a refused login no code.
+            # Not only after `DENIED`: a pooler or a proxy refuses a login in words of its own.
             if self._credentials_source is None or isinstance(error, OSError):
                 raise
             self.credentials = await_only(self._credentials_source.ask())

@@ -14,6 +14,7 @@ from acemq._sql.address import Address
 from acemq._sql.dialects import DIALECTS
 from acemq._sql.engines import url_for_pooler
 from acemq._sql.sqlite_file import Durability
+from acemq._urls import parse_bool, parse_number
 from acemq.clock import SYSTEM, Clock, check_duration
 from acemq.errors import ConfigurationError, SecurityError
 from acemq.retry import Backoff
@@ -26,8 +27,6 @@ from acemq.transports.base.options import (
     check_between,
     keep_text,
     merge_options,
-    parse_bool,
-    parse_number,
     parse_seconds,
 )
 
@@ -72,10 +71,6 @@ class DatabaseOptions(msgspec.Struct, frozen=True, kw_only=True):
     """Time after which messages in dead-letter queues are deleted. Default: never."""
 
 
-QUERY_OPTIONS = ("prefix", "schema", "create_schema", "lease", "poll", "listen", "pool", "max_message", "durability",
-             "keep_dead_letters")  # fmt: skip
-
-
 def read_options(address: Address, query: Mapping[str, str], given: Mapping[str, object]) -> DatabaseOptions:
     """Return the checked options. Refuses unknown ones by name."""
     title = address.dialect.title
@@ -98,6 +93,8 @@ def _check_combination(address: Address, options: DatabaseOptions) -> None:
         if name == "sqlite":
             raise SecurityError("tls= has no use with sqlite://, where nothing leaves the machine", setting="tls")
         check_tls(options.tls)
+        if address.has_tls:
+            raise SecurityError("TLS is set in the URL and by tls=; leave one of them out", setting="tls")
         if options.tls.server_name is not None and address.url.drivername == "postgresql+psycopg":
             raise SecurityError(
                 "server_name= is impossible with psycopg, which checks the name that it connects to; "
@@ -121,6 +118,10 @@ def _check_combination(address: Address, options: DatabaseOptions) -> None:
                     f"{option}= cannot be combined with engine=, which connects by itself: give it to the engine",
                     setting=option,
                 )
+        if key := next(iter(address.url.query), None):
+            raise ConfigurationError(
+                f"query key {key!r} has no use with engine=, which connects by itself: put it into the engine's URL"
+            )
         _check_engine(address, options.engine)
 
 

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from acemq._aio import shielded
 from acemq._sql.address import Address
+from acemq._sql.asyncmy_driver import sendable_bytes
 from acemq.clock import check_duration
 from acemq.errors import AcemqError, ClosedError, ConfigurationError
 from acemq.topology import Topology, without
@@ -174,7 +175,8 @@ class SqlTransport(LifeCycle[SqlOperations]):
         """Limit messages to what a packet can hold. In the worst case, each byte is sent as two."""
         info = database.server_info
         if info is not None and info.max_packet is not None:
-            self._max_packet_bytes = max(info.max_packet - _PACKET_RESERVE_BYTES, 1024) // 2
+            sendable = sendable_bytes(info.max_packet)
+            self._max_packet_bytes = max(sendable - _PACKET_RESERVE_BYTES, 1024) // 2
             most = min(self._options.max_message, self._max_packet_bytes)
             self._capabilities = replace(self._capabilities, max_message=most)
         return self._capabilities

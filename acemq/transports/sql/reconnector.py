@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 
 from acemq._aio import shielded
 from acemq._sql.dialects import ErrorKind
-from acemq._sql.errors import error_text
+from acemq._sql.errors import error_text, is_refused_login
 from acemq.clock import SYSTEM
 from acemq.errors import AcemqError, SecurityError
 from acemq.transport import Phase, TransportError
@@ -108,6 +108,14 @@ class Reconnector(BaseReconnector):
         self.database.abort()
         self._on_loss()
 
+    def _report_refused_login(self, why: str) -> None:
+        """Keep the connections that are still open: after a change of the password they could not be replaced."""
+        if not self.database.has_open_connection():
+            self.report_loss(why)
+        elif self.phase is Phase.CONNECTED:
+            self._record_error(why)
+            self._on_change()
+
     async def _run_with_retries(self, work: Work[T], autocommit: bool, read_only: bool, room: asyncio.Semaphore) -> T:
         for number in range(MAX_TRIES):
             try:
@@ -123,7 +131,10 @@ class Reconnector(BaseReconnector):
                     continue
                 if error_kind in (ErrorKind.LOST, ErrorKind.READ_ONLY, ErrorKind.SCHEMA, ErrorKind.DATABASE):
                     self.report_loss(error_text(error))
-                raise self.database.translate(error) from error
+                translated = self.database.translate(error)
+                if is_refused_login(error):
+                    self._report_refused_login(str(translated))
+                raise translated from error
             self.answered_at = self._loop.time()
             return done
         raise AssertionError

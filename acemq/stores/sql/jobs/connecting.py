@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
-
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from acemq._sql.address import parse, parse_database_url
+from acemq._sql.address import ACEMQ_OPTIONS, parse, parse_database_url, with_driver_options
 from acemq._sql.dialects import POSTGRESQL, SQLITE
 from acemq._sql.engines import create_server_engine, url_for_pooler
 from acemq._sql.server import read_server_info
@@ -20,38 +18,25 @@ MIN_PACKET_BYTES = 4 * 2**20
 """An edited job has two payloads, and a statement may send each byte as two."""
 
 _STORE_OPTIONS = ("prefix", "schema", "create_schema", "listen", "durability")
-_ASYNCPG_OPTIONS = ("ssl", "host", "port", "passfile", "target_session_attrs", "prepared_statement_cache_size")
 
 
 def engine_of(url: str, *, listen: bool) -> AsyncEngine | sa.Engine:
     if url.startswith("sqlite"):
         check_file(parse_database_url(url))
     address, query = parse(url)
-    if key := next((key for key in query if key in _STORE_OPTIONS), None):
-        raise ConfigurationError(
-            f"a job store does not read {key!r} from its URL; leave it out. In code, write DbJobStore(url, {key}=…)"
-        )
+    if key := next((key for key in query if key in ACEMQ_OPTIONS), None):
+        in_code = f". In code, write DbJobStore(url, {key}=…)" if key in _STORE_OPTIONS else ""
+        raise ConfigurationError(f"a job store does not read {key!r} from its URL; leave it out{in_code}")
     if address.dialect is SQLITE:
-        _check_keys(query, ("timeout",), "has no use for a job store in a file; leave it out")
+        if key := next((key for key in query if key != "timeout"), None):
+            raise ConfigurationError(f"query key {key!r} of the URL has no use for a job store in a file; leave it out")
         return sa.create_engine(address.url.set(database=address.path))
     chosen = url_for_pooler(address.url) if read_scheme(url)[0] == "postgresql" and not listen else address.url
-    is_asyncpg = chosen.get_driver_name() == "asyncpg"
-    if address.dialect is POSTGRESQL:
-        names = {"sslmode": "ssl"} if is_asyncpg else {"ssl": "sslmode"}  # each driver has its own
-        query = {names.get(key, key): value for key, value in query.items()}
-    if is_asyncpg:
-        _check_keys(query, _ASYNCPG_OPTIONS, "is unknown to asyncpg; for options of libpq, write postgresql+psycopg://")
     try:
-        return create_server_engine(chosen.set(query=query), keeps_session=listen)
+        return create_server_engine(with_driver_options(chosen, query), keeps_session=listen)
     except ModuleNotFoundError:
         extra = "postgres" if address.dialect is POSTGRESQL else "mysql"
         raise MissingExtraError(f"A job store in {address.dialect.title}", extra) from None
-
-
-def _check_keys(query: Collection[str], known: Collection[str], fault: str) -> None:
-    for key in query:
-        if key not in known:
-            raise ConfigurationError(f"query key {key!r} of the URL {fault}")
 
 
 def check_file(url: sa.URL) -> None:

@@ -20,6 +20,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._aio import SingleThreadExecutor
 from acemq._sql.dialects import SQLITE, find_dialect
+from acemq._sql.engines import connecting, connection_of
 from acemq._sql.isolation import isolation_level
 from acemq._sql.sqlite_file import Durability, SqliteFile
 from acemq.errors import ConfigurationError, StoreUnavailableError
@@ -98,13 +99,15 @@ class ServerJobDatabase(JobDatabase):
                 return work(connection)
 
         def in_thread() -> R:
-            with self.sync_engine.connect() as connection:
+            with connecting():
+                connection = self.sync_engine.connect()
+            with connection:
                 return transaction(connection)
 
         async with asyncio.timeout(CALL_SECONDS):
             if not isinstance(self.engine, AsyncEngine):
                 return await asyncio.to_thread(in_thread)
-            async with self.engine.connect() as connected:
+            async with connection_of(self.engine) as connected:
                 return await connected.run_sync(transaction)
 
     async def drop_idle(self) -> None:

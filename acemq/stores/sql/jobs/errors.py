@@ -26,8 +26,7 @@ def kind_of(dialect: str, error: BaseException) -> ErrorKind:
     if type(error).__name__ in ("InterfaceError", "InternalClientError") and "asyncpg" in type(error).__module__:
         return ErrorKind.LOST  # its connection was closed, and these have no code
     if dialect == "postgresql" and isinstance(error, exc.OperationalError) and error_code(error.orig) is None:
-        # psycopg could not connect, and gives the reason as text alone.
-        return ErrorKind.DENIED if "authentication failed" in str(error.orig) else ErrorKind.LOST
+        return ErrorKind.LOST  # psycopg could not connect, and gives the reason as text alone
     return DIALECTS[dialect].error_kind(error)
 
 

@@ -9,6 +9,7 @@ from typing import Any
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from acemq._sql.engines import connecting
 from acemq.stores.sql.jobs.database import CALL_SECONDS, JobDatabase
 from acemq.stores.sql.jobs.frozen import LIMITS
 
@@ -64,7 +65,8 @@ class KeptConnection:
     async def _connect(self) -> None:
         await self._drop()
         assert isinstance(self._database.engine, AsyncEngine)
-        self._connection = await self._database.engine.connect()
+        with connecting():
+            self._connection = await self._database.engine.connect()
         driver: Any = (await self._connection.get_raw_connection()).driver_connection
         self._driver = driver
         if self._keeps and not driver.is_closed():

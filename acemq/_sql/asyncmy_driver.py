@@ -1,0 +1,80 @@
+"""The driver of MariaDB and MySQL: its options in a URL, how it logs in, and what depends on its version."""
+
+from __future__ import annotations
+
+import ssl
+from collections.abc import Callable, Mapping
+from functools import cache
+from importlib import import_module, metadata
+from typing import Any
+
+from acemq._urls import parse_bool, parse_number
+from acemq.errors import ConfigurationError
+
+PUBLIC_KEY_OPTION = "allow_public_key_retrieval"
+
+_PARSERS: dict[str, Callable[[str, str], object]] = {
+    **dict.fromkeys((PUBLIC_KEY_OPTION, "ssl", "ssl_check_hostname", "enable_cleartext_plugin"), parse_bool),
+    **dict.fromkeys(("autocommit", "binary_prefix", "echo", "local_infile", "use_unicode"), parse_bool),
+    **dict.fromkeys(("client_flag", "connect_timeout", "read_timeout"), parse_number),
+    **dict.fromkeys(("max_allowed_packet", "stmt_cache_size"), parse_number),
+}
+_TEXTS = ("charset", "init_command", "program_name", "read_default_file", "read_default_group", "sql_mode",
+          "ssl_ca", "ssl_capath", "ssl_cert", "ssl_cipher", "ssl_key", "unix_socket",
+          "database", "db", "host", "password", "user")  # fmt: skip
+URL_OPTIONS = frozenset((*_PARSERS, *_TEXTS))
+
+
+def check_url_options(query: Mapping[str, str]) -> None:
+    """Refuse a value that the driver would misread: it takes the text `false` for true."""
+    for key, text in query.items():
+        if key in _PARSERS:
+            _PARSERS[key](key, text)
+
+
+def asks_for_tls(query: Mapping[str, Any]) -> bool:
+    return any(key.startswith("ssl_") for key in query) or parse_bool("ssl", query.get("ssl", False))
+
+
+async def connect(**parameters: Any) -> Any:
+    """Connect as the driver does, but close the socket if that is interrupted."""
+    connection = import_module("asyncmy.connection").Connection(**_arguments(parameters))
+    try:
+        await connection.connect()
+    except BaseException:
+        connection.close()
+        raise
+    return connection
+
+
+def _arguments(parameters: dict[str, Any]) -> dict[str, Any]:
+    """SQLAlchemy converts only some options of a URL, and passes the others on as text."""
+    arguments = {
+        key: _PARSERS[key](key, value) if key in _PARSERS and isinstance(value, str) else value
+        for key, value in parameters.items()
+    }
+    if arguments.get("ssl") is True:  # with `True`, old versions connect without TLS
+        arguments["ssl"] = _system_trust()
+    # Without TLS, MySQL's default login needs the server's public key whenever the server has not cached the password.
+    # A refusal would thus come after the next restart of the server, long after the first successful test.
+    may_retrieve = arguments.pop(PUBLIC_KEY_OPTION, True)
+    if _version() >= (0, 3):
+        arguments[PUBLIC_KEY_OPTION] = may_retrieve
+    elif not may_retrieve and not arguments.get("ssl"):
+        raise ConfigurationError(f"{PUBLIC_KEY_OPTION}=false needs asyncmy 0.3 or newer; upgrade it, or use TLS")
+    return arguments
+
+
+def sendable_bytes(max_allowed_packet: int) -> int:
+    """Return the length of the longest statement. From 0.3 on, the driver ends one after its second packet."""
+    return min(max_allowed_packet, 32 * 2**20 - 4) if _version() >= (0, 3) else max_allowed_packet
+
+
+@cache
+def _system_trust() -> ssl.SSLContext:
+    return ssl.create_default_context()
+
+
+@cache
+def _version() -> tuple[int, ...]:
+    return tuple(map(int, metadata.version("asyncmy").split(".")[:2]))
