@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import time
 from collections.abc import AsyncIterator
 from datetime import timedelta
+from importlib.metadata import version
 
 import aio_pika
 import pytest
@@ -20,6 +22,10 @@ from tests.waiting import until, until_async
 
 RETRY = RetryPolicy.exponential(5, first=timedelta(milliseconds=50))
 
+if version("aiormq").startswith("6."):
+    # When the broker closes a connection of aio-pika, aiormq 6 leaves its socket to the garbage collector.
+    pytestmark = pytest.mark.filterwarnings("ignore:unclosed <StreamWriter:ResourceWarning")
+
 
 @pytest.fixture(autouse=True)
 async def no_task_left_behind() -> AsyncIterator[None]:
@@ -28,6 +34,7 @@ async def no_task_left_behind() -> AsyncIterator[None]:
     if left:
         _, left = await asyncio.wait(left, timeout=0.5)
     assert not left
+    gc.collect()  # so that a warning belongs to this test
 
 
 async def program(url: str) -> AbstractRobustConnection:

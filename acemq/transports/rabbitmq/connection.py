@@ -226,8 +226,8 @@ async def connect(
                 server_hostname=authenticator.server_name(host),
             )
             authenticator.check_certificate(transport, endpoint)
-            driver = _aiormq_connection(address, host, name, credentials, protocol)
-            await _handshake(driver, protocol)
+            driver = _aiormq_connection(address, host, credentials, protocol)
+            await _handshake(driver, protocol, name)
             _check_confirms(driver)
     except BaseException as error:
         reason = protocol.close_reason
@@ -262,9 +262,9 @@ async def _open_socket(host: Host) -> socket.socket:
     raise refusal
 
 
-async def _handshake(driver: _AiormqConnection, protocol: AmqpProtocol) -> None:
+async def _handshake(driver: _AiormqConnection, protocol: AmqpProtocol, name: str) -> None:
     connect = cast("Any", driver).connect  # its type is unknown
-    connecting = asyncio.ensure_future(call_aiormq(connect()))
+    connecting = asyncio.ensure_future(call_aiormq(connect({"connection_name": name, "product": "acemq"})))
     connecting.add_done_callback(_retrieve_exception)
     try:
         await asyncio.wait({connecting})
@@ -288,14 +288,13 @@ def _check_confirms(driver: _AiormqConnection) -> None:
 
 
 def _aiormq_connection(
-    address: BrokerAddress, host: Host, name: str, credentials: Credentials, protocol: AmqpProtocol
+    address: BrokerAddress, host: Host, credentials: Credentials, protocol: AmqpProtocol
 ) -> _AiormqConnection:
     _silence_aiormq()
     who = f"{quote(credentials.user, safe='')}:{quote(credentials.password, safe='')}"
     driver = _AiormqConnection(
         f"amqp://{who}@{host}/?heartbeat={address.heartbeat}",
         transport_factory=_ExistingTransport(protocol),
-        client_properties={"connection_name": name, "product": "acemq"},
     )
     driver.vhost = address.vhost  # not in the URL: aiormq would unescape it differently
     driver.endpoint = address.endpoint(host)

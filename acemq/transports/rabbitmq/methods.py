@@ -6,20 +6,38 @@ aiormq's own calls go through pamqp. That accepts names of Latin letters, digits
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Awaitable, Mapping
-from typing import cast
+from copy import copy
+from typing import Any, cast
 
 import aiormq
 from aiormq import spec
 from aiormq.abc import ArgumentsType
+from pamqp.base import Frame
 
 from acemq.errors import ConfigurationError
 from acemq.headers import HeaderValue
 from acemq.topology import Declaration, check_key
 from acemq.transport import Kind, TransportError
 
+from . import field_table
 
-class _QueueDeclare(spec.Queue.Declare):
+
+class _WithArguments(Frame):
+    """A method that ends with a table of arguments."""
+
+    def marshal(self) -> bytes:
+        try:
+            return super().marshal()
+        except struct.error:  # pamqp 3 cannot write the numbers from -128 to -1
+            bare: Any = copy(self)
+            arguments, bare.arguments = bare.arguments, {}
+            head = Frame.marshal(bare)
+            return head.removesuffix(field_table.encode({})) + field_table.encode(arguments)
+
+
+class _QueueDeclare(_WithArguments, spec.Queue.Declare):
     def validate(self) -> None:
         """Do nothing: the broker checks the names. The classes below do the same."""
 
@@ -36,7 +54,7 @@ class _QueueDelete(spec.Queue.Delete):
     def validate(self) -> None: ...
 
 
-class _ExchangeDeclare(spec.Exchange.Declare):
+class _ExchangeDeclare(_WithArguments, spec.Exchange.Declare):
     def validate(self) -> None: ...
 
 
@@ -44,7 +62,7 @@ class _ExchangeDelete(spec.Exchange.Delete):
     def validate(self) -> None: ...
 
 
-class _Consume(spec.Basic.Consume):
+class _Consume(_WithArguments, spec.Basic.Consume):
     def validate(self) -> None: ...
 
 

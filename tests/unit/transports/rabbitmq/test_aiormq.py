@@ -33,7 +33,8 @@ def parameters(function: Any) -> set[str]:
 
 
 def test_a_connection_takes_a_transport_factory_and_client_properties() -> None:
-    assert {"url", "transport_factory", "client_properties"} <= parameters(aiormq.Connection.__init__)
+    assert {"url", "transport_factory"} <= parameters(aiormq.Connection.__init__)
+    assert list(inspect.signature(aiormq.Connection.connect).parameters) == ["self", "client_properties"]
     assert parameters(aiormq.TransportFactory.create) >= {"url"}
 
 
@@ -82,6 +83,22 @@ def test_a_question_about_any_name_can_be_written(name: str) -> None:
         methods.consume(channel, name, "tag", {}),
     ):
         assert name.encode() in asyncio.run(asked)
+
+
+@pytest.mark.parametrize("number", [-129, -128, -1, 0, 127])
+def test_any_small_number_can_be_an_argument(number: int) -> None:
+    class Channel:
+        async def rpc(self, frame: Any) -> object:
+            return pamqp.frame.unmarshal(pamqp.frame.marshal(frame, 1))[2].arguments
+
+    channel: Any = Channel()
+    arguments = {"x-number": number}
+    for asked in (
+        methods.declare(channel, Declaration("queue", "q", arguments=arguments)),
+        methods.declare(channel, Declaration("exchange", "x", type="topic", arguments=arguments)),
+        methods.consume(channel, "q", "tag", arguments),
+    ):
+        assert asyncio.run(asked) == arguments
 
 
 def test_errors_have_the_classes_that_codes_are_read_from() -> None:
