@@ -1,13 +1,10 @@
 """Code that the Redis transport and the Redis stores share. Importing it needs the extra `redis`."""
 
-from acemq.errors import MissingExtraError
+# ruff: noqa: E402 (the other modules need the packages)
 
-try:
-    from redis import VERSION, __version__  # pyright: ignore[reportUnknownVariableType]
-except ImportError:  # also for a folder of the program that has this name
-    raise MissingExtraError("Redis", "redis") from None
-if VERSION[:2] < (8, 2):  # other libraries, such as arq, install an older one
-    raise MissingExtraError(f"redis-py {__version__} is older than 8.2, so Redis", "redis")
+from .requirements import check_packages
+
+check_packages()
 
 from .address import RedisAddress, check_prefix, parse
 from .client import RedisClient

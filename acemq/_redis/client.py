@@ -19,8 +19,9 @@ from acemq.security import CredentialsSource, Tls
 from acemq.transport import NotConnected
 
 from .address import RedisAddress, RedisNode
-from .connection import Argument, RedisConnection, check_driver
+from .connection import Argument, RedisConnection
 from .connector import RedisConnector, listen_on
+from .driver import check_private_names
 from .errors import ReplyLost, error_code, with_tls_advice
 from .primaries import RedisPrimaries
 from .scripts import LuaScript
@@ -57,7 +58,7 @@ class RedisClient:
         on_lost: Callable[[str], None] | None = None,
     ) -> None:
         """`check` raises to refuse a primary. `on_lost` gets the reason when the shared connection to one has ended."""
-        check_driver()
+        check_private_names()
         self.address = address
         self._allow_eviction = allow_eviction
         self._check = check

@@ -8,67 +8,26 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from contextvars import Context
 from importlib import import_module
-from importlib.util import find_spec
-from typing import Any, NoReturn, cast
+from typing import Any, NoReturn
 
-import redis
 from redis import exceptions
-from redis.asyncio import Connection
-from redis.asyncio.retry import Retry
-from redis.backoff import NoBackoff
 
-from acemq.errors import MissingExtraError
 from acemq.security import Credentials
 from acemq.security.handshake import handshake_error
 from acemq.transport import NotConnected
 
 from .address import RedisNode
-from .errors import ReplyLost, ends_connection, translate
+from .driver import RedisPyConnection
+from .errors import ReplyLost, ends_connection, parse_error, translate
 from .scripts import LuaScript
 
 Argument = bytes | str | int | float
 
-OLDEST_DRIVER = (8, 2)
 CONNECT_SECONDS = 5.0
 REPLY_SECONDS = 10.0
 """A connection on which a reply is due counts as lost after this time without progress."""
 _CHECK_SECONDS = 0.5
 _INCOMPLETE = object()
-
-
-def check_driver() -> None:
-    """Refuse a redis-py that another package has installed, if it is too old or lacks hiredis."""
-    if tuple(map(int, redis.__version__.split(".")[:2])) < OLDEST_DRIVER or find_spec("hiredis") is None:
-        raise MissingExtraError(f"Redis with redis-py {redis.__version__}", "redis")
-
-
-class _RedisPyConnection(Connection):
-    """The connection of redis-py, with a given TLS context and access to its stream."""
-
-    context: ssl.SSLContext | None = None
-
-    def _connection_arguments(self) -> dict[str, Any]:
-        return {"host": self.host, "port": self.port, "ssl": self.context}
-
-    @property
-    def stream(self) -> asyncio.WriteTransport:
-        assert self._writer is not None
-        return self._writer.transport
-
-    @property
-    def is_at_end(self) -> bool:
-        return self._reader is None or self._reader.at_eof()
-
-    @property
-    def parse_error(self) -> Callable[[str], Exception]:
-        """Makes the exception for an error reply."""
-        parser: Any = self._parser
-        return cast("Callable[[str], Exception]", parser.parse_error)
-
-    def redirect_data(self, on_data: Callable[[bytes], None]) -> None:
-        """Pass all further bytes to `on_data`. The driver would need a turn of the event loop to return a reply."""
-        reader: Any = self._reader
-        reader.feed_data = on_data
 
 
 def _unsent_bytes(stream: asyncio.WriteTransport) -> int:
@@ -83,7 +42,7 @@ class RedisConnection:
     Replies are read as they arrive, so a cancelled caller cannot leave its reply to the next caller.
     """
 
-    def __init__(self, node: RedisNode, driver: _RedisPyConnection) -> None:
+    def __init__(self, node: RedisNode, driver: RedisPyConnection) -> None:
         self.node = node
         self.scripts: set[bytes] = set()
         """Digests of the scripts whose source was sent on this connection."""
@@ -94,7 +53,7 @@ class RedisConnection:
         self._driver = driver
         hiredis = import_module("hiredis")
         self._parser = hiredis.Reader(
-            protocolError=exceptions.InvalidResponse, replyError=driver.parse_error, notEnoughData=_INCOMPLETE
+            protocolError=exceptions.InvalidResponse, replyError=parse_error, notEnoughData=_INCOMPLETE
         )
         # redis-py calls the same function, after looking at each argument three times.
         self._pack: Callable[[tuple[Argument, ...]], bytes] = hiredis.pack_command
@@ -113,27 +72,16 @@ class RedisConnection:
     async def open(
         cls, node: RedisNode, *, database: int, credentials: Credentials | None, context: ssl.SSLContext | None
     ) -> RedisConnection:
-        driver = _RedisPyConnection(
-            host=node.host,
-            port=node.port,
-            db=database,
-            username=credentials and (credentials.user or None),
-            password=credentials and credentials.password,
-            protocol=2,
-            retry=Retry(NoBackoff(), 0),
-            socket_timeout=None,
-            socket_connect_timeout=None,
-            driver_info=None,
-        )
-        driver.context = context
+        driver = RedisPyConnection(node, context)
         try:
             async with asyncio.timeout(CONNECT_SECONDS):
-                await driver.connect()  # type: ignore[no-untyped-call]
+                await driver.log_in(credentials, database)
         except TimeoutError:
             text = f"no reply within {CONNECT_SECONDS:g} s{'. Does it have TLS on this port?' if context else ''}"
             raise translate(exceptions.TimeoutError(text), str(node)) from None
         except exceptions.RedisError as error:
-            raise handshake_error(str(node), error) or translate(error, str(node)) from None
+            # The error of TLS is the context. Old versions of redis-py neither name it as the cause nor keep its text.
+            raise handshake_error(str(node), error.__context__ or error) or translate(error, str(node)) from None
         return cls(node, driver)
 
     def set_name(self, name: str) -> None:

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import re
+from typing import Any, cast
 
 from redis import exceptions
+from redis.asyncio.connection import DefaultParser
 
 from acemq.errors import AcemqError, ConfigurationError
 from acemq.transport import AccessDenied, Blocked, NotConnected, SchemaMissing, TransportError
@@ -30,6 +32,7 @@ _BLOCKED = {
     "MISCONF": "cannot write to its disk (MISCONF); see its log",
     "NOREPLICAS": "has fewer replicas than its min-replicas-to-write (NOREPLICAS)",
 }
+_CODE = re.compile(r"[A-Z][A-Z0-9_]*(?= |$)")
 _CODE_IN_SCRIPT = re.compile(r"user_script: ?\d+: -?([A-Z]{3,}) ")
 """The code of an error that a script raises. Redis 6.2 also puts that of a failed command there."""
 _DENIED_IN_SCRIPT = re.compile("The user executing the script|ACL failure")
@@ -38,15 +41,23 @@ _ENDED_AT_LOGIN = re.compile("Error while reading from|Connection closed by serv
 _UNKNOWN_COMMAND = re.compile(r"[Uu]nknown (\w+ )?command")
 
 
+def parse_error(reply: str) -> exceptions.RedisError:
+    """Return the exception of redis-py for an error reply, with the reply's code. Most versions drop the code."""
+    parser: Any = DefaultParser
+    error, code = parser.parse_error(reply), _CODE.match(reply)
+    error.reply_code = code[0] if code else ""
+    return cast("exceptions.RedisError", error)
+
+
 def error_code(error: exceptions.RedisError) -> str:
     """Return the first word of the server's reply, such as `OOM`. Empty if the error is not a reply."""
     inner = _CODE_IN_SCRIPT.search(str(error))
-    return inner[1] if inner else error.status_code or ""
+    return inner[1] if inner else getattr(error, "reply_code", "")
 
 
 def ends_connection(error: exceptions.RedisError) -> bool:
     """Whether the error is no reply to a command. A server that turns a client away says why, and then closes."""
-    is_reply = error.status_code or isinstance(error, exceptions.ResponseError)
+    is_reply = hasattr(error, "reply_code")
     return not is_reply or bool(_TURNED_AWAY.match(str(error)))
 
 

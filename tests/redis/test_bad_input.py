@@ -82,12 +82,6 @@ async def test_t050_server_that_evicts_is_refused_unless_allowed(start_redis):
     assert "allkeys-lru" in " ".join((await use(f"{server.url}?allow_eviction=true")).notes)
 
 
-def test_old_driver_is_refused(monkeypatch):
-    monkeypatch.setattr("redis.__version__", "5.3.1")
-    with pytest.raises(acemq.MissingExtraError, match=r"redis-py 5\.3\.1.*acemq\[redis\]"):
-        acemq.connect("redis://h")
-
-
 async def test_old_server_is_refused():
     async def answer(reader, writer):
         await reader.readuntil(b"INFO\r\n")
