@@ -1,7 +1,7 @@
 # Every target works on a clean clone and sets up what it needs in .venv; `make test ARGS="-k retry -x"` passes options on.
 
 # The first that is new enough.
-PYTHON ?= $(shell for each in python3 python3.13 python3.12 python3.11; do \
+PYTHON ?= $(shell for each in python3 python3.14 python3.13 python3.12 python3.11; do \
 	$$each -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && echo $$each && break; done)
 VENV := .venv
 BIN := $(VENV)/bin
@@ -10,7 +10,7 @@ ARGS ?=
 # Tests and benchmarks start hundreds of programs. Without cached bytecode, each would compile acemq again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo demo-jobs test test-quick test-slow fuzz check bench bench-quick bench-peers docs docs-update screens clean
+.PHONY: demo demo-jobs test test-quick test-slow test-versions fuzz check bench bench-quick bench-peers docs docs-update screens clean
 
 # The extra with the driver that ACEMQ_URL needs, if the demo does not install it anyway.
 DEMO_URL := $(value ACEMQ_URL)
@@ -24,8 +24,14 @@ demo-jobs: $(VENV)/demo.stamp
 
 # Most of what tests do is wait for servers, so more of them run at once than there are cores. In the order of their
 # names: xdist's own, most tests of a file first, would leave the files of few and long ones to the end, one after another.
+TEST_OPTIONS := -m "not slow" --numprocesses 4 --dist loadscope --no-loadscope-reorder
+
 test: $(VENV)/dev.stamp
-	@$(BIN)/python -m pytest -m "not slow" --numprocesses 4 --dist loadscope --no-loadscope-reorder $(ARGS)
+	@$(BIN)/python -m pytest $(TEST_OPTIONS) $(ARGS)
+
+# The oldest and the newest supported versions, which micromamba installs. `SET=oldest` or `SET=newest` runs one of them.
+test-versions: | $(BIN)/python
+	@$(BIN)/python -m tests.versions $(if $(SET),--set $(SET)) $(TEST_OPTIONS) $(ARGS)
 
 # In memory and on SQLite, without a server: under a minute on two cores.
 test-quick: $(VENV)/dev.stamp
@@ -91,7 +97,7 @@ $(VENV)/dev.stamp: pyproject.toml | $(BIN)/python
 	$(PIP) --editable '.[dev]'
 	@touch $@
 
-# arq asks for an older redis-py than acemq, and also runs on the newer one.
+# arq would hold redis-py at an old version for all that is measured. It also runs on the newest one.
 $(VENV)/bench.stamp: pyproject.toml | $(BIN)/python
 	$(PIP) --editable '.[bench]'
 	$(PIP) --no-deps 'arq>=0.28,<0.29'

@@ -94,6 +94,7 @@ nav:
           - Errors: reference/errors.md
           - Testing: reference/testing.md
       - Message format: reference/message-format.md
+      - Tested versions: reference/versions.md
       - Benchmarks: reference/benchmarks.md
       - Contributing: reference/contributing.md
       - Writing a transport: reference/own-transport.md

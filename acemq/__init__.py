@@ -219,7 +219,7 @@ if TYPE_CHECKING:
     from acemq.stores.redis import RedisIdempotencyStore, RedisJobStore, RedisPayloadStore
     from acemq.stores.sql import DbIdempotencyStore, DbJobStore, DbOutboxStore, with_savepoints
 
-__version__ = "0.1.0"
+__version__ = "0.2.0"
 
 __all__ = [
     "AceMQ",

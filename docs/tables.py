@@ -35,6 +35,7 @@ from docs.api import SUBJECTS, api, docstring_below, packages, paragraph_of
 from docs.explained import DIAGNOSTICS, ERRORS
 from docs.job_tables import job_numbers, job_reasons
 from docs.messages import LOG, Said, said
+from docs.versions import versions_table
 
 ROOT = Path(__file__).parent.parent
 REPORTS = ROOT / "docs" / "reports"
@@ -449,6 +450,7 @@ TABLES: dict[str, Callable[[], str]] = {
     "guarantees": guarantees,
     "guarantee-scenarios": proved.scenarios_table,
     "conformance-runs": conformance_runs,
+    "tested-versions": versions_table,
     "packages": packages,
     **{f"api-{subject}": partial(api, subject) for subject in SUBJECTS},
 }

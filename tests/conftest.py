@@ -37,6 +37,7 @@ from tests.services import (
 
 pytest_plugins = [
     "acemq.testing.conformance.plugin",  # where acemq is installed, pytest finds it by itself
+    "tests.versions.plugin",
     "tests.wire.counting",
 ]
 
@@ -46,8 +47,8 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 
 S = TypeVar("S", bound=Server)
 
-RELEASED = Path(__file__).parent / "released" / "fcf3eb7.zip"
-"""Made by `git archive --format=zip fcf3eb7 acemq`."""
+RELEASES = ("fcf3eb7", "f29e087")
+"""The released commits, oldest first. `git archive --format=zip COMMIT acemq` made `released/COMMIT.zip`."""
 
 NO_SYNC_POSTGRESQL = {"fsync": "off"}
 NO_SYNC_MARIADB = {"innodb_flush_log_at_trx_commit": "2", "sync_binlog": "0"}
@@ -274,12 +275,24 @@ def proxied(rabbitmq: RabbitMQ, proxy: Proxy) -> str:
 
 
 @pytest.fixture(scope="session")
-def released(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A folder with `acemq` as it was at the released commit: Python started in it runs the old version."""
-    folder = tmp_path_factory.mktemp("released")
-    with ZipFile(RELEASED) as packed:
-        packed.extractall(folder)
-    return folder
+def releases(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
+    """For each released commit, a folder with its `acemq`: Python started in it runs that version."""
+    folders = {commit: tmp_path_factory.mktemp(commit) for commit in RELEASES}
+    for commit, folder in folders.items():
+        with ZipFile(Path(__file__).parent / "released" / f"{commit}.zip") as packed:
+            packed.extractall(folder)
+    return folders
+
+
+@pytest.fixture(scope="session")
+def released(releases: dict[str, Path]) -> Path:
+    """The folder of the first release."""
+    return releases[RELEASES[0]]
+
+
+@pytest.fixture(params=RELEASES)
+def each_release(request: pytest.FixtureRequest, releases: dict[str, Path]) -> Path:
+    return releases[request.param]
 
 
 @pytest.fixture

@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 import sqlalchemy as sa
+from sqlalchemy import event
 from sqlalchemy.schema import CreateTable, ExecutableDDLElement
 
 _IS_BUILT_IN = not sa.__version__.startswith("2.0.")
@@ -38,4 +39,4 @@ def _alter(table: sa.Table, connection: sa.Connection, **_: object) -> None:
 
 if not _IS_BUILT_IN:
     # For all tables: a migration of Alembic makes a table of its own, and copies `info` into it.
-    sa.event.listen(sa.Table, "after_create", _alter)
+    event.listen(sa.Table, "after_create", _alter)

@@ -1,6 +1,6 @@
-"""Fills a database as a program does: `python storing.py URL FOLDER`, run with the released version.
+"""Fills a database or Redis as a program does: `python storing.py URL FOLDER`, run with a released version.
 
-`stored/` beside this file holds what it left behind, and `test_stored.py` says how it was packed.
+`stored/` beside this file holds what `fcf3eb7` left behind, and `test_stored.py` says how it was packed.
 """
 
 import asyncio
@@ -68,7 +68,17 @@ async def messages(url: str, folder: str) -> None:
                 await asyncio.sleep(0.01)
 
 
+async def claim(claims) -> None:
+    confirmed = await claims.claim("o-0", lease=YEARS)
+    await claims.confirm("o-0", confirmed.token, retention=YEARS)
+    await claims.claim("o-1", lease=YEARS)
+
+
 async def stores(url: str) -> None:
+    if url.startswith("redis"):
+        async with acemq.RedisIdempotencyStore(url) as claims:
+            await claim(claims)
+        return
     scheme, _, rest = url.partition("?")[0].partition("://")
     engine = create_async_engine(f"{DRIVERS[scheme]}://{rest}")
     outbox, claims = DbOutboxStore(engine), DbIdempotencyStore(engine)
@@ -81,9 +91,7 @@ async def stores(url: str) -> None:
             await outbox.add(record, connection)
     batch = await outbox.claim(1)
     await outbox.published([record.id for record in batch.records], batch.token)
-    confirmed = await claims.claim("o-0", lease=YEARS)
-    await claims.confirm("o-0", confirmed.token, retention=YEARS)
-    await claims.claim("o-1", lease=YEARS)
+    await claim(claims)
     await engine.dispose()
 
 

@@ -6,7 +6,7 @@ with their units. `losses` compares two of them: what a program could call, pass
 
 import asyncio
 import enum
-import importlib
+import importlib.util
 import inspect
 import json
 import sys
@@ -18,19 +18,35 @@ from opentelemetry.sdk.metrics import MeterProvider
 MODULES = (
     "acemq",
     "acemq.blocking",
+    "acemq.contrib.aio_pika",
+    "acemq.contrib.django",
+    "acemq.contrib.fastapi",
+    "acemq.contrib.starlette",
     "acemq.errors",
+    "acemq.jobs",
     "acemq.polling",
     "acemq.testing",
     "acemq.testing.conformance",
     "acemq.transport",
     "acemq.transports.memory",
 )
+MADE_BY_ACEMQ = {
+    *("Audit", "Breakers", "ConfiguredTask", "DeadJobs", "JobContext", "JobHandle", "JobReader", "Queues"),
+    *("Schedules", "Task", "Worker", "WorkerReader"),
+}
+"""Their constructors take private objects, so no program calls them."""
 BY_POSITION = ("POSITIONAL_ONLY", "POSITIONAL_OR_KEYWORD")
 
 
 def surface():
-    modules = {path: names_of(importlib.import_module(path)) for path in MODULES}
+    modules = {path: names_of(importlib.import_module(path)) for path in MODULES if exists(path)}
     return {"modules": modules, "commands": commands(), "metrics": asyncio.run(instruments())}
+
+
+def exists(path):
+    """The first release has neither jobs nor `contrib`."""
+    package = path.rpartition(".")[0]
+    return (not package or exists(package)) and importlib.util.find_spec(path) is not None
 
 
 def names_of(module):
@@ -51,7 +67,7 @@ def described(thing):
     for base in thing.__mro__:
         members |= {name for name in vars(base).get("__annotations__", {}) if not name.startswith("_")}
     found = {name: member(thing, name) for name in sorted(members)}
-    return {"members": found, "arguments": arguments(thing)}
+    return {"members": found, "arguments": None if thing.__name__ in MADE_BY_ACEMQ else arguments(thing)}
 
 
 def member(owner, name):
@@ -130,11 +146,19 @@ class Recording(MeterProvider):
         setattr(meter, creates, created)
 
 
+async def sleep(): ...
+
+
 async def instruments():
     import acemq
 
     provider = Recording()
     metrics.set_meter_provider(provider)
+    if exists("acemq.jobs"):
+        async with acemq.Jobs(acemq.MemoryJobStore()) as jobs:
+            jobs.task("sleep")(sleep)
+            async with jobs.work("default"):
+                pass
     async with acemq.connect("memory://surface"):
         return dict(sorted(provider.made.items()))
 
@@ -143,7 +167,7 @@ def losses(old, new, where="acemq"):
     """What `old` has and `new` lacks, a line each."""
     found = []
     for name, was in old.items():
-        if name == "arguments":
+        if name == "arguments" and not isinstance(was, dict):  # a member may have this name, too
             found += arguments_lost(where, was, new.get(name))
         elif name not in new:
             found.append(f"{where}: {name} is gone")

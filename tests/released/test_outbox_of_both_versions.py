@@ -1,4 +1,4 @@
-"""Programs of the released version and of this one share an outbox, as they do during a deploy."""
+"""Programs of a released version and of this one share an outbox, as they do during a deploy."""
 
 import asyncio
 import subprocess
@@ -40,9 +40,9 @@ def program(version, url, code=ADDING):
 
 @pytest.mark.parametrize("kind", WAITING)
 @pytest.mark.parametrize("first", ["old", "new"])
-async def test_records_of_a_key_leave_in_the_order_of_their_commits(kind, first, released, request, tmp_path):
+async def test_records_of_a_key_leave_in_the_order_of_their_commits(kind, first, each_release, request, tmp_path):
     url = url_for(kind, request, tmp_path)
-    versions = [released, THIS_VERSION] if first == "old" else [THIS_VERSION, released]
+    versions = [each_release, THIS_VERSION] if first == "old" else [THIS_VERSION, each_release]
 
     async with place_at(kind, url) as place:
 
@@ -64,14 +64,17 @@ async def test_records_of_a_key_leave_in_the_order_of_their_commits(kind, first,
 
 
 @pytest.mark.parametrize("kind", WAITING)
-async def test_each_record_is_claimed_by_one_of_both_versions(kind, released, request, tmp_path):
+async def test_each_record_is_claimed_by_one_of_both_versions(kind, each_release, request, tmp_path):
     url = url_for(kind, request, tmp_path)
     ids = [f"m-{number}" for number in range(300)]
     async with place_at(kind, url) as place:
         store = await place.outbox()
         records = (OutboxRecord.of("", "q", 1, envelope=Envelope.of("t", id=id), key=id[:3]) for id in ids)
         await place.add(store, *records)
-        with program(released, url, CLAIMING) as (tell, said), program(THIS_VERSION, url, CLAIMING) as (tell_new, new):
+        with (
+            program(each_release, url, CLAIMING) as (tell, said),
+            program(THIS_VERSION, url, CLAIMING) as (tell_new, new),
+        ):
             tell("")
             tell_new("")
             old_ids, new_ids = (list(iter(read, "")) for read in (said, new))

@@ -1,21 +1,25 @@
-"""Programs of the released version and of this one share a database or a broker, as they do during a deploy."""
+"""Programs of a released version and of this one share a database or a broker, as they do during a deploy."""
 
 import shutil
 import subprocess
 import sys
 from collections import Counter
+from itertools import product
 from pathlib import Path
 
 import pytest
 
+from tests.conftest import RELEASES
 from tests.released.program import MESSAGES
 from tests.waiting import until
 
 PROGRAM = Path(__file__).with_name("program.py")
 ROOT = Path(__file__).parents[2]
+BROKERS = ("sqlite", "postgresql", "mariadb", "rabbitmq")
+"""Those that every release has."""
 
 
-@pytest.fixture(params=["sqlite", "postgresql", "mariadb", "rabbitmq"])
+@pytest.fixture
 def url(request, tmp_path):
     match request.param:
         case "sqlite":
@@ -24,6 +28,8 @@ def url(request, tmp_path):
             return f"{request.getfixturevalue('postgres_url')}?create_schema=true"
         case "mariadb":
             return f"{request.getfixturevalue('mariadb_url')}?create_schema=true"
+        case "redis":
+            return request.getfixturevalue("redis_url")
         case _:
             return request.getfixturevalue("start_rabbitmq")().url
 
@@ -55,11 +61,12 @@ class Program:
 
 
 @pytest.mark.parametrize("first", ["old", "new"])
-async def test_both_versions_handle_each_others_messages_once(url, released, tmp_path, first):
+@pytest.mark.parametrize(("commit", "url"), [*product(RELEASES, BROKERS), ("f29e087", "redis")], indirect=["url"])
+async def test_both_versions_handle_each_others_messages_once(url, releases, commit, tmp_path, first):
     this = tmp_path / "this"
     this.mkdir()
     (this / "acemq").symlink_to(ROOT / "acemq")
-    folders = {"old": released, "new": this}
+    folders = {"old": releases[commit], "new": this}
     programs = []
     try:
         for name in sorted(folders, key=first.__ne__):  # the first one makes the tables or queues

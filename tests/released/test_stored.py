@@ -1,10 +1,12 @@
-"""What a program of the released version has stored opens whole with this one.
+"""What a program of a released version has stored opens whole with this one.
 
-`stored/` was written by `storing.py` under that version: `sqlite` is the file itself, the others are dumps by `pg_dump
---inserts` and `mariadb-dump --hex-blob --compact`, without comments.
+`stored/` was written by `storing.py` under `fcf3eb7`: `sqlite` is the file itself, the others are dumps by `pg_dump
+--inserts` and `mariadb-dump --hex-blob --compact`, without comments. `f29e087` runs `storing.py` for each test.
 """
 
 import shutil
+import subprocess
+import sys
 from datetime import timedelta
 from pathlib import Path
 
@@ -12,33 +14,46 @@ import pytest
 
 import acemq
 from acemq import ClaimCheckCodec, DbIdempotencyStore, DbOutboxStore, FilePayloadStore, JsonCodec
+from tests.conftest import RELEASES
+from tests.jobs.databases import new_database
 from tests.sql.engines import engine_for
 from tests.waiting import until, until_async
 
 STORED = Path(__file__).parent / "stored"
+STORING = Path(__file__).with_name("storing.py").read_text()
+DATABASES = [f"{kind}-{commit}" for kind in ("sqlite", "postgresql", "mariadb") for commit in RELEASES]
+on_databases = pytest.mark.parametrize("stored", DATABASES, indirect=True)
 
 
-@pytest.fixture(params=["sqlite", "postgresql", "mariadb"])
-def url(request, tmp_path):
-    if request.param == "sqlite":
-        shutil.copy(STORED / "sqlite", tmp_path / "stored.db")
-        return f"sqlite:///{tmp_path / 'stored.db'}"
-    url = request.getfixturevalue("postgres_url" if request.param == "postgresql" else "mariadb_url")
-    server = request.getfixturevalue(request.param)
-    server.execute((STORED / f"{request.param}.sql").read_text(), url.rpartition("/")[2])
-    return url
+@pytest.fixture(params=[*DATABASES, "redis-f29e087"])
+def stored(request, releases, tmp_path):
+    """The URL of the data, and the folder of its large payloads."""
+    kind, commit = request.param.split("-")
+    url = new_database(request, kind)
+    if commit != "fcf3eb7":
+        (tmp_path / "payloads").mkdir()
+        query = "" if kind == "redis" else "?create_schema=true"
+        command = [sys.executable, "-W", "ignore", "-c", STORING, url + query, tmp_path / "payloads"]
+        subprocess.run(command, cwd=releases[commit], check=True, timeout=60)
+        return url, tmp_path / "payloads"
+    if kind == "sqlite":
+        shutil.copy(STORED / "sqlite", url.removeprefix("sqlite:///"))
+    else:
+        request.getfixturevalue(kind).execute((STORED / f"{kind}.sql").read_text(), url.rpartition("/")[2])
+    return url, STORED / "payloads"
 
 
 @pytest.fixture
-async def engine(url):
-    engine = engine_for(url)
+async def engine(stored):
+    engine = engine_for(stored[0])
     yield engine
     await engine.dispose()
 
 
 @pytest.fixture
-async def mq(url):
-    codec = ClaimCheckCodec(JsonCodec(), FilePayloadStore(STORED / "payloads"), threshold=1_000)
+async def mq(stored):
+    url, payloads = stored
+    codec = ClaimCheckCodec(JsonCodec(), FilePayloadStore(payloads), threshold=1_000)
     async with acemq.connect(url, codec=codec) as mq:
         yield mq
 
@@ -92,6 +107,7 @@ async def test_new_messages_reach_the_old_queues_through_the_old_bindings(mq):
     assert "new" in await handled(mq, "orders", 6)
 
 
+@on_databases
 async def test_the_outbox_goes_on_behind_what_is_published(mq, engine):
     store = DbOutboxStore(engine)
     await store.create()
@@ -103,9 +119,18 @@ async def test_the_outbox_goes_on_behind_what_is_published(mq, engine):
     assert {id for id in seen if id.startswith("r-")} == {"r-1", "r-2"}
 
 
+@on_databases
 async def test_claims_count_until_they_expire(engine):
     store = DbIdempotencyStore(engine)
     await store.create()
     answers = [(await store.claim(key, lease=timedelta(minutes=1))).answer for key in ("o-0", "o-1", "o-2")]
+
+    assert answers == ["duplicate", "in_progress", "claimed"]
+
+
+@pytest.mark.parametrize("stored", ["redis-f29e087"], indirect=True)
+async def test_claims_in_redis_count_until_they_expire(stored):
+    async with acemq.RedisIdempotencyStore(stored[0]) as store:
+        answers = [(await store.claim(key, lease=timedelta(minutes=1))).answer for key in ("o-0", "o-1", "o-2")]
 
     assert answers == ["duplicate", "in_progress", "claimed"]

@@ -1,4 +1,4 @@
-"""Programs written against the released version keep working: nothing that they can use is gone."""
+"""Programs written against a released version keep working: nothing that they can use is gone."""
 
 import asyncio
 import json
@@ -34,11 +34,31 @@ URLS = [
     "mariadb://user@host/database?max_message=1048576&keep_dead_letters=604800",
     "mysql+asyncmy://user@host/database",
     "mysql://user@host/database",
+    "postgres://user@host/database",
+    "redis://host",
+    "redis://user:password@host:6380/1?prefix=shop&lease=60&max_message=1048576",
+    "rediss://:password@host/0?replicas=1&replica_wait=2&allow_eviction=true",
+    "redis+sentinel://one,two:26380/service/1",
+    "rediss+sentinel://one/service",
+    "redis+cluster://one,two:7001",
+    "rediss+cluster://one",
 ]
-"""Every scheme, form and option of the released version."""
+"""Every scheme, form and option of the released versions."""
+
+JOB_URLS = [
+    "sqlite:///jobs.db",
+    "postgresql://user@host/database",
+    "postgresql+psycopg://user@host/database",
+    "mariadb://user@host/database",
+    "mysql://user@host/database?allow_public_key_retrieval=true",
+    "redis://host/1?prefix=shop&allow_eviction=true",
+    "rediss+sentinel://one/service",
+    "redis+cluster://one,two:7001",
+]
 
 
 def surface_in(folder):
+    shutil.copy(SCRIPT, folder)
     ran = subprocess.run(
         [sys.executable, "-W", "ignore", SCRIPT.name],
         cwd=folder,
@@ -52,21 +72,21 @@ def surface_in(folder):
 
 
 @pytest.fixture(scope="module")
-def both(released, tmp_path_factory):
+def new(tmp_path_factory):
     this = tmp_path_factory.mktemp("this")
     (this / "acemq").symlink_to(ROOT / "acemq")
-    for folder in (released, this):
-        shutil.copy(SCRIPT, folder)
-    return surface_in(released), surface_in(this)
+    return surface_in(this)
 
 
-def test_nothing_that_programs_use_is_gone(both):
-    old, new = both
+def test_nothing_that_programs_use_is_gone(each_release, new):
+    old = surface_in(each_release)
 
     assert old["modules"]["acemq"]["connect"]["arguments"]
     assert old["metrics"]["acemq.publish.total"]
     assert old["commands"]["acemq replay"]
     assert surface.losses(old, new) == []
+    assert new["modules"].keys() == set(surface.MODULES)
+    assert new["metrics"]["acemq.job.lag"]
 
 
 PICKLED = """
@@ -83,9 +103,9 @@ sys.stdout.buffer.write(pickle.dumps([pickle.dumps(value) for value in (*classes
 """
 
 
-def test_what_the_released_version_pickled_is_read(released):
+def test_what_the_released_version_pickled_is_read(each_release):
     pickled = subprocess.run(
-        [sys.executable, "-W", "ignore", "-c", PICKLED], cwd=released, capture_output=True, check=True, timeout=60
+        [sys.executable, "-W", "ignore", "-c", PICKLED], cwd=each_release, capture_output=True, check=True, timeout=60
     ).stdout
     *classes, envelope, drift, too_large, sweep = [pickle.loads(value) for value in pickle.loads(pickled)]
 
@@ -160,6 +180,13 @@ def test_urls_are_still_taken(url):
     opening = acemq.connect(url)
     assert "not opened yet" in repr(opening)
     opening.drop()
+
+
+@pytest.mark.parametrize("url", JOB_URLS)
+async def test_urls_of_job_stores_are_still_taken(url):
+    jobs = acemq.Jobs(url)
+    assert isinstance(jobs.store, acemq.RedisJobStore if url.startswith("redis") else acemq.DbJobStore)
+    await jobs.close()
 
 
 def old_call(first, second=1, *, option=None): ...

@@ -1,0 +1,79 @@
+"""Job tables of version 2 and Redis keys of version 1, as `f29e087` writes them. Its workers run beside today's."""
+
+import asyncio
+import json
+import subprocess
+import sys
+from datetime import timedelta
+from pathlib import Path
+
+import pytest
+
+import acemq
+from acemq import Rate
+from tests.jobs.databases import DATABASES, new_database
+from tests.released import jobs_program
+from tests.released.jobs_program import Shop
+
+WITHIN = timedelta(seconds=60)
+OLD, NEW = "0.1.0", acemq.__version__
+
+
+@pytest.fixture(params=[*DATABASES, "redis"])
+def url(request):
+    return new_database(request, request.param)
+
+
+@pytest.fixture
+async def shop(url):
+    shop = Shop(url, is_mended=True)
+    yield shop
+    await shop.jobs.close()
+
+
+def start(release, url, action):
+    command = [sys.executable, "-W", "ignore", "-c", Path(jobs_program.__file__).read_text(), url, action]
+    return subprocess.Popen(command, cwd=release, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+
+
+async def output_of(program):
+    printed, _ = await asyncio.to_thread(program.communicate, timeout=WITHIN.total_seconds())
+    assert program.returncode == 0
+    return json.loads(printed)
+
+
+async def test_what_the_release_has_stored_opens_whole(releases, url, shop):
+    ids = await output_of(start(releases["f29e087"], url, "store"))
+    jobs = shop.jobs
+
+    assert await shop.echo.handle(ids["done"]).result(WITHIN) == f"Zoë € by {OLD}"
+    dead = await jobs.get(ids["dead"])
+    assert (dead.state, dead.attempt) == ("dead", 2)
+    assert "the carrier is away" in dead.last_error
+    assert [each.name for each in await jobs.schedules.all()] == ["yearly"]
+    assert [each.rate for each in await jobs.queues.all()] == [Rate(1_000, per=timedelta(minutes=1))]
+    assert (await shop.once.enqueue("twice")).id == ids["once"]
+
+    await jobs.dead.requeue(ids["dead"], by="test")
+    async with jobs.work("default", concurrency=10):
+        assert await shop.pay.handle(ids["dead"]).result(WITHIN) == f"charged by {OLD}"
+        assert await shop.echo.handle(ids["last"]).result(WITHIN) == f"last by {NEW}"
+
+    assert sorted(shop.ran) == ["first", "last", "once", "second"]
+    assert [word for word in shop.ran if word != "once"] == ["first", "second", "last"]
+    assert (await jobs.get(ids["later"])).state == "pending"
+
+
+async def test_workers_of_both_versions_run_each_job_once(releases, url, shop):
+    words = [f"word {number}" for number in range(200)]
+    first = await shop.echo.enqueue("first")  # so this version creates the store
+    with start(releases["f29e087"], url, "work") as old:
+        assert await first.result(WITHIN) == f"first by {OLD}"
+        async with shop.jobs.work("default", concurrency=1):
+            handles = await shop.jobs.enqueue_many(shop.echo.call(word) for word in words)
+            results = [await handle.result(WITHIN) for handle in handles]
+        ran_by_old = await output_of(old)
+
+    assert sorted(ran_by_old + shop.ran) == sorted(["first", *words])
+    assert results == [f"{word} by {NEW if word in shop.ran else OLD}" for word in words]
+    assert shop.ran
