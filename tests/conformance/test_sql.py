@@ -201,7 +201,6 @@ class TestPostgreSQL(OnServer):
         return postgresql_of_module
 
 
-@pytest.mark.slow  # tests/sql runs on it every time
 class TestMariaDB(OnServer):
     label = MariaDB.scheme
     driver = f"{MariaDB.scheme}+asyncmy"
