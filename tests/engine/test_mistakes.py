@@ -14,7 +14,7 @@ from typing import Any, NamedTuple, Protocol
 
 import pydantic
 import pytest
-from sqlalchemy import create_engine
+from sqlalchemy import NullPool, create_engine
 from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
@@ -545,7 +545,7 @@ async def test_a_transaction_of_another_database_is_refused_with_what_to_give(
         async with other.begin() as connection:
             with pytest.raises(PublishRefusedError, match="does not see acemq_message: is it one on another database"):
                 await mq.send("q", 1, transaction=connection)
-        with create_engine("sqlite://").begin() as file:
+        with create_engine("sqlite://", poolclass=NullPool).begin() as file:
             with pytest.raises(PublishRefusedError, match=r"on sqlite.*give one on the same database"):
                 await mq.send("q", 1, transaction=file)
         with pytest.raises(PublishRefusedError, match="of type AsyncEngine; give SQLAlchemy's AsyncSession"):
