@@ -54,7 +54,12 @@ VERSION_CHECKS = "tests/versions/test_running.py"
 QUICK = ("tests/engine/", "tests/ops/", "tests/unit/")
 """`make test-quick` runs the tests of these folders that need no server."""
 
-INSTALLED_RABBITMQ, INSTALLED_REDIS = Program("RabbitMQ", "3.10"), Program("Redis", "7.0")
+INSTALLED_SERVERS = (
+    Program("RabbitMQ", "3.10"),
+    Program("PostgreSQL", "15"),
+    Program("MariaDB", "10.11"),
+    Program("Redis", "7.0"),
+)
 
 NEWEST = VersionSet(
     "newest",
@@ -83,7 +88,7 @@ NEWEST = VersionSet(
 OLDEST = VersionSet(
     "oldest",
     python=Program("Python", "3.11", ("python",)),
-    servers=(INSTALLED_RABBITMQ, INSTALLED_REDIS),
+    servers=INSTALLED_SERVERS,
     has_lowest_dependencies=True,
     tests=(
         "tests/conformance/test_rabbitmq.py",
@@ -93,6 +98,7 @@ OLDEST = VersionSet(
         "tests/jobs/test_sql_conformance.py::TestSqlite",
         # These cover code that differs between the versions of a library.
         "tests/contrib/test_aio_pika.py",
+        "tests/jobs/test_transactions.py",
         "tests/redis/test_bad_input.py",
         "tests/redis/test_driver.py",
         "tests/redis/test_other_clients.py",
@@ -104,7 +110,7 @@ OLDEST = VersionSet(
 REST = VersionSet(
     "rest",
     python=Program("Python", "3.11"),
-    servers=(INSTALLED_RABBITMQ, Program("PostgreSQL", "15"), Program("MariaDB", "10.11"), INSTALLED_REDIS),
+    servers=INSTALLED_SERVERS,
 )
 """`make test` in CI, on the programs of Debian 12. It runs after the other sets, and leaves out what they cover."""
 
