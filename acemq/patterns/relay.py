@@ -16,7 +16,7 @@ import msgspec
 from opentelemetry.trace import Span
 
 from acemq import headers as h
-from acemq._aio import Closable
+from acemq._aio import Closable, shielded
 from acemq._aio.deadline import Deadline
 from acemq._inspection import implements
 from acemq.clock import sleep
@@ -258,6 +258,7 @@ class OutboxRelay(Closable):
         self._wake = asyncio.Event()
         self._tasks: list[asyncio.Task[None]] = []
         self._passes: set[asyncio.Task[RelaySweep]] = set()
+        self._maintenance: set[asyncio.Task[Any]] = set()
         self._stop = ShutdownOnce()
 
     async def start(self) -> Self:
@@ -293,9 +294,10 @@ class OutboxRelay(Closable):
         try:
             for task in others:
                 task.cancel()
-            finished = await deadline.wait_for(asyncio.wait({main}))
+            finished = await deadline.wait_for(asyncio.wait({main, *self._maintenance}))
         finally:
-            left: set[asyncio.Task[Any]] = {task for task in (*self._tasks, *self._passes) if not task.done()}
+            started = (*self._tasks, *self._passes, *self._maintenance)
+            left: set[asyncio.Task[Any]] = {task for task in started if not task.done()}
             # Not `others` again: a second cancellation would interrupt the clean-up of their driver.
             for task in left.difference(others):
                 task.cancel()
@@ -395,14 +397,21 @@ class OutboxRelay(Closable):
         telemetry = self._runtime.telemetry
         while True:
             try:
-                while await _answer_of(store.purge(batch=PURGE_BATCH_SIZE)) == PURGE_BATCH_SIZE:
+                while await self._maintained(store.purge(batch=PURGE_BATCH_SIZE)) == PURGE_BATCH_SIZE:
                     await asyncio.sleep(0.05)
                 if telemetry.metering:
-                    oldest = (await _answer_of(store.status())).oldest
+                    oldest = (await self._maintained(store.status())).oldest
                     telemetry.outbox_oldest[self] = 0.0 if oldest is None else oldest.total_seconds()
             except Exception as error:  # the loop reports a store that fails, and nothing depends on this task
                 self.last_error = f"not purged: {type(error).__name__}: {error}"
             await sleep(self._runtime.clock, MAINTENANCE_INTERVAL.total_seconds())
+
+    async def _maintained(self, call: Awaitable[T]) -> T:
+        """Await a call of the store that a close lets end. Cancelled while it connects, aiosqlite leaks the file."""
+        task = asyncio.ensure_future(_answer_of(call))
+        self._maintenance.add(task)
+        task.add_done_callback(self._maintenance.discard)
+        return await shielded(task, expected=Exception)
 
     async def _health(self) -> HealthPart:
         if self._tasks[0].done():

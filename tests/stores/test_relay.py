@@ -439,6 +439,26 @@ async def test_closing_the_connection_closes_its_relays(name: str, tmp_path: Any
         await relay.close()
 
 
+async def test_a_close_lets_a_purge_end(mq: AceMQ, tmp_path: Path) -> None:
+    """aiosqlite never closes a connection whose opening was cancelled, which Python reports since 3.13."""
+    steps: list[str] = []
+    may_end = asyncio.Event()
+
+    async def purge(batch: int) -> int:
+        steps.append("began")
+        await may_end.wait()
+        steps.append("ended")
+        return 0
+
+    async with place_at("sqlite", f"sqlite+aiosqlite:///{tmp_path / 'test.db'}") as place:
+        store = await place.outbox()
+        store.purge = purge
+        async with mq.outbox(store).relay():
+            await until(lambda: steps == ["began"])
+            asyncio.get_running_loop().call_later(0.05, may_end.set)
+        assert steps == ["began", "ended"]
+
+
 # Being woken
 
 
