@@ -69,7 +69,7 @@ OBTAIN: dict[str, Callable[[], Server]] = {
     "redis_sentinels": RedisServer.obtain,
 }
 """Fixtures that need a real server, and how it is had."""
-SERVERS = ("rabbit", "postgres", "mariadb", "redis")
+SERVERS = ("rabbit", "postgres", "psycopg", "mariadb", "redis")
 """Beginnings of their names."""
 
 

@@ -478,7 +478,8 @@ def test_a_thread_that_outlives_the_handler_that_started_it_closes_as_any_other(
     waits_until(lambda: consumer.counters.acked == 1)
     ended.set()
     left[0].join()
-    assert not [thread.name for thread in threading.enumerate() if thread.name.startswith("outlived")]
+    assert mq.state.phase == "closed"
+    waits_until(lambda: not any(thread.name.startswith("outlived") for thread in threading.enumerate()))
 
 
 def test_no_lock_that_a_caller_holds_stops_what_the_connection_logs_and_reports(name: str) -> None:

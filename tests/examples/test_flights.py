@@ -24,6 +24,8 @@ from examples.flights.ledger import Kept, by_aircraft
 from tests.secret import assert_unprinted
 from tests.services import RabbitMQ
 
+pytestmark = pytest.mark.timeout(400)  # the demo has a time limit of its own, which says what is missing
+
 ROOT = Path(__file__).parents[2]
 DATA = ROOT / "examples" / "flights" / "data"
 FLIGHTS, MISSING_AIRPORTS = "flights-2013-01.csv", "missing-airports.csv"
@@ -58,7 +60,6 @@ def test_every_departure_is_recorded_ended_early_or_dead_and_replay_brings_the_d
     expect_the_whole_story(run())
 
 
-@pytest.mark.timeout(120)
 async def test_the_very_same_on_rabbitmq_where_an_earlier_run_left_messages(rabbitmq: RabbitMQ) -> None:
     async with acemq.connect(rabbitmq.url) as mq:
         await mq.declare(acemq.Topology().queue("flights.parse").queue("flights.enrich.dlq", type="classic"))
@@ -186,7 +187,7 @@ def environment(url: str = "") -> dict[str, str]:
 
 def run(*arguments: str, url: str = "") -> subprocess.CompletedProcess[str]:
     done = subprocess.run(
-        command(*arguments), cwd=ROOT, env=environment(url), capture_output=True, text=True, timeout=100, check=False
+        command(*arguments), cwd=ROOT, env=environment(url), capture_output=True, text=True, timeout=390, check=False
     )
     assert_unprinted(done.stdout + done.stderr, "the example")
     return done

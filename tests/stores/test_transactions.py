@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from sqlalchemy import create_engine, text
+from sqlalchemy import NullPool, create_engine, text
 from sqlalchemy.exc import DBAPIError, IntegrityError
 from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
@@ -358,5 +358,6 @@ def test_with_savepoints_a_connection_that_commits_by_itself_still_does(tmp_path
     with engine.connect().execution_options(**({} if of_the_engine else by_itself)) as connection:
         connection.execute(text("CREATE TABLE orders (id INTEGER)"))
         connection.execute(text("INSERT INTO orders VALUES (1)"))
-    with create_engine(url).connect() as other:
+    with create_engine(url, poolclass=NullPool).connect() as other:
         assert other.execute(text("SELECT id FROM orders")).all() == [(1,)]
+    engine.dispose()
