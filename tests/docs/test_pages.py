@@ -364,7 +364,7 @@ def test_the_driver_of_mysql_has_what_its_default_login_needs() -> None:
 
 def test_every_extra_for_users_is_explained_and_part_of_all():
     explained = re.findall(r"^\| `(\w+)` \|", (DOCS / "start/getting-started.md").read_text(), re.MULTILINE)
-    assert set(explained) == EXTRAS.keys() - {"dev", "bench", "bench-peers", "fuzz"}
+    assert set(explained) == EXTRAS.keys() - {"dev", "dev-tests", "bench", "bench-peers", "fuzz"}
     assert EXTRAS["all"] == [f"acemq[{','.join(name for name in explained if name != 'all')}]"]
 
 
@@ -376,7 +376,7 @@ def test_every_command_exists() -> None:
             for line in text.replace("\\\n", "").splitlines() if language == "sh" else ():
                 words = re.sub(r"^(\w+=\S+ )*", "", line.partition(" #")[0]).split()
                 match words:
-                    case ["make", target]:
+                    case ["make", target, *_]:
                         assert target in targets, line
                     case ["pip", "install", what]:
                         assert set(re.findall(r"\w+", what)) <= EXTRAS.keys(), line
