@@ -32,7 +32,8 @@ DRIVERS = {"asyncpg": "postgresql:", "psycopg": "postgresql+psycopg:", "asyncmy"
 def end_sessions(server: Database, database: str) -> None:
     """As `idle_session_timeout` and `wait_timeout` do."""
     if isinstance(server, PostgreSQL):
-        server.execute(f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '{database}'")
+        # With a time limit, it returns only when the session has ended.
+        server.execute(f"SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE datname = '{database}'")
         return
     for line in server.execute(f"SELECT id FROM information_schema.processlist WHERE db = '{database}'").splitlines():
         if line.isdecimal():
@@ -77,7 +78,8 @@ async def test_idle_connections_that_the_server_ended_are_replaced(
                 await operations.settling.wait_idle()
                 await until(lambda: not operations.reconnector._unfinished)
                 listener = listening(operations)
-                await asyncio.to_thread(end_sessions, server, url.rpartition("/")[2])
+                # Blocks the loop: a new listener would start a fetch on a connection that is about to end.
+                end_sessions(server, url.rpartition("/")[2])
                 if listener is not None:
                     await until(lambda old=listener: listening(operations) not in (None, old))
         assert operations.reconnector.generation == 1

@@ -354,7 +354,7 @@ async def test_a_table_with_the_locks_of_the_released_version_serves_until_it_ha
 @pytest.mark.parametrize("of_the_engine", [False, True])
 def test_with_savepoints_a_connection_that_commits_by_itself_still_does(tmp_path: Path, of_the_engine: bool) -> None:
     url, by_itself = f"sqlite:///{tmp_path / 'shop.db'}", {"isolation_level": "AUTOCOMMIT"}
-    engine = with_savepoints(create_engine(url, **(by_itself if of_the_engine else {})))
+    engine = with_savepoints(create_engine(url, poolclass=NullPool, **(by_itself if of_the_engine else {})))
     with engine.connect().execution_options(**({} if of_the_engine else by_itself)) as connection:
         connection.execute(text("CREATE TABLE orders (id INTEGER)"))
         connection.execute(text("INSERT INTO orders VALUES (1)"))
