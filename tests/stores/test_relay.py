@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import random
 import re
+import sqlite3
+import threading
 import time
 from contextlib import AsyncExitStack, closing
 from datetime import UTC, datetime, timedelta
@@ -23,7 +25,7 @@ from acemq.stores import OutboxBatch
 from acemq.transports.memory import MemoryBroker
 from tests.services import MariaDB
 from tests.sql.engines import explain_on
-from tests.stores.places import DATABASES, Place, Sql, place_at, url_for
+from tests.stores.places import DATABASES, Place, Sql, engine_for, place_at, url_for
 from tests.waiting import until, until_async
 
 QUICK = timedelta(milliseconds=50)
@@ -934,3 +936,25 @@ async def test_a_relay_whose_connection_closes_while_it_starts_does_not_run(mq, 
     monkeypatch.setattr(store, "check", mq.close)
     with pytest.raises(acemq.ClosedError):
         await mq.outbox(store).relay()
+
+
+async def test_a_call_that_is_cancelled_while_its_file_opens_leaves_no_connection_open(tmp_path: Path) -> None:
+    opening, may_go_on, opened = threading.Event(), threading.Event(), list[sqlite3.Connection]()
+
+    class Slow(sqlite3.Connection):
+        def __init__(self, *arguments: Any, **options: Any) -> None:
+            super().__init__(*arguments, **options)
+            opened.append(self)
+            opening.set()
+            may_go_on.wait(30)
+
+    engine = engine_for(f"sqlite+aiosqlite:///{tmp_path / 'test.db'}", connect_args={"factory": Slow})
+    call = asyncio.create_task(DbOutboxStore(engine).pending_count())
+    await until(opening.is_set)
+    call.cancel()
+    may_go_on.set()
+    await asyncio.wait({call})
+    await engine.dispose()
+    assert call.cancelled()
+    with pytest.raises(sqlite3.ProgrammingError, match="closed"):
+        opened[0].execute("SELECT 1")

@@ -5,14 +5,14 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Callable, Generator
-from contextlib import contextmanager
+from collections.abc import AsyncGenerator, Callable, Generator
+from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
 from typing import Any, TypeVar
 
 from sqlalchemy import Connection, Engine, MetaData, Table, inspect, make_url
 from sqlalchemy.engine.interfaces import IsolationLevel
 from sqlalchemy.exc import DBAPIError, NoSuchTableError
-from sqlalchemy.ext.asyncio import AsyncEngine
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 from sqlalchemy.pool import SingletonThreadPool, StaticPool
 from sqlalchemy.schema import CreateIndex, ExecutableDDLElement
 
@@ -105,7 +105,7 @@ class StoreEngine:
 
         engine = self._engine
         if isinstance(engine, AsyncEngine):
-            async with engine.connect() as connected:
+            async with _open_file(engine) if self.kind == "sqlite" else engine.connect() as connected:
                 return await connected.run_sync(transaction)
 
         def now() -> R:
@@ -231,3 +231,16 @@ def _check_columns(table: Table, missing: list[str]) -> None:
 
 def _sqlalchemy_dialect(kind: str) -> Any:
     return make_url(f"{find_dialect(kind).name}://").get_dialect()()
+
+
+@asynccontextmanager
+async def _open_file(engine: AsyncEngine) -> AsyncGenerator[AsyncConnection]:
+    """Like `engine.connect()`, but the opening is not cancelled: aiosqlite would leave the file open."""
+    async with AsyncExitStack() as stack:
+        opening = asyncio.create_task(stack.enter_async_context(engine.connect()))
+        try:
+            await asyncio.wait({opening})
+        except asyncio.CancelledError:
+            await asyncio.gather(opening, return_exceptions=True)
+            raise
+        yield opening.result()
