@@ -484,9 +484,12 @@ class Broker:
             self.feed(queue)
 
     def _return(self, message: QueuedMessage) -> None:
-        """Requeue a message at its position. It may have expired meanwhile."""
+        """Requeue a message at its position. It may have expired meanwhile, or be over the delivery limit."""
         message.queue.put_back(message)
-        if message.expires_at is not None and message.expires_at <= self.clock.monotonic():
+        limit = message.queue.capabilities.delivery_limit
+        if limit is not None and message.deliveries > limit:
+            self._give_up(message)
+        elif message.expires_at is not None and message.expires_at <= self.clock.monotonic():
             self._expire(message)
 
     def renew(self, delivery: Delivery, lease: float, link: ClientLink) -> Renewal:
@@ -539,12 +542,14 @@ class Broker:
             self._return_all(cast(DeliveryHolder, message.holder).held, LostBy.CHANNEL)
 
     def _expire(self, message: QueuedMessage) -> None:
-        """Expire a message: dead-letter it if its queue has a dead-letter queue, else delete it. Unacknowledged ones
-        stay."""
-        if message.state is HELD:
-            return
+        """Give up a message that has expired. Unacknowledged ones stay."""
+        if message.state is not HELD:
+            self.expired[message.queue.name] += 1
+            self._give_up(message)
+
+    def _give_up(self, message: QueuedMessage) -> None:
+        """Dead-letter a message if its queue has a dead-letter queue, else delete it."""
         queue, flat, dead_letter = message.queue, message.has_flat_headers, message.queue.dead_letter_of(message)
-        self.expired[queue.name] += 1
         queue.remove(message)
         if dead_letter is not None:
             headers = dict(dead_letter.headers)

@@ -31,6 +31,7 @@ class Profile(msgspec.Struct, frozen=True, kw_only=True):
 
     FULL: ClassVar[Profile]
     RABBITMQ: ClassVar[Profile]
+    RABBITMQ_4: ClassVar[Profile]
     BARE: ClassVar[Profile]
 
     name: str
@@ -66,7 +67,11 @@ class Profile(msgspec.Struct, frozen=True, kw_only=True):
 
     def of_queue(self, capabilities: Capabilities, queue: Queue) -> Capabilities:
         levels = queue.priorities if isinstance(queue.priorities, int) else 0
-        return replace(capabilities, **{**self.by_type.get(queue.type, {}), "priorities": levels})
+        can = replace(capabilities, **{**self.by_type.get(queue.type, {}), "priorities": levels})
+        limit = queue.native.get(self.native, {}).get("x-delivery-limit")
+        if can.delivery_limit is not None and isinstance(limit, int):
+            return replace(can, delivery_limit=limit if limit >= 0 else None)
+        return can
 
     def dead_letters(self, queue: Queue) -> tuple[str, str | None] | None:
         """Return exchange and routing key for messages that expire in this queue. Key `None`: as published."""
@@ -125,6 +130,18 @@ Profile.RABBITMQ = Profile(
     native="rabbitmq",
     fences=False,
     nacks=True,
+)
+
+Profile.RABBITMQ_4 = replace(
+    Profile.RABBITMQ,
+    name="RABBITMQ_4",
+    capabilities=replace(Profile.RABBITMQ.capabilities, delivery_limit=20),
+    by_type=MappingProxyType(
+        {
+            "quorum": MappingProxyType({"requeue_place": "head", "counts_deliveries": True}),
+            "classic": MappingProxyType({"requeue_place": "head", "delivery_limit": None}),
+        }
+    ),
 )
 
 Profile.BARE = Profile(
