@@ -44,7 +44,9 @@ DUE_AT = "x-acemq-due-at"
 PUBLISHED_AT = "x-acemq-published-at"
 """Milliseconds of the epoch. Only beside an expiry, where `x-acemq-first-seen` may be older than the publish."""
 POSTPONED = "x-acemq-postponed"
-"""How often a message was requeued as "in progress". A broker that changes it in place counts these deliveries, too."""
+"""Deliveries that do not count towards `max_deliveries`, such as those that were requeued as "in progress"."""
+EARLIER_DELIVERIES = "x-acemq-earlier-deliveries"
+"""Deliveries of the message that this copy has replaced. See `acemq.delivery_limit`."""
 
 MANDATORY = "x-acemq-mandatory"
 """False: an outbox record that need not reach a queue. For relays only; they do not publish it."""
@@ -59,8 +61,8 @@ FORENSICS = (FAILED_QUEUE, FAILED_AT, FAILED_AS, FAILED_WITH, FAILED_BY)
 DELIVERY_COUNT = "x-delivery-count"
 ACQUIRED_COUNT = "x-acquired-count"
 """From RabbitMQ 4.3 on. There, `x-delivery-count` does not count requeued deliveries."""
-DELIVERY_COUNTS = frozenset({DELIVERY_COUNT, ACQUIRED_COUNT})
-"""A quorum queue's own counts of deliveries. On a copy they would count against a queue that never delivered it."""
+DELIVERY_COUNTS = frozenset({DELIVERY_COUNT, ACQUIRED_COUNT, EARLIER_DELIVERIES, POSTPONED})
+"""Counts of the deliveries from one queue. On a copy they would count against a queue that never delivered it."""
 DEATH_HEADERS = frozenset(
     {
         "x-death",
@@ -228,6 +230,11 @@ def integer(value: object) -> int | None:
         read = value if isinstance(value, int) and not isinstance(value, bool) else None
     # What no header can hold could not be written on a copy either, and the message could never be moved.
     return read if read is not None and -(2**63) <= read < 2**63 else None
+
+
+def count(headers: Headers, name: str) -> int:
+    """Read a header that counts something. A missing or negative one is 0."""
+    return max(integer(headers[name]) or 0, 0) if name in headers else 0
 
 
 _INTEGER = re.compile(rb"\s*[+-]?[0-9]{1,20}\s*")

@@ -136,12 +136,13 @@ class Message(Generic[T_co]):
     @property
     def redelivered(self) -> bool:
         """The broker's flag for a repeated delivery. For the number of tries, use `attempt`."""
-        return self.delivery.redelivered
+        return self.delivery.redelivered or h.EARLIER_DELIVERIES in self.delivery.headers
 
     @property
     def deliveries(self) -> int | None:
         """The broker's count of deliveries, including this one. `None` if it does not count."""
-        return self.delivery.deliveries
+        counted = self.delivery.deliveries
+        return None if counted is None else counted + h.count(self.delivery.headers, h.EARLIER_DELIVERIES)
 
     @property
     def fence(self) -> int | None:

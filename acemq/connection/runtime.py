@@ -33,7 +33,6 @@ from acemq.consuming.options import (
     check_options,
     check_retry_waits,
     normalized,
-    warn_of_delivery_limit,
 )
 from acemq.consuming.priority_lanes import PriorityLanes, priority_lanes_of
 from acemq.consuming.program_end import drain_at_program_end
@@ -258,9 +257,14 @@ class Runtime:
         self.producer.chain = self.interceptors.publishing
 
     def settler(
-        self, policy: RetryPolicy, dead_letter_queue_of: str | None = None, *, in_place: bool = False
+        self,
+        policy: RetryPolicy,
+        dead_letter_queue_of: str | None = None,
+        *,
+        in_place: bool = False,
+        may_keep: bool = False,
     ) -> Settler:
-        """Return what settles deliveries as handlers decide. `in_place`: retries keep a message at its place."""
+        """Return what settles deliveries as handlers decide. See `Settler` for the options."""
         return Settler(
             transport=self.transport,
             producer=self.producer,
@@ -271,6 +275,7 @@ class Runtime:
             policy=policy,
             dead_letter_queue_of=dead_letter_queue_of,
             in_place=in_place,
+            may_keep=may_keep,
             leases=self._leases,
         )
 
@@ -352,7 +357,7 @@ class Runtime:
                 name=options.get("name") or self.consumers.name(queue),
                 call=call,
                 reader=reader,
-                mover=self.settler(policy, dead_letter_queue_of, in_place=in_place),
+                mover=self.settler(policy, dead_letter_queue_of, in_place=in_place, may_keep=True),
                 around=around,
                 options=options,
                 prefetch=prefetch,
@@ -364,7 +369,6 @@ class Runtime:
                 consumer.set_lanes(await ensure_topology())
                 if not call.is_async:
                     drain_at_program_end(consumer)
-                warn_of_delivery_limit(queue, options, can)
                 await begin()
                 self._loop_watch.begin()
 

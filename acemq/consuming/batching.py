@@ -121,12 +121,12 @@ class BatchProcessor(Processor):
                     break
                 if messages.workers.is_busy():
                     return None
-                message = messages.admit(messages.take())
+                message = messages.admit(ready.popleft())
                 if message is not None:
                     poison.isolated = message.delivery
                     return Batch([message])
                 continue
-            message = messages.admit(messages.take())
+            message = messages.admit(ready.popleft())
             if message is not None:
                 self._forming.append(message)
                 if self._timer is None:

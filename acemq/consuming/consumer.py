@@ -23,7 +23,7 @@ from acemq.consuming.processor import MakeProcessor, MessageProcessor
 from acemq.consuming.settlements import BeforeDeadLetter, Settlements
 from acemq.consuming.settler import Settler
 from acemq.consuming.shutdown import DrainResult, ShutdownOnce
-from acemq.consuming.subscriber import ConsumerState, Subscriber
+from acemq.consuming.subscriber import ConsumerState, Subscribe, Subscriber
 from acemq.consuming.workers import Processor, Workers
 from acemq.errors import AcemqError, ClosedError
 from acemq.stores import Idempotency
@@ -51,6 +51,7 @@ class Consumer(AnyConsumer):
         processor: MakeProcessor | None = None,
         admission: type[Admission] = Admission,
         before_dead_letter: BeforeDeadLetter | None = None,
+        subscribe: Subscribe | None = None,
     ) -> None:
         """`lanes`: see `set_lanes`.
 
@@ -78,6 +79,7 @@ class Consumer(AnyConsumer):
             exclusive=exclusive,
             extends_prefetch="prefetch" not in options and not exclusive,
             poison=poison,
+            subscribe=subscribe,
             on_lost=self._lose,
             on_changed=lambda state: self._processor.subscription_changed(state),
         )

@@ -34,7 +34,6 @@ class InternalConsumer(Consumer):
 
 class _AdmitsAll(Admission):
     def check(self, delivery: Delivery) -> Message[Any]:
-        self.poison.forget_first()
         return Message(delivery.body, delivery, self.clock)
 
 

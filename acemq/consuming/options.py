@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Literal, cast
@@ -21,10 +20,7 @@ from acemq.retry import RetryPolicy, check_retry
 from acemq.stores import Idempotency, IdempotencyStore
 from acemq.transport import Capabilities
 
-log = logging.getLogger("acemq")
-
 DEFAULT_MAX_DELIVERIES = 15
-"""Less than the limit of every known broker that has one (`Capabilities.delivery_limit`)."""
 
 
 class ConsumeOptions(ReleasedConsumeOptions, total=False):
@@ -111,18 +107,6 @@ def check_prefetch(prefetch: int) -> int:
     if not 1 <= prefetch <= 65_535:
         raise ConfigurationError(f"prefetch={prefetch} must lie between 1 and 65,535; there is no unlimited prefetch")
     return prefetch
-
-
-def warn_of_delivery_limit(queue: str, options: ConsumeOptions, can: Capabilities) -> None:
-    """Log that the broker may drop a message before the consumer dead-letters it."""
-    most, limit = options.get("max_deliveries", DEFAULT_MAX_DELIVERIES), can.delivery_limit
-    if limit is not None and (most is None or most >= limit):
-        log.warning(
-            "a consumer of %r has max_deliveries=%s: the broker may give a message up after %d deliveries, before "
-            "the consumer does, and keep no copy; set max_deliveries below that, or give the queue a higher "
-            "delivery-limit, with a policy of the broker",
-            queue, most, limit,
-        )  # fmt: skip
 
 
 def check_options(options: ConsumeOptions, can: Capabilities, prefetch: int) -> int:

@@ -1,26 +1,30 @@
 """Finds messages that may crash the process. They are handled alone, and dead-lettered after too many deliveries.
 
 When a process dies, the broker counts a delivery for every message that was fetched, not only for the one that crashed
-it. So only the first message is given up: earlier ones are settled, and later ones were only fetched with it.
+it. So the last deliveries before `max_deliveries` are a trial. One message at a time is on trial: it starts first and
+alone. The counts of the other messages are set back, so only a message that fails alone can reach the limit.
 """
 
 from __future__ import annotations
 
-from collections import deque
+from collections.abc import Iterable, Mapping, Sequence
+from math import inf
 
+from acemq import delivery_limit
 from acemq import headers as h
 from acemq.consuming.options import DEFAULT_MAX_DELIVERIES
+from acemq.envelope import message_id_in
 from acemq.publishing.delays import early_deliveries
 from acemq.transport import Capabilities, Delivery
 
-_MAX_RELEASED_IDS = 100
-"""Suspects whose release is remembered. With more at once, one is given up a few deliveries later."""
+_MAX_REMEMBERED_SUSPECTS = 1_000
+"""Suspects whose last delivery is remembered. With more, the oldest one is forgotten."""
 
 _DELIVERIES_BEFORE_SUSPICION = 2
 """Deliveries after which a message is a suspect and is handled alone. One lost connection can explain two."""
 
-_DELIVERIES_IN_RESERVE = 3
-"""Margin below `max_deliveries`. A stop during start-up can add a delivery that no consumer sees."""
+_DELIVERIES_ON_TRIAL = 3
+"""The last deliveries up to `max_deliveries`, which only the message on trial gets."""
 
 
 class PoisonDetector:
@@ -32,68 +36,120 @@ class PoisonDetector:
         self.set_queue(can)
         self.isolated: Delivery | None = None
         """The suspect that is handled alone at the moment."""
-        self._suspect_after = max(min(_DELIVERIES_BEFORE_SUSPICION, (max_deliveries or DEFAULT_MAX_DELIVERIES) - 1), 1)
-        self._has_started = False
-        """Whether the first delivery of this subscription has started."""
-        self._first: Delivery | None = None
-        """First delivery of this subscription. Set to `None` by its check, as its body must not stay in memory."""
-        self._released: deque[str] = deque(maxlen=_MAX_RELEASED_IDS)
-        """Ids of suspects that their handlers have released."""
+        self._may_give_up = True
+        """False after the first delivery over the limit. Later ones may have been fetched with that one."""
+        self._tied: Delivery | None = None
+        """The message on trial, if another one had the same count. Then it has not failed alone yet."""
+        self._is_at_fault: dict[str | int, bool] = {}
+        """Whether a suspect has caused its own redelivery, where this consumer has seen the cause. By `message_key`."""
 
-    def set_queue(self, can: Capabilities, *, in_lanes: bool = False) -> None:
-        """Set the capabilities of the queue, before the first delivery.
-
-        `in_lanes`: the queue has priority lanes. Then the first suspect counts as the first delivery, as new messages
-        of a higher lane start before it.
-        """
-        self._capabilities, self._in_lanes = can, in_lanes
+    def set_queue(self, can: Capabilities) -> None:
+        """Set the capabilities of the queue, before the first delivery."""
+        most = self.max_deliveries
+        suspect_after = max(min(_DELIVERIES_BEFORE_SUSPICION, (most or DEFAULT_MAX_DELIVERIES) - 1), 1)
+        trial_after = inf if most is None else max(most - _DELIVERIES_ON_TRIAL, suspect_after)
+        self._can, self._trial_after = can, min(trial_after, delivery_limit.safe_deliveries(can))
+        self._suspect_after = min(suspect_after, self._trial_after)
 
     def reset(self) -> None:
         """Start again for a new subscription."""
-        self._has_started, self._first = False, None
+        self._may_give_up = True
 
-    def note_start(self, delivery: Delivery) -> None:
-        """Note that the checks of a delivery begin."""
-        if not self._has_started and not (self._in_lanes and not self.is_suspect(delivery)):
-            self._has_started, self._first = True, delivery
+    # Counts
 
     def is_suspect(self, delivery: Delivery) -> bool:
-        return (delivery.deliveries or 0) > self._suspect_after and self._unsettled_deliveries(
-            delivery
-        ) > self._suspect_after
+        if (delivery.deliveries or 0) <= self._suspect_after and h.EARLIER_DELIVERIES not in delivery.headers:
+            return False
+        return unexplained_deliveries(delivery, self._can) > self._suspect_after
 
-    def is_near_limit(self, delivery: Delivery) -> bool:
-        """Whether a few more deliveries would make this suspect a dead letter."""
-        return (
-            self.max_deliveries is not None
-            and self.is_suspect(delivery)
-            and self._unsettled_deliveries(delivery) >= self.max_deliveries - _DELIVERIES_IN_RESERVE
-        )
+    def is_near_trial(self, delivery: Delivery) -> bool:
+        """Whether the next delivery of this message would be one too many to stay in its place."""
+        return self.is_suspect(delivery) and unexplained_deliveries(delivery, self._can) >= self._trial_after
 
-    def note_release(self, delivery: Delivery, message_id: str) -> None:
-        """Note that a handler has released a suspect, so that did not crash the process. Other messages come first."""
-        if self.is_suspect(delivery):
-            self._released.append(message_id)
+    def due_for_trial(self, deliveries: Iterable[Delivery]) -> list[Delivery]:
+        """Return the deliveries whose count is so high that they must be on trial, or be set back."""
+        after, earlier = self._trial_after, h.EARLIER_DELIVERIES
+        return [
+            each
+            for each in deliveries
+            if ((each.deliveries or 0) > after or earlier in each.headers)
+            and (unexplained_deliveries(each, self._can) > after or delivery_limit.is_near_limit(each, self._can))
+        ]
+
+    # The trial
+
+    def select(self, due: Sequence[Delivery]) -> tuple[Delivery | None, Mapping[Delivery, int]]:
+        """Select the next message for the trial from those that are due and have not started.
+
+        Return it, and the others that must be replaced, each with the count that it keeps. The one with the highest
+        count is selected, so that the trials of several messages do not undo each other.
+        """
+        counts = {each: unexplained_deliveries(each, self._can) for each in due}
+        replaced: dict[Delivery, int] = {}
+        unknown: list[Delivery] = []
+        for each in due:
+            is_at_fault = self._is_at_fault.get(message_key(each))
+            if self.max_deliveries is None or is_at_fault is False:
+                self._is_at_fault.pop(message_key(each), None)
+                replaced[each] = 0
+            elif is_at_fault is None:
+                unknown.append(each)
+        rivals = unknown if self.isolated is None else [self.isolated, *unknown]
+        first = max(rivals, key=lambda each: unexplained_deliveries(each, self._can), default=None)
+        for each in unknown:
+            if first is not None and each is not first:
+                replaced[each] = int(self._trial_after) - 1
+                if counts[each] == unexplained_deliveries(first, self._can):
+                    self._tied = first
+        for each in due:
+            if delivery_limit.is_near_limit(each, self._can):
+                replaced.setdefault(each, counts[each] - 1)
+        return None if first is self.isolated or first in replaced else first, replaced
+
+    def end_tie(self) -> None:
+        """Note that a count could not be set back. The tie would last for ever, so the first message is given up."""
+        self._tied = None
 
     def is_over_limit(self, delivery: Delivery) -> bool:
         """Whether the message is given up, as it was delivered too often."""
-        max_deliveries, is_foremost = self.max_deliveries, delivery is self._first
-        if is_foremost:
-            self._first = None
-        return (
-            max_deliveries is not None
-            and (delivery.deliveries or 0) > max_deliveries
-            and self._unsettled_deliveries(delivery) > max_deliveries
-            and (is_foremost or delivery.message_id in self._released)
-        )
+        most = self.max_deliveries
+        if most is None or not self.is_suspect(delivery) or unexplained_deliveries(delivery, self._can) <= most:
+            return False
+        is_at_fault = self._is_at_fault.pop(message_key(delivery), None)
+        if is_at_fault is None:
+            is_at_fault = self._may_give_up and delivery is not self._tied
+        self._may_give_up, self._tied = False, None
+        return is_at_fault
 
-    def forget_first(self) -> None:
-        """Forget the first delivery. For consumers that give up no message."""
-        self._first = None
+    # Causes of a redelivery that this consumer sees
 
-    def _unsettled_deliveries(self, delivery: Delivery) -> int:
-        """Return the number of deliveries, with this one, but without retries, postponements and early deliveries."""
-        headers, settled = delivery.headers, 0
-        if self._capabilities.requeue_rewrites:  # other brokers get a copy, whose count begins anew
-            settled = (h.integer(headers.get(h.ATTEMPT)) or 1) - 1 + (h.integer(headers.get(h.POSTPONED)) or 0)
-        return (delivery.deliveries or 0) - settled - early_deliveries(headers, self._capabilities)
+    def blame(self, delivery: Delivery) -> None:
+        """Note that the handler has released the message, or has not ended before the broker took it back."""
+        if self._is_at_fault.get(message_key(delivery), True):  # one run that ended shows that it crashes nothing
+            self._remember(delivery, is_at_fault=True)
+
+    def excuse(self, delivery: Delivery) -> None:
+        """Note that the message is delivered again for a reason that is not its own, such as a lost connection."""
+        self._remember(delivery, is_at_fault=False)
+
+    def _remember(self, delivery: Delivery, *, is_at_fault: bool) -> None:
+        if self.is_suspect(delivery):
+            key = message_key(delivery)
+            self._is_at_fault.pop(key, None)
+            self._is_at_fault[key] = is_at_fault
+            if len(self._is_at_fault) > _MAX_REMEMBERED_SUSPECTS:
+                del self._is_at_fault[next(iter(self._is_at_fault))]
+
+
+def unexplained_deliveries(delivery: Delivery, can: Capabilities) -> int:
+    """Return the number of deliveries, with this one, but without retries, postponements and early deliveries."""
+    headers = delivery.headers
+    explained = h.count(headers, h.POSTPONED) + early_deliveries(headers, can)
+    if can.requeue_rewrites:  # on other brokers a retry is a copy, whose count begins anew
+        explained += (h.count(headers, h.ATTEMPT) or 1) - 1
+    return (delivery.deliveries or 0) + h.count(headers, h.EARLIER_DELIVERIES) - explained
+
+
+def message_key(delivery: Delivery) -> str | int:
+    """Return a key that every delivery of a message has. Without an id, messages with equal bodies share one."""
+    return message_id_in(delivery.headers, delivery.message_id) or hash(delivery.body)

@@ -65,13 +65,7 @@ class MessageProcessor(Processor):
             if self.workers.is_busy():
                 return None
             poison.isolated = buffer.ready[0]
-        return self.take()
-
-    def take(self) -> Delivery:
-        """Take the first delivery out of the buffer, to check and handle it."""
-        delivery = self._buffer.ready.popleft()
-        self.poison.note_start(delivery)
-        return delivery
+        return buffer.ready.popleft()
 
     async def process(self, work: Delivery, worker: asyncio.Task[Any]) -> None:
         message = self.admit(work)
@@ -122,7 +116,9 @@ class MessageProcessor(Processor):
     def reject(self, rejection: Decision, delivery: Delivery) -> None:
         """Settle a delivery that does not reach the handler, in the background."""
         message: Message[Any] = Message(None, delivery, self.settler.clock)
-        self.settlements.start(rejection, message, self.open_span(message), time.perf_counter())
+        move = self.settlements.start(rejection, message, self.open_span(message), time.perf_counter())
+        if rejection.outcome.case is Case.DELIVERY_LIMIT:
+            self.subscriber.recounts.protect(move)
 
     def open_span(self, message: Message[Any]) -> Span | None:
         telemetry = self._telemetry

@@ -13,6 +13,7 @@ from acemq.clock import Clock
 from acemq.codec import Reader
 from acemq.consuming.due import EarlyDeliveries, ExpiredDeliveries
 from acemq.consuming.outcomes import decide
+from acemq.consuming.recounts import pull_with_low_counts
 from acemq.consuming.settler import Interrupted, Settler
 from acemq.errors import ClosedError, CodecError
 from acemq.message import Message
@@ -150,11 +151,11 @@ class Puller:
 
     async def _pull_now(self, queues: Sequence[str], most: int, wait: timedelta) -> Sequence[Delivery]:
         if len(queues) == 1:
-            return await self._transport.pull(queues[0], most=most, wait=wait)
+            return await pull_with_low_counts(self.settler, queues[0], most, wait)
         taken: list[Delivery] = []
         try:
             for lane in queues:
-                taken += await self._transport.pull(lane, most=most - len(taken), wait=timedelta())
+                taken += await pull_with_low_counts(self.settler, lane, most - len(taken), timedelta())
                 if len(taken) == most:
                     break
         except BaseException:
@@ -164,7 +165,7 @@ class Puller:
 
     async def _pull_first(self, lanes: Sequence[str], most: int, wait: timedelta) -> list[Delivery]:
         """Return the first deliveries that arrive in any of the lanes."""
-        pulls = [asyncio.create_task(self._transport.pull(lane, most=most, wait=wait)) for lane in lanes]
+        pulls = [asyncio.create_task(pull_with_low_counts(self.settler, lane, most, wait)) for lane in lanes]
         pending = set(pulls)
         try:
             while pending and not any(_has_ended(pull) for pull in pulls):

@@ -138,7 +138,7 @@ class Settlements:
                 span.end()
             return False
         if decision.outcome.case is Case.RELEASED:
-            self._poison.note_release(delivery, message.id)
+            self._poison.blame(delivery)
         try:
             with trace.use_span(span) if span else _NO_SPAN:
                 handled, _ = await self._settler.apply(decision, delivery)
@@ -211,15 +211,21 @@ class Settlements:
     def give_back(self, deliveries: Iterable[Delivery]) -> None:
         """Return deliveries to the broker unhandled, by `requeue_given_back` or when the subscription closes."""
         # A copy goes to the end of the queue. Where order may matter, only a dead letter would be worse.
-        needs_copy = self._poison.is_near_limit if self._keeps_order else self._poison.is_suspect
+        needs_copy = self._poison.is_near_trial if self._keeps_order else self._poison.is_suspect
         for delivery in deliveries:
             self.given_back += 1
             if self._settler.in_place or not needs_copy(delivery):
                 self._unhandled.append(delivery)
             else:
                 # Otherwise a message that meets a stop each time would be given up as one that crashes its process.
-                resetting = self._settler.reset_delivery_count(delivery)
+                resetting = self._reset_count(delivery)
                 self._track(asyncio.create_task(resetting, name=f"{self._name} resets a delivery count"), delivery)
+
+    async def _reset_count(self, delivery: Delivery) -> bool:
+        is_settled = await self._settler.set_back_count(delivery)
+        if not is_settled:
+            self._unhandled.append(delivery)
+        return is_settled
 
     def requeue_given_back(self) -> None:
         """Requeue deliveries to return while handlers still run. Closing the subscription returns the others.

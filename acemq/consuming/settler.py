@@ -21,12 +21,15 @@ from acemq._inspection import implements
 from acemq.clock import Clock, InterruptibleSleep
 from acemq.consuming.extra_prefetch import ExtraPrefetch
 from acemq.consuming.leases import LeaseKeeper
-from acemq.consuming.outcomes import OUTCOMES, Case, ConsumerCounters, Decision, flatten_errors, give_up
-from acemq.envelope import Envelope, message_id_in, to_millis
+from acemq.consuming.outcomes import Case, ConsumerCounters, Decision, flatten_errors, give_up
+from acemq.consuming.poison import message_key, unexplained_deliveries
+from acemq.copies import copy_to, expiry_of
+from acemq.delivery_limit import equal_copy, is_at_limit, needs_copy
+from acemq.envelope import Envelope, to_millis
 from acemq.headers import HeaderValue
 from acemq.message import SettlementResult, envelope_of
 from acemq.publishing import delays
-from acemq.publishing.copies import copy_to, is_too_large, publish_smaller_copy
+from acemq.publishing.copies import is_too_large, publish_smaller_copy
 from acemq.publishing.producer import Producer
 from acemq.retry import RetryPolicy, has_retry_queue
 from acemq.telemetry import (
@@ -76,7 +79,7 @@ def build_copy(
     )
     if own:
         # A copy in a retry queue must not have an expiration of its own (fixtures/wire/CONTRACT.md section 2).
-        expires_at = _expires_at(delivery, envelope)
+        expires_at = expiry_of(delivery, envelope)
         if expires_at is not None:
             wire.setdefault(h.EXPIRES_AT, expires_at)
         target = queue or delivery.queue
@@ -89,27 +92,15 @@ def build_copy(
     return replace(copy, priority=delivery.priority) if own and delivery.priority is not None else copy
 
 
-def _expires_at(delivery: Delivery, envelope: Envelope) -> int | None:
-    """Milliseconds of the epoch. Expiry counts from the publish, which may be later than `first_seen`."""
-    if delivery.expires_in is None:
-        return None
-    if delivery.enqueued_at is not None:
-        published_at = to_millis(delivery.enqueued_at)
-    else:
-        published_at = h.integer(delivery.headers.get(h.PUBLISHED_AT)) or to_millis(envelope.first_seen)
-    return h.cap_integer(published_at + delivery.expires_in // _MILLISECOND)
-
-
 _REWRITTEN_HEADERS = frozenset(
     {
         *(h.ID, h.TYPE, h.VERSION, h.CORRELATION, h.CAUSATION, h.ATTEMPT, h.FIRST_SEEN, h.ORIGIN, h.ERROR, h.CLAIM),
         *(h.ROUTE, h.ROUTE_POSITION, h.ROUTE_ID),
         *h.FORENSICS,
-        *(*h.DELIVERY_COUNTS, h.POSTPONED, h.DUE_AT, h.PUBLISHED_AT, h.CC_HEADER),
+        *(*h.DELIVERY_COUNTS, h.DUE_AT, h.PUBLISHED_AT, h.CC_HEADER),
     }
 )
 _REWRITTEN_AND_DEATH_HEADERS = _REWRITTEN_HEADERS | h.DEATH_HEADERS
-_MILLISECOND = timedelta(milliseconds=1)
 
 
 def _failure_headers(delivery: Delivery, decision: Decision, origin: str, now_ms: int) -> dict[str, HeaderValue]:
@@ -149,26 +140,29 @@ class Settler:
         policy: RetryPolicy,
         dead_letter_queue_of: str | None = None,
         in_place: bool = False,
+        may_keep: bool = False,
         leases: LeaseKeeper | None = None,
     ) -> None:
         """`dead_letter_queue_of`: queue whose `.dlq` and `.parked` take messages. `None`: the queue of the delivery.
 
         `in_place`: after a failed copy, keep the delivery and try again. A requeue might put it behind others. An
         acknowledgement is repeated until the broker has answered.
+
+        `may_keep`: do the same for a failed copy where further requeues would come near the broker's delivery limit.
         """
         self.transport, self.producer, self.telemetry, self.report = transport, producer, telemetry, report
         self.clock, self.policy = clock, policy
         self.leases = leases
         """`None`: the broker keeps deliveries until the connection ends."""
         self.counters = ConsumerCounters()
-        self.in_place = in_place
+        self.in_place, self._may_keep = in_place, may_keep
         self.extra_prefetch: ExtraPrefetch | None = None
         """Fetches more while deliveries wait for a retry."""
         self._origin, self._dead_letter_queue_of = origin, dead_letter_queue_of
         self._retry_queue_delays = frozenset(policy.rungs())
         self.consecutive_copy_failures = 0
         self._copy_failures: dict[str | int, int] = {}
-        """Failed copies in a row by `_failure_key`, as the message may be delivered again in between."""
+        """Failed copies in a row by `message_key`, as the message may be delivered again in between."""
         self._retry_log = RetryLog(report)
         self._pauses = InterruptibleSleep(clock)
         self._stopping = False
@@ -231,15 +225,50 @@ class Settler:
         await self._pause(self._pause_after_failure(delivery), delivery)
         return self._took_effect(await self._settle(Settlement(delivery, Verb.REQUEUE)), delivery)
 
-    async def reset_delivery_count(self, delivery: Delivery) -> bool:
-        """Replace a delivery by an equal copy, so that the broker counts its deliveries from 1."""
-        as_it_is = Decision(outcome=OUTCOMES[Case.IN_PROGRESS])
-        result = await self.producer.publish_copy(
-            self._build_copy(as_it_is, delivery, envelope_of(delivery, self.clock))
+    async def set_back_count(self, delivery: Delivery, unexplained: int = 0) -> bool:
+        """Return a delivery so that only `unexplained` deliveries count. False: that failed, and it is unsettled."""
+        can = self.transport.capabilities_of("queue", delivery.queue)
+        if can.requeue_rewrites and can.delivery_limit is None:
+            excess = unexplained_deliveries(delivery, can) - unexplained
+            postponed = h.cap_integer(h.count(delivery.headers, h.POSTPONED) + excess)
+            await self.settle(
+                [Settlement(delivery, Verb.REQUEUE, headers={**delivery.headers, h.POSTPONED: postponed})]
+            )
+            return True
+        copy = equal_copy(delivery, self.clock, unexplained=unexplained)
+        result = await self.producer.publish_copy(copy)
+        if is_too_large(result):
+            result = await publish_smaller_copy(self.producer, copy, delivery, keep_all=True)
+        if result.outcome is not Published.ROUTED:
+            return await self.save_from_limit(delivery, delivery.queue, result)
+        await self.settle([Settlement(delivery, Verb.ACCEPT)])
+        return True
+
+    async def save_from_limit(self, delivery: Delivery, target: str, failed: port.PublishResult) -> bool:
+        """Report that the copy that was to replace a delivery has failed. Return whether it is settled now.
+
+        Just before the broker deletes the message, a copy goes to the dead-letter queue. Where messages keep their
+        place, the original stays: the broker may have no limit, and the order then holds.
+        """
+        can = self.transport.capabilities_of("queue", delivery.queue)
+        if can.delivery_limit is None:
+            return False
+        text = (
+            f"delivery {delivery.deliveries} cannot be replaced by a copy in {target} ({failed.outcome}: "
+            f"{failed.error}), and the broker may delete the message after {can.delivery_limit}. Let the copy "
+            "through, or remove the queue's delivery limit with a policy"
         )
-        if result.outcome is Published.ROUTED:
-            return await self.acknowledge(delivery)
-        return self._took_effect(await self._settle(Settlement(delivery, Verb.REQUEUE)), delivery)
+        self._report(MOVE_FAILED, "error", text, delivery, destination=target, failure=failed.error)
+        if not is_at_limit(delivery, can):
+            return False
+        decision = give_up(Case.DELIVERY_LIMIT, f"{delivery.deliveries} deliveries, and no copy in {target}")
+        envelope = envelope_of(delivery, self.clock)
+        copy = self._build_copy(decision, delivery, envelope)
+        if (await self.producer.publish_copy(copy)).outcome is not Published.ROUTED or self.in_place:
+            return False
+        handled, _ = await self._copied(decision, delivery, copy, None)
+        self.record(decision, handled, delivery, envelope)
+        return True
 
     async def apply(self, decision: Decision, delivery: Delivery) -> tuple[SettlementResult, bool]:
         """Apply a decision, after its wait. Return the result, and whether the broker still had the delivery.
@@ -374,7 +403,8 @@ class Settler:
             await self._pause(self._pause_after_failure(delivery), delivery)
             if not is_transient(result):
                 self.counters.count("move_failed")
-                if not self.in_place:
+                can = self.transport.capabilities_of("queue", delivery.queue)
+                if not (self.in_place or (self._may_keep and needs_copy(delivery, can))):
                     break
         settled = await self._settle(Settlement(delivery, Verb.REQUEUE))
         envelope = envelope_of(delivery, self.clock)
@@ -384,7 +414,7 @@ class Settler:
 
     def _pause_after_failure(self, delivery: Delivery) -> float:
         """Return the pause of one message. Each has its own count, as one short fault may hit twenty copies."""
-        identity = _failure_key(delivery)
+        identity = message_key(delivery)
         failed = self._copy_failures.pop(identity, 0) + 1
         self._copy_failures[identity] = failed
         if len(self._copy_failures) > _MAX_TRACKED_FAILURES:
@@ -396,7 +426,7 @@ class Settler:
     ) -> tuple[SettlementResult, bool]:
         self.consecutive_copy_failures = 0
         if self._copy_failures:
-            self._copy_failures.pop(_failure_key(delivery), None)
+            self._copy_failures.pop(message_key(delivery), None)
         held = await self.acknowledge(delivery)
         return _settlement_result(decision, envelope_of(delivery, self.clock), copy.routing_key, delay), held
 
@@ -517,11 +547,6 @@ class Settler:
         self.report(
             Diagnostic(name, level, message, delivery.queue, destination, envelope.id, envelope.attempt, failure)
         )
-
-
-def _failure_key(delivery: Delivery) -> str | int:
-    """Return a key that every delivery of a message has. Without an id, messages with equal bodies share one."""
-    return message_id_in(delivery.headers, delivery.message_id) or hash((delivery.routing_key, delivery.body))
 
 
 def is_transient(result: port.PublishResult) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from datetime import timedelta
 from enum import StrEnum
 
@@ -13,12 +13,28 @@ from acemq.consuming.due import EarlyDeliveries
 from acemq.consuming.extra_prefetch import ExtraPrefetch
 from acemq.consuming.poison import PoisonDetector
 from acemq.consuming.priority_lanes import LaneBuffer, PriorityLanes
+from acemq.consuming.recounts import Recounts, round_trip
 from acemq.consuming.settler import Settler
 from acemq.consuming.shutdown import CLOSING, ShutdownOnce
 from acemq.errors import AcemqError, ClosedError
 from acemq.publishing.public_errors import translate_errors
 from acemq.telemetry import CONNECTION_RECOVERED, CONSUMER_LOST, Diagnostic
-from acemq.transport import Delivery, LostBy, Sink, Subscription, SubscriptionPhase, SubscriptionState
+from acemq.transport import (
+    Delivery,
+    LostBy,
+    Settled,
+    Settlement,
+    Sink,
+    Subscription,
+    SubscriptionPhase,
+    SubscriptionState,
+)
+
+Subscribe = Callable[[Sink, int, Mapping[str, object]], Awaitable[Subscription]]
+"""Subscribes a sink with a prefetch and the options for the transport."""
+
+_ARRIVAL_SECONDS = 1.0
+"""Longest time for which a stop waits for deliveries that are on their way."""
 
 
 class ConsumerState(StrEnum):
@@ -47,6 +63,7 @@ class Subscriber:
         exclusive: bool = False,
         extends_prefetch: bool = False,
         poison: PoisonDetector | None = None,
+        subscribe: Subscribe | None = None,
         on_lost: Callable[[Collection[Delivery], LostBy], None] | None = None,
         on_changed: Callable[[SubscriptionState], None] | None = None,
     ) -> None:
@@ -55,6 +72,8 @@ class Subscriber:
         `extends_prefetch`: fetch more while messages wait for a retry.
 
         `poison`: gets the capabilities of the queue, and is reset when the subscription is made again.
+
+        `subscribe`: replaces the call of the transport.
 
         `on_changed`: called when the subscription has started, and whenever its state changes.
         """
@@ -67,7 +86,9 @@ class Subscriber:
         """When deliveries last arrived, by the connection's clock."""
         self.subscription: Subscription | None = None
         """`None`: the consumer has not started."""
-        self.buffer = PrefetchBuffer(queue, settler.settle, settler.clock)
+        self.buffer = PrefetchBuffer(queue, self._requeue_unstarted, settler.clock)
+        self.recounts = Recounts(queue, settler, self.buffer, poison)
+        self._subscribe_instead = subscribe
         self._settler, self._prefetch, self._stop = settler, prefetch, stop
         self._options = {"name": name, **(options or {})}
         self._exclusive, self._extends_prefetch = exclusive, extends_prefetch
@@ -88,7 +109,7 @@ class Subscriber:
         if not settler.in_place:
             settler.extra_prefetch = self._extra_prefetch
         if poison is not None:
-            poison.set_queue(settler.transport.capabilities_of("queue", queue), in_lanes=lanes is not None)
+            poison.set_queue(settler.transport.capabilities_of("queue", queue))
         if lanes is not None:
             self.buffer.ready = LaneBuffer(lanes) if poison is None else LaneBuffer(lanes, is_suspect=poison.is_suspect)
 
@@ -104,8 +125,7 @@ class Subscriber:
         with translate_errors():
             subscription = await self._subscribe()
         if self._stop.is_asked:
-            self.buffer.ready.clear()
-            await run_to_end(self._stop.deadline.wait_for(subscription.close(), least=CLOSING))
+            await run_to_end(self._close_at_once(subscription))
             raise ClosedError(f"{self.name} was closed while it started")
         self.subscription, self.state = subscription, ConsumerState.RUNNING
         self.buffer.end_pause()
@@ -114,8 +134,18 @@ class Subscriber:
         if self._on_changed is not None:
             self._on_changed(subscription.state)
 
+    async def _close_at_once(self, subscription: Subscription) -> None:
+        self.buffer.pause(None)
+        await self._wait_for_arrivals(subscription, self._stop.deadline)
+        await self._stop.deadline.wait_for(self.recounts.wait_until_idle(), least=CLOSING)
+        await self._stop.deadline.wait_for(subscription.close(), least=CLOSING)
+        self.buffer.ready.clear()
+        self.buffer.end_pause()
+
     async def _subscribe(self) -> Subscription:
         transport = self._settler.transport
+        if self._subscribe_instead is not None:
+            return await self._subscribe_instead(self, self._prefetch, self._options)
         if self._lanes is not None:
             return await self._lanes.subscribe(transport, self, self._options)
         return await transport.subscribe(
@@ -157,15 +187,26 @@ class Subscriber:
             batch = self._early_deliveries.requeue_early(batch)
         if self._settler.leases is not None:
             self._settler.leases.track(batch, self.lost)
-        self.buffer.add(batch)
+        self.recounts.add(batch)
 
     def lost(self, batch: Sequence[Delivery], by: LostBy, /) -> None:
         gone = set(batch)
         if self._settler.leases is not None:
             self._settler.leases.mark_lost(batch, by)
+        self._excuse(each for each in self.buffer.ready if each in gone)
         self.buffer.remove(gone)
+        self.recounts.lose(gone)
         if self._on_lost is not None:
             self._on_lost(gone, by)
+
+    async def _requeue_unstarted(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
+        self._excuse(each.delivery for each in batch)
+        return await self._settler.settle(batch)
+
+    def _excuse(self, unstarted: Iterable[Delivery]) -> None:
+        if self._poison is not None:
+            for delivery in unstarted:
+                self._poison.excuse(delivery)
 
     def changed(self, state: SubscriptionState, /) -> None:
         if state.error is not None and state.error != self.last_error:
@@ -187,13 +228,28 @@ class Subscriber:
 
     async def stop(self, deadline: Deadline) -> None:
         """Return when no further deliveries arrive."""
-        if self.subscription is not None:
+        if self.subscription is None:
+            return
+        self.buffer.pause(None)  # no handler starts meanwhile
+        try:
+            await self._wait_for_arrivals(self.subscription, deadline)
             await deadline.wait_for(self.subscription.stop())
             await deadline.wait_for(self._extra_prefetch.stop())
+        finally:
+            self.buffer.end_pause()
+
+    async def _wait_for_arrivals(self, subscription: Subscription, deadline: Deadline) -> None:
+        """Let deliveries arrive that are on their way. Short runs would otherwise use up the delivery limit unseen."""
+        transport, state = self._settler.transport, subscription.state
+        has_limit = transport.capabilities_of("queue", self.queue).delivery_limit is not None
+        if has_limit and state.phase is SubscriptionPhase.ACTIVE and state.held < self._prefetch:
+            await deadline.wait_for(round_trip(transport, self.queue, _ARRIVAL_SECONDS), least=CLOSING / 2)
 
     async def close(self, deadline: Deadline) -> int:
         """Close the subscription. Return the number of unsettled deliveries, which the broker delivers again."""
         await Deadline(timedelta()).wait_for(self.buffer.wait_until_idle(), least=CLOSING)
+        await deadline.wait_for(self.recounts.wait_until_idle(), least=CLOSING)
+        self.recounts.cancel()
         if self._settler.leases is not None:
             self._settler.leases.release_all_of(self.lost)
         if self._early_deliveries is not None:

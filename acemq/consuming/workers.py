@@ -90,6 +90,8 @@ class Workers:
         self._tasks: list[asyncio.Task[None]] = []
         self._lost_leases: set[Delivery] = set()
         """Deliveries whose lease was lost while they were handled. Their handlers are cancelled."""
+        self._cut_off: set[Delivery] = set()
+        """Suspects whose connection was lost while they were handled."""
 
     def start(self, processor: Processor) -> None:
         name = self._subscriber.name
@@ -103,6 +105,7 @@ class Workers:
         task, turn_ends = asyncio.current_task(), 0.0
         assert task is not None
         subscriber, poison, settlements, running = self._subscriber, self._poison, self._settlements, self.running
+        recounts = subscriber.recounts.tasks
         while subscriber.state is not ConsumerState.CLOSED:
             # A handler that only computes never waits. Without a limit, other tasks would run only after the last one.
             is_over = time.monotonic() >= turn_ends
@@ -113,7 +116,7 @@ class Workers:
                 continue
             running[task] = work
             try:
-                if poison.isolated is None or await self._may_start_isolated(work):
+                if (poison.isolated is None and not recounts) or await self._may_start_safely(work):
                     await processor.process(work, task)
             except (KeyboardInterrupt, GeneratorExit):
                 raise
@@ -136,6 +139,8 @@ class Workers:
                     settlements.taken_back.discard(work)
                     task.uncancel()
                 del running[task]
+                if self._cut_off:
+                    self._excuse(work)
                 if self.excluded:
                     self.excluded.discard(task)
                 if poison.isolated is not None and not self.is_busy():
@@ -167,10 +172,13 @@ class Workers:
     def _deliveries(self) -> Iterator[Delivery]:
         return (delivery for work in self.running.values() for delivery in _deliveries_of(work))
 
-    async def _may_start_isolated(self, work: Any) -> bool:
-        """Wait until handled messages are acknowledged, safe from a crash. Return whether the work may still start."""
+    async def _may_start_safely(self, work: Any) -> bool:
+        """Wait until other messages are safe from a crash. Return whether the work may still start."""
         await asyncio.sleep(0)
         await self._settlements.wait_until_acknowledged()
+        isolated, recounts = self._poison.isolated, self._subscriber.recounts
+        if recounts.tasks or (isolated is not None and self._poison.due_for_trial([isolated])):
+            await recounts.wait_until_safe()
         deliveries, taken_back = list(_deliveries_of(work)), self._settlements.taken_back
         if not taken_back.isdisjoint(deliveries):
             taken_back.difference_update(deliveries)
@@ -183,6 +191,12 @@ class Workers:
             return False
         return True
 
+    def _excuse(self, work: Any) -> None:
+        """Note that a handler has ended, so only the lost connection has caused the next delivery of its message."""
+        for delivery in self._cut_off.intersection(_deliveries_of(work)):
+            self._cut_off.discard(delivery)
+            self._poison.excuse(delivery)
+
     def _end_isolation(self) -> None:
         self._poison.isolated = None
         self._buffer.wake(len(self._buffer.ready))
@@ -190,7 +204,10 @@ class Workers:
     def lose(self, gone: Collection[Delivery], by: LostBy) -> None:
         """Note deliveries that the broker has taken back."""
         self._settlements.taken_back.update(delivery for delivery in self._deliveries() if delivery in gone)
-        if self._poison.isolated in gone:
+        if (isolated := self._poison.isolated) is not None and isolated in gone:
+            self._poison.blame(isolated)
+            if by is LostBy.CONNECTION:
+                self._cut_off.add(isolated)
             # The handler may never end. Other messages must not wait for it, as the broker has taken its message back.
             self._end_isolation()
         if by is LostBy.LEASE:

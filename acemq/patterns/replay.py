@@ -17,11 +17,13 @@ from acemq import headers as h
 from acemq._aio import described, wait_until_done
 from acemq.clock import Clock, InterruptibleSleep, check_duration, utc_timestamp
 from acemq.connection import Connection, runtime_of
+from acemq.consuming.recounts import pull_with_low_counts
+from acemq.copies import copy_to
 from acemq.envelope import message_id_in, new_id, to_millis
 from acemq.errors import AcemqError, ConfigurationError, ReplayError
 from acemq.headers import Headers, HeaderValue
 from acemq.message import Message
-from acemq.publishing.copies import copy_to, is_too_large, publish_smaller_copy
+from acemq.publishing.copies import is_too_large, publish_smaller_copy
 from acemq.telemetry import REPLAY_STOPPED, Diagnostic
 from acemq.topology import check_name
 from acemq.transport import (
@@ -314,7 +316,7 @@ class _ReplayRun:
         # Beyond the broker's count, do not wait for messages.
         wait = _PULL_TIMEOUT if self._looked_at < depth.ready else timedelta()
         try:
-            some = await self._transport.pull(self._replay.queue, most=most, wait=wait)
+            some = await pull_with_low_counts(self._runtime.pulling.settler, self._replay.queue, most, wait)
         except AcemqError as error:
             # A pull can fail before the transport notices that its connection is lost.
             self._in_doubt, self._unconfirmed_acks = self._in_doubt + self._unconfirmed_acks, 0

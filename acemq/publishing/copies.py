@@ -1,4 +1,4 @@
-"""Copies of deliveries, for messages that are retried, dead-lettered, parked or replayed."""
+"""Publishes the copy of a delivery whose headers are too large."""
 
 from __future__ import annotations
 
@@ -8,22 +8,6 @@ from acemq import headers as h
 from acemq.headers import Headers
 from acemq.publishing.producer import Producer
 from acemq.transport import BadHeader, Delivery, MessageTooLarge, Outgoing, PublishResult
-
-
-def copy_to(queue: str, delivery: Delivery, headers: Headers, message_id: str) -> Outgoing:
-    """Return a copy with other headers. It has no expiry and no priority, which only some copies need."""
-    return Outgoing(
-        exchange="",
-        routing_key=queue,
-        body=delivery.body,
-        headers=headers,
-        message_id=message_id,
-        content_type=delivery.content_type,
-        reply_to=delivery.reply_to,
-        ordering_key=delivery.ordering_key,
-        amqp=delivery.amqp,
-        is_copy=True,
-    )
 
 
 def is_too_large(result: PublishResult) -> bool:

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 from collections.abc import Iterator
 from datetime import timedelta
-from typing import Any
 
 import pytest
 
@@ -127,34 +125,3 @@ async def test_what_kills_its_process_ends_in_the_dead_letters_before_the_broker
     assert letter.headers["x-acemq-error"] == "delivery limit: 15 deliveries without an outcome"
     await until(lambda: {*workers.recorder.ids("ended")} == {*ids[1:]})
     foreign.delete(limited, f"{limited}.dlq", f"{limited}.parked")
-
-
-@pytest.mark.parametrize(("most", "warned"), [(None, True), (20, True), (19, False)])
-async def test_a_consumer_that_gives_up_later_than_the_broker_starts_with_a_warning(
-    rabbit_url: str, limited: str, foreign: Foreign, caplog: pytest.LogCaptureFixture, most: int | None, warned: bool
-) -> None:
-    async with acemq.connect(rabbit_url) as mq:
-        await mq.declare(Topology().queue(limited))
-        async with mq.consume(limited, int, lambda message: None, max_deliveries=most):
-            said = [record.getMessage() for record in caplog.records if record.levelno == logging.WARNING]
-    assert [limited in text and "policy" in text and "delivery-limit" in text for text in said] == [True] * warned
-    foreign.delete(limited, f"{limited}.dlq", f"{limited}.parked")
-
-
-@pytest.mark.parametrize(
-    ("options", "warned"),
-    [
-        ({"native": {"rabbitmq": {"x-delivery-limit": 5}}}, True),
-        ({"native": {"rabbitmq": {"x-delivery-limit": 16}}}, False),
-        ({"type": "classic"}, False),
-    ],
-)
-async def test_the_limit_that_is_warned_of_is_the_queues_own(
-    rabbit_url: str, foreign: Foreign, name: str, caplog: pytest.LogCaptureFixture, options: Any, warned: bool
-) -> None:
-    async with acemq.connect(rabbit_url) as mq:
-        await mq.declare(Topology().queue(name, **options))
-        async with mq.consume(name, int, lambda message: None):
-            said = [record.getMessage() for record in caplog.records if "delivery-limit" in record.getMessage()]
-    assert len(said) == warned
-    foreign.delete(name, f"{name}.dlq", f"{name}.parked")

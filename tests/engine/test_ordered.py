@@ -44,6 +44,7 @@ from acemq import (
     SettlementResult,
     Topology,
 )
+from acemq.connection import runtime_of
 from acemq.telemetry import CONSUMER_LOST
 from acemq.testing import MessageHarness
 from acemq.transports.memory import MemoryBroker, Profile
@@ -504,23 +505,31 @@ async def test_closing_does_not_wait_for_a_delay_between_two_tries(
     await remove(mq, ledger)
 
 
-async def test_a_message_that_kills_its_process_goes_to_the_dead_letters_and_its_partition_halts(
+async def test_a_message_that_kills_its_process_halts_its_partition_in_its_place(
     url: str, mq: AceMQ, ledger: OrderedQueue[Entry], book: Book
 ) -> None:
     await ledger.send_many(entries(3, "a"))
     partition = ledger.partition_of("a")
+
+    async def is_back() -> bool:
+        return (await mq.depth(ledger.queues[partition])).ready == 3
+
     for _ in range(15):  # begun, and the process died
         async with acemq.connect(url) as dies:
-            receiving = await dies.receive(ledger.queues[partition], Entry, prefetch=1)
-            await anext(receiving)
+            assert await runtime_of(dies).transport.pull(ledger.queues[partition], most=1, wait=timedelta(seconds=30))
+        await until_async(is_back)
+    for _ in range(2):
+        async with ledger.consume(book.apply):
+            await until(halted(ledger, partition))
     async with ledger.consume(book.apply):
         await until(halted(ledger, partition))
         halt = ledger.halted_partitions[partition]
         assert halt.attempts == 0
-        assert (await mq.depth(f"{ledger.queues[partition]}.dlq")).ready == 1
+        assert (await mq.depth(f"{ledger.queues[partition]}.dlq")).ready == 0
         assert not book.tried["a"]
         assert await ledger.skip(partition) == halt.message_id
         await until(lambda: book.done["a"] == [2, 3])
+        assert (await mq.depth(f"{ledger.queues[partition]}.dlq")).ready == 1
 
 
 # Several processes

@@ -65,6 +65,7 @@ class _Subscription:
                 self.handled.add(tag)
                 settle(Settlement(delivery, Verb.ACCEPT))
 
+    def on_room(self) -> None: ...
     def on_cancelled(self, consumer: ConsumerChannel, /) -> None: ...
     def on_channel_closed(self, consumer: ConsumerChannel, end: CloseReason, /) -> None:
         consumer.take_unsettled()

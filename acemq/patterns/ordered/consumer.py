@@ -18,11 +18,12 @@ from acemq.consuming.consumer import Consumer
 from acemq.consuming.processor import MessageProcessor
 from acemq.consuming.shutdown import DrainResult, ShutdownOnce
 from acemq.errors import AcemqError, ClosedError
+from acemq.patterns.ordered.head_queue import Ensure, HeadFirst
 from acemq.patterns.ordered.partition import Halt, PartitionContext, halt_text
 from acemq.patterns.ordered.processor import PartitionProcessor
 from acemq.publishing.public_errors import translate_errors
 from acemq.telemetry import CONSUMER_LOST, Diagnostic
-from acemq.transport import Claims, Phase, SubscriptionPhase, SubscriptionState
+from acemq.transport import Claims, Phase, Sink, Subscription, SubscriptionPhase, SubscriptionState
 
 CHECK_SECONDS = (1.6, 2.4)
 """Shortest and longest time between two checks of the partitions that other processes have."""
@@ -46,12 +47,20 @@ class PartitionConsumer(Consumer):
     head: PartitionProcessor
     """Handles the messages, and knows at which one the partition is halted."""
 
-    def __init__(self, queue: str, *, partition: PartitionContext, **made: Any) -> None:
+    def __init__(self, queue: str, *, partition: PartitionContext, ensure: Ensure, **made: Any) -> None:
+        """`ensure`: creates the head queue when it is needed."""
+
         def make_processor(messages: MessageProcessor) -> PartitionProcessor:
             self.head = PartitionProcessor(messages, partition)
             return self.head
 
-        super().__init__(queue, processor=make_processor, **made)
+        async def subscribe(sink: Sink, prefetch: int, options: Mapping[str, object]) -> Subscription:
+            transport = self.settler.transport
+            if transport.capabilities_of("queue", queue).delivery_limit is None:
+                return await transport.subscribe(queue, sink, prefetch=prefetch, exclusive=True, options=options)
+            return await HeadFirst(queue, sink, self.settler, ensure).open(prefetch, options)
+
+        super().__init__(queue, processor=make_processor, subscribe=subscribe, **made)
 
     @property
     def owns(self) -> bool:

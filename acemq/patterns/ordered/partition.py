@@ -74,8 +74,6 @@ class BlockedHead:
         self.halt: Halt | None = None
         self.decision: Decision | None = None
         """Decision that `skip()` applies to the halted message."""
-        self.is_dead_lettered = False
-        """Whether the message is dead-lettered already. Then the halt holds back the messages behind it."""
         self.skipping: asyncio.Future[str] | None = None
 
 

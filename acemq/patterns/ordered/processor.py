@@ -71,7 +71,7 @@ class PartitionProcessor(Processor):
         if blocked is None or not self.owns:
             return None
         # After a lost connection, a halt counts only when its message is back. Another process may have settled it.
-        is_here = self._turn is not None or self._is_given_back or blocked.is_dead_lettered
+        is_here = self._turn is not None or self._is_given_back
         return blocked.halt if is_here else None
 
     @property
@@ -99,11 +99,6 @@ class PartitionProcessor(Processor):
         blocked = self._blocked
         if blocked is None or blocked.halt is None or blocked.is_due:
             return None
-        if blocked.is_dead_lettered:
-            self.partition.counters.skipped += 1
-            blocked.halt = None
-            self._retry_now(blocked)
-            return blocked.message_id
         blocked.halt, blocked.skipping = None, asyncio.get_running_loop().create_future()
         self._retry_now(blocked)
         return await shielded(blocked.skipping)
@@ -159,31 +154,30 @@ class PartitionProcessor(Processor):
         blocked = self._blocked
         if blocked is None:
             return True
-        if not blocked.is_dead_lettered and blocked.message_id != envelope_of(delivery, self._clock).id:
+        if blocked.message_id != envelope_of(delivery, self._clock).id:
             self._unblock()  # another process has settled the failed message
             return True
-        if not await self._wait_until_due(blocked, delivery):
-            return False
-        if blocked.is_dead_lettered:
-            self._unblock()
-        return True
+        return await self._wait_until_due(blocked, delivery)
 
     async def _try_once(self, delivery: Delivery, worker: asyncio.Task[Any]) -> bool:
         """Try a message once. Return true if it has failed and no other may pass it."""
         admission, blocked, guard = self._admission, self._blocked, self._messages.guard
-        admitted = admission.check(delivery)
+        skipped = blocked.decision if blocked is not None and blocked.skipping is not None else None
+        if blocked is not None:
+            self._messages.poison.excuse(delivery)  # it has failed here without a crash, or an operator has decided
+        # Decoding may be what crashes the process.
+        is_poison = skipped is not None and skipped.outcome.case is Case.DELIVERY_LIMIT
+        admitted = skipped if skipped is not None and is_poison else admission.check(delivery)
         failure = (
             await admission.decode_payload(admitted) if admission.is_async and isinstance(admitted, Message) else None
         )
         if isinstance(failure, DecodeError):
             admitted = give_up(Case.UNDECODABLE, failure)
         if isinstance(admitted, Decision):
-            if await self._settle_and_wait(admitted, Message(None, delivery, self._clock)):
-                self._after_rejection(admitted, delivery)
-            return False
+            return await self._reject(admitted, delivery)
         message = admitted
-        if blocked is not None and blocked.skipping is not None and blocked.decision is not None:
-            if await self._settle_and_wait(blocked.decision, message):
+        if skipped is not None:
+            if await self._settle_and_wait(skipped, message):
                 self._finish_skip()
             return False
         # If a store cannot be reached, the message fails as if its handler had failed.
@@ -211,6 +205,19 @@ class PartitionProcessor(Processor):
         self._block_at(message, decision)
         self._record_try(message, decision, span, began)
         return True
+
+    async def _reject(self, decision: Decision, delivery: Delivery) -> bool:
+        """Settle a message that reaches no handler. Return true if it halts the partition in its place instead."""
+        message: Message[Any] = Message(None, delivery, self._clock)
+        is_poison = decision.outcome.case is Case.DELIVERY_LIMIT
+        if is_poison and self._blocked is None and self.partition.failure is not PartitionFailure.SKIP:
+            # In the dead-letter queue it would not stop the next process from handling the messages behind it.
+            self._blocked = BlockedHead(message.id)
+            self._halt(self._blocked, decision, None)
+            return True
+        if await self._settle_and_wait(decision, message):
+            self._finish_skip() if is_poison else self._unblock()
+        return False
 
     def _decide(self, result: object, message: Message[Any]) -> Decision:
         # Attempts are counted here, as the message stays unchanged in its place.
@@ -269,21 +276,6 @@ class PartitionProcessor(Processor):
                 failure=decision.error,
             )
         )
-
-    def _after_rejection(self, decision: Decision, delivery: Delivery) -> None:
-        """Go on after a message that reached no handler. One that crashes its process still halts the partition."""
-        is_asked_for = self._blocked is not None and self._blocked.skipping is not None
-        if (
-            decision.outcome.case is not Case.DELIVERY_LIMIT
-            or is_asked_for
-            or self.partition.failure is PartitionFailure.SKIP
-        ):
-            self._finish_skip() if decision.outcome.case is Case.DELIVERY_LIMIT else self._unblock()
-            return
-        self._unblock()
-        blocked = self._blocked = BlockedHead(envelope_of(delivery, self._clock).id)
-        blocked.is_dead_lettered = True
-        self._halt(blocked, decision, None)
 
     def _key_of(self, payload: Any) -> str | None:
         try:
@@ -373,7 +365,6 @@ class PartitionProcessor(Processor):
     def _resume_fetching(self) -> None:
         assert self._subscriber.subscription is not None
         self._is_given_back = False
-        self._messages.poison.reset()
         if not self._subscriber.buffer.paused:  # otherwise the resume of the consumer does it
             self._subscriber.subscription.resume()
 

@@ -194,7 +194,7 @@ class OrderedQueue(Generic[T]):
 
         def opening(number: int) -> Opening[PartitionConsumer]:
             part = PartitionContext(self.name, number, self._described.failure, hold, self._key_of, self._counters)
-            make = partial(PartitionConsumer, partition=part)
+            make = partial(PartitionConsumer, partition=part, ensure=self._runtime.topology.ensure)
             return self._runtime.create_consumer(
                 make, self.queues[number], self._described.payload, handler, options, in_place=True
             )

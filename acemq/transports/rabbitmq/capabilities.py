@@ -42,7 +42,7 @@ SEPARATE_CONNECTIONS = Capabilities(
         "Persistent messages in durable queues survive a restart.",
         "Priority levels need a classic queue declared with priorities=.",
         "Quorum queues count deliveries. RabbitMQ 4 drops or dead-letters a message after 20 of them, "
-        "unless a policy sets another limit, which AMQP does not show.",
+        "unless a policy sets another limit, which AMQP does not show. acemq replaces it by a copy before that.",
         "hold_limit is the default of the broker's consumer_timeout.",
         "Exclusive consumers lock the queue acemq.owner.{queue}. Only consumers with exclusive=True respect that lock.",
         "Streams are not supported.",
@@ -143,10 +143,9 @@ def _ordered_advice(name: str) -> str:
     policy = f"rabbitmqctl set_policy {shlex.quote(name)} {partitions} '{{\"delivery-limit\": -1}}' --apply-to queues"
     return (
         f"ordered queue {name!r}: RabbitMQ drops a message after its delivery limit, and the next one passes it. The "
-        f"limit is {DELIVERY_LIMIT} on version 4, or what a policy sets, which AMQP does not show. Each restart and "
-        "each hold delivers a halted message anew, up to 15 times before its consumer dead-letters it. "
-        f"To keep the broker from that: {policy} (-p VHOST where it is not /). Before version 4, no policy "
-        "may set a limit"
+        f"limit is {DELIVERY_LIMIT} on version 4, or what a policy sets, which AMQP does not show. acemq moves such a "
+        "message to the queue {partition}.head first, which other libraries do not read. "
+        f"To remove the limit: {policy} (-p VHOST where it is not /). No policy may set a limit below {DELIVERY_LIMIT}"
     )
 
 
@@ -157,6 +156,6 @@ def _quorum_advice(queue: Queue) -> Iterator[str]:
         whose = "RabbitMQ 4" if "x-delivery-limit" not in arguments else "RabbitMQ"
         yield (
             f"queue {queue.name!r}: {whose} drops a message from this quorum queue after its delivery limit of "
-            f"{limit}, and nothing keeps a copy; declare it with dead_letter=True, "
-            "or see that every consumer gives up sooner (max_deliveries, 15 by default)"
+            f"{limit}, and nothing keeps a copy; declare it with dead_letter=True "
+            "if other programs read it. acemq replaces a message by a copy before that"
         )

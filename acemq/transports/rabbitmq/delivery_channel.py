@@ -5,20 +5,20 @@ from __future__ import annotations
 import asyncio
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from struct import error as StructError
 from typing import TYPE_CHECKING
 
 from aiormq.abc import DeliveredMessage
 
 from acemq.headers import ACQUIRED_COUNT, DELIVERY_COUNT, Headers
-from acemq.transport import Delivery, Settlement, Verb
+from acemq.transport import Delivery
 
 from . import frames, methods
 from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection, close_channel
 from .frames import MalformedFrameError
 from .protocol import CloseReason
-from .unacked import DeliveryHandle, UnackedDeliveries, settle
+from .unacked import DeliveryHandle, UnackedDeliveries
 
 if TYPE_CHECKING:
     from .subscription import Subscription
@@ -141,6 +141,8 @@ class ConsumerChannel(DeliveryChannel):
         self._consumer_tag, self._registrations = subscription.name, 0
         self._buffered: list[Delivery] = []
         """Deliveries that have arrived and that the engine has not got yet."""
+        self._returning: list[Delivery] = []
+        """Deliveries that the engine has not got, and that are being replaced by copies."""
 
     async def ensure_open(self) -> None:
         """Open the channel if it is not open."""
@@ -170,7 +172,16 @@ class ConsumerChannel(DeliveryChannel):
 
     @property
     def delivered_count(self) -> int:
-        return len(self.unacked.deliveries) - len(self._buffered) if self.is_open else 0
+        return len(self.unacked.deliveries) - len(self._buffered) - len(self._returning) if self.is_open else 0
+
+    @property
+    def is_returning(self) -> bool:
+        return bool(self._returning)
+
+    @property
+    def is_full(self) -> bool:
+        """Whether the prefetch has no room. A consumer that is registered now would get a whole prefetch more."""
+        return self.is_open and len(self.unacked.deliveries) >= self._subscription.prefetch
 
     def cancel(self) -> None:
         """Stop consuming, without waiting for an answer."""
@@ -184,7 +195,18 @@ class ConsumerChannel(DeliveryChannel):
         waiting, self._buffered = self._buffered, []
         if self.is_usable:
             for delivery in waiting:
-                settle(Settlement(delivery, Verb.REQUEUE))
+                self._give_back(delivery)
+
+    def _give_back(self, delivery: Delivery) -> None:
+        def ended(is_settled: bool) -> None:
+            if delivery in self._returning:  # otherwise the channel is lost
+                self._returning.remove(delivery)
+                if not is_settled:
+                    self._buffered.append(delivery)
+                    self._schedule_delivery()
+
+        self._returning.append(delivery)
+        self._subscription.return_unseen(delivery, ended)
 
     def on_other_method(self, method: int) -> bool:
         if method == frames.BASIC_CANCEL:
@@ -194,7 +216,7 @@ class ConsumerChannel(DeliveryChannel):
 
     def on_delivery(self, tag: int, delivery: Delivery) -> None:
         if self._subscription.requeues_arrivals:
-            self.unacked.settle(tag, Verb.REQUEUE)  # was on its way when the consumer was cancelled
+            self._give_back(delivery)  # was on its way when the consumer was cancelled
             return
         if not self._buffered:
             self.connection.protocol.call_after_parsing(self.deliver_buffered)
@@ -210,7 +232,10 @@ class ConsumerChannel(DeliveryChannel):
         if room > 0 and self._buffered:
             batch, self._buffered = self._buffered[:room], self._buffered[room:]
             self._subscription.deliver(batch)
-        self.unacked.on_settled = self._schedule_delivery if self._buffered else None
+        waits_for_room = not self.is_registered and self.is_full
+        self.unacked.on_settled = self._schedule_delivery if self._buffered or waits_for_room else None
+        if not self.is_registered and not waits_for_room:
+            self._subscription.on_room()
 
     def _schedule_delivery(self) -> None:
         # In the next turn of the event loop, because settlements may be written from within `deliver`.
@@ -223,8 +248,8 @@ class ConsumerChannel(DeliveryChannel):
 
     def take_unsettled(self) -> Sequence[Delivery]:
         """Return what the engine has not settled. Settling it has no effect from now on."""
-        unseen = {id(delivery) for delivery in self._buffered}
-        self._buffered = []
+        unseen = {id(delivery) for delivery in (*self._buffered, *self._returning)}
+        self._buffered, self._returning = [], []
         return [delivery for delivery in self.unacked.take_all() if id(delivery) not in unseen] if self.is_open else ()
 
     def on_closed(self, reason: CloseReason) -> None:
@@ -254,11 +279,18 @@ class GetRequest:
 
     def __init__(self, count: int) -> None:
         self.unanswered = count
-        self.got: list[tuple[int, Delivery]] = []
+        self.got: list[Delivery] = []
         self.remaining = 0
         """Messages left in the queue after the last answer."""
         self.answered: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self.is_abandoned = False
+        self.give_back: Callable[[Delivery], None] | None = None
+        """Set when the caller has stopped waiting. It gets the deliveries from then on."""
+
+    def abandon(self, give_back: Callable[[Delivery], None]) -> None:
+        """Give back what this request got and will still get."""
+        self.give_back = give_back
+        for delivery in self.got:
+            give_back(delivery)
 
 
 class GetChannel(DeliveryChannel):
@@ -284,11 +316,10 @@ class GetChannel(DeliveryChannel):
             self.connection.protocol.write(frame)
         return request
 
-    def abandon(self, request: GetRequest) -> None:
-        """Requeue what this request got and will still get."""
-        request.is_abandoned = True
-        for tag, _ in request.got:
-            self.unacked.settle(tag, Verb.REQUEUE)
+    async def wait_for_answers(self) -> None:
+        """Return when the broker has answered all requests, also those that were abandoned."""
+        while self._requests:
+            await asyncio.wait({self._requests[-1].answered})
 
     def on_method(self, method: int, arguments: bytes) -> bool:
         if method == frames.BASIC_GET_EMPTY:
@@ -300,10 +331,10 @@ class GetChannel(DeliveryChannel):
 
     def on_delivery(self, tag: int, delivery: Delivery) -> None:
         request = self._first_request
-        if request.is_abandoned:
-            self.unacked.settle(tag, Verb.REQUEUE)
+        if request.give_back is not None:
+            request.give_back(delivery)
         else:
-            request.got.append((tag, delivery))
+            request.got.append(delivery)
             request.remaining = self._left
         self._answered()
 

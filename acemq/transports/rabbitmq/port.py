@@ -11,6 +11,7 @@ import logging
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
+from functools import partial
 from itertools import count
 from typing import Any, TypeVar
 
@@ -54,6 +55,7 @@ from .pull import PullerPool
 from .reconnector import Reconnector
 from .subscription import SubscribeOptions, Subscription
 from .topology import DeclaredTopology
+from .unseen import UnseenDeliveries
 
 T = TypeVar("T")
 
@@ -63,7 +65,13 @@ log = logging.getLogger("acemq.rabbitmq")
 class _OpenTransport:
     """The parts of an open transport. They belong to one event loop."""
 
-    def __init__(self, reconnectors: Sequence[Reconnector], authenticator: Authenticator, clock: Clock) -> None:
+    def __init__(
+        self,
+        reconnectors: Sequence[Reconnector],
+        authenticator: Authenticator,
+        clock: Clock,
+        capabilities_of: Callable[[str], Capabilities],
+    ) -> None:
         self.own_loop = OwnLoop()
         self.loop = self.own_loop.loop
         self.authenticator = authenticator
@@ -72,7 +80,8 @@ class _OpenTransport:
         self.publisher = AmqpPublisher(self.reconnectors[0], clock, check_exchange=self.topology.check_exchange)
         self.subscriptions: set[Subscription] = set()
         self.exclusive_locks: dict[str, ExclusiveLock] = {}
-        self.pullers = PullerPool(self.reconnectors[-1], self.topology)
+        self.unseen = UnseenDeliveries(self.publisher, self.reconnectors[-1], clock, capabilities_of)
+        self.pullers = PullerPool(self.reconnectors[-1], self.topology, self.unseen)
         self.publisher_task: asyncio.Task[None] | None = None
 
     async def run_shielded(self, work: Coroutine[Any, Any, T]) -> T:
@@ -102,6 +111,8 @@ class _OpenTransport:
         with suppress(TimeoutError):
             async with asyncio.timeout_at(deadline):
                 await asyncio.gather(*(subscription.stop() for subscription in self.subscriptions))
+                await self.pullers.wait_for_answers()
+                await self.unseen.wait_until_idle()
                 await self.publisher.wait_until_idle()
         unsaved = [subscription.close() for subscription in self.subscriptions if subscription.may_lose_settlements]
         closing = [self.reconnectors[-1].track(close) for close in (*unsaved, *self.pullers.pending_closes())]
@@ -201,7 +212,8 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
 
     def _make_parts(self) -> _OpenTransport:
         self._warn_if_insecure()
-        return _OpenTransport(self._make_reconnectors(self._connections_changed), self._authenticator, self._clock)
+        reconnectors = self._make_reconnectors(self._connections_changed)
+        return _OpenTransport(reconnectors, self._authenticator, self._clock, partial(self.capabilities_of, "queue"))
 
     def _not_reached(self, parts: _OpenTransport, seconds: float) -> NotConnected:
         last = next((each.last_error for each in parts.reconnectors if each.last_error), "no answer")
@@ -281,6 +293,7 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
             reconnector=parts.reconnectors[-1],
             clock=self._clock,
             topology=parts.topology,
+            unseen=parts.unseen,
             lock=ExclusiveLock(queue, parts.exclusive_locks, parts.topology) if exclusive else None,
             on_closed=parts.subscriptions.discard,
         )

@@ -8,7 +8,7 @@ from collections.abc import Coroutine, Iterable, Sequence
 from typing import Any
 
 from acemq._aio import shielded
-from acemq.transport import Delivery, NotConnected, TimedOut, TransportError, Verb
+from acemq.transport import Delivery, NotConnected, TimedOut, TransportError
 
 from .broker_errors import queue_error
 from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection
@@ -17,6 +17,7 @@ from .protocol import CloseReason
 from .quorum import after_settlements
 from .reconnector import Reconnector
 from .topology import DeclaredTopology
+from .unseen import UnseenDeliveries
 
 _MIN_POLL_SECONDS, _MAX_POLL_SECONDS = 0.02, 0.1
 """Shortest and longest pause between two calls to an empty queue."""
@@ -29,18 +30,23 @@ _MAX_IDLE_CHANNELS = 32
 class PullerPool:
     """Keeps a channel for each pulled queue, because pulled messages are settled on it. Closes only idle ones."""
 
-    def __init__(self, reconnector: Reconnector, topology: DeclaredTopology) -> None:
-        self._reconnector, self._topology = reconnector, topology
+    def __init__(self, reconnector: Reconnector, topology: DeclaredTopology, unseen: UnseenDeliveries) -> None:
+        self._reconnector, self._topology, self._unseen = reconnector, topology, unseen
         self._by_queue: OrderedDict[str, _QueuePuller] = OrderedDict()
 
     async def pull(self, queue: str, most: int, wait: float) -> Sequence[Delivery]:
         puller = self._by_queue.get(queue)
         if puller is None:
-            puller = self._by_queue[queue] = _QueuePuller(queue, self._reconnector, self._topology)
+            puller = self._by_queue[queue] = _QueuePuller(queue, self._reconnector, self._topology, self._unseen)
         self._by_queue.move_to_end(queue)
         if len(self._by_queue) > _MAX_IDLE_CHANNELS:
             self._close_idle(but=queue)
         return await puller.pull(most, wait)
+
+    async def wait_for_answers(self) -> None:
+        """Return when the deliveries of cancelled pulls have arrived."""
+        for puller in list(self._by_queue.values()):
+            await puller.wait_for_answers()
 
     def pending_closes(self) -> Iterable[Coroutine[Any, Any, None]]:
         """Work that must be done before the connection is closed."""
@@ -54,8 +60,10 @@ class PullerPool:
 
 
 class _QueuePuller:
-    def __init__(self, queue: str, reconnector: Reconnector, topology: DeclaredTopology) -> None:
-        self._queue, self._reconnector, self._topology = queue, reconnector, topology
+    def __init__(
+        self, queue: str, reconnector: Reconnector, topology: DeclaredTopology, unseen: UnseenDeliveries
+    ) -> None:
+        self._queue, self._reconnector, self._topology, self._unseen = queue, reconnector, topology, unseen
         self._channel: GetChannel | None = None
         self._queue_seen_on: AmqpConnection | None = None
         """Connection on which the queue existed. On a later one it may have to be declared again."""
@@ -73,6 +81,10 @@ class _QueuePuller:
     def may_lose_settlements(self) -> bool:
         is_closing = self._closing is not None and not self._closing.done()
         return is_closing or (self._channel is not None and self._channel.may_lose_settlements)
+
+    async def wait_for_answers(self) -> None:
+        if self._channel is not None and not self._active_pulls:
+            await self._channel.wait_for_answers()
 
     async def pull(self, most: int, wait: float) -> Sequence[Delivery]:
         self._active_pulls += 1
@@ -109,17 +121,17 @@ class _QueuePuller:
 
     async def _get(self, channel: GetChannel, most: int) -> list[Delivery]:
         """Get up to `most` messages that are ready: first one, then as many as the broker reports."""
-        taken: list[tuple[int, Delivery]] = []
+        taken: list[Delivery] = []
         ask = 1
         while ask:
             request = channel.get(ask)
             try:
                 async with asyncio.timeout(ANSWER_TIMEOUT_SECONDS):
-                    await request.answered
+                    await shielded(request.answered)
             except BaseException as error:
-                channel.abandon(request)
-                for tag, _ in taken:
-                    channel.unacked.settle(tag, Verb.REQUEUE)
+                request.abandon(self._unseen.give_back)
+                for delivery in taken if channel.close_reason is None else ():
+                    self._unseen.give_back(delivery)
                 if isinstance(error, TimeoutError):
                     raise TimedOut(
                         f"queue {self._queue!r} did not answer a pull within {ANSWER_TIMEOUT_SECONDS:g} s"
@@ -131,7 +143,7 @@ class _QueuePuller:
             ask = min(request.remaining, most - len(taken), _MAX_GETS_AT_ONCE) if request.got else 0
         if channel.close_reason is not None:
             return []  # they are delivered again on another channel
-        return [delivery for _, delivery in taken]
+        return taken
 
     async def _open_channel(self, deadline: float) -> GetChannel:
         if self._channel is not None:

@@ -43,6 +43,7 @@ from .protocol import CloseReason
 from .quorum import after_settlements
 from .reconnector import Reconnector
 from .topology import DeclaredTopology
+from .unseen import UnseenDeliveries, requeue
 
 log = logging.getLogger("acemq.rabbitmq")
 
@@ -113,6 +114,7 @@ class Subscription:
         reconnector: Reconnector,
         clock: Clock,
         topology: DeclaredTopology,
+        unseen: UnseenDeliveries,
         lock: ExclusiveLock | None,
         on_closed: Callable[[Subscription], None],
     ) -> None:
@@ -121,7 +123,7 @@ class Subscription:
         self._sink, self._reconnector, self._clock, self._on_closed = sink, reconnector, clock, on_closed
         self._state = SubscriptionState(phase=SubscriptionPhase.RECOVERING, since=clock.now(), generation=0)
         self._target = _Target.DELIVERIES
-        self._lock = lock
+        self._lock, self._unseen = lock, unseen
         self._waiting_since: float | None = None
         """When this subscription got the lock while the queue still had other consumers."""
         self._may_deliver = self._resumes_by_itself = False
@@ -192,7 +194,12 @@ class Subscription:
     def resume(self) -> None:
         if self._target is _Target.PAUSE:
             self._target, self._resumes_by_itself = _Target.DELIVERIES, False
-            self._set_phase(SubscriptionPhase.RECOVERING, soon=True)
+            channel = self._channel
+            if channel is not None and channel.is_usable and channel.is_full:
+                self._set_phase(SubscriptionPhase.ACTIVE, soon=True)
+                asyncio.get_running_loop().call_soon(channel.deliver_buffered)  # which registers once there is room
+            else:
+                self._set_phase(SubscriptionPhase.RECOVERING, soon=True)
             self.retry_now()
 
     async def stop(self) -> None:
@@ -211,11 +218,19 @@ class Subscription:
 
     async def close(self) -> None:
         await self.stop()
+        if self._channel is not None and self._channel.is_returning:
+            # In a task of its own, so that the channel is closed even if the caller stops waiting.
+            await self._reconnector.run_shielded(self._close_after_copies())
+            return
         channel = self.forget()
         if channel is not None:
             await self._close(channel)
         if self._lock is not None:
             await self._reconnector.run_shielded(self._release(self._lock))
+
+    async def _close_after_copies(self) -> None:
+        await self._unseen.wait_until_idle()
+        await self.close()
 
     async def _close(self, channel: ConsumerChannel) -> None:
         async with after_settlements(channel):
@@ -281,7 +296,15 @@ class Subscription:
 
     def abandon(self) -> None:
         """Close it in the background, because the caller of `subscribe` was cancelled."""
-        self._reconnector.track(self.close())
+        self._reconnector.track(self._close_after_arrivals())
+
+    async def _close_after_arrivals(self) -> None:
+        """Deliveries that are on their way when their consumer is cancelled are counted, and never seen."""
+        try:
+            if self._channel is not None and self._lock is None:
+                await self.topology.exists(self.queue, "queue")
+        finally:
+            await self.close()
 
     async def _register(self, connection: AmqpConnection, *, gap: bool = False) -> None:
         channel = self._channel
@@ -322,7 +345,7 @@ class Subscription:
         failures = 0
         while True:
             channel = self._channel
-            is_served = channel is not None and channel.is_registered and channel.is_usable
+            is_served = channel is not None and channel.is_usable and (channel.is_registered or channel.is_full)
             if self.requeues_arrivals or self._reopening is not None or is_served:
                 await self._changed.wait()
                 continue
@@ -437,6 +460,15 @@ class Subscription:
             return self._lock is None
         # Not during `give_back`: deliveries that arrive then keep their place only if their channel is closed.
         return self._target is _Target.PAUSE and self._reopening is None
+
+    def return_unseen(self, delivery: Delivery, ended: Callable[[bool], None]) -> None:
+        if self._lock is None:
+            self._unseen.give_back(delivery, ended)
+        else:
+            requeue(delivery, ended)  # a copy would lose its place
+
+    def on_room(self) -> None:
+        self._changed.notify_all()
 
     def free_prefetch(self, channel: ConsumerChannel) -> int:
         """How many deliveries the engine may get now."""

@@ -1,0 +1,156 @@
+"""Sets back the counts of deliveries as they arrive, before a limit is reached.
+
+`acemq.delivery_limit` has the rule for the limit of the broker, and `poison` the rule for `max_deliveries`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Collection, Coroutine, Mapping, Sequence
+from contextlib import suppress
+from datetime import timedelta
+from typing import Any
+from weakref import WeakSet
+
+from acemq._aio import shielded
+from acemq.consuming.buffer import PrefetchBuffer
+from acemq.consuming.poison import PoisonDetector
+from acemq.consuming.settler import Settler
+from acemq.delivery_limit import needs_copy
+from acemq.errors import AcemqError
+from acemq.transport import Delivery, Settlement, Transport, Verb
+
+log = logging.getLogger("acemq")
+
+MAX_WAIT_SECONDS = 5.0
+"""Longest time for which a handler waits for a copy, or for an answer of the broker."""
+
+
+async def pull_with_low_counts(settler: Settler, queue: str, most: int, wait: timedelta) -> Sequence[Delivery]:
+    """Pull as the transport does. Deliveries that need a copy are replaced, and others are pulled instead."""
+    transport = settler.transport
+    can, fresh = transport.capabilities_of("queue", queue), await transport.pull(queue, most=most, wait=wait)
+    if can.delivery_limit is None:
+        return fresh
+    taken = dict.fromkeys(fresh)
+    replacing: asyncio.Task[list[Delivery]] | None = None
+    try:
+        while high := {each: 0 for each in fresh if needs_copy(each, can)}:
+            replacing = asyncio.create_task(_set_back(settler, high), name=f"sets back delivery counts of {queue}")
+            taken = {each: None for each in taken if each not in high}
+            failed, replacing = await shielded(replacing), None
+            taken |= dict.fromkeys(failed)
+            if failed:
+                break
+            fresh = await transport.pull(queue, most=most - len(taken), wait=timedelta())
+            taken |= dict.fromkeys(fresh)
+    except BaseException:
+        shielded(_requeue(settler, taken, replacing)).cancel()  # goes on without its caller
+        raise
+    return list(taken)
+
+
+async def _requeue(
+    settler: Settler, taken: Collection[Delivery], replacing: asyncio.Task[list[Delivery]] | None
+) -> None:
+    failed = [] if replacing is None else await replacing
+    await settler.settle([Settlement(each, Verb.REQUEUE) for each in (*taken, *failed)])
+
+
+async def _set_back(settler: Settler, counts: Mapping[Delivery, int]) -> list[Delivery]:
+    """Return the deliveries that are still unsettled."""
+    are_replaced = await asyncio.gather(*(settler.set_back_count(each, count) for each, count in counts.items()))
+    return [each for each, is_replaced in zip(counts, are_replaced, strict=True) if not is_replaced]
+
+
+async def round_trip(transport: Transport, queue: str, within: float = MAX_WAIT_SECONDS) -> None:
+    """Ask the queue something. With its answer, earlier deliveries have arrived and earlier settlements were read."""
+    with suppress(AcemqError, TimeoutError):
+        async with asyncio.timeout(within):
+            await transport.exists(queue)
+
+
+class Recounts:
+    """Passes the arriving deliveries of one subscriber to its buffer, but for those whose count is set back."""
+
+    def __init__(self, queue: str, settler: Settler, buffer: PrefetchBuffer, poison: PoisonDetector | None) -> None:
+        """`poison`: `None` for a stream, which has no handler."""
+        self.tasks: set[asyncio.Task[object]] = set()
+        """Work that a crash must not interrupt. No handler starts before its end."""
+        self._queue, self._settler, self._buffer, self._poison = queue, settler, buffer, poison
+        self._replacing: set[Delivery] = set()
+        self._failed: WeakSet[Delivery] = WeakSet()
+        """Deliveries of which no copy could be published. They are handled as they are."""
+
+    def add(self, batch: Sequence[Delivery]) -> None:
+        poison = self._poison
+        self._buffer.add(batch)
+        if poison is None:
+            can = self._settler.transport.capabilities_of("queue", self._queue)
+            self._replace({each: 0 for each in batch if needs_copy(each, can)})
+        elif not self._settler.in_place and poison.due_for_trial(batch):
+            waiting = [each for each in poison.due_for_trial(self._buffer.ready) if each not in self._failed]
+            on_trial, replaced = poison.select(waiting)
+            self._replace(replaced)
+            if on_trial is not None:
+                # Behind others, it would be counted for their crashes.
+                self._buffer.remove({on_trial})
+                self._buffer.ready.appendleft(on_trial)
+
+    def lose(self, gone: Collection[Delivery]) -> None:
+        self._replacing.difference_update(gone)
+
+    def _replace(self, counts: Mapping[Delivery, int]) -> None:
+        if counts:
+            self._buffer.remove(counts)
+            self._replacing.update(counts)
+            self._start(self._replace_or_keep(counts), f"sets back delivery counts of {self._queue}")
+
+    async def _replace_or_keep(self, counts: Mapping[Delivery, int]) -> None:
+        try:
+            failed = [each for each in await _set_back(self._settler, counts) if each in self._replacing]
+        finally:
+            self._replacing.difference_update(counts)
+        if failed:
+            self._failed.update(failed)
+            self._buffer.ready.extendleft(reversed(failed))
+            self._buffer.wake(len(failed))
+            if self._poison is not None:
+                self._poison.end_tie()
+
+    def protect(self, move: asyncio.Task[Any]) -> None:
+        """Start no handler before this message has been dead-lettered. Its neighbour may crash the process, too."""
+        self._start(self._wait_for(move), f"waits for a dead letter of {self._queue}")
+
+    async def _wait_for(self, move: asyncio.Task[Any]) -> None:
+        await asyncio.wait({move}, timeout=MAX_WAIT_SECONDS)
+        await round_trip(self._settler.transport, self._queue)
+
+    def _start(self, work: Coroutine[Any, Any, object], name: str) -> None:
+        task = asyncio.create_task(work, name=name)
+        self.tasks.add(task)
+        task.add_done_callback(self._ended)
+
+    def _ended(self, task: asyncio.Task[object]) -> None:
+        self.tasks.discard(task)
+        if not task.cancelled() and (error := task.exception()) is not None:
+            log.error("%s: failed inside the library", task.get_name(), exc_info=error)
+
+    async def wait_until_safe(self) -> None:
+        """Return when a crash would be counted for no other message that is due for a trial."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(MAX_WAIT_SECONDS):
+                while True:
+                    await self.wait_until_idle()
+                    await round_trip(self._settler.transport, self._queue)
+                    if not self.tasks:
+                        return
+
+    async def wait_until_idle(self) -> None:
+        while self.tasks:
+            await asyncio.wait(self.tasks)
+
+    def cancel(self) -> None:
+        for task in self.tasks:
+            task.cancel()

@@ -1,0 +1,68 @@
+"""The delivery limit of a broker, and the rule that keeps messages away from it.
+
+RabbitMQ 4 deletes a message of a quorum queue after 20 deliveries. It counts each requeue, closed channel, lost
+connection and crash, and a client cannot act at the last two. So acemq acts when a delivery arrives: if its count is
+high, the delivery is replaced by an equal copy, whose count begins anew. Any other delivery can be returned in any way.
+"""
+
+from __future__ import annotations
+
+from math import inf
+
+from msgspec.structs import replace
+
+from acemq import headers as h
+from acemq.clock import Clock
+from acemq.copies import copy_to, expiry_of
+from acemq.message import envelope_of
+from acemq.transport import Capabilities, Delivery, Outgoing
+
+MAX_DELIVERIES_WITHOUT_HANDLER = 4
+"""Deliveries after which a pull or a stream replaces a message. A consumer must not take their number for crashes, and
+a policy may set a limit as low as 5 that the client cannot see."""
+_LAST_DELIVERIES = 3
+"""Deliveries that are always left in reserve. A connection can be lost before a copy is confirmed."""
+
+
+def safe_deliveries(can: Capabilities) -> float:
+    """Return the deliveries after which a consumer replaces a message: 12 of 20."""
+    return inf if can.delivery_limit is None else max(can.delivery_limit * 3 // 5, 1)
+
+
+def needs_copy(delivery: Delivery, can: Capabilities) -> bool:
+    """Whether a delivery that no handler gets must be replaced."""
+    count = delivery.deliveries or 0
+    return count > 1 and can.delivery_limit is not None and count > _most_without_handler(can)
+
+
+def _most_without_handler(can: Capabilities) -> float:
+    return min(safe_deliveries(can), MAX_DELIVERIES_WITHOUT_HANDLER)
+
+
+def is_near_limit(delivery: Delivery, can: Capabilities) -> bool:
+    """Whether the delivery must be replaced, even if a consumer counts its crashes."""
+    limit = can.delivery_limit
+    return limit is not None and (delivery.deliveries or 0) > max(limit - _LAST_DELIVERIES, safe_deliveries(can))
+
+
+def is_at_limit(delivery: Delivery, can: Capabilities) -> bool:
+    """Whether this is one of the last two deliveries before the broker deletes the message."""
+    limit = can.delivery_limit
+    return limit is not None and limit <= (delivery.deliveries or 0) <= limit + 1
+
+
+def equal_copy(delivery: Delivery, clock: Clock, *, unexplained: int = 0, queue: str | None = None) -> Outgoing:
+    """Return the copy that replaces a delivery, for its own queue unless `queue` is given.
+
+    `unexplained`: deliveries so far that may have ended in a crash. They still count towards `max_deliveries`.
+    """
+    envelope, headers = envelope_of(delivery, clock), h.without_broker_headers(delivery.headers)
+    headers.pop(h.CC_HEADER, None)
+    headers.setdefault(h.TYPE, envelope.type)  # without it, the type is the routing key, which changes
+    if (expires_at := expiry_of(delivery, envelope)) is not None:
+        headers.setdefault(h.EXPIRES_AT, expires_at)
+    # This delivery is left out, as no caller and no handler has seen it.
+    earlier = h.cap_integer(h.count(delivery.headers, h.EARLIER_DELIVERIES) + (delivery.deliveries or 1) - 1)
+    headers |= {h.EARLIER_DELIVERIES: earlier, h.POSTPONED: max(earlier - unexplained, 0)}
+    copy = copy_to(queue or delivery.queue, delivery, headers, delivery.message_id or "")
+    return replace(copy, priority=delivery.priority)

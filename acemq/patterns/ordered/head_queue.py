@@ -1,0 +1,372 @@
+"""The head queue of a partition: it keeps the first messages away from the delivery limit of the broker.
+
+A copy at the end of the partition would break the order. So a message with a high count is republished to
+`{partition}.head`, which has no such limit. The active consumer handles that queue before the partition.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
+from datetime import timedelta
+from typing import cast
+
+from msgspec.structs import replace
+
+from acemq import delivery_limit
+from acemq._aio import Deadline
+from acemq.consuming.poison import unexplained_deliveries
+from acemq.consuming.settler import Settler
+from acemq.consuming.shutdown import CLOSING
+from acemq.envelope import message_id_in, new_id
+from acemq.errors import AcemqError, AuthenticationError, TopologyError
+from acemq.topology import Topology
+from acemq.transport import (
+    AccessDenied,
+    Blocked,
+    Delivery,
+    GivesBack,
+    LostBy,
+    Outgoing,
+    Published,
+    PublishResult,
+    Settlement,
+    Sink,
+    Subscription,
+    SubscriptionPhase,
+    SubscriptionState,
+    TransportError,
+    Verb,
+)
+
+NO_DELIVERY_LIMIT = 1_000_000_000
+"""RabbitMQ 3 refuses -1."""
+MAX_PREFETCH = 65_535
+RETRY_SECONDS = 1.0
+"""Pause after a call that the broker has not answered."""
+_END_MARK = "x-acemq-end-of-head"
+_OWNED = (SubscriptionPhase.ACTIVE, SubscriptionPhase.PAUSED, SubscriptionPhase.STOPPED)
+
+Ensure = Callable[[Topology], Awaitable[object]]
+
+
+def head_queue_of(partition: str) -> str:
+    return f"{partition}.head"
+
+
+class HeadFirst:
+    """The subscription to a partition. It delivers the messages of the head queue first, and moves others there.
+
+    It is the `Sink` of the subscription that it wraps.
+    """
+
+    def __init__(self, partition: str, sink: Sink, settler: Settler, ensure: Ensure) -> None:
+        """`ensure`: creates queues, if the connection may."""
+        self.queue, self._name = partition, head_queue_of(partition)
+        self._sink, self._settler, self._transport, self._ensure = sink, settler, settler.transport, ensure
+        self._can = self._transport.capabilities_of("queue", partition)
+        self._safe_deliveries = delivery_limit.safe_deliveries(self._can)
+        self._subscription: Subscription | None = None
+        self._head: _HeadReader | None = None
+        """Reads the head queue while this is the active consumer, if that queue exists."""
+        self._is_head_read = self._is_stopped = False
+        self._waiting: deque[Delivery] = deque()
+        """Deliveries of the partition that wait for the head queue."""
+        self._work: asyncio.Task[None] | None = None
+        self._closing: set[asyncio.Task[None]] = set()
+        self._options: Mapping[str, object] = {}
+        self._error: str | None = None
+        """Why the partition waits for its head queue."""
+
+    async def open(self, prefetch: int, options: Mapping[str, object]) -> HeadFirst:
+        self._options = {"name": f"{options['name']}.head"}
+        self._subscription = await self._transport.subscribe(
+            self.queue, self, prefetch=prefetch, exclusive=True, options=options
+        )
+        self._start_work()
+        return self
+
+    # The methods of `Sink`
+
+    def deliver(self, batch: Sequence[Delivery], /) -> None:
+        if (
+            self._is_head_read
+            and self._work is None
+            and not self._waiting
+            and not any(map(self._has_high_count, batch))
+        ):
+            self._sink.deliver(batch)
+        else:
+            self._waiting.extend(batch)
+            self._start_work()
+
+    def lost(self, batch: Sequence[Delivery], by: LostBy, /) -> None:
+        self._leave_head(by)
+        self._waiting.clear()
+        self._sink.lost(batch, by)
+
+    def changed(self, state: SubscriptionState, /) -> None:
+        if state.phase not in _OWNED:
+            self._leave_head(LostBy.CONNECTION)
+        self._sink.changed(state)
+        self._start_work()
+
+    def _has_high_count(self, delivery: Delivery) -> bool:
+        return delivery_limit.needs_copy(delivery, self._can)
+
+    def _must_move(self, delivery: Delivery) -> bool:
+        return (delivery.deliveries or 0) > self._safe_deliveries
+
+    # The methods of `Subscription`
+
+    @property
+    def _partition(self) -> Subscription:
+        assert self._subscription is not None
+        return self._subscription
+
+    @property
+    def state(self) -> SubscriptionState:
+        state = self._partition.state
+        if self._error is not None and state.phase is SubscriptionPhase.ACTIVE:
+            state = replace(state, phase=SubscriptionPhase.RECOVERING, error=self._error)
+        return state if self._head is None else replace(state, held=state.held + self._head.held)
+
+    def pause(self) -> None:
+        self._partition.pause()
+
+    def resume(self) -> None:
+        self._partition.resume()
+        self._start_work()
+
+    async def give_back(self) -> None:
+        self._is_stopped = True  # nothing may start to read the head queue again
+        try:
+            await self._close_head()
+            self._waiting.clear()
+            await cast("GivesBack", self._partition).give_back()
+        finally:
+            self._is_stopped = False
+
+    async def stop(self) -> None:
+        self._is_stopped = True
+        await self._wait_for_moves()
+        await self._partition.stop()
+
+    async def close(self) -> None:
+        self._is_stopped = True
+        try:
+            await Deadline(timedelta()).wait_for(self._wait_for_moves(), least=CLOSING / 2)
+            await self._close_head()
+        finally:
+            await self._partition.close()
+
+    async def _wait_for_moves(self) -> None:
+        """Otherwise short runs of a consumer would use up the deliveries of a message, one by one."""
+        if self._work is not None and self._waiting and self._must_move(self._waiting[0]):
+            await asyncio.wait({self._work})
+
+    # Reading and filling the head queue
+
+    def _start_work(self) -> None:
+        if self._work is not None or self._is_stopped or self._subscription is None:
+            return
+        if (self._waiting or not self._is_head_read) and self._subscription.state.phase is SubscriptionPhase.ACTIVE:
+            self._work = asyncio.create_task(self._run(), name=f"reads {self._name}")
+
+    async def _run(self) -> None:
+        try:
+            if self._closing:
+                await asyncio.wait(self._closing)
+            while self._waiting or not self._is_head_read:
+                try:
+                    await self._step()
+                except AcemqError as error:
+                    self._set_error(f"the partition waits for its head queue {self._name!r}: {error}")
+                    await asyncio.sleep(RETRY_SECONDS)
+        finally:
+            if self._work is asyncio.current_task():
+                self._work = None
+
+    def _set_error(self, error: str | None) -> None:
+        if (error is None) != (self._error is None):
+            self._error = error
+            self._sink.changed(self.state)
+
+    async def _step(self) -> None:
+        if not self._is_head_read:
+            if self._head is not None or await self._exists():
+                await self._read_head()
+            self._is_head_read = True
+            self._set_error(None)
+            return
+        first = self._waiting[0]
+        # Created some deliveries before it is needed: a broker that is killed may lose a queue that is seconds old.
+        refusal = await self._create() if self._head is None and self._has_high_count(first) else None
+        is_moved = self._must_move(first) and await self._move(first, refusal)
+        self._waiting.popleft()
+        if not is_moved:
+            self._pass_on([first])
+
+    async def _create(self) -> PublishResult | None:
+        """Create the head queue. Return the refusal if this connection may not."""
+        topology = Topology().queue(self._name, native={"rabbitmq": {"x-delivery-limit": NO_DELIVERY_LIMIT}})
+        try:
+            await self._ensure(topology)
+        except (AuthenticationError, TopologyError) as error:
+            return PublishResult(Published.REFUSED, error)
+        return None
+
+    async def _exists(self) -> bool:
+        try:
+            return await self._transport.exists(self._name)
+        except AccessDenied:
+            return False  # a user without rights on the queue cannot have filled it
+
+    async def _read_head(self) -> None:
+        if self._head is None:
+            self._head = _HeadReader(self.queue, self._settler, self._pass_on, self._head_lost)
+        await self._head.read_all(self._options)
+
+    def _pass_on(self, batch: Sequence[Delivery]) -> None:
+        self._set_error(None)
+        if not self._is_stopped:
+            self._sink.deliver(batch)
+
+    async def _move(self, delivery: Delivery, refusal: PublishResult | None) -> bool:
+        """Republish a delivery to the head queue. False: that is not possible, and it stays in the partition."""
+        if self._head is not None and self._head.has_copy_of(delivery):
+            await self._settler.acknowledge(delivery)  # a crash came between its copy and its acknowledgement
+            return True
+        unexplained = unexplained_deliveries(delivery, self._can) - 1
+        copy = delivery_limit.equal_copy(delivery, self._settler.clock, unexplained=unexplained, queue=self._name)
+        result = refusal or await self._settler.producer.publish_copy(copy)
+        if result.outcome is Published.FAILED:
+            # The copy may still arrive. It would be out of order if later messages were handled meanwhile.
+            self._is_head_read = False
+            raise result.error or TransportError("the copy was not confirmed")
+        if result.outcome is not Published.ROUTED:
+            await self._settler.save_from_limit(delivery, self._name, result)
+            return False
+        await self._settler.acknowledge(delivery)
+        self._is_head_read = False
+        return True
+
+    # Leaving the head queue
+
+    def _head_lost(self, by: LostBy) -> None:
+        self._leave_head(by)
+        self._start_work()
+
+    def _leave_head(self, by: LostBy | None) -> None:
+        """Return the messages of the head queue, which is then read again before the next delivery."""
+        head, self._head, self._is_head_read, self._error = self._head, None, False, None
+        if self._work is not None:
+            self._work.cancel()
+            self._work = None
+        if head is not None:
+            unsettled = head.detach()
+            closing = asyncio.create_task(head.close(), name=f"leaves {self._name}")
+            self._closing.add(closing)
+            closing.add_done_callback(self._closing.discard)
+            if unsettled and by is not None:
+                self._sink.lost(unsettled, by)
+
+    async def _close_head(self) -> None:
+        self._leave_head(None)
+        if self._closing:
+            await asyncio.wait(self._closing)
+
+
+class _HeadReader:
+    """Reads a head queue. Its subscription is exclusive, so it starts when the last reader has returned everything."""
+
+    def __init__(
+        self,
+        partition: str,
+        settler: Settler,
+        deliver: Callable[[Sequence[Delivery]], None],
+        on_lost: Callable[[LostBy], None],
+    ) -> None:
+        self._partition, self._name, self._settler = partition, head_queue_of(partition), settler
+        self._deliver, self._on_lost = deliver, on_lost
+        self._subscription: Subscription | None = None
+        self._is_detached = self._has_lost = False
+        self._delivered: list[Delivery] = []
+        self._marks: asyncio.Queue[Delivery] = asyncio.Queue()
+
+    @property
+    def held(self) -> int:
+        return 0 if self._subscription is None else self._subscription.state.held
+
+    async def read_all(self, options: Mapping[str, object]) -> None:
+        """Return when all messages in the queue have been delivered.
+
+        A mark is sent through the queue, because the count of a queue without a leader is 0.
+        """
+        transport = self._settler.transport
+        if self._subscription is None:
+            self._subscription = await transport.subscribe(
+                self._name, self, prefetch=MAX_PREFETCH, exclusive=True, options=options
+            )
+        mark = Outgoing(
+            exchange="", routing_key=self._name, body=b"", headers={_END_MARK: True}, message_id=new_id(),
+            content_type=None, is_copy=True,
+        )  # fmt: skip
+        result = await self._settler.producer.publish_copy(mark)
+        if isinstance(result.error, Blocked) and await self._stays_empty(self._subscription):
+            return  # only consuming may end the broker's alarm
+        if result.error is not None:
+            raise result.error
+        while True:
+            arrived = await self._marks.get()
+            await transport.settle([Settlement(arrived, Verb.ACCEPT)])
+            if arrived.message_id == mark.message_id:
+                return
+
+    async def _stays_empty(self, subscription: Subscription) -> bool:
+        """Whether the leader of the queue finds no message for a while. The subscription has got them all then."""
+        if subscription.state.phase is not SubscriptionPhase.ACTIVE:
+            return False
+        left = await self._settler.transport.pull(self._name, most=1, wait=timedelta(seconds=RETRY_SECONDS))
+        await self._settler.transport.settle([Settlement(each, Verb.REQUEUE) for each in left])
+        return not left
+
+    def has_copy_of(self, delivery: Delivery) -> bool:
+        """Whether the queue had a message with the id and the body of this one."""
+        wanted = message_id_in(delivery.headers, delivery.message_id)
+        return wanted is not None and any(
+            each.body == delivery.body and message_id_in(each.headers, each.message_id) == wanted
+            for each in self._delivered
+        )
+
+    def detach(self) -> Sequence[Delivery]:
+        """Deliver nothing more. Return the deliveries, unless all of them are settled."""
+        self._is_detached = True
+        return self._delivered if self.held or self._has_lost else ()
+
+    async def close(self) -> None:
+        if self._subscription is not None:
+            with suppress(AcemqError):
+                await self._subscription.close()
+
+    # The methods of `Sink`
+
+    def deliver(self, batch: Sequence[Delivery], /) -> None:
+        for each in () if self._is_detached else batch:
+            if _END_MARK in each.headers:
+                self._marks.put_nowait(each)
+            else:
+                # As if it came from the partition, whose dead-letter queue it has.
+                self._delivered.append(replace(each, queue=self._partition))
+                self._deliver(self._delivered[-1:])
+
+    def lost(self, batch: Sequence[Delivery], by: LostBy, /) -> None:
+        if not self._is_detached:
+            self._has_lost = True
+            self._on_lost(by)
+
+    def changed(self, state: SubscriptionState, /) -> None:
+        if state.phase is SubscriptionPhase.RECOVERING and not self._is_detached:
+            self._on_lost(LostBy.CHANNEL)
