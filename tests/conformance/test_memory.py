@@ -30,6 +30,11 @@ class TestLikeRabbitMQ(OnMemory):
     profile = Profile.RABBITMQ
 
 
+class TestLikeRabbitMQ4(OnMemory):
+    label = "memory, as RabbitMQ 4"
+    profile = Profile.RABBITMQ_4
+
+
 class TestBare(OnMemory):
     label = "memory, bare"
     profile = Profile.BARE

@@ -63,6 +63,11 @@ class Worker:
         assert self.is_running, self.last_words()
         os.kill(self.pid, signal.SIGTERM)
 
+    def ask_to_end(self) -> None:
+        """Close its standard input."""
+        assert self._process.stdin is not None
+        self._process.stdin.close()
+
     async def ended(self, *, within: float = 20) -> int:
         await until(lambda: not self.is_running, within=within)
         return self.exit_code

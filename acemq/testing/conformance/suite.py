@@ -7,6 +7,7 @@ from typing import Any
 from acemq.testing.conformance.bodies import BodyScenarios
 from acemq.testing.conformance.cancelling import CancellationScenarios
 from acemq.testing.conformance.delays import DelayScenarios
+from acemq.testing.conformance.delivery_limit import DeliveryLimitScenarios
 from acemq.testing.conformance.depth import DepthScenarios
 from acemq.testing.conformance.engine import EngineScenarios
 from acemq.testing.conformance.hooks import Hooks
@@ -39,6 +40,7 @@ class TransportConformance(
     TransactionScenarios,
     UndeclaredScenarios,
     EngineScenarios,
+    DeliveryLimitScenarios,
 ):
     """All scenarios. Inherit it, define `make`, and run pytest. Capabilities and hooks decide which of them run."""
 

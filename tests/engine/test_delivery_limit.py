@@ -1,0 +1,311 @@
+"""A broker that deletes a message after 20 deliveries, as RabbitMQ 4 does, deletes none that acemq has fetched."""
+
+import asyncio
+import random
+from datetime import timedelta
+
+import pytest
+
+import acemq
+from acemq import Ack, Backoff, PartitionFailure, Topology, TopologyMode
+from acemq.connection import runtime_of
+from acemq.ops.dead_letters import peek
+from acemq.transport import Settlement, Verb
+from acemq.transports.memory import MemoryBroker, Profile
+from tests.waiting import until, until_async
+
+AT_ONCE = Backoff(first=timedelta(milliseconds=1), ceiling=timedelta(milliseconds=1))
+ROUNDS = 45
+
+
+@pytest.fixture
+def broker(name):
+    return MemoryBroker.named(name, profile=Profile.RABBITMQ_4)
+
+
+@pytest.fixture
+def url(broker):
+    return f"memory://{broker.name}"
+
+
+async def left_in(mq, queue):
+    pulled = await mq.pull_many(queue, int, most=1000)
+    for each in pulled:
+        await each.accept()
+    return [each.payload for each in pulled]
+
+
+async def redeliver(mq, queue, times, most=1):
+    """Count deliveries as another program or a crash would."""
+    transport = runtime_of(mq).transport
+    for _ in range(times):
+        got = await transport.pull(queue, most=most, wait=timedelta())
+        await transport.settle([Settlement(each, Verb.REQUEUE) for each in got])
+
+
+async def crash(mq):
+    await runtime_of(mq).transport.close(timedelta())
+    await mq.close(timedelta())
+
+
+@pytest.mark.parametrize(
+    ("options", "kept", "dead"),
+    [
+        ({}, [], []),
+        ({"dead_letter": True}, [], [7]),
+        ({"type": "classic"}, [7], []),
+        ({"native": {"rabbitmq": {"x-delivery-limit": -1}}}, [7], []),
+    ],
+)
+async def test_the_profile_gives_a_message_up_when_its_21st_delivery_returns(mq, options, kept, dead):
+    await mq.declare(Topology().queue("q", **options).queue("q.dlq", type="classic"))
+    await mq.send("q", 7)
+    await redeliver(mq, "q", 20)
+    assert (await mq.depth("q")).ready == 1
+    await redeliver(mq, "q", 1)
+    assert (await left_in(mq, "q"), await left_in(mq, "q.dlq")) == (kept, dead)
+
+
+@pytest.mark.parametrize("limit", [1, 5, 20])
+async def test_a_released_message_stays_the_same_and_its_deliveries_are_still_counted(mq, limit):
+    topology = Topology().queue("q", native={"rabbitmq": {"x-delivery-limit": limit}})
+    await mq.declare(topology.exchange("events", "topic").bind("q", "events", "#"))
+    await mq.publish("events", "order.placed", 7, headers={"tenant": "a"}, expires_in=timedelta(hours=1))
+    seen = []
+    for _ in range(ROUNDS):
+        seen.append(await mq.pull("q", int))
+        assert await seen[-1].release()
+    assert [each.redelivered for each in seen] == [False] + [True] * (ROUNDS - 1)
+    assert [each.deliveries for each in seen] == list(range(1, ROUNDS + 1))
+    assert {(each.id, each.type, each.attempt, each.payload) for each in seen} == {(seen[0].id, "order.placed", 1, 7)}
+    assert seen[-1].headers == {"tenant": "a"}
+    assert "x-acemq-expires-at" in seen[-1].wire_headers
+
+
+async def test_looks_and_dry_replays_delete_nothing_and_see_everything(mq):
+    await mq.declare(Topology().queue("q").queue("home"))
+    await mq.send_many("q", range(10))
+    for _ in range(ROUNDS):
+        assert len(await peek(mq, "q")) == 10
+        assert (await mq.replay("q").into("home").dry_run()).replayed == 10
+    assert sorted(await left_in(mq, "q")) == list(range(10))
+
+
+async def test_long_pauses_make_no_dead_letter(name):
+    clock, handled = acemq.MovableClock(), []
+    broker = MemoryBroker.named(name, clock=clock, profile=Profile.RABBITMQ_4)
+    gate = asyncio.Event()
+
+    async def handle(message):
+        await gate.wait()
+        handled.append(message.payload)
+
+    async with acemq.connect(f"memory://{broker.name}", clock=clock) as mq:
+        await mq.declare(Topology().queue("q"))
+        await mq.send_many("q", range(2))
+        async with mq.consume("q", int, handle, concurrency=1) as consumer:
+            for _ in range(25):
+                await until(lambda: consumer.in_flight == consumer.waiting == 1)
+                consumer.pause()
+                await clock.advance(timedelta(seconds=61))
+                consumer.resume()
+            gate.set()
+            await until(lambda: handled == [0, 1])
+
+
+async def test_a_message_whose_move_keeps_failing_is_kept_and_not_handled_again(name):
+    clock, runs = acemq.MovableClock(), []
+    broker = MemoryBroker.named(name, clock=clock, profile=Profile.RABBITMQ_4)
+
+    async def reject(message):
+        runs.append(message.id)
+        return Ack.reject("no such customer")
+
+    async with acemq.connect(f"memory://{broker.name}", clock=clock) as mq:
+        await mq.declare(Topology().queue("q"))
+        await mq.send("q", 7)
+        async with mq.consume("q", int, reject, declare=False) as consumer:
+            await clock.advance(timedelta(minutes=25))
+            assert len(runs) == 5
+            await clock.advance(timedelta(hours=15))  # the broker takes it back every 30 minutes
+            await mq.declare(Topology().queue("q.dlq", type="classic"))
+            await clock.advance(timedelta(minutes=1))
+            assert consumer.held == 0
+        assert await left_in(mq, "q.dlq") == [7]
+
+
+async def test_a_full_queue_takes_no_copy_so_the_message_is_dead_lettered_instead_of_deleted(mq, diagnostics):
+    await mq.declare(Topology().queue("q", max_length=1).queue("q.dlq", type="classic"))
+    await mq.send("q", 1)
+    first = await mq.pull("q", int)
+    await mq.send("q", 2)
+    await first.release()
+    releases = 1
+    while (pulled := await mq.pull("q", int)).payload == 1:
+        releases += await pulled.release()
+    assert releases == 19
+    assert await left_in(mq, "q.dlq") == [1]
+    assert "cannot be replaced by a copy in q" in diagnostics[0].message
+
+
+@pytest.mark.parametrize(("limit", "max_deliveries"), [(20, 15), (20, 50), (5, 15)])
+async def test_crashes_are_counted_up_to_max_deliveries_whatever_the_limit(url, mq, limit, max_deliveries):
+    await mq.declare(Topology().queue("q", native={"rabbitmq": {"x-delivery-limit": limit}}))
+    await mq.send_many("q", range(30))
+    handled, crashes = await crash_until_done(url, 30, {0}, max_deliveries=max_deliveries)
+    assert (crashes, handled, await left_in(mq, "q.dlq")) == (max_deliveries, set(range(1, 30)), [0])
+
+
+@pytest.mark.parametrize("options", [{}, {"exclusive": True}, {"max_deliveries": 1}, {"max_deliveries": 2}])
+@pytest.mark.parametrize("profile", [Profile.FULL, Profile.RABBITMQ, Profile.RABBITMQ_4], ids=lambda each: each.name)
+async def test_many_messages_that_crash_take_no_other_with_them(name, profile, options):
+    broker, fatal = MemoryBroker.named(name, profile=profile), {3, 4, 5, 6, 7, 8, 20, 39}
+    async with acemq.connect(f"memory://{broker.name}") as mq:
+        await mq.declare(Topology().queue("q"))
+        await mq.send_many("q", range(40))
+        handled, _ = await crash_until_done(f"memory://{broker.name}", 40, fatal, **options)
+        assert (handled, sorted(await left_in(mq, "q.dlq"))) == (set(range(40)) - fatal, sorted(fatal))
+
+
+async def crash_until_done(url, count, fatal, **options):
+    """Start consumers until each message is handled or dead-lettered. Return the handled ones, and the crashes."""
+    handled, has_crashed = set(), asyncio.Event()
+
+    async def handle(message):
+        if message.payload in fatal or has_crashed.is_set():
+            has_crashed.set()
+            await asyncio.Event().wait()
+        handled.add(message.payload)
+
+    async def has_ended():
+        return has_crashed.is_set() or len(handled) + (await mq.depth("q.dlq")).ready >= count
+
+    for crashes in range(200):
+        has_crashed.clear()
+        mq = await acemq.connect(url)
+        await mq.consume("q", int, handle, **options)
+        await until_async(has_ended, within=10)
+        if not has_crashed.is_set():
+            await mq.close()
+            return handled, crashes
+        await crash(mq)
+    raise AssertionError("the consumer still crashes")
+
+
+async def test_messages_that_were_counted_together_are_not_given_up(name):
+    broker, handled = MemoryBroker.named(name), []
+    async with acemq.connect(f"memory://{broker.name}") as mq:
+        await mq.declare(Topology().queue("q"))
+        await mq.send_many("q", range(5))
+        await redeliver(mq, "q", 30, most=5)
+        async with mq.consume("q", int, lambda message: handled.append(message.payload)):
+            await until(lambda: len(handled) == 5)
+
+
+# Partitions
+
+
+async def ledger_of(mq, failure=PartitionFailure.STOP):
+    return await mq.ordered("ledger", int).partitions(1).on_failure(failure, attempts=1).declare()
+
+
+def refuse(message):
+    raise LookupError("no such account")
+
+
+@pytest.mark.parametrize("prefetch", [1, 4])
+async def test_consumers_that_stop_at_once_keep_a_partition_whole(mq, prefetch):
+    ledger, handled = await ledger_of(mq), []
+    for number in range(10):
+        await ledger.send(number, key="a")
+    for _ in range(ROUNDS):
+        async with ledger.consume(refuse, prefetch=prefetch):
+            pass
+    async with ledger.consume(lambda message: handled.append(message.payload), prefetch=prefetch):
+        await until(lambda: ledger.resume() or len(handled) == 10)
+    assert handled == list(range(10))
+
+
+async def test_a_message_from_the_head_queue_is_skipped_into_the_dead_letters_of_its_partition(mq):
+    ledger, handled = await ledger_of(mq), []
+    for number in range(3):
+        await ledger.send(number, key="a")
+    await redeliver(mq, "ledger.0", 18)
+    async with ledger.consume(lambda message: handled.append(message.payload)):
+        await until(lambda: ledger.halted_partitions)
+        await ledger.skip(0)
+        await until(lambda: handled == [1, 2])
+    dead = await mq.pull("ledger.0.dlq", int)
+    assert (dead.payload, dead.failure.queue, dead.failure.how) == (0, "ledger.0", "delivery_limit")
+    assert (await mq.depth("ledger.0.head")).ready == 0
+
+
+async def test_the_head_queue_is_read_while_publishing_is_blocked(mq, broker):
+    ledger, handled = await ledger_of(mq), []
+    for number in range(3):
+        await ledger.send(number, key="a")
+    await redeliver(mq, "ledger.0", 12)
+    async with ledger.consume(refuse):
+        await until(lambda: ledger.halted_partitions)
+    assert (await mq.depth("ledger.0.head")).ready == 1
+    broker.block("low on memory")
+    async with ledger.consume(lambda message: handled.append(message.payload)):
+        await until(lambda: handled == [0, 1, 2])
+
+
+async def test_without_a_head_queue_the_dead_letters_get_a_copy_before_the_broker_deletes(url, mq):
+    ledger, told = await ledger_of(mq), []
+    await ledger.send(7, key="a")
+    async with ledger.consume(refuse):
+        await until(lambda: ledger.halted_partitions)
+    async with acemq.connect(url, topology=TopologyMode.VERIFY, on_diagnostic=told.append) as verifying:
+        ledger = await ledger_of(verifying)
+        for _ in range(20):
+            async with ledger.consume(refuse):
+                await until(lambda: ledger.halted_partitions)
+    assert not await mq.exists("ledger.0.head")
+    assert set(await left_in(mq, "ledger.0.dlq")) == {7}
+    assert any("cannot be replaced by a copy in ledger.0.head" in each.message for each in told)
+
+
+@pytest.mark.parametrize("seed", range(6))
+async def test_two_processes_keep_the_order_through_cuts_stops_and_crashes(url, broker, mq, seed):
+    chance, done, may_succeed = random.Random(seed), [], set()
+    ledger = await ledger_of(mq)
+    for number in range(12):
+        await ledger.send(number, key="a")
+
+    async def apply(message):
+        assert message.payload <= len(done), "a message has passed an earlier one"
+        if message.payload not in may_succeed:
+            raise LookupError("not yet")
+        done[message.payload :] = [message.payload, *done[message.payload + 1 :]]
+
+    async def start():
+        process = await acemq.connect(url, reconnect=AT_ONCE, on_diagnostic=lambda each: failures.append(each.failure))
+        queue = await ledger_of(process)
+        await queue.consume(apply, prefetch=chance.choice((1, 3)), hold=timedelta(milliseconds=chance.choice((2, 999))))
+        return process, queue
+
+    failures, processes = [], [await start(), await start()]
+    for step in range(300):
+        process, queue = processes[at := chance.randrange(2)]
+        match chance.choice(("cut", "stop", "crash", "resume")):
+            case "cut":
+                broker.disconnect("cut by a test")
+                await until(lambda: all(each.state.phase == "connected" for each, _ in processes))
+            case "resume":
+                queue.resume()
+            case end:
+                await (process.close() if end == "stop" else crash(process))
+                processes[at] = await start()
+        may_succeed.add(step // 100 * 2 - 1)
+        may_succeed.add(step // 100 * 2 - 2)
+        await asyncio.sleep(chance.choice((0, 0.001, 0.003)))
+    may_succeed.update(range(12))
+    await until(lambda: [queue.resume() for _, queue in processes] and len(done) == 12)
+    for process, _ in processes:
+        await process.close()
+    assert done == list(range(12))
+    assert not any(isinstance(each, AssertionError) for each in failures)
+    assert await mq.exists("ledger.0.head")
