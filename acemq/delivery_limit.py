@@ -14,7 +14,8 @@ from msgspec.structs import replace
 from acemq import headers as h
 from acemq.clock import Clock
 from acemq.copies import copy_to, expiry_of
-from acemq.message import envelope_of
+from acemq.message import envelope_of, exchange_of, routing_key_of
+from acemq.topology.names import ordered_queue_of
 from acemq.transport import Capabilities, Delivery, Outgoing
 
 MAX_DELIVERIES_WITHOUT_HANDLER = 4
@@ -29,18 +30,23 @@ def safe_deliveries(can: Capabilities) -> float:
     return inf if can.delivery_limit is None else max(can.delivery_limit * 3 // 5, 1)
 
 
-def needs_copy(delivery: Delivery, can: Capabilities) -> bool:
-    """Whether a delivery that no handler gets must be replaced."""
+def has_high_count(delivery: Delivery, can: Capabilities) -> bool:
+    """Whether acemq must not return the delivery again and again."""
     count = delivery.deliveries or 0
-    return count > 1 and can.delivery_limit is not None and count > _most_without_handler(can)
+    if count <= 1 or can.delivery_limit is None:
+        return False
+    return count > min(safe_deliveries(can), MAX_DELIVERIES_WITHOUT_HANDLER)
 
 
-def _most_without_handler(can: Capabilities) -> float:
-    return min(safe_deliveries(can), MAX_DELIVERIES_WITHOUT_HANDLER)
+def needs_copy(delivery: Delivery, can: Capabilities) -> bool:
+    """Whether a delivery that no handler gets must be replaced. In a partition, it keeps its place for longer."""
+    if not has_high_count(delivery, can):
+        return False
+    return ordered_queue_of(delivery.queue) is None or is_near_limit(delivery, can)
 
 
 def is_near_limit(delivery: Delivery, can: Capabilities) -> bool:
-    """Whether the delivery must be replaced, even if a consumer counts its crashes."""
+    """Whether the delivery must be replaced in any case: after 17 of 20."""
     limit = can.delivery_limit
     return limit is not None and (delivery.deliveries or 0) > max(limit - _LAST_DELIVERIES, safe_deliveries(can))
 
@@ -64,5 +70,8 @@ def equal_copy(delivery: Delivery, clock: Clock, *, unexplained: int = 0, queue:
     # This delivery is left out, as no caller and no handler has seen it.
     earlier = h.cap_integer(h.count(delivery.headers, h.EARLIER_DELIVERIES) + (delivery.deliveries or 1) - 1)
     headers |= {h.EARLIER_DELIVERIES: earlier, h.POSTPONED: max(earlier - unexplained, 0)}
+    headers[h.EARLIER_ROUTING_KEY] = routing_key_of(delivery)
+    if exchange := exchange_of(delivery):
+        headers[h.EARLIER_EXCHANGE] = exchange
     copy = copy_to(queue or delivery.queue, delivery, headers, delivery.message_id or "")
     return replace(copy, priority=delivery.priority)

@@ -47,6 +47,8 @@ POSTPONED = "x-acemq-postponed"
 """Deliveries that do not count towards `max_deliveries`, such as those that were requeued as "in progress"."""
 EARLIER_DELIVERIES = "x-acemq-earlier-deliveries"
 """Deliveries of the message that this copy has replaced. See `acemq.delivery_limit`."""
+EARLIER_EXCHANGE = "x-acemq-earlier-exchange"
+EARLIER_ROUTING_KEY = "x-acemq-earlier-routing-key"
 
 MANDATORY = "x-acemq-mandatory"
 """False: an outbox record that need not reach a queue. For relays only; they do not publish it."""
@@ -61,8 +63,10 @@ FORENSICS = (FAILED_QUEUE, FAILED_AT, FAILED_AS, FAILED_WITH, FAILED_BY)
 DELIVERY_COUNT = "x-delivery-count"
 ACQUIRED_COUNT = "x-acquired-count"
 """From RabbitMQ 4.3 on. There, `x-delivery-count` does not count requeued deliveries."""
-DELIVERY_COUNTS = frozenset({DELIVERY_COUNT, ACQUIRED_COUNT, EARLIER_DELIVERIES, POSTPONED})
-"""Counts of the deliveries from one queue. On a copy they would count against a queue that never delivered it."""
+DELIVERY_COUNTS = frozenset(
+    {DELIVERY_COUNT, ACQUIRED_COUNT, POSTPONED, EARLIER_DELIVERIES, EARLIER_EXCHANGE, EARLIER_ROUTING_KEY}
+)
+"""Headers about the deliveries from one queue. On a copy they would count against a queue that never delivered it."""
 DEATH_HEADERS = frozenset(
     {
         "x-death",

@@ -118,11 +118,11 @@ class Message(Generic[T_co]):
 
     @property
     def exchange(self) -> str:
-        return self.delivery.exchange
+        return exchange_of(self.delivery)
 
     @property
     def routing_key(self) -> str:
-        return self.delivery.routing_key
+        return routing_key_of(self.delivery)
 
     @property
     def content_type(self) -> str | None:
@@ -221,6 +221,17 @@ def is_in_handler() -> bool:
     """Whether the caller is part of a running handler of a message or batch."""
     batch = IN_BATCH.get()
     return current_message() is not None or (batch is not None and not batch[0].is_over)
+
+
+def exchange_of(delivery: Delivery) -> str:
+    """The exchange to which the message was published, also if a copy has replaced it since."""
+    return h.text(delivery.headers.get(h.EARLIER_EXCHANGE)) or delivery.exchange
+
+
+def routing_key_of(delivery: Delivery) -> str:
+    """The routing key with which the message was published, also if a copy has replaced it since."""
+    earlier = delivery.headers.get(h.EARLIER_ROUTING_KEY)
+    return earlier if isinstance(earlier, str) else delivery.routing_key
 
 
 def envelope_of(delivery: Delivery, clock: Clock) -> Envelope:

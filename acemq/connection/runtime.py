@@ -34,6 +34,7 @@ from acemq.consuming.options import (
     check_retry_waits,
     normalized,
 )
+from acemq.consuming.poison import Trials
 from acemq.consuming.priority_lanes import PriorityLanes, priority_lanes_of
 from acemq.consuming.program_end import drain_at_program_end
 from acemq.consuming.pulling import Puller
@@ -112,7 +113,7 @@ class Runtime:
         self.interceptors = Interceptors(self.report)
         self.intercept(*options.get("interceptors", ()))
         terms = self.transport.capabilities.lease
-        self._leases = None
+        self._leases, self._trials = None, Trials()
         if terms is not None and terms.renewable:
             self._leases = LeaseKeeper(self.transport, self.clock, self.telemetry)
         self.pulling = Puller(self.settler(self.retry), self.producer.lanes)
@@ -277,6 +278,7 @@ class Runtime:
             in_place=in_place,
             may_keep=may_keep,
             leases=self._leases,
+            trials=self._trials,
         )
 
     def create_consumer(

@@ -7,7 +7,8 @@ alone. The counts of the other messages are set back, so only a message that fai
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+import asyncio
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from math import inf
 
 from acemq import delivery_limit
@@ -25,6 +26,21 @@ _DELIVERIES_BEFORE_SUSPICION = 2
 
 _DELIVERIES_ON_TRIAL = 3
 """The last deliveries up to `max_deliveries`, which only the message on trial gets."""
+
+
+class Trials:
+    """The trials of all consumers of a connection. A crash counts for the messages of each of them."""
+
+    def __init__(self) -> None:
+        self.tasks: set[asyncio.Task[object]] = set()
+        """Copies and settlements that a crash must not interrupt. No suspect starts before their end."""
+        self.settlements: dict[asyncio.Task[bool], float] = {}
+        """Settlements of messages on trial, which may wait for a retry, each with its start by `time.monotonic`."""
+        self.progress_of: dict[PoisonDetector, Callable[[], float]] = {}
+        """For each running consumer, the `PoisonDetector.progress` of its message on trial. 0: it has none."""
+
+    def furthest_beside(self, own: PoisonDetector) -> float:
+        return max((progress() for each, progress in self.progress_of.items() if each is not own), default=0)
 
 
 class PoisonDetector:
@@ -78,13 +94,17 @@ class PoisonDetector:
 
     # The trial
 
-    def select(self, due: Sequence[Delivery]) -> tuple[Delivery | None, Mapping[Delivery, int]]:
+    def progress(self, delivery: Delivery | None) -> float:
+        """Return the number of deliveries that a message has had on trial, with this one."""
+        return 0 if delivery is None else max(unexplained_deliveries(delivery, self._can) - self._trial_after, 0)
+
+    def select(self, due: Sequence[Delivery], elsewhere: float) -> tuple[Delivery | None, Mapping[Delivery, int]]:
         """Select the next message for the trial from those that are due and have not started.
 
         Return it, and the others that must be replaced, each with the count that it keeps. The one with the highest
-        count is selected, so that the trials of several messages do not undo each other.
+        count is selected, so that the trials of several messages do not undo each other. `elsewhere`: the furthest
+        `progress` in other consumers.
         """
-        counts = {each: unexplained_deliveries(each, self._can) for each in due}
         replaced: dict[Delivery, int] = {}
         unknown: list[Delivery] = []
         for each in due:
@@ -92,18 +112,20 @@ class PoisonDetector:
             if self.max_deliveries is None or is_at_fault is False:
                 self._is_at_fault.pop(message_key(each), None)
                 replaced[each] = 0
-            elif is_at_fault is None:
+            elif is_at_fault is None and self.progress(each):
                 unknown.append(each)
         rivals = unknown if self.isolated is None else [self.isolated, *unknown]
-        first = max(rivals, key=lambda each: unexplained_deliveries(each, self._can), default=None)
+        first = max(rivals, key=self.progress, default=None)
+        if self.progress(first) <= elsewhere:
+            first = None
         for each in unknown:
-            if first is not None and each is not first:
+            if each is not first:
                 replaced[each] = int(self._trial_after) - 1
-                if counts[each] == unexplained_deliveries(first, self._can):
+                if self.progress(each) == self.progress(first):
                     self._tied = first
         for each in due:
             if delivery_limit.is_near_limit(each, self._can):
-                replaced.setdefault(each, counts[each] - 1)
+                replaced.setdefault(each, unexplained_deliveries(each, self._can) - 1)
         return None if first is self.isolated or first in replaced else first, replaced
 
     def end_tie(self) -> None:

@@ -110,9 +110,12 @@ class LaneBuffer:
         """Messages started since the last one of a lower lane."""
         self._last_lower: deque[Delivery] | None = None
         """The lower lane that had the last turn."""
+        self._first: Delivery | None = None
+        """The delivery that `appendleft` has put before all lanes."""
 
     def popleft(self) -> Delivery:
         lane, is_lower = self._next()
+        self._first = None
         if is_lower:
             self._starts_since_lower, self._last_lower = 0, lane
         else:
@@ -121,6 +124,8 @@ class LaneBuffer:
 
     def _next(self) -> tuple[deque[Delivery], bool]:
         """Return the lane to take from next, and whether a higher lane has to wait for that."""
+        if (first := self._first) is not None and (lane := self._lanes[first.queue]) and lane[0] is first:
+            return lane, False
         highest, *lower = (lane for lane in self._lanes.values() if lane)
         if not lower or self._starts_since_lower < self._lower_lane_every - 1 or self._is_suspect(highest[0]):
             return highest, False
@@ -143,10 +148,11 @@ class LaneBuffer:
 
     def appendleft(self, delivery: Delivery, /) -> None:
         self._lanes[delivery.queue].appendleft(delivery)
+        self._first = delivery
 
     def extendleft(self, batch: Iterable[Delivery], /) -> None:
         for delivery in batch:
-            self.appendleft(delivery)
+            self._lanes[delivery.queue].appendleft(delivery)
 
     def clear(self) -> None:
         for lane in self._lanes.values():

@@ -116,9 +116,7 @@ class MessageProcessor(Processor):
     def reject(self, rejection: Decision, delivery: Delivery) -> None:
         """Settle a delivery that does not reach the handler, in the background."""
         message: Message[Any] = Message(None, delivery, self.settler.clock)
-        move = self.settlements.start(rejection, message, self.open_span(message), time.perf_counter())
-        if rejection.outcome.case is Case.DELIVERY_LIMIT:
-            self.subscriber.recounts.protect(move)
+        self.settlements.start(rejection, message, self.open_span(message), time.perf_counter())
 
     def open_span(self, message: Message[Any]) -> Span | None:
         telemetry = self._telemetry

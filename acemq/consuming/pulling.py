@@ -11,9 +11,9 @@ from acemq._aio import shielded
 from acemq.ack import Ack
 from acemq.clock import Clock
 from acemq.codec import Reader
+from acemq.consuming.count_resets import pull_with_low_counts
 from acemq.consuming.due import EarlyDeliveries, ExpiredDeliveries
 from acemq.consuming.outcomes import decide
-from acemq.consuming.recounts import pull_with_low_counts
 from acemq.consuming.settler import Interrupted, Settler
 from acemq.errors import ClosedError, CodecError
 from acemq.message import Message

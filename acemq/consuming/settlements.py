@@ -123,6 +123,10 @@ class Settlements:
         settling = self._settle(self._settler.redact(decision), message, span, began)
         task = asyncio.create_task(settling, name=f"{self._name} settles {decision.outcome.case}")
         self._track(task, message.delivery)
+        if decision.outcome.case is Case.DELIVERY_LIMIT:
+            self._subscriber.count_resets.hold_handlers_until(task)
+        elif self._poison.due_for_trial((message.delivery,)):
+            self._subscriber.count_resets.hold_suspects_until(task)
         return task
 
     async def _settle(self, decision: Decision, message: Message[Any], span: Span | None, began: float) -> bool:
@@ -200,6 +204,7 @@ class Settlements:
         """Cancel the settlement of deliveries that the broker has taken back. It delivers them again without a copy."""
         for task, delivery in self._tasks.items():
             if delivery in gone:
+                self._poison.excuse(delivery)
                 task.cancel()
 
     async def wait_until_acknowledged(self) -> None:
@@ -211,10 +216,10 @@ class Settlements:
     def give_back(self, deliveries: Iterable[Delivery]) -> None:
         """Return deliveries to the broker unhandled, by `requeue_given_back` or when the subscription closes."""
         # A copy goes to the end of the queue. Where order may matter, only a dead letter would be worse.
-        needs_copy = self._poison.is_near_trial if self._keeps_order else self._poison.is_suspect
+        needs_reset = self._poison.is_near_trial if self._keeps_order else self._poison.is_suspect
         for delivery in deliveries:
             self.given_back += 1
-            if self._settler.in_place or not needs_copy(delivery):
+            if self._settler.in_place or not needs_reset(delivery):
                 self._unhandled.append(delivery)
             else:
                 # Otherwise a message that meets a stop each time would be given up as one that crashes its process.

@@ -22,9 +22,9 @@ from acemq.clock import Clock, InterruptibleSleep
 from acemq.consuming.extra_prefetch import ExtraPrefetch
 from acemq.consuming.leases import LeaseKeeper
 from acemq.consuming.outcomes import Case, ConsumerCounters, Decision, flatten_errors, give_up
-from acemq.consuming.poison import message_key, unexplained_deliveries
+from acemq.consuming.poison import Trials, message_key, unexplained_deliveries
 from acemq.copies import copy_to, expiry_of
-from acemq.delivery_limit import equal_copy, is_at_limit, needs_copy
+from acemq.delivery_limit import equal_copy, has_high_count, is_at_limit
 from acemq.envelope import Envelope, to_millis
 from acemq.headers import HeaderValue
 from acemq.message import SettlementResult, envelope_of
@@ -142,6 +142,7 @@ class Settler:
         in_place: bool = False,
         may_keep: bool = False,
         leases: LeaseKeeper | None = None,
+        trials: Trials,
     ) -> None:
         """`dead_letter_queue_of`: queue whose `.dlq` and `.parked` take messages. `None`: the queue of the delivery.
 
@@ -154,6 +155,8 @@ class Settler:
         self.clock, self.policy = clock, policy
         self.leases = leases
         """`None`: the broker keeps deliveries until the connection ends."""
+        self.trials = trials
+        """Shared by all consumers of the connection."""
         self.counters = ConsumerCounters()
         self.in_place, self._may_keep = in_place, may_keep
         self.extra_prefetch: ExtraPrefetch | None = None
@@ -404,7 +407,7 @@ class Settler:
             if not is_transient(result):
                 self.counters.count("move_failed")
                 can = self.transport.capabilities_of("queue", delivery.queue)
-                if not (self.in_place or (self._may_keep and needs_copy(delivery, can))):
+                if not (self.in_place or (self._may_keep and has_high_count(delivery, can))):
                     break
         settled = await self._settle(Settlement(delivery, Verb.REQUEUE))
         envelope = envelope_of(delivery, self.clock)

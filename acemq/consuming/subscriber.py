@@ -9,11 +9,11 @@ from enum import StrEnum
 from acemq._aio import run_to_end
 from acemq._aio.deadline import Deadline
 from acemq.consuming.buffer import PrefetchBuffer
+from acemq.consuming.count_resets import CountResets, round_trip
 from acemq.consuming.due import EarlyDeliveries
 from acemq.consuming.extra_prefetch import ExtraPrefetch
 from acemq.consuming.poison import PoisonDetector
 from acemq.consuming.priority_lanes import LaneBuffer, PriorityLanes
-from acemq.consuming.recounts import Recounts, round_trip
 from acemq.consuming.settler import Settler
 from acemq.consuming.shutdown import CLOSING, ShutdownOnce
 from acemq.errors import AcemqError, ClosedError
@@ -87,7 +87,7 @@ class Subscriber:
         self.subscription: Subscription | None = None
         """`None`: the consumer has not started."""
         self.buffer = PrefetchBuffer(queue, self._requeue_unstarted, settler.clock)
-        self.recounts = Recounts(queue, settler, self.buffer, poison)
+        self.count_resets = CountResets(queue, settler, self.buffer, poison, keeps_order=exclusive)
         self._subscribe_instead = subscribe
         self._settler, self._prefetch, self._stop = settler, prefetch, stop
         self._options = {"name": name, **(options or {})}
@@ -137,7 +137,8 @@ class Subscriber:
     async def _close_at_once(self, subscription: Subscription) -> None:
         self.buffer.pause(None)
         await self._wait_for_arrivals(subscription, self._stop.deadline)
-        await self._stop.deadline.wait_for(self.recounts.wait_until_idle(), least=CLOSING)
+        await self._stop.deadline.wait_for(self.count_resets.wait_until_idle(), least=CLOSING)
+        self.count_resets.close()
         await self._stop.deadline.wait_for(subscription.close(), least=CLOSING)
         self.buffer.ready.clear()
         self.buffer.end_pause()
@@ -187,7 +188,7 @@ class Subscriber:
             batch = self._early_deliveries.requeue_early(batch)
         if self._settler.leases is not None:
             self._settler.leases.track(batch, self.lost)
-        self.recounts.add(batch)
+        self.count_resets.add(batch)
 
     def lost(self, batch: Sequence[Delivery], by: LostBy, /) -> None:
         gone = set(batch)
@@ -195,7 +196,7 @@ class Subscriber:
             self._settler.leases.mark_lost(batch, by)
         self._excuse(each for each in self.buffer.ready if each in gone)
         self.buffer.remove(gone)
-        self.recounts.lose(gone)
+        self.count_resets.lose(gone)
         if self._on_lost is not None:
             self._on_lost(gone, by)
 
@@ -248,8 +249,8 @@ class Subscriber:
     async def close(self, deadline: Deadline) -> int:
         """Close the subscription. Return the number of unsettled deliveries, which the broker delivers again."""
         await Deadline(timedelta()).wait_for(self.buffer.wait_until_idle(), least=CLOSING)
-        await deadline.wait_for(self.recounts.wait_until_idle(), least=CLOSING)
-        self.recounts.cancel()
+        await deadline.wait_for(self.count_resets.wait_until_idle(), least=CLOSING)
+        self.count_resets.close()
         if self._settler.leases is not None:
             self._settler.leases.release_all_of(self.lost)
         if self._early_deliveries is not None:

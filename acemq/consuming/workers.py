@@ -105,7 +105,7 @@ class Workers:
         task, turn_ends = asyncio.current_task(), 0.0
         assert task is not None
         subscriber, poison, settlements, running = self._subscriber, self._poison, self._settlements, self.running
-        recounts = subscriber.recounts.tasks
+        count_resets = subscriber.count_resets.tasks
         while subscriber.state is not ConsumerState.CLOSED:
             # A handler that only computes never waits. Without a limit, other tasks would run only after the last one.
             is_over = time.monotonic() >= turn_ends
@@ -116,7 +116,7 @@ class Workers:
                 continue
             running[task] = work
             try:
-                if (poison.isolated is None and not recounts) or await self._may_start_safely(work):
+                if (poison.isolated is None and not count_resets) or await self._may_start_safely(work):
                     await processor.process(work, task)
             except (KeyboardInterrupt, GeneratorExit):
                 raise
@@ -176,9 +176,7 @@ class Workers:
         """Wait until other messages are safe from a crash. Return whether the work may still start."""
         await asyncio.sleep(0)
         await self._settlements.wait_until_acknowledged()
-        isolated, recounts = self._poison.isolated, self._subscriber.recounts
-        if recounts.tasks or (isolated is not None and self._poison.due_for_trial([isolated])):
-            await recounts.wait_until_safe()
+        await self._subscriber.count_resets.wait_until_safe(lambda: self._subscriber.state is ConsumerState.RUNNING)
         deliveries, taken_back = list(_deliveries_of(work)), self._settlements.taken_back
         if not taken_back.isdisjoint(deliveries):
             taken_back.difference_update(deliveries)

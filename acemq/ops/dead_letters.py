@@ -55,7 +55,8 @@ def check_limit(limit: int) -> int:
 async def peek(mq: Connection, source: str, *, limit: int = 20) -> list[DeadLetter]:
     """Return the first messages of a queue. They are fetched, then requeued to their places.
 
-    The broker marks them as redelivered, and a queue that counts deliveries counts this one.
+    The broker marks them as redelivered, and a queue that counts deliveries counts this one. After four
+    such deliveries, a message of a quorum queue moves to the end.
     Raises `TopologyError` if the queue does not exist.
     """
     check_limit(limit)

@@ -17,7 +17,7 @@ from acemq import headers as h
 from acemq._aio import described, wait_until_done
 from acemq.clock import Clock, InterruptibleSleep, check_duration, utc_timestamp
 from acemq.connection import Connection, runtime_of
-from acemq.consuming.recounts import pull_with_low_counts
+from acemq.consuming.count_resets import pull_with_low_counts
 from acemq.copies import copy_to
 from acemq.envelope import message_id_in, new_id, to_millis
 from acemq.errors import AcemqError, ConfigurationError, ReplayError

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from datetime import timedelta
 
 from acemq.errors import ConfigurationError
@@ -11,6 +12,7 @@ MAX_NAME_BYTES = 255
 """Longest name of a queue or exchange, and longest routing key, in bytes of UTF-8."""
 
 _MILLISECOND = timedelta(milliseconds=1)
+_PARTITION = re.compile(r"(.+)\.\d+")
 
 
 def dead_letter_queue_of(queue: str) -> str:
@@ -24,6 +26,16 @@ def parked_queue_of(queue: str) -> str:
 def lane_queues_of(queue: str) -> tuple[str, str, str]:
     """Names of the three priority lanes of a queue, by priority: 0 low, 1 normal, 2 high."""
     return f"{queue}.low", queue, f"{queue}.high"
+
+
+def ordered_queue_of(queue: str) -> str | None:
+    """Name of the ordered queue whose partition would have this name (fixtures/wire/CONTRACT.md section 5)."""
+    return found[1] if (found := _PARTITION.fullmatch(queue)) else None
+
+
+def head_queue_of(partition: str) -> str:
+    """Name of the queue for the first messages of a partition, when they come near the broker's delivery limit."""
+    return f"{partition}.head"
 
 
 def retry_queue_of(queue: str, delay: timedelta) -> str:

@@ -78,6 +78,7 @@ async def test_a_released_message_stays_the_same_and_its_deliveries_are_still_co
     assert [each.redelivered for each in seen] == [False] + [True] * (ROUNDS - 1)
     assert [each.deliveries for each in seen] == list(range(1, ROUNDS + 1))
     assert {(each.id, each.type, each.attempt, each.payload) for each in seen} == {(seen[0].id, "order.placed", 1, 7)}
+    assert {(each.exchange, each.routing_key) for each in seen} == {("events", "order.placed")}
     assert seen[-1].headers == {"tenant": "a"}
     assert "x-acemq-expires-at" in seen[-1].wire_headers
 
@@ -202,6 +203,98 @@ async def test_messages_that_were_counted_together_are_not_given_up(name):
             await until(lambda: len(handled) == 5)
 
 
+async def test_an_exclusive_consumer_keeps_the_order_where_the_broker_has_no_limit(name):
+    broker, handled = MemoryBroker.named(name), []
+    async with acemq.connect(f"memory://{broker.name}") as mq:
+        await mq.declare(Topology().queue("q"))
+        await mq.send_many("q", range(10))
+        await redeliver(mq, "q", 12, most=5)
+        async with mq.consume("q", int, lambda message: handled.append(message.payload), exclusive=True, concurrency=1):
+            await until(lambda: len(handled) == 10)
+    assert handled == list(range(10))
+
+
+async def crash_often(url, start, times=40):
+    """`start(mq, crash)` starts the consumers. Their process dies when a handler awaits `crash()`."""
+    for _ in range(times):
+        has_crashed, mq = asyncio.Event(), await acemq.connect(url)
+
+        async def crash_now(has_crashed=has_crashed):
+            has_crashed.set()
+            await asyncio.Event().wait()
+
+        has_ended = await start(mq, crash_now)
+        await until(lambda: has_crashed.is_set() or has_ended(), within=10)  # noqa: B023
+        if not has_crashed.is_set():
+            return await mq.close()
+        await crash(mq)
+    raise AssertionError("the consumer still crashes")
+
+
+async def test_a_message_that_waits_for_its_retry_is_not_given_up_with_its_neighbour(url, mq):
+    await mq.declare(Topology().queue("q"))
+    await mq.send_many("q", range(2))
+    retry, handled = acemq.RetryPolicy.fixed(2, timedelta(seconds=0.5)), []
+
+    async def start(process, crash_now):
+        async def handle(message):
+            if message.payload == 1:
+                await crash_now()
+            if message.attempt == 1:
+                raise ConnectionError("try again")
+            handled.append(message.payload)
+
+        consumer = await process.consume("q", int, handle, retry=retry)
+        return lambda: handled and consumer.counters.dead_lettered
+
+    await crash_often(url, start)
+    assert (handled, await left_in(mq, "q.dlq")) == ([0], [1])
+
+
+async def test_a_message_in_a_lower_lane_is_not_given_up_for_crashes_in_a_higher_one(url, mq):
+    await mq.declare(Topology().queue("q", priorities="lanes"))
+    await mq.send("q", 0, priority=0)
+    await mq.send_many("q", [1, 2], priority=2)
+    handled = []
+
+    async def start(process, crash_now):
+        async def handle(message):
+            await (crash_now() if message.payload else asyncio.sleep(0.05))
+            handled.append(message.payload)
+
+        await process.consume("q", int, handle, concurrency=1)
+        return lambda: handled and count_in(url, "q.high.dlq") == 2
+
+    await crash_often(url, start)
+    assert (handled, await left_in(mq, "q.low.dlq")) == ([0], [])
+
+
+async def test_a_crash_in_one_consumer_takes_no_message_of_another(url, mq):
+    await mq.declare(Topology().queue("fatal").queue("slow"))
+    await mq.send_many("fatal", range(3))
+    await mq.send_many("slow", range(5))
+    handled = set()
+
+    async def start(process, crash_now):
+        async def slow(message):
+            await asyncio.sleep(0.05)
+            handled.add(message.payload)
+
+        async def fatal(message):
+            await asyncio.sleep(0.005)
+            await crash_now()
+
+        await asyncio.gather(process.consume("slow", int, slow), process.consume("fatal", int, fatal))
+        return lambda: len(handled) == 5 and count_in(url, "fatal.dlq") == 3
+
+    await crash_often(url, start, times=80)
+    assert await left_in(mq, "slow.dlq") == []
+
+
+def count_in(url, queue):
+    return sum(each.queue == queue for each in MemoryBroker.named(url.removeprefix("memory://")).snapshot())
+
+
 # Partitions
 
 
@@ -309,3 +402,36 @@ async def test_two_processes_keep_the_order_through_cuts_stops_and_crashes(url, 
     assert done == list(range(12))
     assert not any(isinstance(each, AssertionError) for each in failures)
     assert await mq.exists("ledger.0.head")
+
+
+async def test_looks_at_a_partition_keep_its_order(mq):
+    ledger = await ledger_of(mq)
+    for number in range(3):
+        await ledger.send(number, key="a")
+    for _ in range(15):
+        await peek(mq, "ledger.0", limit=1)
+    assert await left_in(mq, "ledger.0") == [0, 1, 2]
+
+
+async def test_no_message_passes_one_that_the_head_queue_has_refused(mq, broker):
+    ledger, handled = await ledger_of(mq), []
+    for number in range(3):
+        await ledger.send(number, key="a")
+    await redeliver(mq, "ledger.0", 12, most=3)
+    broker.faults.next("publish", "refuse", match=lambda copy: copy.body == b"0")
+    async with ledger.consume(refuse, prefetch=3):
+        await until(lambda: ledger.halted_partitions)
+    async with ledger.consume(lambda message: handled.append(message.payload), prefetch=3):
+        await until(lambda: len(handled) == 3)
+    assert handled == [0, 1, 2]
+
+
+async def test_a_message_in_the_head_queue_is_counted_and_keeps_the_number_of_partitions(mq):
+    ledger = await ledger_of(mq)
+    await ledger.send(7, key="a")
+    await redeliver(mq, "ledger.0", 12)
+    async with ledger.consume(refuse):
+        await until(lambda: ledger.halted_partitions)
+    assert ((await mq.depth("ledger.0")).ready, await ledger.depths()) == (0, {0: 1})
+    with pytest.raises(acemq.PartitionCountError):
+        await mq.ordered("ledger", int).partitions(4).declare()

@@ -125,7 +125,7 @@ async def receive(chunks: Sequence[bytes]) -> Outcome:
         assert _kept(protocol) <= fed, "it keeps no more than it was given"
     outcome = Outcome(
         _facts(subscription.got),
-        _facts([delivery for _, delivery in request.got]),
+        _facts(request.got),
         [None if result is None else result.outcome for result in call.results],
         [protocol.close_reason, publishing.close_reason, consumer.close_reason, pulled.close_reason],
     )

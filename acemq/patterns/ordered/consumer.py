@@ -18,7 +18,7 @@ from acemq.consuming.consumer import Consumer
 from acemq.consuming.processor import MessageProcessor
 from acemq.consuming.shutdown import DrainResult, ShutdownOnce
 from acemq.errors import AcemqError, ClosedError
-from acemq.patterns.ordered.head_queue import Ensure, HeadFirst
+from acemq.patterns.ordered.head_queue import Ensure, PartitionSubscription
 from acemq.patterns.ordered.partition import Halt, PartitionContext, halt_text
 from acemq.patterns.ordered.processor import PartitionProcessor
 from acemq.publishing.public_errors import translate_errors
@@ -58,7 +58,7 @@ class PartitionConsumer(Consumer):
             transport = self.settler.transport
             if transport.capabilities_of("queue", queue).delivery_limit is None:
                 return await transport.subscribe(queue, sink, prefetch=prefetch, exclusive=True, options=options)
-            return await HeadFirst(queue, sink, self.settler, ensure).open(prefetch, options)
+            return await PartitionSubscription(queue, sink, self.settler, ensure).open(prefetch, options)
 
         super().__init__(queue, processor=make_processor, subscribe=subscribe, **made)
 

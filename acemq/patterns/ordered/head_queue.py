@@ -20,9 +20,10 @@ from acemq._aio import Deadline
 from acemq.consuming.poison import unexplained_deliveries
 from acemq.consuming.settler import Settler
 from acemq.consuming.shutdown import CLOSING
-from acemq.envelope import message_id_in, new_id
+from acemq.envelope import new_id
 from acemq.errors import AcemqError, AuthenticationError, TopologyError
 from acemq.topology import Topology
+from acemq.topology.names import head_queue_of
 from acemq.transport import (
     AccessDenied,
     Blocked,
@@ -52,11 +53,7 @@ _OWNED = (SubscriptionPhase.ACTIVE, SubscriptionPhase.PAUSED, SubscriptionPhase.
 Ensure = Callable[[Topology], Awaitable[object]]
 
 
-def head_queue_of(partition: str) -> str:
-    return f"{partition}.head"
-
-
-class HeadFirst:
+class PartitionSubscription:
     """The subscription to a partition. It delivers the messages of the head queue first, and moves others there.
 
     It is the `Sink` of the subscription that it wraps.
@@ -71,7 +68,9 @@ class HeadFirst:
         self._subscription: Subscription | None = None
         self._head: _HeadReader | None = None
         """Reads the head queue while this is the active consumer, if that queue exists."""
-        self._is_head_read = self._is_stopped = False
+        self._is_head_read = self._is_stopped = self._is_giving_back = False
+        self._in_doubt: Delivery | None = None
+        """The delivery whose copy was not confirmed, and may still arrive."""
         self._waiting: deque[Delivery] = deque()
         """Deliveries of the partition that wait for the head queue."""
         self._work: asyncio.Task[None] | None = None
@@ -80,7 +79,7 @@ class HeadFirst:
         self._error: str | None = None
         """Why the partition waits for its head queue."""
 
-    async def open(self, prefetch: int, options: Mapping[str, object]) -> HeadFirst:
+    async def open(self, prefetch: int, options: Mapping[str, object]) -> PartitionSubscription:
         self._options = {"name": f"{options['name']}.head"}
         self._subscription = await self._transport.subscribe(
             self.queue, self, prefetch=prefetch, exclusive=True, options=options
@@ -114,7 +113,7 @@ class HeadFirst:
         self._start_work()
 
     def _has_high_count(self, delivery: Delivery) -> bool:
-        return delivery_limit.needs_copy(delivery, self._can)
+        return delivery_limit.has_high_count(delivery, self._can)
 
     def _must_move(self, delivery: Delivery) -> bool:
         return (delivery.deliveries or 0) > self._safe_deliveries
@@ -141,13 +140,13 @@ class HeadFirst:
         self._start_work()
 
     async def give_back(self) -> None:
-        self._is_stopped = True  # nothing may start to read the head queue again
+        self._is_giving_back = True  # nothing may start to read the head queue again
         try:
             await self._close_head()
             self._waiting.clear()
             await cast("GivesBack", self._partition).give_back()
         finally:
-            self._is_stopped = False
+            self._is_giving_back = False
 
     async def stop(self) -> None:
         self._is_stopped = True
@@ -170,7 +169,7 @@ class HeadFirst:
     # Reading and filling the head queue
 
     def _start_work(self) -> None:
-        if self._work is not None or self._is_stopped or self._subscription is None:
+        if self._work is not None or self._is_stopped or self._is_giving_back or self._subscription is None:
             return
         if (self._waiting or not self._is_head_read) and self._subscription.state.phase is SubscriptionPhase.ACTIVE:
             self._work = asyncio.create_task(self._run(), name=f"reads {self._name}")
@@ -204,6 +203,8 @@ class HeadFirst:
         first = self._waiting[0]
         # Created some deliveries before it is needed: a broker that is killed may lose a queue that is seconds old.
         refusal = await self._create() if self._head is None and self._has_high_count(first) else None
+        if self._must_move(first) and self._partition.state.held > len(self._waiting):
+            refusal = PublishResult(Published.REFUSED, TransportError("it would pass an earlier message"))
         is_moved = self._must_move(first) and await self._move(first, refusal)
         self._waiting.popleft()
         if not is_moved:
@@ -236,15 +237,12 @@ class HeadFirst:
 
     async def _move(self, delivery: Delivery, refusal: PublishResult | None) -> bool:
         """Republish a delivery to the head queue. False: that is not possible, and it stays in the partition."""
-        if self._head is not None and self._head.has_copy_of(delivery):
-            await self._settler.acknowledge(delivery)  # a crash came between its copy and its acknowledgement
-            return True
         unexplained = unexplained_deliveries(delivery, self._can) - 1
         copy = delivery_limit.equal_copy(delivery, self._settler.clock, unexplained=unexplained, queue=self._name)
         result = refusal or await self._settler.producer.publish_copy(copy)
-        if result.outcome is Published.FAILED:
-            # The copy may still arrive. It would be out of order if later messages were handled meanwhile.
-            self._is_head_read = False
+        if result.outcome is Published.FAILED or (result.error is not None and delivery is self._in_doubt):
+            # A copy may still arrive. It would be out of order if later messages were handled meanwhile.
+            self._in_doubt = delivery
             raise result.error or TransportError("the copy was not confirmed")
         if result.outcome is not Published.ROUTED:
             await self._settler.save_from_limit(delivery, self._name, result)
@@ -332,14 +330,6 @@ class _HeadReader:
         left = await self._settler.transport.pull(self._name, most=1, wait=timedelta(seconds=RETRY_SECONDS))
         await self._settler.transport.settle([Settlement(each, Verb.REQUEUE) for each in left])
         return not left
-
-    def has_copy_of(self, delivery: Delivery) -> bool:
-        """Whether the queue had a message with the id and the body of this one."""
-        wanted = message_id_in(delivery.headers, delivery.message_id)
-        return wanted is not None and any(
-            each.body == delivery.body and message_id_in(each.headers, each.message_id) == wanted
-            for each in self._delivered
-        )
 
     def detach(self) -> Sequence[Delivery]:
         """Deliver nothing more. Return the deliveries, unless all of them are settled."""

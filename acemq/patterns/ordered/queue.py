@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from datetime import timedelta
 from functools import partial
 from itertools import islice
@@ -20,12 +21,14 @@ from acemq.consuming.annotations import check_handler
 from acemq.consuming.options import ConsumeOptions, check_prefetch
 from acemq.errors import (
     AcemqError,
+    AuthenticationError,
     BatchPublishError,
     CapabilityError,
     ClosedError,
     ConfigurationError,
     PublishingPausedError,
     PublishRefusedError,
+    TopologyError,
 )
 from acemq.message import Handler
 from acemq.patterns.ordered.consumer import OrderedConsumer, PartitionConsumer
@@ -36,6 +39,7 @@ from acemq.publishing.options import PUBLISH_OPTIONS, PublishOptions
 from acemq.publishing.producer import Receipt, receipts_or_raise
 from acemq.stores import Idempotency, IdempotencyStore
 from acemq.telemetry import text_of
+from acemq.topology.names import head_queue_of
 from acemq.transport import Claims
 
 if TYPE_CHECKING:
@@ -292,8 +296,13 @@ class OrderedQueue(Generic[T]):
 
 
 async def waiting_in(connection: Connection, queue: str) -> int:
-    depth = await connection.depth(queue)
-    return depth.ready + (depth.held or 0)
+    """Count the messages of a partition, with those in its head queue."""
+    has_limit = runtime_of(connection).transport.capabilities_of("queue", queue).delivery_limit is not None
+    depths = [await connection.depth(queue)]
+    if has_limit:
+        with suppress(TopologyError, AuthenticationError):  # there is none, or none that this user could fill
+            depths.append(await connection.depth(head_queue_of(queue)))
+    return sum(depth.ready + (depth.held or 0) for depth in depths)
 
 
 def check_order(options: PublishOptions) -> PublishOptions:

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from acemq.headers import HeaderValue
 from acemq.topology import Declaration, Queue, Topology
+from acemq.topology.names import ordered_queue_of
 from acemq.transport import Capabilities
 
 from . import frames
@@ -111,9 +112,7 @@ def _classic(whole: Capabilities, priorities: int, durable: bool) -> Capabilitie
 
 def advice(topology: Topology) -> Iterator[str]:
     whole = topology.spelled_out()
-    partitions = {
-        queue.name: of[1] for queue in whole.queues if (of := _PARTITION.fullmatch(queue.name)) and queue.ordered
-    }
+    partitions = {queue.name: of for queue in whole.queues if (of := ordered_queue_of(queue.name)) and queue.ordered}
     for name in dict.fromkeys(partitions.values()):
         yield _ordered_advice(name)
     for queue in whole.queues:
@@ -132,9 +131,6 @@ NO_LONGER_MADE = (
     "From version 4.3 on, RabbitMQ makes no queue that is neither durable nor exclusive, and closes the connection "
     "that asks for one. Declare it with durable=True, or with exclusive=True if only one connection needs it"
 )
-
-_PARTITION = re.compile(r"(.+)\.\d+")
-"""Name of a partition of an ordered queue (fixtures/wire/CONTRACT.md section 5)."""
 
 
 def _ordered_advice(name: str) -> str:

@@ -149,6 +149,7 @@ class ConsumerChannel(DeliveryChannel):
         if not self.is_open:
             async with asyncio.timeout(ANSWER_TIMEOUT_SECONDS):
                 await self.open()
+                self.unacked.on_requeue = lambda: self._subscription.on_requeue(self)
                 await self.connection.call(self.channel.basic_qos(prefetch_count=self._subscription.prefetch))
 
     async def register(self) -> None:
@@ -179,9 +180,9 @@ class ConsumerChannel(DeliveryChannel):
         return bool(self._returning)
 
     @property
-    def is_full(self) -> bool:
-        """Whether the prefetch has no room. A consumer that is registered now would get a whole prefetch more."""
-        return self.is_open and len(self.unacked.deliveries) >= self._subscription.prefetch
+    def has_enough(self) -> bool:
+        """Whether it must not consume again yet. The broker would send a whole prefetch more."""
+        return self.is_open and (bool(self._buffered) or len(self.unacked.deliveries) >= self._subscription.prefetch)
 
     def cancel(self) -> None:
         """Stop consuming, without waiting for an answer."""
@@ -232,7 +233,7 @@ class ConsumerChannel(DeliveryChannel):
         if room > 0 and self._buffered:
             batch, self._buffered = self._buffered[:room], self._buffered[room:]
             self._subscription.deliver(batch)
-        waits_for_room = not self.is_registered and self.is_full
+        waits_for_room = not self.is_registered and self.has_enough
         self.unacked.on_settled = self._schedule_delivery if self._buffered or waits_for_room else None
         if not self.is_registered and not waits_for_room:
             self._subscription.on_room()

@@ -151,7 +151,8 @@ class Subscription:
             self._target = _Target.PAUSE
             if self._channel is not None:
                 self._channel.cancel()
-                self._channel.requeue_buffered()
+                if self._lock is None:
+                    self._channel.requeue_buffered()
             self._set_phase(SubscriptionPhase.PAUSED, soon=True)
 
     async def give_back(self) -> None:
@@ -195,7 +196,7 @@ class Subscription:
         if self._target is _Target.PAUSE:
             self._target, self._resumes_by_itself = _Target.DELIVERIES, False
             channel = self._channel
-            if channel is not None and channel.is_usable and channel.is_full:
+            if channel is not None and channel.is_usable and channel.has_enough:
                 self._set_phase(SubscriptionPhase.ACTIVE, soon=True)
                 asyncio.get_running_loop().call_soon(channel.deliver_buffered)  # which registers once there is room
             else:
@@ -345,8 +346,8 @@ class Subscription:
         failures = 0
         while True:
             channel = self._channel
-            is_served = channel is not None and channel.is_usable and (channel.is_registered or channel.is_full)
-            if self.requeues_arrivals or self._reopening is not None or is_served:
+            is_served = channel is not None and channel.is_usable and (channel.is_registered or channel.has_enough)
+            if self._target is not _Target.DELIVERIES or self._reopening is not None or is_served:
                 await self._changed.wait()
                 continue
             connection = await self._reconnector.wait_for_connection()
@@ -453,13 +454,16 @@ class Subscription:
 
     @property
     def requeues_arrivals(self) -> bool:
-        """Whether deliveries that still arrive are requeued at once."""
-        if self._target is _Target.DELIVERIES:
-            return False
-        if self._target is _Target.STOP:
-            return self._lock is None
-        # Not during `give_back`: deliveries that arrive then keep their place only if their channel is closed.
-        return self._target is _Target.PAUSE and self._reopening is None
+        """Whether deliveries that still arrive are requeued at once, for other consumers.
+
+        An exclusive subscription keeps them: they keep their place only if their channel is closed.
+        """
+        return self._target is not _Target.DELIVERIES and self._lock is None
+
+    def on_requeue(self, channel: ConsumerChannel) -> None:
+        """The engine requeues its deliveries after a long pause. Those behind them must not come first afterwards."""
+        if self._target is _Target.PAUSE and self._lock is not None:
+            channel.requeue_buffered()
 
     def return_unseen(self, delivery: Delivery, ended: Callable[[bool], None]) -> None:
         if self._lock is None:

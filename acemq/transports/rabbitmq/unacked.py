@@ -55,6 +55,8 @@ class UnackedDeliveries:
         self._protocol, self._channel, self._delays_acks = protocol, channel, delays_acks
         self.on_settled: Callable[[], None] | None = None
         """Called at the end of a turn with settlements, when there may be room for more deliveries."""
+        self.on_requeue: Callable[[], None] | None = None
+        """Called before requeues are sent. What it requeues is sent with them."""
         self.requeue_by_closing: Callable[[], bool] | None = None
         """Close the channel instead of requeuing many deliveries. Returns False if the channel is still needed."""
         self._acks: list[int] = []
@@ -111,6 +113,8 @@ class UnackedDeliveries:
         self._protocol.flush()
 
     def _end_turn(self) -> None:
+        if self._requeues and self.on_requeue is not None:
+            self.on_requeue()
         self._is_turn_scheduled = False
         if not self._may_delay():
             self._write()

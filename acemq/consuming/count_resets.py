@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Collection, Coroutine, Mapping, Sequence
+import time
+from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
 from contextlib import suppress
 from datetime import timedelta
 from typing import Any
@@ -25,6 +26,9 @@ log = logging.getLogger("acemq")
 
 MAX_WAIT_SECONDS = 5.0
 """Longest time for which a handler waits for a copy, or for an answer of the broker."""
+MAX_OTHER_TRIAL_SECONDS = 30.0
+"""Longest time for which a suspect waits for the trial of another message, whose handler may need this one."""
+_CHECK_SECONDS = 0.02
 
 
 async def pull_with_low_counts(settler: Settler, queue: str, most: int, wait: timedelta) -> Sequence[Delivery]:
@@ -71,11 +75,14 @@ async def round_trip(transport: Transport, queue: str, within: float = MAX_WAIT_
             await transport.exists(queue)
 
 
-class Recounts:
+class CountResets:
     """Passes the arriving deliveries of one subscriber to its buffer, but for those whose count is set back."""
 
-    def __init__(self, queue: str, settler: Settler, buffer: PrefetchBuffer, poison: PoisonDetector | None) -> None:
-        """`poison`: `None` for a stream, which has no handler."""
+    def __init__(
+        self, queue: str, settler: Settler, buffer: PrefetchBuffer, poison: PoisonDetector | None, *, keeps_order: bool
+    ) -> None:
+        """`poison`: `None` for a stream, which has no handler. `keeps_order`: the consumer is exclusive."""
+        self._keeps_order, self._trials = keeps_order, settler.trials
         self.tasks: set[asyncio.Task[object]] = set()
         """Work that a crash must not interrupt. No handler starts before its end."""
         self._queue, self._settler, self._buffer, self._poison = queue, settler, buffer, poison
@@ -89,14 +96,29 @@ class Recounts:
         if poison is None:
             can = self._settler.transport.capabilities_of("queue", self._queue)
             self._replace({each: 0 for each in batch if needs_copy(each, can)})
-        elif not self._settler.in_place and poison.due_for_trial(batch):
+        elif poison.due_for_trial(batch) and self._has_trials():
+            self._trials.progress_of[poison] = self._progress
             waiting = [each for each in poison.due_for_trial(self._buffer.ready) if each not in self._failed]
-            on_trial, replaced = poison.select(waiting)
+            on_trial, replaced = poison.select(waiting, self._trials.furthest_beside(poison))
             self._replace(replaced)
             if on_trial is not None:
                 # Behind others, it would be counted for their crashes.
                 self._buffer.remove({on_trial})
                 self._buffer.ready.appendleft(on_trial)
+
+    def _has_trials(self) -> bool:
+        """Where the order is kept, the first message is the one that has failed alone, and none need leave its place.
+
+        Partitions keep away from the limit of the broker by themselves.
+        """
+        has_limit = self._settler.transport.capabilities_of("queue", self._queue).delivery_limit is not None
+        return not self._settler.in_place and (has_limit or not self._keeps_order)
+
+    def _progress(self) -> float:
+        assert self._poison is not None
+        buffer = self._buffer
+        waiting = buffer.ready[0] if buffer.ready and not buffer.paused else None
+        return max(self._poison.progress(self._poison.isolated), self._poison.progress(waiting))
 
     def lose(self, gone: Collection[Delivery]) -> None:
         self._replacing.difference_update(gone)
@@ -119,9 +141,19 @@ class Recounts:
             if self._poison is not None:
                 self._poison.end_tie()
 
-    def protect(self, move: asyncio.Task[Any]) -> None:
+    def hold_handlers_until(self, move: asyncio.Task[Any]) -> None:
         """Start no handler before this message has been dead-lettered. Its neighbour may crash the process, too."""
-        self._start(self._wait_for(move), f"waits for a dead letter of {self._queue}")
+        self._start(self._wait_for(move), f"waits for a settlement of {self._queue}")
+
+    def hold_suspects_until(self, settlement: asyncio.Task[bool]) -> None:
+        """Start no suspect before a message on trial is settled. While it waits for a retry, a crash counts for it."""
+        self._trials.settlements[settlement] = time.monotonic()
+        settlement.add_done_callback(self._trials.settlements.pop)
+
+    def _must_wait_for_trial(self, poison: PoisonDetector) -> bool:
+        since = time.monotonic() - MAX_OTHER_TRIAL_SECONDS
+        is_settling = any(began > since for began in self._trials.settlements.values())
+        return poison.isolated is not None and (is_settling or self._trials.furthest_beside(poison) > self._progress())
 
     async def _wait_for(self, move: asyncio.Task[Any]) -> None:
         await asyncio.wait({move}, timeout=MAX_WAIT_SECONDS)
@@ -130,27 +162,38 @@ class Recounts:
     def _start(self, work: Coroutine[Any, Any, object], name: str) -> None:
         task = asyncio.create_task(work, name=name)
         self.tasks.add(task)
+        self._trials.tasks.add(task)
         task.add_done_callback(self._ended)
 
     def _ended(self, task: asyncio.Task[object]) -> None:
         self.tasks.discard(task)
+        self._trials.tasks.discard(task)
         if not task.cancelled() and (error := task.exception()) is not None:
             log.error("%s: failed inside the library", task.get_name(), exc_info=error)
 
-    async def wait_until_safe(self) -> None:
-        """Return when a crash would be counted for no other message that is due for a trial."""
+    async def wait_until_safe(self, is_wanted: Callable[[], bool]) -> None:
+        """Return when a crash would be counted for no other message on trial, or when the start is no longer wanted."""
+        poison, trials = self._poison, self._trials
+        assert poison is not None
         with suppress(TimeoutError):
             async with asyncio.timeout(MAX_WAIT_SECONDS):
-                while True:
-                    await self.wait_until_idle()
+                while trials.tasks or poison.progress(poison.isolated):
+                    if trials.tasks:
+                        await asyncio.wait(trials.tasks)
                     await round_trip(self._settler.transport, self._queue)
-                    if not self.tasks:
-                        return
+                    if not trials.tasks:
+                        break
+        with suppress(TimeoutError):
+            async with asyncio.timeout(MAX_OTHER_TRIAL_SECONDS):
+                while self._must_wait_for_trial(poison) and is_wanted():
+                    await asyncio.sleep(_CHECK_SECONDS)
 
     async def wait_until_idle(self) -> None:
         while self.tasks:
             await asyncio.wait(self.tasks)
 
-    def cancel(self) -> None:
+    def close(self) -> None:
+        if self._poison is not None:
+            self._trials.progress_of.pop(self._poison, None)
         for task in self.tasks:
             task.cancel()
