@@ -23,7 +23,7 @@ from tests.waiting import until, until_async
 ORIGIN = f"shop@{socket.gethostname()}"
 RUN_ID = re.compile(r"[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 COUNT = "x-delivery-count"
-"""Added by quorum queues to what they deliver."""
+"""Added by quorum queues to what they deliver. Version 4 leaves it out at the first delivery."""
 SECONDS = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ")
 
 BODY = b'{"id": "o-1"} \x00\xff'
@@ -141,7 +141,8 @@ async def test_a_copy_on_a_rung_is_the_message_with_its_next_attempt_and_no_expi
         await until(lambda: consumer.counters.retried == 1)
     (letter,) = foreign.look(f"{queue}.retry.40s.quorum")
     assert letter.body == BODY
-    assert letter.headers == FROM_ELSEWHERE | {"x-acemq-attempt": 3, COUNT: 0}
+    assert letter.headers.pop(COUNT, 0) == 0
+    assert letter.headers == FROM_ELSEWHERE | {"x-acemq-attempt": 3}
     assert letter.properties == MOVED
     assert letter.routing_key == f"{queue}.retry.40s.quorum"
     raw = wire.take(f"{queue}.retry.40s.quorum")
@@ -324,7 +325,7 @@ async def test_what_the_broker_wrote_about_a_message_stays_out_of_copies_to_its_
     async with mq.consume(queue, int, lambda message: Ack.retry("not yet"), retry=policy) as consumer:
         await until(lambda: consumer.counters.retried == 1)
         (waiting,) = foreign.take(f"{queue}.retry.40s.quorum")
-        assert waiting.headers.pop(COUNT) == 0, "the retry queue's own"
+        assert waiting.headers.pop(COUNT, 0) == 0, "the retry queue's own"
         assert not (theirs | counts).keys() & waiting.headers.keys()
         again = waiting.headers | theirs | counts
         foreign.put(queue, b"1", again, content_type="application/json")
@@ -447,7 +448,7 @@ async def test_a_hop_of_a_pipeline_carries_the_declared_slip_and_keeps_its_ident
     async with described.start(only=()) as waiting:
         receipt = await waiting.send(Order("o-1"), headers={"tenant": "acme"})
     (entered,) = foreign.look(f"{pipeline}.a")
-    del entered.headers[COUNT]
+    assert entered.headers.pop(COUNT, 0) == 0
     assert RUN_ID.fullmatch(entered.headers["x-acemq-route-id"])
     assert entered.headers == {
         "x-acemq-id": receipt.message_id,
@@ -466,7 +467,7 @@ async def test_a_hop_of_a_pipeline_carries_the_declared_slip_and_keeps_its_ident
     async with described.start():
         await until(lambda: foreign.depth(f"{pipeline}.b") == 1)
     (hopped,) = foreign.look(f"{pipeline}.b")
-    del hopped.headers[COUNT]
+    assert hopped.headers.pop(COUNT, 0) == 0
     assert hopped.headers == entered.headers | {"x-acemq-route-position": 1}
     assert hopped.body == b'{"id":"o-1","cents":995}'
     assert hopped.properties == {

@@ -116,7 +116,9 @@ async def large(strict: RabbitMQ, name: str) -> str:
     """The body of a message that is in the queue of this name, and above a limit that was lowered since."""
 
     def limit(size: int) -> None:
-        strict.ctl("eval", f"application:set_env(rabbit, max_message_size, {size}).")
+        # Version 3 reads the first, version 4 the second.
+        both = f"application:set_env(rabbit, max_message_size, {size}), persistent_term:put(max_message_size, {size})."
+        strict.ctl("eval", both)
 
     body = "x" * 2 * LARGEST
     await asyncio.to_thread(limit, 10 * LARGEST)

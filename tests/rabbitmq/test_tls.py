@@ -72,7 +72,7 @@ async def is_refused_at_once(opening: Opening[AceMQ], setting: str) -> SecurityE
 
 
 async def test_plain_text_at_a_port_for_tls_names_the_scheme(secured: Secured) -> None:
-    with pytest.raises(ConnectionFailedError, match=r"port for TLS\? Then write amqps://"):
+    with pytest.raises(ConnectionFailedError, match=r"(port for TLS\? Then|wants TLS:) write amqps://"):
         await acemq.connect(secured.url.replace("amqps:", "amqp:"), connect_timeout=timedelta(seconds=3))
 
 
@@ -284,7 +284,7 @@ async def test_credentials_are_kept_from_a_server_that_is_not_trusted(tmp_path: 
 
 
 async def test_plain_text_to_another_machine_is_warned_of_once_a_connection(
-    caplog: pytest.LogCaptureFixture, rabbit_url: str
+    caplog: pytest.LogCaptureFixture, rabbit_url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     caplog.set_level(logging.WARNING, "acemq")
 
@@ -294,12 +294,16 @@ async def test_plain_text_to_another_machine_is_warned_of_once_a_connection(
     async with acemq.connect(rabbit_url):
         pass
     assert warned() == []
-    # RFC 5737: an address that nobody has.
+    # The name counts as another machine. It leads to the loopback, so that the test sends nothing elsewhere.
+    look_up = socket.getaddrinfo
+    monkeypatch.setattr(socket, "getaddrinfo", lambda host, *rest, **options: look_up("127.0.0.1", *rest, **options))
     with pytest.raises(acemq.ConnectionFailedError) as failed:
-        await acemq.connect("amqp://guest:s3cret@192.0.2.1,127.0.0.1:1", connect_timeout=timedelta(milliseconds=400))
+        await acemq.connect(
+            "amqp://guest:s3cret@broker.example:2,127.0.0.1:1", connect_timeout=timedelta(milliseconds=400)
+        )
     (warning,) = warned()
-    assert "192.0.2.1" in warned()[0]
+    assert "broker.example" in warned()[0]
     assert "127.0.0.1" not in warning
-    assert failed.value.hosts == ("192.0.2.1:5672/", "127.0.0.1:1/")
+    assert failed.value.hosts == ("broker.example:2/", "127.0.0.1:1/")
     assert failed.value.last
     assert "s3cret" not in f"{caplog.text} {failed.value!r} {vars(failed.value)}"
