@@ -7,7 +7,6 @@ queue.
 from __future__ import annotations
 
 import asyncio
-from collections import Counter
 from collections.abc import Collection, Sequence
 from datetime import timedelta
 
@@ -23,6 +22,7 @@ from acemq.consuming.extra_prefetch import ExtraPrefetch
 from acemq.consuming.leases import LeaseKeeper
 from acemq.consuming.outcomes import Case, ConsumerCounters, Decision, flatten_errors, give_up
 from acemq.consuming.poison import Trials, message_key, unexplained_deliveries
+from acemq.consuming.retry_log import RetryLog
 from acemq.copies import copy_to, expiry_of
 from acemq.delivery_limit import equal_copy, has_high_count, is_at_limit
 from acemq.envelope import Envelope, to_millis
@@ -568,36 +568,3 @@ def _settlement_result(
     landed: bool = True,
 ) -> SettlementResult:
     return SettlementResult(decision.outcome.counter, target, decision.reason, envelope.attempt, delay, landed)
-
-
-MAX_RETRY_LINES = 10
-"""Lines for one queue and level within `PERIOD_SECONDS`. Further ones are logged at DEBUG, and counted in one line."""
-PERIOD_SECONDS = 10.0
-
-
-class RetryLog:
-    """Logs the retries of one consumer, up to a limit."""
-
-    def __init__(self, report: Reporter) -> None:
-        self._report = report
-        self._failed = Counter[tuple[str | None, Level]]()
-        self._period: asyncio.TimerHandle | None = None
-
-    def log(self, retried: Diagnostic) -> None:
-        if self._period is None:
-            # Not by the connection's clock: a test that moves it from timer to timer expects only its own timers.
-            self._period = asyncio.get_running_loop().call_later(PERIOD_SECONDS, self.sum_up)
-        kind = retried.queue, retried.level
-        self._failed[kind] += 1
-        self._report.log(retried, quietly=self._failed[kind] > MAX_RETRY_LINES)
-
-    def sum_up(self) -> None:
-        """End the period, and log how many lines were left out."""
-        if self._period is not None:
-            self._period.cancel()
-            self._period = None
-        for (queue, level), failed in self._failed.items():
-            if failed > MAX_RETRY_LINES:
-                text = f"{failed - MAX_RETRY_LINES:,} more attempts failed within {PERIOD_SECONDS:g} s; DEBUG logs each"
-                self._report.log(Diagnostic(RETRIED, level, text, queue))
-        self._failed.clear()

@@ -108,6 +108,31 @@ async def test_what_is_released_for_ever_ends_in_the_dead_letters_before_the_bro
         foreign.delete(limited, f"{limited}.dlq", f"{limited}.parked")
 
 
+@pytest.mark.parametrize("exclusive", [False, True])
+async def test_pauses_of_a_busy_consumer_lose_no_message(rabbit_url, limited, foreign, exclusive):
+    may_end, handled = asyncio.Semaphore(0), []
+
+    async def handle(message):
+        await may_end.acquire()
+        handled.append(message.payload)
+
+    async with acemq.connect(rabbit_url) as mq:
+        await mq.declare(Topology().queue(limited))
+        await mq.send_many(limited, range(150))
+        async with mq.consume(limited, int, handle, concurrency=1, prefetch=40, exclusive=exclusive) as consumer:
+            for _ in range(35):
+                await until(lambda: consumer.in_flight and consumer.in_flight + consumer.waiting == 40)
+                consumer.pause()
+                may_end.release()
+                await until(lambda: not consumer.in_flight)
+                consumer.resume()
+            for _ in range(150):
+                may_end.release()
+            await until(lambda: len(set(handled)) == 150)
+    assert handled == sorted(handled) or not exclusive
+    foreign.delete(limited, f"{limited}.dlq", f"{limited}.parked")
+
+
 @pytest.mark.slow
 async def test_what_kills_its_process_ends_in_the_dead_letters_before_the_broker_drops_it(
     rabbit_url: str, limited: str, foreign: Foreign, workers: Workers
