@@ -9,19 +9,28 @@ from importlib import import_module, metadata
 from typing import Any
 
 from acemq._urls import parse_bool, parse_number
-from acemq.errors import ConfigurationError
+from acemq.errors import ConfigurationError, SecurityError
 
 PUBLIC_KEY_OPTION = "allow_public_key_retrieval"
 
+_SWITCHES = {"on": True, "y": True, "t": True, "off": False, "n": False, "f": False}
+"""Further words that SQLAlchemy takes for true and false."""
+
+
+def _parse_switch(option: str, value: object) -> bool:
+    return parse_bool(option, _SWITCHES.get(str(value).lower(), value))
+
+
 _PARSERS: dict[str, Callable[[str, str], object]] = {
-    **dict.fromkeys((PUBLIC_KEY_OPTION, "ssl", "ssl_check_hostname", "enable_cleartext_plugin"), parse_bool),
-    **dict.fromkeys(("autocommit", "binary_prefix", "echo", "local_infile", "use_unicode"), parse_bool),
+    **dict.fromkeys((PUBLIC_KEY_OPTION, "ssl", "ssl_check_hostname", "enable_cleartext_plugin"), _parse_switch),
+    **dict.fromkeys(("autocommit", "binary_prefix", "echo", "local_infile", "use_unicode"), _parse_switch),
     **dict.fromkeys(("client_flag", "connect_timeout", "read_timeout"), parse_number),
     **dict.fromkeys(("max_allowed_packet", "stmt_cache_size"), parse_number),
 }
 _TEXTS = ("charset", "init_command", "program_name", "read_default_file", "read_default_group", "sql_mode",
           "ssl_ca", "ssl_capath", "ssl_cert", "ssl_cipher", "ssl_key", "unix_socket",
           "database", "db", "host", "password", "user")  # fmt: skip
+_ADDRESS = frozenset({"host", "port", "user", "password", "db", "database", "client_flag", PUBLIC_KEY_OPTION})
 URL_OPTIONS = frozenset((*_PARSERS, *_TEXTS))
 
 
@@ -33,12 +42,19 @@ def check_url_options(query: Mapping[str, str]) -> None:
 
 
 def asks_for_tls(query: Mapping[str, Any]) -> bool:
-    return any(key.startswith("ssl_") for key in query) or parse_bool("ssl", query.get("ssl", False))
+    return any(key.startswith("ssl_") for key in query) or _parse_switch("ssl", query.get("ssl", False))
 
 
 async def connect(**parameters: Any) -> Any:
     """Connect as the driver does, but close the socket if that is interrupted."""
-    connection = import_module("asyncmy.connection").Connection(**_arguments(parameters))
+    arguments = _arguments(parameters)
+    try:
+        connection = import_module("asyncmy.connection").Connection(**arguments)  # does no I/O
+    except UnicodeError:
+        raise  # its text would show a part of the password
+    except (TypeError, ValueError, AttributeError) as error:
+        given = ", ".join(sorted(arguments.keys() - _ADDRESS))
+        raise ConfigurationError(f"asyncmy refuses an option: {error}. Correct these in the URL: {given}") from None
     try:
         await connection.connect()
     except BaseException:
@@ -55,6 +71,8 @@ def _arguments(parameters: dict[str, Any]) -> dict[str, Any]:
     }
     if arguments.get("ssl") is True:  # with `True`, old versions connect without TLS
         arguments["ssl"] = _system_trust()
+    elif isinstance(arguments.get("ssl"), dict):  # without an authority, old versions check no certificate
+        arguments["ssl"] = _context_of(arguments["ssl"])
     # Without TLS, MySQL's default login needs the server's public key whenever the server has not cached the password.
     # A refusal would thus come after the next restart of the server, long after the first successful test.
     may_retrieve = arguments.pop(PUBLIC_KEY_OPTION, True)
@@ -68,6 +86,21 @@ def _arguments(parameters: dict[str, Any]) -> dict[str, Any]:
 def sendable_bytes(max_allowed_packet: int) -> int:
     """Return the length of the longest statement. From 0.3 on, the driver ends one after its second packet."""
     return min(max_allowed_packet, 32 * 2**20 - 4) if _version() >= (0, 3) else max_allowed_packet
+
+
+def _context_of(given: Mapping[str, Any]) -> ssl.SSLContext:
+    """`given`: the options `ssl_…` of the URL, without that beginning."""
+    try:
+        context = ssl.create_default_context(cafile=given.get("ca"), capath=given.get("capath"))
+        context.check_hostname = given.get("check_hostname", True)
+        if "cert" in given:
+            context.load_cert_chain(given["cert"], given.get("key"))
+        if "cipher" in given:
+            context.set_ciphers(given["cipher"])
+    except OSError as error:
+        options = ", ".join(f"ssl_{key}={value}" for key, value in given.items())
+        raise SecurityError(f"TLS cannot be set up with {options}: {error}. Correct the URL", setting="tls") from None
+    return context
 
 
 @cache

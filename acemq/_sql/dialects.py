@@ -66,7 +66,9 @@ class Dialect(msgspec.Struct, frozen=True):
         if isinstance(error, OSError | EOFError | TimeoutError):
             return ErrorKind.LOST
         cause = error.orig.__cause__ if isinstance(error, exc.DBAPIError) and error.orig is not None else None
-        if isinstance(error, ValueError | OverflowError) or isinstance(cause, ValueError | OverflowError):
+        # A refused certificate is both a `ValueError` and an `OSError`.
+        is_value = isinstance(cause, ValueError | OverflowError) and not isinstance(cause, OSError)
+        if is_value or isinstance(error, ValueError | OverflowError):
             return ErrorKind.VALUE  # the driver could not encode it, and has sent nothing
         if not isinstance(error, exc.DBAPIError):
             code = error_code(error)

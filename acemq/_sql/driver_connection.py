@@ -143,12 +143,17 @@ _DRIVERS: dict[str, Driver] = {
 """By the package of the connection's class."""
 
 
+_COMMAND_IN_PROGRESS = 1
+"""`PQTRANS_ACTIVE` of libpq."""
+
+
 def is_ended_by_server(raw: Any) -> bool:
-    """Whether the server has ended an idle connection, as far as that is known without a round trip."""
+    """Whether the server has ended a connection, as far as that is known without a round trip."""
     if is_closed(raw):
         return True
     if hasattr(raw, "pgconn"):
-        return _is_readable(raw)  # an idle connection is readable only at its end
+        # An idle connection is readable only at its end.
+        return raw.pgconn.transaction_status != _COMMAND_IN_PROGRESS and _is_readable(raw)
     transport, reader = (
         getattr(raw, "_transport", None),
         getattr(raw, "_reader", None),

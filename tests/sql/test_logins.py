@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import socket
+import ssl
 import subprocess
 import sys
 from datetime import timedelta
@@ -85,7 +86,7 @@ everywhere = pytest.mark.parametrize("use", [by_transport, by_job_store, by_comm
 
 
 @everywhere
-@pytest.mark.parametrize("query", ["", "?allow_public_key_retrieval=true&charset=utf8mb4&ssl=false"])
+@pytest.mark.parametrize("query", ["", "?allow_public_key_retrieval=true&charset=utf8mb4&ssl=false&local_infile=off"])
 async def test_the_first_login_of_a_user_succeeds_without_a_warning(use, url, outbox, query, caplog):
     await use(url + query)
     assert [each.getMessage() for each in caplog.records if each.levelno >= logging.WARNING] == []
@@ -134,6 +135,8 @@ async def test_a_login_over_tls_needs_no_public_key(url):
         ("allow_public_key_retrieval=maybe", "must be true or false"),
         ("ssl=required", "must be true or false"),
         ("useSSL=true", "'useSSL'.* is unknown"),
+        ("ssl_ca=/no/such.pem", "TLS cannot be set up with ssl_ca=/no/such.pem"),
+        ("read_timeout=0", "asyncmy refuses an option.*read_timeout"),
     ],
 )
 async def test_a_wrong_option_is_refused_by_name(use, nowhere, query, says):
@@ -185,6 +188,32 @@ async def test_refused_logins_of_a_running_connection_show_in_its_state_and_heal
         await mq.send("q", 1)
 
 
+@pytest.mark.skipif(MariaDB.scheme != "mysql", reason="only MySQL makes a certificate for itself")
+@pytest.mark.parametrize("use", [by_transport, by_job_store])
+@pytest.mark.parametrize("query", ["ssl=true", "ssl=true&ssl_cipher=HIGH"])
+async def test_a_certificate_of_an_unknown_authority_is_refused(use, url, query):
+    with pytest.raises(acemq.AcemqError, match=r"certificate of .* is refused"):
+        await use(f"{url}?{query}")
+
+
+async def test_options_for_tls_check_the_certificate_with_each_version_of_the_driver():
+    context = asyncmy_driver._arguments({"ssl": {"cipher": "HIGH"}})["ssl"]
+    assert (context.verify_mode, context.check_hostname) == (ssl.CERT_REQUIRED, True)
+
+
+@pytest.mark.parametrize("scheme", ["postgresql", "postgresql+psycopg"])
+async def test_busy_connections_outlast_refused_logins(postgresql, postgres_url, scheme):
+    role = postgres_url.rpartition("/")[2]
+    await asyncio.to_thread(postgresql.execute, f"CREATE ROLE {role} LOGIN SUPERUSER")
+    async with acemq.connect(made(with_login(postgres_url, role).replace("postgresql:", f"{scheme}:"))) as mq:
+        await mq.declare(Topology().queue("q"))
+        await asyncio.to_thread(postgresql.execute, f"ALTER ROLE {role} NOLOGIN")
+        for _ in range(20):
+            await asyncio.gather(*(mq.depth("q") for _ in range(4)), return_exceptions=True)
+            assert mq.state.phase is Phase.CONNECTED
+        assert "not permitted to log in" in mq.state.last_error
+
+
 async def test_open_connections_outlast_a_change_of_the_password(url, user, mariadb):
     async with acemq.connect(made(url)) as mq:
         await mq.declare(Topology().queue("q"))
@@ -208,5 +237,5 @@ async def test_postgresql_refuses_an_unknown_user_at_once_with_each_driver(use, 
 
 @pytest.mark.parametrize("use", [partial(by_transport, within=timedelta(seconds=2)), by_job_store])
 async def test_a_connection_that_cannot_be_opened_is_not_blamed_on_a_value(use, nowhere):
-    with pytest.raises(acemq.AcemqError, match="no connection could be opened: connect_timeout should be"):
-        await use(f"{nowhere}?connect_timeout=0")
+    with pytest.raises(acemq.AcemqError, match="no connection could be opened: the driver cannot encode"):
+        await use(nowhere.replace("shop@", "shop:%E2%82%AC@"))

@@ -40,6 +40,11 @@ def translate(dialect: str, error: Exception) -> AcemqError:
             )
         case ErrorKind.VALUE:
             return JobRefusedError("value", None, f"cannot be stored in this database: {text}")
+        case _ if "CERTIFICATE_VERIFY_FAILED" in text:
+            advice = "If it has not expired, name its authority in the URL"
+            return StoreUnavailableError(
+                f"the certificate of the database is refused: {text}. {advice}", transient=False
+            )
         case _ if is_disk_full(error):
             return StoreUnavailableError(f"the database has no room: {text}. Free space on its disk")
         case _:
