@@ -45,15 +45,17 @@ def check_handler(handler: Any, payload: Any, given: type = Message) -> None:
         ) from None
     parameter = next(iter(signature.parameters.values()))
     annotated = resolve_annotations(handler).get(parameter.name)
-    if annotated is None or annotated is Any or is_union(annotated):
+    if annotated is None or annotated is Any:
+        return
+    if is_union(annotated):
+        kinds = [typing.get_origin(each) or each for each in typing.get_args(annotated)]
+        if not any(is_assignable(given, each) or is_assignable(each, given) for each in kinds):
+            raise _takes_payload(handler, type_name(annotated), given)
         return
     origin = typing.get_origin(annotated) or annotated
     if not (isinstance(origin, type) and (issubclass(given, origin) or issubclass(origin, given))):
         if isinstance(origin, type):
-            raise HandlerTypeError(
-                f"handler {callable_name(handler)!r} takes {origin.__name__}, but is given a {given.__name__}; "
-                f"the payload of a message is its .payload"
-            )
+            raise _takes_payload(handler, origin.__name__, given)
         return
     (wanted,) = typing.get_args(annotated) or (Any,)
     if not is_assignable(payload, wanted):
@@ -61,6 +63,13 @@ def check_handler(handler: Any, payload: Any, given: type = Message) -> None:
             f"handler {callable_name(handler)!r} takes {origin.__name__}[{type_name(wanted)}], "
             f"but the payload class is {type_name(payload)}"
         )
+
+
+def _takes_payload(handler: Any, takes: str, given: type) -> HandlerTypeError:
+    return HandlerTypeError(
+        f"handler {callable_name(handler)!r} takes {takes}, but is given a {given.__name__}; "
+        f"the payload of a message is its .payload"
+    )
 
 
 def is_assignable(gives: Any, takes: Any) -> bool:

@@ -139,6 +139,14 @@ async def test_a_handler_may_take_a_union(mq: AceMQ, queue: str, takes: object) 
         await until(lambda: seen == [7])
 
 
+async def test_a_handler_that_takes_a_union_of_payloads_is_refused(mq: AceMQ, queue: str) -> None:
+    async def handle(order): ...
+
+    handle.__annotations__ = {"order": int | None}
+    with pytest.raises(HandlerTypeError, match=r"takes int \| None.*, but is given a Message"):
+        mq.consume(queue, int, handle)
+
+
 async def test_an_error_names_the_classes_of_a_union(mq: AceMQ, queue: str) -> None:
     async def handle(message: Message[bytes | None]) -> None: ...
 

@@ -65,7 +65,7 @@ def described(thing):
         return {"members": {member.name: {} for member in thing}}
     members = {name for name in dir(thing) if not name.startswith("_")}
     for base in thing.__mro__:
-        members |= {name for name in vars(base).get("__annotations__", {}) if not name.startswith("_")}
+        members |= {name for name in inspect.get_annotations(base) if not name.startswith("_")}
     found = {name: member(thing, name) for name in sorted(members)}
     return {"members": found, "arguments": None if thing.__name__ in MADE_BY_ACEMQ else arguments(thing)}
 

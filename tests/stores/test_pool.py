@@ -1,7 +1,10 @@
 """The pool of an application whose engine acemq uses."""
 
+import asyncio
+
 import pytest
 import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
 from acemq import DbJobStore, DbOutboxStore
@@ -45,3 +48,13 @@ async def test_a_connection_that_is_cut_while_its_isolation_level_is_reset_retur
         assert engine.dialect.reset_isolation_level is reset
         await use(url, engine)
         await engine.dispose()
+
+
+async def test_a_call_that_waits_for_the_pool_of_a_file_can_be_cancelled(tmp_path):
+    engine = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/a.db", pool_size=1, max_overflow=0, pool_timeout=600)
+    store = DbOutboxStore(engine)
+    await store.create()
+    async with engine.connect():
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(store.pending_count(), 0.05)
+    await engine.dispose()

@@ -54,3 +54,16 @@ async def test_each_way_to_create_the_tables_sets_them(postgres_url, way):
     await engine.dispose()
 
     assert {name: options for name, options in found if options} == EXPECTED
+
+
+async def test_a_value_that_an_operator_has_changed_stays(postgres_url):
+    engine = engine_for(postgres_url)
+    await DbOutboxStore(engine).create()
+    async with engine.begin() as connection:
+        await connection.exec_driver_sql("ALTER TABLE acemq_outbox SET (fillfactor = 50)")
+    await DbOutboxStore(engine).create()
+    async with engine.begin() as connection:
+        found = await connection.scalar(sa.text("SELECT reloptions FROM pg_class WHERE relname = 'acemq_outbox'"))
+    await engine.dispose()
+
+    assert found == ["fillfactor=50"]

@@ -99,6 +99,7 @@ OLDEST = VersionSet(
         # These cover code that differs between the versions of a library.
         "tests/contrib/test_aio_pika.py",
         "tests/jobs/test_transactions.py",
+        "tests/rabbitmq/test_tls.py",
         "tests/redis/test_bad_input.py",
         "tests/redis/test_driver.py",
         "tests/redis/test_other_clients.py",

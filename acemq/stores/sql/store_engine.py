@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import AsyncGenerator, Callable, Generator
+from collections.abc import AsyncGenerator, Callable, Collection, Generator
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
 from typing import Any, TypeVar
 
@@ -28,6 +28,8 @@ from acemq.errors import ConfigurationError, TopologyError
 R = TypeVar("R")
 _IDENTIFIER = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,47}")
 """PostgreSQL cuts names at 63 characters, and the names of indexes are longer than those of their table."""
+
+_OPEN_FILE_SECONDS = 0.5
 
 NOW_MILLISECONDS: dict[DatabaseKind, str] = {
     "postgresql": f"({POSTGRESQL.statement_now} / 1000)",
@@ -120,15 +122,17 @@ class StoreEngine:
 
     # Tables
 
-    def create_statements(self, metadata: MetaData, kind: str | None = None) -> list[str]:
+    def create_statements(
+        self, metadata: MetaData, kind: str | None = None, *, existing: Collection[Table] = ()
+    ) -> list[str]:
         """Return the statements that create these tables and their indexes. On MySQL they work once, as it has no IF
-        NOT EXISTS for an index."""
+        NOT EXISTS for an index. `existing`: tables that keep their storage parameters."""
         dialect = self.dialect if kind is None else _sqlalchemy_dialect(kind)
         once = dialect.name in ("mysql", "mariadb")
         made: list[ExecutableDDLElement] = []
         for table in metadata.sorted_tables:
             indexes = sorted(table.indexes, key=lambda each: str(each.name))
-            made += table_statements(table, dialect.name, if_not_exists=True)
+            made += [] if table in existing else table_statements(table, dialect.name, if_not_exists=True)
             made += [CreateIndex(index, if_not_exists=not once) for index in indexes]
         return [str(each.compile(dialect=dialect)).strip() for each in made]
 
@@ -140,9 +144,11 @@ class StoreEngine:
         Raises `TopologyError` if a table of that name has other columns.
         """
 
-        def check_those_there(connection: Connection) -> None:
-            for table in metadata.sorted_tables:
-                _check_columns(table, _missing_columns(connection, table) or [])
+        def check_those_there(connection: Connection) -> list[Table]:
+            missing = {table: _missing_columns(connection, table) for table in metadata.sorted_tables}
+            for table, columns in missing.items():
+                _check_columns(table, columns or [])
+            return [table for table, columns in missing.items() if columns is not None]
 
         def work(connection: Connection) -> None:
             if self.kind == "sqlite":
@@ -152,13 +158,13 @@ class StoreEngine:
                     connection.exec_driver_sql("ROLLBACK")
                 connection.exec_driver_sql("BEGIN IMMEDIATE")
             with install_lock(connection, *lock_of(name)):
-                check_those_there(connection)
+                existing = check_those_there(connection)
                 if self.kind == "mysql":
                     metadata.create_all(connection)
                     if fill is not None:
                         fill(connection)
                 else:
-                    for statement in self.create_statements(metadata):
+                    for statement in self.create_statements(metadata, existing=existing):
                         connection.exec_driver_sql(statement)
 
         # On PostgreSQL, too, one transaction: otherwise the lock would end with the statement that takes it.
@@ -235,12 +241,16 @@ def _sqlalchemy_dialect(kind: str) -> Any:
 
 @asynccontextmanager
 async def _open_file(engine: AsyncEngine) -> AsyncGenerator[AsyncConnection]:
-    """Like `engine.connect()`, but the opening is not cancelled: aiosqlite would leave the file open."""
+    """Like `engine.connect()`, but a cancellation lets the file open first: aiosqlite would leave it open."""
     async with AsyncExitStack() as stack:
         opening = asyncio.create_task(stack.enter_async_context(engine.connect()))
         try:
             await asyncio.wait({opening})
         except asyncio.CancelledError:
+            try:
+                await asyncio.wait({opening}, timeout=_OPEN_FILE_SECONDS)
+            finally:
+                opening.cancel()  # it waits for the pool
             await asyncio.gather(opening, return_exceptions=True)
             raise
         yield opening.result()
