@@ -141,8 +141,8 @@ class Message(Generic[T_co]):
     @property
     def deliveries(self) -> int | None:
         """The broker's count of deliveries, including this one. `None` if it does not count."""
-        counted = self.delivery.deliveries
-        return None if counted is None else counted + h.count(self.delivery.headers, h.EARLIER_DELIVERIES)
+        counted, headers = self.delivery.deliveries, self.delivery.headers
+        return (counted or 1) + h.count(headers, h.EARLIER_DELIVERIES) if h.EARLIER_DELIVERIES in headers else counted
 
     @property
     def fence(self) -> int | None:

@@ -9,6 +9,7 @@ Errors never quote a text that may hold a part of the password.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from difflib import get_close_matches
 from pathlib import Path
 
 import msgspec
@@ -82,6 +83,9 @@ def parse(url: object) -> tuple[Address, dict[str, str]]:
     chosen = plain.set(drivername=f"{name}+{driver}" if driver else dialect.driver)
     if dialect.kind == "mysql":
         of_driver = {key: query.pop(key) for key in tuple(query) if key in asyncmy_driver.URL_OPTIONS}
+        for key in sorted(query.keys() - ACEMQ_OPTIONS):
+            if similar := get_close_matches(key, asyncmy_driver.URL_OPTIONS, n=1, cutoff=0.75):
+                raise ConfigurationError(f"query key {key!r} of the URL is unknown; the driver has {similar[0]}")
         chosen = with_driver_options(chosen, of_driver)
     port = parsed.port or _DEFAULT_PORTS[name]
     host = f"[{parsed.host}]" if ":" in parsed.host else parsed.host

@@ -169,7 +169,7 @@ def unexplained_deliveries(delivery: Delivery, can: Capabilities) -> int:
     explained = h.count(headers, h.POSTPONED) + early_deliveries(headers, can)
     if can.requeue_rewrites:  # on other brokers a retry is a copy, whose count begins anew
         explained += (h.count(headers, h.ATTEMPT) or 1) - 1
-    return (delivery.deliveries or 0) + h.count(headers, h.EARLIER_DELIVERIES) - explained
+    return (delivery.deliveries or 1) + h.count(headers, h.EARLIER_DELIVERIES) - explained
 
 
 def message_key(delivery: Delivery) -> str | int:

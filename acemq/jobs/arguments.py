@@ -125,7 +125,7 @@ def _annotations(task: str, function: Callable[..., Any]) -> Mapping[str, Any]:
     except Exception as error:
         raise TaskDefinitionError(
             f"task {task!r}: the annotations of {callable_name(function)!r} cannot be resolved: {error}; import what "
-            "they name at run time, outside of `if TYPE_CHECKING`"
+            "they name at run time, outside of `if TYPE_CHECKING`, or define it above the task"
         ) from error
 
 

@@ -32,6 +32,8 @@ class Plan(msgspec.Struct):
     fatal: list[int] = []
     """Messages whose handlers kill the process."""
     ordered: bool = False
+    prefetch: int = 1
+    """Of a partition. With a smaller one than before, RabbitMQ itself changes the order."""
 
 
 class Life:
@@ -92,13 +94,13 @@ class Life:
 
     async def consume_in_order(self):
         async def apply(message):
-            if random.random() < 0.97:
+            if random.random() < 0.95:
                 raise LookupError("not yet")
             self.note("handled", str(message.payload))
 
         described = self.mq.ordered(self.plan.queue, int).partitions(1).on_failure(PartitionFailure.STOP, attempts=1)
         ledger = await described.declare()
-        async with ledger.consume(apply, prefetch=random.choice((1, 4))) as consumer:
+        async with ledger.consume(apply, prefetch=self.plan.prefetch) as consumer:
             await a_moment()
             ledger.resume()
             await a_moment()

@@ -88,17 +88,18 @@ async def test_nor_in_a_cluster_whose_leader_is_killed(cluster, workers, name):
     await check_nothing_is_lost(workers, cluster, name, kill=cluster[0])
 
 
-async def test_a_partition_keeps_its_messages_and_their_order(start_rabbitmq, workers, name):
+@pytest.mark.parametrize("prefetch", [1, 4])
+async def test_a_partition_keeps_its_messages_and_their_order(start_rabbitmq, workers, name, prefetch):
     node, handled = await asyncio.to_thread(start_rabbitmq), []
     await asyncio.to_thread(limit_deliveries, node, name)
     async with acemq.connect(node.url) as mq:
         ledger = await mq.ordered(name, int).partitions(1).declare()
         for number in range(100):
             await ledger.send(number, key="a")
-        program = Restless(workers, [node], name, ordered=True)
+        program = Restless(workers, [node], name, ordered=True, prefetch=prefetch)
         await program.until_each(("stop", "crash"), 100)
         handled += await program.end()
         await until_async(lambda: mq.exists(f"{name}.0.head"))
-        async with ledger.consume(lambda message: handled.append(message.payload)):
+        async with ledger.consume(lambda message: handled.append(message.payload), prefetch=prefetch):
             await until(lambda: ledger.resume() or 99 in handled)
     assert list(dict.fromkeys(handled)) == list(range(100))

@@ -12,6 +12,7 @@ from acemq.connection import runtime_of
 from acemq.ops.dead_letters import peek
 from acemq.transport import Settlement, Verb
 from acemq.transports.memory import MemoryBroker, Profile
+from acemq.transports.memory.faults import delay
 from tests.waiting import until, until_async
 
 AT_ONCE = Backoff(first=timedelta(milliseconds=1), ceiling=timedelta(milliseconds=1))
@@ -402,6 +403,27 @@ async def test_two_processes_keep_the_order_through_cuts_stops_and_crashes(url, 
     assert done == list(range(12))
     assert not any(isinstance(each, AssertionError) for each in failures)
     assert await mq.exists("ledger.0.head")
+
+
+async def test_crashes_at_several_messages_of_a_partition_take_none_behind_them(url, mq):
+    ledger, handled = await ledger_of(mq, PartitionFailure.SKIP), []
+    for number in range(8):
+        await ledger.send(number, key="a")
+    MemoryBroker.named(url.removeprefix("memory://")).faults.next(
+        "publish", delay(timedelta(milliseconds=5)), times=999
+    )
+
+    async def start(process, crash_now):
+        async def apply(message):
+            if message.payload < 3:
+                await crash_now()
+            handled.append(message.payload)
+
+        await (await ledger_of(process, PartitionFailure.SKIP)).consume(apply, prefetch=8)
+        return lambda: 7 in handled
+
+    await crash_often(url, start, times=60)
+    assert (handled, await left_in(mq, "ledger.0.dlq")) == ([3, 4, 5, 6, 7], [0, 1, 2])
 
 
 async def test_looks_at_a_partition_keep_its_order(mq):

@@ -171,7 +171,7 @@ async def test_an_ordered_queue_is_told_once_of_a_policy_that_is_one_of_its_part
     described = mq.ordered("my-ledger", int).partitions(4)
     plan = await mq.plan(described.topology())
     (sentence,) = plan.advice
-    assert sentence.startswith("ordered queue 'my-ledger': RabbitMQ drops a message after its delivery limit")
+    assert sentence.startswith("ordered queue 'my-ledger': acemq moves a message to the queue {partition}.head")
     assert "dead_letter=True" not in sentence, "its queues have no arguments"
     said = re.search(r"rabbitmqctl (set_policy .* --apply-to queues)", sentence)
     assert said is not None

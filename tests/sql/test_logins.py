@@ -144,6 +144,11 @@ async def test_a_wrong_option_is_refused_by_name(use, nowhere, query, says):
         await use(f"{nowhere}?{query}")
 
 
+async def test_a_misspelt_option_of_the_driver_is_named(nowhere):
+    with pytest.raises(ConfigurationError, match="the driver has allow_public_key_retrieval"):
+        await acemq.connect(f"{nowhere}?allow_public_key=true")
+
+
 async def test_options_of_the_driver_are_refused_where_they_would_be_ignored(nowhere):
     url = nowhere
     with pytest.raises(acemq.SecurityError, match="in the URL and by tls="):

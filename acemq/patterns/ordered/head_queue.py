@@ -73,6 +73,8 @@ class PartitionSubscription:
         """The delivery whose copy was not confirmed, and may still arrive."""
         self._waiting: deque[Delivery] = deque()
         """Deliveries of the partition that wait for the head queue."""
+        self._from_head: list[Delivery] = []
+        """Deliveries of the head queue that wait until all others are safe. Their handler may crash the process."""
         self._work: asyncio.Task[None] | None = None
         self._closing: set[asyncio.Task[None]] = set()
         self._options: Mapping[str, object] = {}
@@ -165,6 +167,8 @@ class PartitionSubscription:
         """Otherwise short runs of a consumer would use up the deliveries of a message, one by one."""
         if self._work is not None and self._waiting and self._must_move(self._waiting[0]):
             await asyncio.wait({self._work})
+        elif self._work is not None and self._head is not None:
+            await asyncio.wait({self._work}, timeout=RETRY_SECONDS)  # so that its mark does not stay in the queue
 
     # Reading and filling the head queue
 
@@ -184,6 +188,7 @@ class PartitionSubscription:
                 except AcemqError as error:
                     self._set_error(f"the partition waits for its head queue {self._name!r}: {error}")
                     await asyncio.sleep(RETRY_SECONDS)
+            self._pass_on([])
         finally:
             if self._work is asyncio.current_task():
                 self._work = None
@@ -227,17 +232,24 @@ class PartitionSubscription:
 
     async def _read_head(self) -> None:
         if self._head is None:
-            self._head = _HeadReader(self.queue, self._settler, self._pass_on, self._head_lost)
+            self._head = _HeadReader(self.queue, self._settler, self._add_from_head, self._head_lost)
         await self._head.read_all(self._options)
 
-    def _pass_on(self, batch: Sequence[Delivery]) -> None:
+    def _add_from_head(self, delivery: Delivery) -> None:
+        self._from_head.append(delivery)
+        if self._work is None:
+            self._pass_on([])
+
+    def _pass_on(self, from_partition: Sequence[Delivery]) -> None:
+        batch, self._from_head = [*self._from_head, *from_partition], []
         self._set_error(None)
-        if not self._is_stopped:
+        if batch and not self._is_stopped:
             self._sink.deliver(batch)
 
     async def _move(self, delivery: Delivery, refusal: PublishResult | None) -> bool:
         """Republish a delivery to the head queue. False: that is not possible, and it stays in the partition."""
-        unexplained = unexplained_deliveries(delivery, self._can) - 1
+        is_first = self._head is None or not self._head.held  # a later one has not run yet
+        unexplained = unexplained_deliveries(delivery, self._can) - 1 if is_first else 0
         copy = delivery_limit.equal_copy(delivery, self._settler.clock, unexplained=unexplained, queue=self._name)
         result = refusal or await self._settler.producer.publish_copy(copy)
         if result.outcome is Published.FAILED or (result.error is not None and delivery is self._in_doubt):
@@ -260,6 +272,7 @@ class PartitionSubscription:
     def _leave_head(self, by: LostBy | None) -> None:
         """Return the messages of the head queue, which is then read again before the next delivery."""
         head, self._head, self._is_head_read, self._error = self._head, None, False, None
+        self._from_head = []
         if self._work is not None:
             self._work.cancel()
             self._work = None
@@ -284,7 +297,7 @@ class _HeadReader:
         self,
         partition: str,
         settler: Settler,
-        deliver: Callable[[Sequence[Delivery]], None],
+        deliver: Callable[[Delivery], None],
         on_lost: Callable[[LostBy], None],
     ) -> None:
         self._partition, self._name, self._settler = partition, head_queue_of(partition), settler
@@ -350,7 +363,7 @@ class _HeadReader:
             else:
                 # As if it came from the partition, whose dead-letter queue it has.
                 self._delivered.append(replace(each, queue=self._partition))
-                self._deliver(self._delivered[-1:])
+                self._deliver(self._delivered[-1])
 
     def lost(self, batch: Sequence[Delivery], by: LostBy, /) -> None:
         if not self._is_detached:

@@ -261,6 +261,8 @@ class PartitionProcessor(Processor):
     def _halt(self, blocked: BlockedHead, decision: Decision, key: str | None) -> None:
         blocked.decision = decision
         error = decision.reason or "no reason given"
+        if decision.outcome.case is Case.DELIVERY_LIMIT:
+            error += ", by crashes or by restarts while it failed; its handler was not called this time"
         halt = blocked.halt = Halt(
             self.partition.number, blocked.message_id, key, error, blocked.tries, self._clock.now()
         )

@@ -138,10 +138,10 @@ def _ordered_advice(name: str) -> str:
     partitions = shlex.quote(rf"^{re.escape(name)}\.[0-9]+$")
     policy = f"rabbitmqctl set_policy {shlex.quote(name)} {partitions} '{{\"delivery-limit\": -1}}' --apply-to queues"
     return (
-        f"ordered queue {name!r}: RabbitMQ drops a message after its delivery limit, and the next one passes it. The "
-        f"limit is {DELIVERY_LIMIT} on version 4, or what a policy sets, which AMQP does not show. acemq moves such a "
-        "message to the queue {partition}.head first, which other libraries do not read. "
-        f"To remove the limit: {policy} (-p VHOST where it is not /). No policy may set a limit below {DELIVERY_LIMIT}"
+        f"ordered queue {name!r}: acemq moves a message to the queue {{partition}}.head before RabbitMQ drops it at "
+        f"its delivery limit. The limit is {DELIVERY_LIMIT} on version 4, and no policy may set a lower one. Other "
+        "libraries do not read that queue. If they consume these partitions, remove the limit: "
+        f"{policy} (-p VHOST where it is not /)"
     )
 
 
