@@ -65,7 +65,7 @@ async def connect(**parameters: Any) -> Any:
 
 def _arguments(parameters: dict[str, Any]) -> dict[str, Any]:
     """SQLAlchemy converts only some options of a URL, and passes the others on as text."""
-    arguments = {
+    arguments: dict[str, Any] = {
         key: _PARSERS[key](key, value) if key in _PARSERS and isinstance(value, str) else value
         for key, value in parameters.items()
     }
