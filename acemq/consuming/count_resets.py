@@ -101,10 +101,10 @@ class CountResets:
             waiting = [each for each in poison.due_for_trial(self._buffer.ready) if each not in self._failed]
             on_trial, replaced = poison.select(waiting, self._trials.furthest_beside(poison))
             self._replace(replaced)
-            if on_trial is not None:
-                # Behind others, it would be counted for their crashes.
-                self._buffer.remove({on_trial})
-                self._buffer.ready.appendleft(on_trial)
+            # Behind others, they would be counted for their crashes.
+            self._buffer.remove(set(on_trial))
+            for each in reversed(on_trial):
+                self._buffer.ready.appendleft(each)
 
     def _has_trials(self) -> bool:
         """Where the order is kept, the first message is the one that has failed alone, and none need leave its place.

@@ -63,9 +63,13 @@ class PoisonDetector:
         """Set the capabilities of the queue, before the first delivery."""
         most = self.max_deliveries
         suspect_after = max(min(_DELIVERIES_BEFORE_SUSPICION, (most or DEFAULT_MAX_DELIVERIES) - 1), 1)
-        trial_after = inf if most is None else max(most - _DELIVERIES_ON_TRIAL, suspect_after)
+        # If the limit allows, a message whose count is set back stays a suspect, and one delivery is left for a trial.
+        earliest = max(min(suspect_after + 1, (most or 0) - 1), suspect_after)
+        trial_after = inf if most is None else max(most - _DELIVERIES_ON_TRIAL, earliest)
         self._can, self._trial_after = can, min(trial_after, delivery_limit.safe_deliveries(can))
         self._suspect_after = min(suspect_after, self._trial_after)
+        self._tries_in_order = most == self._trial_after + 1
+        """With one delivery for a trial, tied messages all have it, one by one. The first that returns has failed."""
 
     def reset(self) -> None:
         """Start again for a new subscription."""
@@ -98,10 +102,10 @@ class PoisonDetector:
         """Return the number of deliveries that a message has had on trial, with this one."""
         return 0 if delivery is None else max(unexplained_deliveries(delivery, self._can) - self._trial_after, 0)
 
-    def select(self, due: Sequence[Delivery], elsewhere: float) -> tuple[Delivery | None, Mapping[Delivery, int]]:
-        """Select the next message for the trial from those that are due and have not started.
+    def select(self, due: Sequence[Delivery], elsewhere: float) -> tuple[Sequence[Delivery], Mapping[Delivery, int]]:
+        """Select the next messages for the trial from those that are due and have not started.
 
-        Return it, and the others that must be replaced, each with the count that it keeps. The one with the highest
+        Return them, and the others that must be replaced, each with the count that it keeps. The one with the highest
         count is selected, so that the trials of several messages do not undo each other. `elsewhere`: the furthest
         `progress` in other consumers.
         """
@@ -118,15 +122,20 @@ class PoisonDetector:
         first = max(rivals, key=self.progress, default=None)
         if self.progress(first) <= elsewhere:
             first = None
+        selected = [each for each in unknown if each is first]
         for each in unknown:
-            if each is not first:
-                replaced[each] = int(self._trial_after) - 1
-                if self.progress(each) == self.progress(first):
-                    self._tied = first
+            if each is first:
+                continue
+            if self._tries_in_order and self.progress(each) == self.progress(first) == 1:
+                selected.append(each)
+                continue
+            replaced[each] = int(self._trial_after) - 1
+            if self.progress(each) == self.progress(first):
+                self._tied = first
         for each in due:
             if delivery_limit.is_near_limit(each, self._can):
                 replaced.setdefault(each, unexplained_deliveries(each, self._can) - 1)
-        return None if first is self.isolated or first in replaced else first, replaced
+        return [each for each in selected if each not in replaced], replaced
 
     def end_tie(self) -> None:
         """Note that a count could not be set back. The tie would last for ever, so the first message is given up."""
@@ -135,11 +144,14 @@ class PoisonDetector:
     def is_over_limit(self, delivery: Delivery) -> bool:
         """Whether the message is given up, as it was delivered too often."""
         most = self.max_deliveries
-        if most is None or not self.is_suspect(delivery) or unexplained_deliveries(delivery, self._can) <= most:
+        if most is None or not self.is_suspect(delivery):
+            return False
+        if (count := unexplained_deliveries(delivery, self._can)) <= most:
             return False
         is_at_fault = self._is_at_fault.pop(message_key(delivery), None)
         if is_at_fault is None:
-            is_at_fault = self._may_give_up and delivery is not self._tied
+            is_first_to_return = self._tries_in_order and count == most + 1
+            is_at_fault = self._may_give_up and (is_first_to_return or delivery is not self._tied)
         self._may_give_up, self._tied = False, None
         return is_at_fault
 

@@ -158,7 +158,28 @@ async def test_crashes_are_counted_up_to_max_deliveries_whatever_the_limit(url, 
     assert (crashes, handled, await left_in(mq, "q.dlq")) == (max_deliveries, set(range(1, 30)), [0])
 
 
-@pytest.mark.parametrize("options", [{}, {"exclusive": True}, {"max_deliveries": 1}, {"max_deliveries": 2}])
+@pytest.mark.parametrize("max_deliveries", [2, 3, 4, 5, 15])
+async def test_slow_messages_before_it_do_not_add_crashes(url, mq, max_deliveries):
+    await mq.declare(Topology().queue("q"))
+    await mq.send_many("q", range(9))
+    handled, runs = set(), []
+
+    async def start(process, crash_now):
+        async def handle(message):
+            if message.payload == 4:
+                runs.append(message.deliveries)
+                await crash_now()
+            await asyncio.sleep(0.05)
+            handled.add(message.payload)
+
+        await process.consume("q", int, handle, max_deliveries=max_deliveries)
+        return lambda: len(handled) == 8 and count_in(url, "q.dlq")
+
+    await crash_often(url, start)
+    assert (runs, await left_in(mq, "q.dlq")) == (list(range(1, max_deliveries + 1)), [4])
+
+
+@pytest.mark.parametrize("options", [{}, {"exclusive": True}, *({"max_deliveries": most} for most in (1, 2, 3, 4))])
 @pytest.mark.parametrize("profile", [Profile.FULL, Profile.RABBITMQ, Profile.RABBITMQ_4], ids=lambda each: each.name)
 async def test_many_messages_that_crash_take_no_other_with_them(name, profile, options):
     broker, fatal = MemoryBroker.named(name, profile=profile), {3, 4, 5, 6, 7, 8, 20, 39}

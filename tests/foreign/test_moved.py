@@ -405,15 +405,17 @@ async def test_no_header_keeps_a_failed_message_in_its_queue(
 
 
 @pytest.mark.slow
-async def test_a_message_that_is_larger_than_we_send_is_tried_again_and_dead_lettered(
-    mq: AceMQ, foreign: Foreign, queue: str
-) -> None:
-    body = b"x" * (17 * 1024 * 1024)
-    foreign.put(queue, body)
-    async with mq.consume(queue, bytes, lambda message: Ack.retry("no"), retry=RetryPolicy.fixed(2, timedelta())) as it:
-        await until(lambda: (it.counters.retried, it.counters.dead_lettered) == (1, 1))
-        assert it.counters.move_failed == 0
-    assert foreign.take_one(f"{queue}.dlq").body == body
+async def test_a_message_that_is_larger_than_we_send_is_tried_again_and_dead_lettered(start_rabbitmq) -> None:
+    node = await asyncio.to_thread(start_rabbitmq, max_message_size=128 * 2**20)  # the default before version 4
+    body, retry = b"x" * (17 * 2**20), RetryPolicy.fixed(2, timedelta())
+    with Foreign(node.url) as foreign:
+        async with acemq.connect(node.url) as mq:
+            await mq.declare(Topology().queue("q", type="classic"))
+            foreign.put("q", body)
+            async with mq.consume("q", bytes, lambda message: Ack.retry("no"), retry=retry) as it:
+                await until(lambda: (it.counters.retried, it.counters.dead_lettered) == (1, 1))
+                assert it.counters.move_failed == 0
+        assert foreign.take_one("q.dlq").body == body
 
 
 # Slips and pipelines
