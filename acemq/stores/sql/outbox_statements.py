@@ -103,9 +103,11 @@ class OutboxStatements:
                 locks = quoted_name(slots, dialect)
                 keyed = f"INSERT INTO {t} ({_INSERTED_COLUMNS}) SELECT {values} FROM {locks}"
                 # The legacy lock is shared, so that it only keeps out the released version. It refers to the other lock
-                # (`+ 0 *`), so that it is not taken where that row is missing.
+                # (`+ 0 *`), so that it is not taken where that row is missing. Without the hint, MySQL takes it even
+                # then, and callers that go on to the legacy statement deadlock.
                 self.add_keyed = sql(
-                    f"{keyed} AS own WHERE own.slot = :lock AND EXISTS (SELECT 1 FROM {locks} AS former "
+                    f"{keyed} AS own WHERE own.slot = :lock "
+                    f"AND EXISTS (SELECT /*+ NO_SEMIJOIN() */ 1 FROM {locks} AS former "
                     f"WHERE former.slot = :former_lock + 0 * own.slot LOCK IN SHARE MODE) FOR UPDATE"
                 )
                 self.add_keyed_legacy = sql(f"{keyed} WHERE slot = :former_lock FOR UPDATE")
