@@ -28,7 +28,10 @@ class HandlerThreads:
         thread = self._idle.pop() if self._idle else SingleThreadExecutor("acemq job")
         context = copy_context()
         result = asyncio.wrap_future(thread.submit(lambda: context.run(call_for_future, call)))
-        result.add_done_callback(lambda _: self._ended(thread, result))
+        if result.done():  # possible since Python 3.14: the caller goes on before a callback would run
+            self._ended(thread, result)
+        else:
+            result.add_done_callback(lambda _: self._ended(thread, result))
         return result
 
     def _ended(self, thread: SingleThreadExecutor, result: asyncio.Future[object]) -> None:

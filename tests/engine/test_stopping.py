@@ -78,7 +78,10 @@ async def test_what_was_fetched_and_not_started_goes_back_with_attempt_and_order
     assert (drained.finished, drained.handled, drained.given_back) == (True, 1, 99)
     await all_back(mq, queue, 99)
     again = await mq.pull_many(queue, int, most=100)
-    assert [(each.payload, each.attempt) for each in again] == [(n, 1) for n in range(1, 100)]
+    found, in_order = [(each.payload, each.attempt) for each in again], [(n, 1) for n in range(1, 100)]
+    # The close fetches one message to see that the queue has answered. RabbitMQ 4 returns it behind the others.
+    is_rotated = url.startswith("amqp") and kind == "quorum" and found == [*in_order[1:], in_order[0]]
+    assert found == in_order or is_rotated
     for each in (queue, f"{queue}.dlq", f"{queue}.parked"):
         await mq.delete(each)
 

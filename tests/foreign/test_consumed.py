@@ -397,13 +397,21 @@ async def test_a_flood_of_odd_messages_leaves_the_consumer_alive(mq: AceMQ, fore
     for headers in odd:
         foreign.put(queue, b"body", headers)
     began = time.monotonic()
-    async with mq.consume(queue, bytes, lambda message: Ack.retry("boom"), retry=RetryPolicy.none()) as consumer:
+    arrived = set[str]()
+
+    async def fail(message: Message[bytes]) -> Ack:
+        arrived.update(message.wire_headers)
+        return Ack.retry("boom")
+
+    async with mq.consume(queue, bytes, fail, retry=RetryPolicy.none()) as consumer:
         await until(lambda: foreign.depth(f"{queue}.dlq") == len(odd))
         assert consumer.counters.move_failed == 0
     assert time.monotonic() - began < 10
     for put, letter in zip(odd, foreign.take(f"{queue}.dlq"), strict=True):
         assert letter.body == b"body"
         application = {name: value for name, value in put.items() if not name.startswith(("x-acemq-", "x-delivery-"))}
+        if "x-death" not in arrived:  # RabbitMQ 4 removes it from a published message
+            application.pop("x-death", None)
         assert {name: letter.headers.get(name) for name in application} == application
 
 
