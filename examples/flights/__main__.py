@@ -96,12 +96,14 @@ async def run(
     async with flights.start() as running:
         before = 0
         if not logbook.replaying:
-            dead = (await mq.depth(dead_letters_of(running, "enrich"))).ready
-            earlier = desk.recorded.total() + desk.cancelled.total() + dead
+            earlier = await accounted_for(mq, running, desk)
             with report.progress("departures", len(rows)) as show:
                 async with at_most(limit):
                     await send(running, rows, lambda done: show(done + earlier), sender)
                     await until_ended(running, len(rows) - earlier, lambda done: show(done + earlier))
+                    # A run that the stop has interrupted is repeated, and was counted twice.
+                    while goes_on and await accounted_for(mq, running, desk) < len(rows):
+                        await asyncio.sleep(0.02)
             first = await take_stock(mq, running, desk, rows, goes_on)
             report.check("1. All departures sent", first, FIRST)
             report.show_dead_letters(first.dead_letters)
@@ -137,6 +139,12 @@ async def send(
         else:
             await asyncio.gather(*map(running.send, window))
         show(ended(running))
+
+
+async def accounted_for(mq: AceMQ, running: RunningPipeline[Any, Any], desk: Desk) -> int:
+    """Return how many flights are recorded, cancelled or dead-lettered, also by earlier runs of the program."""
+    dead = (await mq.depth(dead_letters_of(running, "enrich"))).ready
+    return desk.recorded.total() + desk.cancelled.total() + dead
 
 
 async def until_ended(

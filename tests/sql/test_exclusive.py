@@ -107,8 +107,9 @@ async def test_what_was_fetched_behind_a_message_waits_for_the_answer_to_its_ack
 
         async def handle(message: Message[int]) -> None:
             if message.payload == 0:
-                # Another program keeps the rows, or the file, from being changed.
-                await other.exec_driver_sql("UPDATE acemq_message SET queue_id = queue_id")
+                # Another program keeps its row, or the file, from being changed. A fetch would skip other locked rows.
+                first = (await other.exec_driver_sql("SELECT min(seq) FROM acemq_message")).scalar_one()
+                await other.exec_driver_sql(f"UPDATE acemq_message SET queue_id = queue_id WHERE seq = {first}")
             handled.append(message.payload)
 
         ordered = await mq.ordered(name, int).partitions(1).keyed_by(lambda payload: "all").declare()
