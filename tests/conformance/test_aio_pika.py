@@ -72,3 +72,6 @@ class TestAioPika(OnRabbitMQ):
 
     def make(self, **options: object) -> Transport:
         return self.tcp.behind(lambda url: Borrowing(f"{url}?heartbeat={HEARTBEAT}", **options))
+
+    @pytest.mark.skip(reason="this transport takes no reconnect=, and its default pauses make 25 cuts take minutes")
+    def test_c132_lost_connections(self) -> None: ...
