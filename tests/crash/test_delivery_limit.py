@@ -1,4 +1,4 @@
-"""Whatever a program does, and whenever it dies, RabbitMQ's delivery limit deletes no message."""
+"""RabbitMQ's delivery limit deletes no message of a program that returns messages and crashes at random."""
 
 import asyncio
 from collections import Counter
