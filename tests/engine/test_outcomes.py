@@ -143,19 +143,20 @@ async def test_each_outcome_has_its_fate(
     )
     await mq.send(queue, {"id": "o-1"}, envelope=two_minutes_old)
     async with mq.consume(queue, object, handle, retry=expected.policy) as consumer:
-        await until(lambda: bool(heard) and heard[-1].outcome == row.counter)
+        await until(lambda: any(each.outcome == row.counter for each in heard))
         assert getattr(consumer.counters, row.counter) == 1
         # The confirm of a copy may come behind the copy itself.
         await until(lambda: consumer.counters.retried == expected.attempt - 1)
-    assert heard[-1].attempt == expected.attempt
-    assert heard[-1].landed
+    (last,) = (each for each in heard if each.outcome == row.counter)
+    assert last.attempt == expected.attempt
+    assert last.landed
     assert (await mq.depth(queue)).ready == 0
     for suffix in (".dlq", ".parked"):
         assert (await mq.depth(queue + suffix)).ready == (1 if row.copy == suffix else 0)
     assert [each.name for each in diagnostics] == ([row.diagnostic] if row.diagnostic else [])
     if row.copy not in (".dlq", ".parked"):
         return
-    assert heard[-1].target == queue + row.copy
+    assert last.target == queue + row.copy
     letter = await mq.pull(queue + row.copy, object)
     assert letter is not None
     assert letter.payload == {"id": "o-1"}
