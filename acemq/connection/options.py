@@ -69,6 +69,9 @@ class ConnectOptions(TypedDict, total=False):
     allowed_targets: Collection[str]
     """Queues and exchanges that a request, a routing slip or a scheduled message may name. `shop.*` allows all that
     begin with `shop.`. Default: all."""
+    interop: bool
+    """True: write messages exactly as the sister libraries in other languages do. Reading is the same either way.
+    Default: false."""
     clock: Clock
     """Source of time. Default: the system's clock. Tests on memory can use a `MovableClock`."""
 

@@ -94,6 +94,7 @@ class Runtime:
         self.report = Reporter(options.get("on_diagnostic"), error_text=options.get("error_text", True))
         self.telemetry = Telemetry(self.transport.capabilities.transport)
         self.retry = options.get("retry", DEFAULT_RETRY)
+        self.interop = options.get("interop", False)
         self.allowed_targets = AllowedTargets(options.get("allowed_targets", ("*",)))
         self.producer = Producer(
             self.transport,
