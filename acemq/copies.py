@@ -13,7 +13,7 @@ _MILLISECOND = timedelta(milliseconds=1)
 
 
 def copy_to(queue: str, delivery: Delivery, headers: Headers, message_id: str) -> Outgoing:
-    """Return a copy with other headers. It has no expiry and no priority, which only some copies need."""
+    """Return a copy with other headers. It keeps the priority, and has no expiry, which only some copies need."""
     return Outgoing(
         exchange="",
         routing_key=queue,
@@ -22,6 +22,7 @@ def copy_to(queue: str, delivery: Delivery, headers: Headers, message_id: str) -
         message_id=message_id,
         content_type=delivery.content_type,
         reply_to=delivery.reply_to,
+        priority=delivery.priority,
         ordering_key=delivery.ordering_key,
         amqp=delivery.amqp,
         is_copy=True,

@@ -9,8 +9,6 @@ from __future__ import annotations
 
 from math import inf
 
-from msgspec.structs import replace
-
 from acemq import headers as h
 from acemq.clock import Clock
 from acemq.copies import copy_to, expiry_of
@@ -73,5 +71,4 @@ def equal_copy(delivery: Delivery, clock: Clock, *, unexplained: int = 0, queue:
     headers[h.EARLIER_ROUTING_KEY] = routing_key_of(delivery)
     if exchange := exchange_of(delivery):
         headers[h.EARLIER_EXCHANGE] = exchange
-    copy = copy_to(queue or delivery.queue, delivery, headers, delivery.message_id or "")
-    return replace(copy, priority=delivery.priority)
+    return copy_to(queue or delivery.queue, delivery, headers, delivery.message_id or "")

@@ -154,7 +154,10 @@ class Outgoing(msgspec.Struct, frozen=True, kw_only=True):
     amqp: AmqpProperties | None = None
     """For a transport that speaks AMQP; the others ignore it."""
     is_copy: bool = False
-    """A copy of a delivery. The broker has carried the message before, so `max_message` does not apply."""
+    """A copy of a delivery. The broker has carried the message before, so `max_message` does not apply.
+
+    A queue that lacks its `priority` stores it at the highest level that it has, and delivers it with that `priority`.
+    """
 
 
 class Published(StrEnum):

@@ -88,8 +88,7 @@ def build_copy(
         wire.update(_failure_headers(delivery, decision, origin, now_ms))
         home = queue or delivery.queue
         target = parked_queue_of(home) if decision.outcome.copy == ".parked" else dead_letter_queue_of(home)
-    copy = copy_to(target, delivery, wire, envelope.id)
-    return replace(copy, priority=delivery.priority) if own and delivery.priority is not None else copy
+    return copy_to(target, delivery, wire, envelope.id)
 
 
 _REWRITTEN_HEADERS = frozenset(

@@ -11,6 +11,7 @@ from itertools import islice, takewhile
 from typing import TYPE_CHECKING, cast
 
 import msgspec
+from msgspec.structs import replace
 from opentelemetry.trace import Span
 
 from acemq import headers as h
@@ -481,6 +482,9 @@ class Producer:
     async def publish_copy(self, outgoing: Outgoing) -> PublishResult:
         """Publish a copy, confirmed and mandatory, also while the connection closes. Return failures, do not raise."""
         (result,) = await self.publish_copies((outgoing,), self.timeout)
+        if outgoing.priority is not None and isinstance(result.error, CapabilityError):
+            # A transport of another package may refuse a priority for a queue without levels, such as `.dlq`.
+            return await self.publish_copy(replace(outgoing, priority=None))
         return result
 
     async def publish_copies(self, batch: Sequence[Outgoing], within: timedelta) -> Sequence[PublishResult]:

@@ -25,7 +25,7 @@ from acemq import headers as h
 from acemq.connection import runtime_of
 from acemq.headers import HeaderValue
 from acemq.transport import Outgoing, Published
-from acemq.transports.memory import MemoryBroker
+from acemq.transports.memory import MemoryBroker, raises
 from tests.waiting import until
 
 TWICE = RetryPolicy.fixed(2, timedelta(milliseconds=1))
@@ -171,3 +171,40 @@ async def test_an_expiry_beyond_every_date_means_never(mq: AceMQ, queue: str, ex
     async with mq.consume(queue, int, lambda message: Ack.retry("no"), retry=TWICE) as consumer:
         await mq.send(queue, 1, expires_in=expires_in)
         await until_given_up(consumer)
+
+
+# Priority
+
+
+@pytest.mark.parametrize("url", ["memory", "sqlite", "rabbit_url", "redis_url"])
+async def test_a_dead_letter_keeps_its_priority_for_a_replay(url, name, request, tmp_path):
+    local = {"memory": "memory://", "sqlite": f"sqlite:///{tmp_path}/broker.db"}
+    async with acemq.connect(local.get(url) or request.getfixturevalue(url)) as mq:
+        await mq.declare(Topology().queue(name, type="classic", priorities=5, dead_letter=True))
+        await mq.send(name, "express", priority=4)
+        await (await mq.pull(name, str, wait=timedelta(seconds=30))).reject("the carrier is closed")
+        await mq.send_many(name, ["catalogue"] * 3, priority=1)
+        await mq.replay(f"{name}.dlq").run()
+        assert (await mq.pull(name, str)).payload == "express"
+
+
+async def test_a_priority_above_the_levels_of_a_queue_counts_as_its_highest():
+    async with acemq.connect("memory://") as mq:
+        await mq.declare(Topology().queue("five", type="classic", priorities=5, dead_letter=True))
+        await mq.declare(Topology().queue("two", type="classic", priorities=2))
+        await mq.send("five", "replayed", priority=4)
+        await (await mq.pull("five", str)).reject()
+        await mq.send("two", "low", priority=0)
+        await mq.send("two", "high", priority=1)
+        await mq.replay("five.dlq").into("two").run()
+        assert [each.payload for each in await mq.pull_many("two", str, most=3)] == ["high", "replayed", "low"]
+
+
+async def test_a_transport_that_refuses_the_priority_of_a_copy_gets_it_without(name):
+    async with acemq.connect(f"memory://{name}") as mq:
+        await mq.declare(Topology().queue("parcels", type="classic", priorities=5, dead_letter=True))
+        await mq.send("parcels", "express", priority=4)
+        refusal = raises(acemq.CapabilityError("own", "5 priority levels", "priority=4"))
+        MemoryBroker.named(name).faults.next("publish", refusal, times=9, match=lambda copy: copy.priority is not None)
+        assert await (await mq.pull("parcels", str)).reject()
+        assert (await dead_letter(mq, "parcels")).payload == "express"

@@ -155,7 +155,7 @@ class Broker:
         if out.expires_in is not None and not has.expiry:
             raise self.cannot("expiry", f"expires_in={out.expires_in}")
         for queue in queues:
-            if out.priority is not None and not 0 <= out.priority < queue.levels:
+            if out.priority is not None and not 0 <= out.priority < queue.levels and not out.is_copy:
                 raise self.cannot(
                     f"level {out.priority} on queue {queue.name!r} ({queue.levels} levels)", f"priority={out.priority}"
                 )

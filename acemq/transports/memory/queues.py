@@ -137,7 +137,7 @@ class MemoryQueue:
         """Add a new message, whose position is the highest so far."""
         self.ready += 1
         if self.levels:
-            heappush(self._out_of_order, (-(message.priority or 0), message.position, message))
+            heappush(self._out_of_order, (self._rank(message), message.position, message))
         else:
             self._in_order.append(message)
 
@@ -153,7 +153,11 @@ class MemoryQueue:
         ):
             self._in_order.appendleft(message)
         else:
-            heappush(self._out_of_order, (-(message.priority or 0) if self.levels else 0, message.position, message))
+            heappush(self._out_of_order, (self._rank(message), message.position, message))
+
+    def _rank(self, message: QueuedMessage) -> int:
+        """Lower ranks are delivered first. A copy can have a priority above the levels of this queue."""
+        return -min(message.priority or 0, self.levels - 1) if self.levels else 0
 
     def take(self) -> QueuedMessage | None:
         fresh, placed = self._in_order, self._out_of_order
@@ -192,7 +196,7 @@ class MemoryQueue:
     def ready_messages(self) -> Iterator[QueuedMessage]:
         """Return the ready messages in the order of delivery."""
         messages = [*self._in_order, *(entry[2] for entry in self._out_of_order)]
-        messages.sort(key=lambda message: (-(message.priority or 0) if self.levels else 0, message.position))
+        messages.sort(key=lambda message: (self._rank(message), message.position))
         return (message for message in messages if message.state is READY)
 
 

@@ -44,6 +44,7 @@ class NewEntry(msgspec.Struct, eq=False, gc=False):
     key: str
     mandatory: bool
     priority: int | None
+    """Priority that the queue must have. `None` for a copy, whose priority was chosen for another queue."""
     arguments: tuple[bytes, str | bytes, bytes, bytes]
     """Options, headers, properties and body, for `publish.lua`."""
     size: int
@@ -117,7 +118,8 @@ def to_entry(out: Outgoing, limit: int) -> NewEntry | PublishResult:
     if priority or out.delay or lifetime is not None:
         delay = milliseconds(out.delay) if out.delay else 0
         options = b"%d %d %d" % (max(priority or 0, 0), delay, -1 if lifetime is None else milliseconds(lifetime))
-    return NewEntry(exchange, key, out.mandatory, priority, (options, headers, properties, bytes(out.body)), size)
+    arguments = options, headers, properties, bytes(out.body)
+    return NewEntry(exchange, key, out.mandatory, None if out.is_copy else priority, arguments, size)
 
 
 def _bad_header(reason: str, headers: Headers) -> BadHeader:

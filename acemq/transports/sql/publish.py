@@ -228,7 +228,9 @@ def _refusal(each: PreparedMessage, rows: tuple[QueueRow, ...] | None) -> Publis
         where = f"key {each.key!r} of exchange {each.exchange!r}" if each.exchange else f"queue {each.key!r}"
         what = "matches no binding" if each.exchange else "does not exist; declare it first"
         return PublishResult(Published.UNROUTABLE, Unroutable(f"{where} {what}"))
-    if each.priority is not None and not each.exchange and rows and each.priority >= max(rows[0].levels, 1):
+    if each.exchange or each.message.is_copy:
+        return None  # the priority was not chosen for these queues, and counts as their highest
+    if each.priority is not None and rows and each.priority >= max(rows[0].levels, 1):
         levels = f"{each.priority + 1} priority levels"
         where = f"sql, queue {each.key!r}"
         return _refused(CapabilityError(where, levels, f"priority={each.priority}"))
