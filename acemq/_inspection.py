@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import functools
 import inspect
 import sys
 import typing
 from collections.abc import Callable, Mapping
-from functools import cache
 from types import SimpleNamespace, UnionType
 from typing import TYPE_CHECKING, Any, TypeVar
+
+from acemq.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from typing_extensions import TypeIs
@@ -76,6 +78,30 @@ def type_name(kind: Any) -> str:
     return "None" if kind is type(None) else str(getattr(kind, "__name__", None) or kind)
 
 
+# Functions
+
+
+def is_async(call: Any) -> bool:
+    """Whether calling it gives a coroutine: functions, methods, partials and objects with an async `__call__`."""
+    while isinstance(call, functools.partial):
+        call = call.func
+    return inspect.iscoroutinefunction(call) or inspect.iscoroutinefunction(getattr(call, "__call__", None))  # noqa: B004
+
+
+def check_plain_function(option: str, function: object, task: str) -> None:
+    """Refuse anything but a plain function for a callback that acemq does not await.
+
+    `task`: what the function does, as in "a function that returns the key of a message".
+    """
+    if not callable(function):
+        raise ConfigurationError(f"{option}={function!r} must be a function that {task}")
+    if is_async(function):
+        raise ConfigurationError(
+            f"{option}={function!r} is `async def` and would never run, as acemq does not await it; "
+            f"pass a plain function that {task}"
+        )
+
+
 # Protocols
 
 
@@ -94,7 +120,7 @@ def implements(value: object, protocol: Callable[..., T]) -> TypeIs[T]:
 _MISSING = object()
 
 
-@cache
+@functools.cache
 def _members(protocol: Any) -> tuple[tuple[str, bool], ...]:
     """The public names of a protocol, each with whether it is a method."""
     bases: tuple[type, ...] = protocol.__mro__

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Mapping
 from functools import cache
 from typing import Any
 
+from acemq._inspection import check_plain_function
 from acemq.errors import ConfigurationError
 
 
@@ -36,9 +37,8 @@ def check_option_kinds(given: Mapping[str, object]) -> None:
         raise ConfigurationError(f"name={name!r} must be text that UTF-8 can encode")
     for option in _OBJECTS.keys() & given.keys():
         check_object(option, given[option])
-    hook = given.get("on_diagnostic")
-    if hook is not None and not callable(hook):
-        raise ConfigurationError(f"on_diagnostic={hook!r} must be a function that takes a Diagnostic")
+    if (hook := given.get("on_diagnostic")) is not None:
+        check_plain_function("on_diagnostic", hook, "takes a Diagnostic")
     interceptors = given.get("interceptors", ())
     if not isinstance(interceptors, Iterable):
         raise ConfigurationError(f"interceptors={interceptors!r} must be a list, also for one: interceptors=[…]")

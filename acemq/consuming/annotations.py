@@ -16,13 +16,6 @@ from acemq.message import Message, callable_name
 log = logging.getLogger("acemq")
 
 
-def is_async(call: Any) -> bool:
-    """Whether calling it gives a coroutine: functions, methods, partials and objects with an async `__call__`."""
-    while isinstance(call, functools.partial):
-        call = call.func
-    return inspect.iscoroutinefunction(call) or inspect.iscoroutinefunction(getattr(call, "__call__", None))  # noqa: B004
-
-
 def check_handler(handler: Any, payload: Any, given: type = Message) -> None:
     """Refuse a handler that is not callable, does not take one argument, or is annotated for another payload class."""
     if not callable(handler):

@@ -11,8 +11,8 @@ from datetime import timedelta
 from typing import Any
 
 from acemq._aio import ThreadPool, shielded
+from acemq._inspection import is_async
 from acemq.clock import Clock
-from acemq.consuming.annotations import is_async
 from acemq.errors import HandlerTimeoutError
 from acemq.message import callable_name
 

@@ -10,6 +10,7 @@ from functools import partial
 from typing import Any, TypeVar
 from weakref import WeakSet
 
+from acemq._inspection import check_plain_function
 from acemq.ack import ACCEPT, Ack
 from acemq.consuming.outcomes import InterceptorRefusal, unexpected_return
 from acemq.errors import ConfigurationError
@@ -44,7 +45,10 @@ class ConsumeInterceptor:
         """Called when the handler has raised."""
 
     def when_settled(self, message: Message[Any], handled: SettlementResult, /) -> None:
-        """Called when the message is settled, with the result. Not called if a stop has cancelled the handler."""
+        """Called when the message is settled, with the result. Not called if a stop has cancelled the handler.
+
+        This hook cannot be `async def`.
+        """
 
 
 Interceptor = PublishInterceptor | ConsumeInterceptor
@@ -119,7 +123,8 @@ class ConsumeChain:
     def _register_listeners(self, message: Message[Any], interceptors: Sequence[ConsumeInterceptor]) -> None:
         for interceptor in reversed(interceptors):
             if overrides_hook(interceptor, ConsumeInterceptor, "when_settled"):
-                message.when_settled(partial(interceptor.when_settled, message))
+                # Without the check of `Message.when_settled`, which the hook has passed when it was added.
+                message.listeners = [*(message.listeners or ()), partial(interceptor.when_settled, message)]
 
 
 class ConsumerInterceptors:
@@ -169,6 +174,8 @@ def check_interceptor(interceptor: object, *kinds: type[Any]) -> None:
     if not isinstance(interceptor, kinds):
         wanted = " or ".join(kind.__name__ for kind in kinds)
         raise ConfigurationError(f"interceptors= has {interceptor!r}; an interceptor is an instance of a {wanted}")
+    if isinstance(interceptor, ConsumeInterceptor):
+        check_plain_function("when_settled", interceptor.when_settled, "takes the message and the SettlementResult")
 
 
 def call_listeners(message: Message[Any], handled: SettlementResult, report: Reporter) -> None:

@@ -6,12 +6,12 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Literal, cast
 
+from acemq._inspection import check_plain_function
 from acemq._options import check_option_kinds, check_option_names, check_option_types
 from acemq._released import CONSUME_OPTIONS as RELEASED_OPTIONS
 from acemq._released import ReleasedConsumeOptions
 from acemq.clock import check_duration
 from acemq.codec import AnyCodec
-from acemq.consuming.annotations import is_async
 from acemq.consuming.interceptors import ConsumeInterceptor
 from acemq.errors import CapabilityError, ConfigurationError
 from acemq.headers import HeaderValue
@@ -137,9 +137,8 @@ def check_options(options: ConsumeOptions, can: Capabilities, prefetch: int) -> 
         )
     if options.get("expired", "dead_letter") not in ("dead_letter", "drop"):
         raise ConfigurationError(f"expired={options.get('expired')!r} must be 'dead_letter' or 'drop'")
-    ask = options.get("retry_for")
-    if ask is not None and (not callable(ask) or is_async(ask)):
-        raise ConfigurationError(f"retry_for={ask!r} must be a plain function of message and error; it decides at once")
+    if (ask := options.get("retry_for")) is not None:
+        check_plain_function("retry_for", ask, "takes the message and the error")
     if options.get("exclusive") and not can.exclusive:
         raise CapabilityError(can.transport, "exclusive consumers", "exclusive=True")
     if "priority" in options and not can.consumer_priority:

@@ -19,6 +19,7 @@ from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.db import DEFAULT_DB_ALIAS, IntegrityError, connections, transaction
 
+from acemq._inspection import is_async
 from acemq._options import check_option_names
 from acemq._urls import read_scheme
 from acemq.app.program import URL_VARIABLE, connection_to
@@ -26,7 +27,6 @@ from acemq.blocking import BlockingMQ
 from acemq.codec import Codecs
 from acemq.codec.formats import as_bytes
 from acemq.connection.options import ConnectOptions, check_connect
-from acemq.consuming.annotations import is_async
 from acemq.errors import ConfigurationError
 from acemq.publishing.draft import build_draft
 from acemq.publishing.encoding import check_destination, check_envelope, check_values

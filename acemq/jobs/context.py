@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, ParamSpec, Protocol, TypeVar, overload
 
 from msgspec import UNSET
 
-from acemq.consuming.annotations import is_async
+from acemq._inspection import is_async
 from acemq.errors import ConfigurationError, FatalError, JobRefusedError, JobStoppedError
 from acemq.jobs.ids import new_job_id
 from acemq.jobs.limits import NOTE_LIMIT, check_kind, check_text, cut

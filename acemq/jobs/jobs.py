@@ -13,12 +13,12 @@ from types import TracebackType
 from typing import Any, Self, TypedDict, Unpack, cast
 
 from acemq._aio import Opening
+from acemq._inspection import check_plain_function
 from acemq._options import check_option_kinds, check_option_names
 from acemq.clock import SYSTEM, Clock
 from acemq.codec import AnyCodec, Codecs
 from acemq.connection.health import Health, HealthPart
 from acemq.connection.runtime import Runtime
-from acemq.consuming.annotations import is_async
 from acemq.errors import AcemqError, ClosedError, ConfigurationError, TaskDefinitionError
 from acemq.jobs.controls import Breakers, Queues, with_arguments
 from acemq.jobs.dead_jobs import DeadJobs
@@ -204,8 +204,8 @@ class Jobs:
         )
         if len(set(names)) < len(names):
             raise TaskDefinitionError(f"task {name!r}: aliases={aliases!r} repeats a name; list only its former names")
-        if is_async(classify):
-            raise ConfigurationError(f"classify={classify!r} must be a plain function, without async")
+        if classify is not None:
+            check_plain_function("classify", classify, "takes the error")
         policy = self._retry if retry is None else _check_policy(retry)
         if policy.max_attempts is None and max_age is None:
             raise ConfigurationError(f"task {name!r}: a policy without a limit of attempts needs max_age=")

@@ -11,8 +11,8 @@ from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from acemq._aio import wait_until_done
+from acemq._inspection import is_async
 from acemq.clock import sleep
-from acemq.consuming.annotations import is_async
 from acemq.errors import (
     AcemqError,
     FatalError,

@@ -10,8 +10,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol
 
 import msgspec
 
-from acemq._inspection import signature_of
-from acemq.consuming.annotations import is_async
+from acemq._inspection import check_plain_function, is_async, signature_of
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError, JobRefusedError, TaskDefinitionError
 from acemq.jobs.arguments import Arguments
 from acemq.jobs.context import DirectCall, JobContext
@@ -59,8 +58,7 @@ class JobIdempotency(msgspec.Struct, frozen=True, kw_only=True):
     """How long a completed key is remembered."""
 
     def __post_init__(self) -> None:
-        if not callable(self.key) or is_async(self.key):
-            raise ConfigurationError(f"key={self.key!r} must be a plain function, for example lambda order: order.id")
+        check_plain_function("key", self.key, "returns the key of a job, such as lambda order: order.id")
         check_span("retention", self.retention)
 
 

@@ -15,11 +15,11 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._aio import Closable, Opening, described, run_to_end
-from acemq._inspection import signature_of, type_name, without_alias
+from acemq._inspection import is_async, signature_of, type_name, without_alias
 from acemq._options import check_option_names
 from acemq.ack import Ack
 from acemq.connection import Connection, runtime_of
-from acemq.consuming.annotations import is_assignable, is_async, resolve_annotations
+from acemq.consuming.annotations import is_assignable, resolve_annotations
 from acemq.consuming.consumer import Consumer
 from acemq.consuming.options import ConsumeOptions
 from acemq.consuming.shutdown import DrainResult

@@ -13,10 +13,10 @@ from msgspec.structs import replace
 from opentelemetry.trace import Span
 
 from acemq._aio import run_to_end, shield_from_anyio
-from acemq._inspection import without_alias
+from acemq._inspection import is_async, without_alias
 from acemq.clock import SYSTEM, Clock, check_duration, sleep
 from acemq.connection import Connection, Runtime, runtime_of
-from acemq.consuming.annotations import is_async, resolve_annotations
+from acemq.consuming.annotations import resolve_annotations
 from acemq.errors import ConfigurationError
 from acemq.message import callable_name
 from acemq.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnostic, Reporter, SagaSpans, fail_span

@@ -6,10 +6,10 @@ from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, Unpack, runtime_checkable
 
-from acemq._inspection import implements, signature_of
+from acemq._inspection import check_plain_function, implements, is_async, signature_of
 from acemq.ack import DUPLICATE, Ack, Verdict
 from acemq.clock import check_duration
-from acemq.consuming.annotations import is_async, resolve_annotations
+from acemq.consuming.annotations import resolve_annotations
 from acemq.consuming.outcomes import flatten_errors
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError
 from acemq.message import Message, callable_name
@@ -97,6 +97,7 @@ class Once(Generic[T]):
             raise HandlerTypeError(
                 f"{callable_name(handler)!r} must be `async def`, and take a message and a UnitOfWork"
             )
+        check_plain_function("key", key, "returns the key of a message")
         takes = signature_of(handler)
         try:
             takes.bind(None, None)

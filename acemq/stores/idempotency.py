@@ -9,7 +9,7 @@ from typing import Any, Literal, Protocol, runtime_checkable
 
 import msgspec
 
-from acemq._inspection import implements
+from acemq._inspection import check_plain_function, implements
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError
 from acemq.message import Message
@@ -134,6 +134,9 @@ class Idempotency(msgspec.Struct, frozen=True, kw_only=True):
             raise ConfigurationError(
                 f"idempotency={self.store!r} is not a store: it needs claim, renew, confirm and release"
             )
+        check_plain_function("key", self.key, "returns the key of a message")
+        if self.fingerprint is not None:
+            check_plain_function("fingerprint", self.fingerprint, "returns the fingerprint of a message")
         check_duration("lease", self.lease)
         check_duration("retention", self.retention)
         check_duration("put_back_after", self.put_back_after, zero=True)

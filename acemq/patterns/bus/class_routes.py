@@ -10,6 +10,7 @@ from typing import Any, is_typeddict
 import msgspec
 from msgspec.structs import replace
 
+from acemq._inspection import check_plain_function
 from acemq.errors import ConfigurationError
 from acemq.topology import check_key, check_name
 
@@ -82,8 +83,7 @@ class Routes(msgspec.Struct, frozen=True, eq=False):
 
     def __post_init__(self) -> None:
         check_name("exchange", self.exchange)
-        if not callable(self.naming):
-            raise ConfigurationError(f"naming={self.naming!r} must be a function from a class to its type")
+        check_plain_function("naming", self.naming, "returns the type of a class")
 
     def command(
         self, payload: type[Any], *, queue: str | None = None, type: str | None = None, aliases: Collection[str] = ()

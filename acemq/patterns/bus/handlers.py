@@ -10,9 +10,9 @@ from typing import Any
 
 import msgspec
 
+from acemq._inspection import is_async
 from acemq.ack import Ack
 from acemq.codec import Codecs, Reader
-from acemq.consuming.annotations import is_async
 from acemq.errors import ConfigurationError
 from acemq.message import Message, callable_name
 from acemq.patterns.bus.class_routes import ClassRoute, EventRoute, Routes

@@ -11,6 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._aio import Opening, described
+from acemq._inspection import check_plain_function
 from acemq.clock import check_duration
 from acemq.codec import Payload
 from acemq.connection import Connection, runtime_of
@@ -50,8 +51,7 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
 
     def keyed_by(self, key: Callable[[T], str]) -> Ordered[T]:
         """Set the function that reads the key of a payload. Messages with the same key are handled in order."""
-        if not callable(key):
-            raise ConfigurationError(f"keyed_by({key!r}) must be a function from a payload to its key")
+        check_plain_function("key", key, "returns the key of a payload")
         return replace(self, key=key)
 
     def on_failure(

@@ -10,6 +10,7 @@ from datetime import timedelta
 from typing import Generic, Protocol, TypeVar
 
 from acemq._aio import OwnLoop, run_to_end, shielded
+from acemq._inspection import check_plain_function
 from acemq.clock import Clock, check_duration
 from acemq.errors import ClosedError
 from acemq.transport import NotConnected, Phase, TransportState, WrongLoop
@@ -45,6 +46,8 @@ class LifeCycle(ABC, Generic[P]):
         self, name: str, clock: Clock, on_change: Callable[[TransportState], None] | None, log: logging.Logger
     ) -> None:
         """`name` stands for the transport in errors."""
+        if on_change is not None:
+            check_plain_function("on_change", on_change, "takes a TransportState")
         self._name, self._clock, self._on_change, self._log = name, clock, on_change, log
         self._phase, self._since = Phase.NEW, clock.now()
         self._parts: P | None = None

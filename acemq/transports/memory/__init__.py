@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import TypedDict, Unpack
 from urllib.parse import unquote
 
+from acemq._inspection import check_plain_function
 from acemq.clock import SYSTEM, Clock
 from acemq.errors import ConfigurationError, SecurityError
 from acemq.retry import Backoff
@@ -46,6 +47,8 @@ def transport(url: str, /, **options: Unpack[MemoryOptions]) -> Transport:
         raise ConfigurationError(
             f"memory has no option {min(unknown)!r}; known: {', '.join(MemoryOptions.__annotations__)}"
         )
+    if (on_change := options.get("on_change")) is not None:
+        check_plain_function("on_change", on_change, "takes a TransportState")
     shared = _name_in(url)
     clock, profile, broker = options.get("clock"), options.get("profile"), options.get("broker")
     if broker is None and not shared:

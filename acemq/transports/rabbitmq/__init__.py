@@ -57,8 +57,6 @@ def transport(url: str, /, **options: Any) -> Transport:
         check_tls(tls)
         if not address.tls:
             raise SecurityError("tls= needs amqps://; amqp:// is plain text", setting="tls")
-    if on_change is not None and not callable(on_change):
-        raise ConfigurationError(f"on_change={on_change!r} must be a function of one TransportState")
     return RabbitMQTransport(
         address,
         name=name,

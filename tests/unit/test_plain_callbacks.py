@@ -1,0 +1,66 @@
+"""Callbacks that acemq does not await: `async def` is refused at the call, with the reason."""
+
+from datetime import timedelta
+from functools import partial
+
+import pytest
+
+import acemq
+from acemq import (
+    ConfigurationError,
+    ConsumeInterceptor,
+    Idempotency,
+    JobIdempotency,
+    Jobs,
+    MemoryIdempotencyStore,
+    MemoryJobStore,
+    Message,
+    Routes,
+)
+from acemq.transports import memory
+from tests.wire.broker import arrived
+
+
+async def handle(message): ...
+
+
+async def handle_once(message, unit): ...
+
+
+def interceptor_with(hook):
+    interceptor = ConsumeInterceptor()
+    interceptor.when_settled = hook
+    return interceptor
+
+
+CALLS = {
+    "connect on_diagnostic": lambda mq, f: acemq.connect("memory://", on_diagnostic=f),
+    "App on_diagnostic": lambda mq, f: acemq.App(on_diagnostic=f),
+    "Jobs on_diagnostic": lambda mq, f: Jobs(MemoryJobStore(), on_diagnostic=f),
+    "transport on_change": lambda mq, f: memory.transport("memory://", on_change=f),
+    "consume retry_for": lambda mq, f: mq.consume("orders", int, handle, retry_for=f),
+    "Message listener": lambda mq, f: Message(b"", arrived({})).when_settled(f),
+    "interceptor when_settled": lambda mq, f: mq.intercept(interceptor_with(f)),
+    "Idempotency key": lambda mq, f: Idempotency(store=MemoryIdempotencyStore(), key=f),
+    "Idempotency fingerprint": lambda mq, f: Idempotency(store=MemoryIdempotencyStore(), fingerprint=f),
+    "once key": lambda mq, f: mq.once(handle_once, session=None, inbox=None, key=f),
+    "ordered key": lambda mq, f: mq.ordered("ledger", int).keyed_by(f),
+    "Routes naming": lambda mq, f: Routes(naming=f),
+    "JobIdempotency key": lambda mq, f: JobIdempotency(key=f, retention=timedelta(days=1)),
+    "task classify": lambda mq, f: Jobs(MemoryJobStore()).task("pay", classify=f),
+}
+
+
+class AsyncCallable:
+    async def __call__(self, *given): ...
+
+
+@pytest.mark.parametrize("call", CALLS)
+async def test_only_a_plain_function_is_accepted(call):
+    option = call.split()[-1]
+    async with acemq.connect("memory://") as mq:
+        for function in (handle, partial(handle_once, 1), AsyncCallable()):
+            with pytest.raises(ConfigurationError, match=f"{option}=.* is `async def` and would never run"):
+                CALLS[call](mq, function)
+        with pytest.raises(ConfigurationError, match=f"{option}=5 must be a function"):
+            CALLS[call](mq, 5)
