@@ -114,7 +114,6 @@ from acemq.patterns.pipeline import Pipeline, PipelineCounters, RunningPipeline,
 from acemq.patterns.relay import OutboxRelay, RelayCounters, RelayState, RelaySweep
 from acemq.patterns.replay import Replay, ReplayResult, ReplayStopReason
 from acemq.patterns.request_reply import RequestCounters, RequestHandler, RequestOptions, Responder
-from acemq.patterns.routing_slip import Itinerary, ItineraryStop, Route, RoutingSlip
 from acemq.patterns.saga import Saga, SagaResult, SagaStep
 from acemq.patterns.scheduler import Scheduled, ScheduleOptions, Scheduler, SchedulerCounters
 from acemq.patterns.unit_of_work import UnitOfWork
@@ -125,6 +124,7 @@ from acemq.publishing.options import PublishOptions
 from acemq.publishing.producer import Receipt
 from acemq.publishing.publisher import Publisher
 from acemq.retry import Backoff, RetryPolicy
+from acemq.routes import Itinerary, ItineraryStop, Route, RoutingSlip
 from acemq.security import Credentials, CredentialsSource, Tls
 from acemq.stores import (
     Idempotency,

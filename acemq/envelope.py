@@ -44,6 +44,7 @@ class EnvelopeFields(TypedDict, total=False):
 
 class EnvelopeChanges(EnvelopeFields, total=False):
     type: str
+    carried: h.ReadOnly
 
 
 class Envelope(msgspec.Struct, frozen=True, kw_only=True):
@@ -67,6 +68,8 @@ class Envelope(msgspec.Struct, frozen=True, kw_only=True):
     route_position: int = 0
     route_id: str | None = None
     headers: Mapping[str, HeaderValue] = msgspec.field(default_factory=lambda: h.NONE)
+    carried: Mapping[str, HeaderValue] = msgspec.field(default_factory=lambda: h.NONE)
+    """Reserved headers that arrived and have no field here, such as those of a newer library. They are passed on."""
 
     def __post_init__(self) -> None:
         if self.first_seen.utcoffset() is None:
@@ -110,7 +113,7 @@ class Envelope(msgspec.Struct, frozen=True, kw_only=True):
             route=self.route,
             route_position=self.route_position,
             route_id=self.route_id,
-            headers=self.headers,
+            headers={**self.headers, **self.carried} if self.carried else self.headers,
         )
 
     @classmethod
@@ -142,6 +145,7 @@ class Envelope(msgspec.Struct, frozen=True, kw_only=True):
             route_position=max(integer(get(h.ROUTE_POSITION)) or 0, 0),
             route_id=text(get(h.ROUTE_ID)),
             headers=h.application(headers),
+            carried=h.carried(headers),
         )
 
 

@@ -37,6 +37,8 @@ CLAIM = "x-acemq-claim"
 ROUTE = "x-acemq-route"
 ROUTE_POSITION = "x-acemq-route-position"
 ROUTE_ID = "x-acemq-route-id"
+ROUTE_LAP = "x-acemq-route-lap"
+"""How often the route of a message has gone back. See `acemq.routes`."""
 
 EXPIRES_AT = "x-acemq-expires-at"
 DUE_AT = "x-acemq-due-at"
@@ -117,6 +119,25 @@ def application(headers: Headers) -> ReadOnly:
     """The headers that a handler sees: all except those of the library."""
     seen = {name: value for name, value in headers.items() if not name.startswith(RESERVED)}
     return ReadOnly(seen) if seen else NONE
+
+
+def carried(headers: Headers) -> ReadOnly:
+    """The reserved headers that go on with a message as they are: the lap, and all that this version does not know."""
+    if _NOT_CARRIED.issuperset(headers):
+        return NONE
+    found = {name: value for name, value in headers.items() if name.startswith(RESERVED) and name not in _NOT_CARRIED}
+    return ReadOnly(found) if found else NONE
+
+
+_NOT_CARRIED = frozenset(
+    {
+        # Fields of the envelope
+        *(ID, TYPE, VERSION, CORRELATION, CAUSATION, ATTEMPT, FIRST_SEEN, ORIGIN, ERROR, CLAIM),
+        *(ROUTE, ROUTE_POSITION, ROUTE_ID),
+        # About one queue, or one publish
+        *(EXPIRES_AT, DUE_AT, PUBLISHED_AT, MANDATORY, *FORENSICS, *DELIVERY_COUNTS, *LEGACY_REPLAY),
+    }
+)
 
 
 def without_broker_headers(headers: Headers) -> dict[str, HeaderValue]:

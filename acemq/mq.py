@@ -21,11 +21,11 @@ from acemq.patterns.outbox import Outbox
 from acemq.patterns.pipeline import Pipeline
 from acemq.patterns.replay import Replay
 from acemq.patterns.request_reply import RequestCounters, Requester, RequestHandler, RequestOptions, Responder
-from acemq.patterns.routing_slip import Itinerary, RoutingSlip
 from acemq.patterns.scheduler import Scheduler
 from acemq.patterns.unit_of_work import Once, UnitHandler
 from acemq.publishing.options import PublishOptions
 from acemq.publishing.producer import Receipt
+from acemq.routes import Itinerary, RoutingSlip
 from acemq.stores import RETENTION, OutboxStore, queue_and_id
 from acemq.topology import check_name
 

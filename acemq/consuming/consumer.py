@@ -13,7 +13,7 @@ from acemq.codec import Reader
 from acemq.consuming.admission import Admission
 from acemq.consuming.any_consumer import AnyConsumer
 from acemq.consuming.handler import HandlerCall
-from acemq.consuming.handler_runner import HandlerRunner
+from acemq.consuming.handler_runner import FollowUp, HandlerRunner
 from acemq.consuming.idempotency import IdempotencyGuard
 from acemq.consuming.interceptors import ConsumerInterceptors
 from acemq.consuming.options import DEFAULT_MAX_DELIVERIES, ConsumeOptions
@@ -52,6 +52,7 @@ class Consumer(AnyConsumer):
         admission: type[Admission] = Admission,
         before_dead_letter: BeforeDeadLetter | None = None,
         subscribe: Subscribe | None = None,
+        follow_up: FollowUp | None = None,
     ) -> None:
         """`lanes`: see `set_lanes`.
 
@@ -104,6 +105,7 @@ class Consumer(AnyConsumer):
             clock=settler.clock,
             report=settler.report,
             is_draining=lambda: subscriber.state is ConsumerState.DRAINING,
+            follow_up=follow_up,
         )
         self.handler_task_name = runner.task_name
         """Name of the tasks in which messages are handled."""

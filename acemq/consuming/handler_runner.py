@@ -9,7 +9,8 @@ import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
 from contextvars import Context, ContextVar, copy_context
 from datetime import timedelta
-from typing import Any, TypeVar
+from functools import partial
+from typing import Any, TypeAlias, TypeVar
 
 from opentelemetry.trace import Span
 
@@ -24,6 +25,9 @@ from acemq.message import CURRENT, IN_BATCH, Message
 from acemq.telemetry import HANDLER_STUCK, Diagnostic, Reporter, Telemetry, within_span
 
 T = TypeVar("T")
+
+FollowUp: TypeAlias = Callable[[Message[Any], Any], Awaitable[Ack | None]]
+"""Work of the library on what a handler has returned. It holds the claim, and does not count towards the time limit."""
 
 
 class HandlerRunner:
@@ -42,6 +46,7 @@ class HandlerRunner:
         clock: Clock,
         report: Reporter,
         is_draining: Callable[[], bool],
+        follow_up: FollowUp | None = None,
     ) -> None:
         """`task_name`: name of the tasks in which messages are handled.
 
@@ -58,6 +63,8 @@ class HandlerRunner:
             # Calling the bound method takes half as long as calling the object.
             call.__call__ if time_limit is None else self._call_within_limit
         )
+        if follow_up is not None:
+            self._call_limited = partial(_call_and_follow_up, self._call_limited, follow_up)
         self._queue, self._time_limit, self._context = queue, time_limit, context
         self._telemetry, self._clock, self._report = telemetry, clock, report
         self._is_draining = is_draining
@@ -143,3 +150,14 @@ class HandlerRunner:
         )
         which, attempt = (given.id, given.attempt) if isinstance(given, Message) else (None, 0)
         self._report(Diagnostic(HANDLER_STUCK, "error", text, self._queue, message_id=which, attempt=attempt))
+
+
+async def _call_and_follow_up(
+    call: Callable[[Any], Awaitable[object]], follow_up: FollowUp, message: Message[Any]
+) -> Ack | None:
+    return await run_follow_up(follow_up, message, await call(message))
+
+
+async def run_follow_up(follow_up: FollowUp, message: Message[Any], result: object) -> Ack | None:
+    """A frame of its own, by which the stall detector tells this wait from the handler's work."""
+    return await follow_up(message, result)

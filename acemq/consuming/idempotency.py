@@ -20,7 +20,7 @@ from acemq.consuming.outcomes import OUTCOMES, Case, Decision, give_up
 from acemq.consuming.settler import Settler
 from acemq.errors import IdempotencyConflictError, LeaseLostError, PayloadStoreError
 from acemq.message import Message
-from acemq.stores import Fingerprint, Idempotency, IdempotencyClaim, check_claim_key
+from acemq.stores import Fingerprint, Idempotency, IdempotencyClaim, check_claim_key, claim_in
 from acemq.telemetry import IDEMPOTENCY_FAILED, LEASE_LOST, Diagnostic
 
 R = TypeVar("R")
@@ -105,7 +105,7 @@ class IdempotencyGuard:
     async def _claim(
         self, message: Message[Any], key: str, fingerprint: bytes | None, lease_until: float
     ) -> IdempotencyClaim:
-        claiming = self._run(self._store.claim(key, lease=self._options.lease, fingerprint=fingerprint))
+        claiming = self._run(claim_in(self._store, key, lease=self._options.lease, fingerprint=fingerprint))
         try:
             return await _result_within(claiming, self._options.lease.total_seconds())
         except (asyncio.CancelledError, TimeoutError):

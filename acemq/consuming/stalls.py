@@ -15,6 +15,7 @@ from typing import cast
 from acemq._aio import ThreadPool
 from acemq.consuming.admission import Admission
 from acemq.consuming.consumer import Consumer
+from acemq.consuming.handler_runner import run_follow_up
 from acemq.consuming.idempotency import IdempotencyGuard
 from acemq.consuming.interceptors import ConsumeChain
 from acemq.consuming.settler import Settler
@@ -128,6 +129,7 @@ _WAIT_REASONS: dict[CodeType, Callable[[FrameType], str]] = {
     _code(Admission.decode_payload): lambda _: "their payloads, from a codec or the store of claim checks",
     _code(ConsumeChain.before): lambda _: "an interceptor",
     _code(ConsumeChain.after): lambda _: "an interceptor",
+    _code(run_follow_up): lambda _: "the queue of the next step to take their results",
     _code(Producer.publish): _destination,
     _code(Producer.publish_many): _destination,
     _code(Settler.acknowledge): lambda _: "the broker to take their acknowledgement",

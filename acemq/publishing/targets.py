@@ -18,10 +18,13 @@ class AllowedTargets:
         self._prefixes = tuple(name.removesuffix("*") for name in names if name.endswith("*"))
         self.allows_all = "*" in self._names
 
+    def __contains__(self, name: str) -> bool:
+        return name.startswith(self._prefixes) or name in self._names
+
     def check(self, exchange: str, routing_key: str) -> None:
         """Raise `RouteError` unless the exchange is allowed, or the queue if there is no exchange."""
         name = exchange or routing_key
-        if not (name.startswith(self._prefixes) or name in self._names):
+        if name not in self:
             raise RouteError(
                 f"the message names {name!r} as its target, which is not allowed; correct its sender, or add the name "
                 "to allowed_targets="

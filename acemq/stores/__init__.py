@@ -12,8 +12,10 @@ from acemq.stores.idempotency import Fingerprint as Fingerprint
 from acemq.stores.idempotency import Idempotency as Idempotency
 from acemq.stores.idempotency import IdempotencyClaim as IdempotencyClaim
 from acemq.stores.idempotency import IdempotencyStore as IdempotencyStore
+from acemq.stores.idempotency import StepKey as StepKey
 from acemq.stores.idempotency import body_fingerprint as body_fingerprint
 from acemq.stores.idempotency import check_claim_key as check_claim_key
+from acemq.stores.idempotency import claim_in as claim_in
 from acemq.stores.idempotency import claim_key as claim_key
 from acemq.stores.idempotency import envelope_id as envelope_id
 from acemq.stores.idempotency import hashed_key as hashed_key

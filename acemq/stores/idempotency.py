@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import timedelta
 from hashlib import sha256
-from typing import Any, Literal, Protocol, runtime_checkable
+from typing import Any, Literal, Protocol, Self, runtime_checkable
 
 import msgspec
 
@@ -13,6 +13,7 @@ from acemq._inspection import check_plain_function, implements
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError
 from acemq.message import Message
+from acemq.routes import visit_of
 from acemq.topology import MAX_NAME_BYTES, check_key
 
 CLAIM_LEASE = timedelta(minutes=5)
@@ -62,10 +63,32 @@ class ClaimKey(str):
     __slots__ = ("legacy",)
     legacy: str
 
-    def __new__(cls, key: str, legacy: str) -> ClaimKey:
+    def __new__(cls, key: str, legacy: str) -> Self:
         made = super().__new__(cls, key)
         made.legacy = legacy
         return made
+
+
+class StepKey(ClaimKey):
+    """The key of a pipeline's step. Its `legacy` is `{step}:{id}`, which the released versions store."""
+
+    __slots__ = ()
+
+
+async def claim_in(
+    store: IdempotencyStore, key: str, *, lease: timedelta, fingerprint: bytes | None
+) -> IdempotencyClaim:
+    """Claim a key, unless a released version has claimed the same work under another one."""
+    if isinstance(key, StepKey) and not getattr(store, "finds_legacy_claims", False):
+        # The port has no way to read, so this claims and lets go. Without the fingerprint: another pipeline that looks
+        # at the same moment would be a conflict.
+        earlier = await store.claim(key.legacy, lease=PUT_BACK_AFTER)
+        if earlier.answer == "duplicate" and fingerprint is not None:
+            earlier = await store.claim(key.legacy, lease=PUT_BACK_AFTER, fingerprint=fingerprint)
+        if earlier.answer != "claimed":
+            return earlier
+        await store.release(key.legacy, earlier.token)
+    return await store.claim(key, lease=lease, fingerprint=fingerprint)
 
 
 class Fingerprint(bytes):
@@ -83,8 +106,13 @@ class Fingerprint(bytes):
 
 
 def queue_and_id(message: Message[Any]) -> str:
-    """The default key, `{queue}:{id}`. An event that goes to two queues is handled in both."""
+    """The default key, `{queue}:{id}`. An event that goes to two queues is handled in both.
+
+    If its routing slip leads a message to the same queue again, that visit has a key of its own.
+    """
     id = message.id
+    if visit := visit_of(message.wire_headers):
+        return claim_key(message.declared_queue + visit, id)
     return ClaimKey(claim_key(message.declared_queue, id), id if _fits(id) else "")
 
 

@@ -447,8 +447,8 @@ async def test_a_pipeline_claims_each_step_of_a_run(mq: AceMQ, clock: MovableClo
         await running.send(1, message_id="m")
         await clock.rest()
     assert runs == ["first", "second"]
-    assert (await store.claim("first:m", lease=LEASE)).answer == "duplicate"
-    assert (await store.claim("second:m", lease=LEASE)).answer == "duplicate"
+    assert (await store.claim("p.first:m", lease=LEASE)).answer == "duplicate"
+    assert (await store.claim("p.second:m", lease=LEASE)).answer == "duplicate"
 
 
 async def test_an_event_for_two_queues_is_handled_once_in_each(mq: AceMQ, clock: MovableClock, store: Store) -> None:

@@ -223,18 +223,19 @@ async def test_via_names_the_steps_of_one_run(mq: AceMQ, name: str) -> None:
     assert ran == ["a", "c"]
 
 
-async def test_a_hop_that_does_not_land_is_a_failure_of_its_step(
+async def test_a_result_without_a_queue_is_given_up_and_its_step_runs_once(
     mq: AceMQ, pipeline: Pipeline[Order, None], steps: Steps
 ) -> None:
     async with pipeline.start(only=("a", "b")) as running:
         await mq.delete(running.queue_for("c"))
         await running.send(Order(1))
         await until(lambda: running.counters.failed == 1)
-    assert len(steps.ran["b"]) == 3
+    assert len(steps.ran["b"]) == 1
     letter = await mq.pull(running.queue_for("b") + ".dlq", Priced)
     assert letter is not None
     assert letter.failure is not None
-    assert "reached no queue" in str(letter.failure.text)
+    assert "the step has run" in letter.failure.text
+    assert "reached no queue" in letter.failure.text
     assert letter.payload == Priced(1, 100)
 
 

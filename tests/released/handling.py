@@ -1,6 +1,7 @@
 """A program that both versions run: it puts messages into queues and says which of them its handlers were given.
 
-Argument: URL of the database. Each line that it reads has `beside` or `once`, queues, and message ids.
+Argument: URL of the database. Each line that it reads has `beside`, `once` or `step`, queues, and message ids. With
+`step`, the queues are pipelines with a step of the same name.
 """
 
 import asyncio
@@ -38,6 +39,23 @@ async def handled(store, how, queues, ids):
     return sorted(seen)
 
 
+async def stepped(store, pipelines, ids):
+    seen = []
+
+    async def check(number: int) -> None:
+        message = acemq.current_message()
+        seen.append(f"{message.queue} {message.id}")
+
+    async with acemq.connect("memory://") as mq:
+        for name in pipelines:
+            async with mq.pipeline(name, int).step("check", check, idempotency=store).start() as running:
+                for id in ids:
+                    await running.send(1, message_id=id)
+                while (depth := await mq.depth(running.queue_for("check"))).ready or depth.held:
+                    await asyncio.sleep(0.01)
+    return sorted(seen)
+
+
 async def main(url):
     engine = create_async_engine(url)
     if engine.dialect.name == "sqlite":
@@ -48,7 +66,9 @@ async def main(url):
     await store.create()
     while line := await asyncio.to_thread(sys.stdin.readline):
         how, queues, ids = line.split()
-        print(",".join(await handled(store, how, queues.split(","), ids.split(","))) or "nothing", flush=True)
+        given = queues.split(","), ids.split(",")
+        seen = await (stepped(store, *given) if how == "step" else handled(store, how, *given))
+        print(",".join(seen) or "nothing", flush=True)
     await engine.dispose()
 
 

@@ -46,3 +46,16 @@ def test_a_message_is_handled_once_by_whichever_version_comes_first(released, re
             assert new("beside", "mails,orders", "c,d,d") == "mails d,orders d"
             assert new("once", "mails,orders", "d,e") == "mails e,orders e"
             assert old("once", "orders", "d,e,f") == "orders f"
+
+
+@pytest.mark.parametrize(
+    "kind", ["sqlite", *(pytest.param(kind, marks=pytest.mark.slow) for kind in DATABASES if kind != "sqlite")]
+)
+def test_a_step_runs_once_in_whichever_version_comes_first(each_release, request, tmp_path, kind):
+    url = url_for(kind, request, tmp_path)
+    with program(THIS_VERSION, url) as new:
+        assert new("step", "billing", "a") == "billing.check a"
+        with program(each_release, url) as old:
+            assert old("step", "billing", "a,b") == "billing.check b"
+        assert new("step", "billing", "a,b") == "nothing"
+        assert new("step", "billing,shipping", "c") == "billing.check c,shipping.check c"

@@ -86,6 +86,10 @@ async def price(order: Order) -> Priced:
     return Priced(1)
 
 
+async def decide(order: Order) -> Priced | Ack:
+    return Ack.reject()
+
+
 async def maybe(order: Order) -> Priced | None:
     return None
 
@@ -130,6 +134,7 @@ def chains(mq: AceMQ) -> None:
     assert_type(orders.step("price", price).step("ship", ship), Pipeline[Order, Shipped])
     assert_type(orders.step("price", price).step("audit", audit), Pipeline[Order, Shipped])
     assert_type(orders.step("maybe", maybe).step("ship", ship), Pipeline[Order, Shipped])
+    assert_type(orders.step("decide", decide).step("ship", ship), Pipeline[Order, Shipped])
     assert_type(orders.elsewhere("fraud", Priced).step("ship", ship), Pipeline[Order, Shipped])
     assert_type(mq.pipeline("rush", RushOrder).step("price", price), Pipeline[RushOrder, Priced])
     assert_type(

@@ -12,7 +12,8 @@ import pytest
 
 from acemq import DbIdempotencyStore, Envelope, Idempotency, IdempotencyClaim, Message, RetryPolicy
 from acemq import headers as h
-from acemq.patterns.pipeline import idempotency_of_step
+from acemq.patterns.pipeline.course import Course
+from acemq.patterns.pipeline.running import idempotency_of_step
 from acemq.transport import Outgoing, Settlement, Verb
 from tests.stores.places import DATABASES, Place, movable_place
 from tests.wire.broker import arrived, bench
@@ -83,7 +84,7 @@ def key(given: Values) -> Values:
     headers = Envelope.of("t", **given["envelope"]).to_headers()
     idempotency = Idempotency(store=_Scripted("claimed"))
     if "step" in given:
-        idempotency = idempotency_of_step(given["step"], idempotency)
+        idempotency = idempotency_of_step(Course(given["pipeline"], (given["step"],)), given["step"], idempotency)
     return {"key": idempotency.key(Message(None, arrived(headers, queue=given.get("queue", "q"))))}
 
 

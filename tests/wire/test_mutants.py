@@ -11,7 +11,7 @@ import pytest
 from msgspec import structs
 from msgspec.structs import replace
 
-from acemq import ack, clock, headers, retry, telemetry
+from acemq import ack, clock, headers, retry, routes, telemetry
 from acemq import envelope as envelopes
 from acemq import message as messages
 from acemq.codec import claim_check, encryption
@@ -20,12 +20,13 @@ from acemq.consuming import outcomes, processor, settler
 from acemq.consuming.outcomes import OUTCOMES, Case
 from acemq.envelope import Envelope
 from acemq.errors import PayloadStoreError, RouteError
-from acemq.patterns import pipeline, replay, request_reply, routing_slip, scheduler
+from acemq.patterns import replay, request_reply, scheduler
 from acemq.patterns.ordered import keys as partition
-from acemq.patterns.routing_slip import Itinerary, RoutingSlip
+from acemq.patterns.pipeline.course import Course
 from acemq.publishing import delay_queues
 from acemq.publishing import encoding as publishing
 from acemq.retry import RetryPolicy
+from acemq.routes import Itinerary, RoutingSlip
 from acemq.topology import Queue, names, objects, retry_topology
 from acemq.transport import Settlement, Verb
 from tests.wire.suite import Suite
@@ -342,7 +343,7 @@ def an_exclusive_queue_is_a_quorum_queue(patch: Patch) -> None:
 
 @mutant(TOPOLOGY)
 def a_pipeline_joins_its_names_with_a_dash(patch: Patch) -> None:
-    patch.setattr(pipeline, "queue_for", lambda name, step: f"{name}-{step}")
+    patch.setattr(Course, "queue_of", lambda course, step: f"{course.pipeline}-{step}")
 
 
 # Section 3: the declared slip
@@ -350,7 +351,7 @@ def a_pipeline_joins_its_names_with_a_dash(patch: Patch) -> None:
 
 @mutant(DECLARED)
 def a_forwarded_message_keeps_a_stale_itinerary(patch: Patch) -> None:
-    patch.setattr(routing_slip, "_without_itinerary", lambda envelope: dict(envelope.headers))
+    patch.setattr(routes, "_without_itinerary", lambda envelope: dict(envelope.headers))
 
 
 @mutant(DECLARED)
@@ -368,18 +369,13 @@ def step_names_are_not_trimmed(patch: Patch) -> None:
 
 @mutant(DECLARED)
 def the_slip_beats_the_queue(patch: Patch) -> None:
-    advanced = pipeline.advanced
-
-    def mutated(slip: Any, at: str, *rest: Any, **more: Any) -> Any:
-        return slip.advance() if isinstance(slip, RoutingSlip) else advanced(slip, at, *rest, **more)
-
-    patch.setattr(pipeline, "advanced", mutated)
+    patch.setattr(Course, "_is_at", lambda *_: True)
 
 
 @mutant(DECLARED)
 def resuming_advances(patch: Patch) -> None:
-    resumed = pipeline.resumed
-    patch.setattr(pipeline, "resumed", lambda *args: resumed(*args).advance())
+    resumed = Course.resumed
+    patch.setattr(Course, "resumed", lambda *args: resumed(*args).advance())
 
 
 @mutant(DECLARED)
@@ -409,7 +405,7 @@ def an_empty_done_is_written(patch: Patch) -> None:
 
 @mutant(ITINERARY)
 def completed_at_has_microseconds(patch: Patch) -> None:
-    patch.setattr(routing_slip, "utc_timestamp", lambda at: at.astimezone(UTC).isoformat(timespec="microseconds"))
+    patch.setattr(routes, "utc_timestamp", lambda at: at.astimezone(UTC).isoformat(timespec="microseconds"))
 
 
 @mutant(ITINERARY)
@@ -417,7 +413,7 @@ def completed_at_is_rounded(patch: Patch) -> None:
     def rounded(at: datetime) -> str:
         return clock.utc_timestamp(at + timedelta(milliseconds=500))
 
-    patch.setattr(routing_slip, "utc_timestamp", rounded)
+    patch.setattr(routes, "utc_timestamp", rounded)
 
 
 @mutant(ITINERARY)
@@ -446,7 +442,7 @@ def a_finished_itinerary_does_not_win(patch: Patch) -> None:
 
 @mutant(ITINERARY)
 def the_label_leaves_the_exchange_out(patch: Patch) -> None:
-    patch.setattr(routing_slip.ItineraryStop, "label", property(lambda stop: stop.name or stop.routing_key))
+    patch.setattr(routes.ItineraryStop, "label", property(lambda stop: stop.name or stop.routing_key))
 
 
 # Section 5: partitions

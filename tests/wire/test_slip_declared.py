@@ -11,7 +11,8 @@ from acemq.errors import PublishError
 from acemq.headers import HeaderValue
 from acemq.message import Message
 from acemq.patterns import pipeline as p
-from acemq.patterns.routing_slip import RoutingSlip
+from acemq.patterns.pipeline.course import Course
+from acemq.routes import RoutingSlip
 from acemq.transport import Outgoing
 from tests.wire.broker import Bench, arrived, bench
 from tests.wire.suite import Suite, Values
@@ -116,7 +117,9 @@ def _sent(outgoing: Outgoing) -> Values:
 async def pipeline(given: Values) -> Values:
     """A pipeline that runs, with only the step under test here."""
     if given["do"] == "idempotency_key":
-        return {"key": p.idempotency_key(given["at"], given["id"])}
+        # The key of this case is the one that section 13 calls that of an earlier version.
+        course, message = Course(given["pipeline"], tuple(given["steps"])), Message(None, arrived({}))
+        return {"key": course.claim_key(message, given["at"], given["id"]).legacy}
     async with bench() as at:
         described: p.Pipeline[str, Any] = at.mq.pipeline(given["pipeline"], str)
 

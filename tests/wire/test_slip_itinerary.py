@@ -11,7 +11,7 @@ from acemq.envelope import Envelope
 from acemq.errors import PublishError
 from acemq.message import Message
 from acemq.patterns.pipeline import SlipForm
-from acemq.patterns.routing_slip import Itinerary, ItineraryStop, Route, RoutingSlip, address_of
+from acemq.routes import Itinerary, ItineraryStop, Route, RoutingSlip, address_of
 from tests.wire.broker import arrived, bench
 from tests.wire.suite import Suite, Values
 

@@ -45,6 +45,9 @@ _MAX_TRIES = 5
 class DbIdempotencyStore:
     """Idempotency claims in a table of PostgreSQL, MySQL 8, MariaDB or SQLite, by the clock of that database."""
 
+    finds_legacy_claims = True
+    """For the library: a claim here also looks for those of released versions."""
+
     def __init__(
         self, engine: AsyncEngine | Engine, table: str = "acemq_idempotency", *, schema: str | None = None
     ) -> None:

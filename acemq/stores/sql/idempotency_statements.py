@@ -90,7 +90,7 @@ class IdempotencyStatements:
             if kind == "mysql"
             else f"DELETE FROM {t} WHERE message_id IN ({gone})"
         )
-        self.longest_remaining = sql(f"SELECT MAX(expires_at) - {now} FROM {t}")
+        self.longest_remaining = sql(f"SELECT MAX(expires_at) - {now} FROM {t} WHERE expires_at < {_NEVER_EXPIRES}")
         self.read_marker = sql(f"SELECT recorded_at - {now} FROM {t} WHERE message_id = :key")
         self.write_marker = sql(
             f"INSERT{' IGNORE' if kind == 'mysql' else ''} INTO {t} ({columns}) "

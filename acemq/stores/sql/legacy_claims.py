@@ -1,8 +1,8 @@
-"""Idempotency claims of the released version (commit fcf3eb7), whose default key is the message id without the queue.
+"""Idempotency claims of released versions, whose keys say less: `{id}` (commit fcf3eb7), and `{step}:{id}` (f29e087).
 
-While such claims can matter, a claim of `{queue}:{id}` also claims the row `{id}`. So each version finds the claims of
-the other. The released version did not store the queue, so its claim counts for all queues. Rows that this version
-writes under `{id}` have a negative token, and do not block its other queues.
+While such claims can matter, a claim of `{queue}:{id}` also claims the row of the legacy key. So each version finds the
+claims of the other. A legacy claim does not name its queue, so it counts for all. Rows that this version writes under a
+legacy key have a negative token, and do not block its other queues.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from sqlalchemy.exc import OperationalError
 
 from acemq._sql.errors import is_lock_timeout
 from acemq._sql.install_lock import stable_hash
-from acemq.stores import ClaimKey
+from acemq.stores import ClaimKey, StepKey
 from acemq.stores.sql.idempotency_statements import IdempotencyStatements, short_lock_waits
 
-_MARKER_KEY = "acemq: claims by message id alone"
-"""Key of the row that says until when such claims can matter. It never expires."""
+_BY_ID, _BY_STEP = "acemq: claims by message id alone", "acemq: claims by step alone"
+"""Keys of the rows that say until when such claims can matter. They never expire."""
 _SIDE_BY_SIDE = timedelta(days=7)
 """How long processes of both versions may run side by side."""
 
@@ -29,45 +29,47 @@ class LegacyClaims:
 
     def __init__(self, sql: IdempotencyStatements) -> None:
         self._statements = sql
-        self._relevant_until: float | None = None
+        self._relevant_until: dict[str, float] = {}
 
     def legacy_key(self, connection: Connection, key: str) -> str | None:
         """Return the key of the released version, or `None` once its claims no longer matter."""
         if not isinstance(key, ClaimKey) or not key.legacy:
             return None
-        if self._relevant_until is None:
-            self._relevant_until = time.monotonic() + self._remaining_milliseconds(connection) / 1000
-        return key.legacy if time.monotonic() < self._relevant_until else None
+        marker = _BY_STEP if isinstance(key, StepKey) else _BY_ID
+        # The first marker is always written: without it, f29e087 would take the second for a claim that never expires.
+        for each in (_BY_ID, marker):
+            if each not in self._relevant_until:
+                self._relevant_until[each] = time.monotonic() + self._remaining_milliseconds(connection, each) / 1000
+        return key.legacy if time.monotonic() < self._relevant_until[marker] else None
 
-    def _remaining_milliseconds(self, connection: Connection) -> int:
+    def _remaining_milliseconds(self, connection: Connection, marker: str) -> int:
         """Return for how many milliseconds legacy claims can still matter."""
         noted: int | None = connection.execute(
-            self._statements.read_marker, {"key": self._statements.key_parameter(connection, _MARKER_KEY)}
+            self._statements.read_marker, {"key": self._statements.key_parameter(connection, marker)}
         ).scalar()
         if noted is not None:
             return int(noted)
-        # Without the marker, this version has not used the table yet, so all its claims are legacy ones. An empty table
-        # is a new one. In a quiet table all claims may have expired while processes of the released version still run.
+        # Without the marker, all claims in the table may be legacy ones. In a quiet table all may have expired while
+        # processes of a released version still run. Only an empty one is taken for too new to have met fcf3eb7.
         longest: int | None = connection.execute(self._statements.longest_remaining).scalar()
-        left = 0 if longest is None else max(int(longest), 0) + _SIDE_BY_SIDE // timedelta(milliseconds=1)
-        self._write_marker(connection, left)
+        is_new = longest is None and marker == _BY_ID
+        left = 0 if is_new else max(int(longest or 0), 0) + _SIDE_BY_SIDE // timedelta(milliseconds=1)
+        self._write_marker(connection, marker, left)
         return left
 
-    def _write_marker(self, connection: Connection, left: int) -> None:
+    def _write_marker(self, connection: Connection, marker: str, left: int) -> None:
         """Write the marker, unless another transaction is doing so: that one may take long."""
         sql = self._statements
         if (
             sql.try_lock is not None
-            and not connection.execute(sql.try_lock, {"lock": stable_hash(_MARKER_KEY)}).scalar_one()
+            and not connection.execute(sql.try_lock, {"lock": stable_hash(marker)}).scalar_one()
         ):
             return
         with short_lock_waits(connection, sql.kind) as undoes_all:
             if undoes_all:
                 return
             try:
-                connection.execute(
-                    sql.write_marker, {"key": sql.key_parameter(connection, _MARKER_KEY), "length": left}
-                )
+                connection.execute(sql.write_marker, {"key": sql.key_parameter(connection, marker), "length": left})
             except OperationalError as error:
                 if not is_lock_timeout(error):
                     raise

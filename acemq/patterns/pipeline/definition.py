@@ -1,0 +1,140 @@
+"""The definition of a pipeline, step by step."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Awaitable, Callable, Collection
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack, cast
+
+from acemq._aio import Opening, described
+from acemq._options import check_option_names
+from acemq.ack import Ack
+from acemq.connection import Connection, runtime_of
+from acemq.consuming.annotations import is_assignable
+from acemq.consuming.consumer import Consumer
+from acemq.consuming.options import ConsumeOptions
+from acemq.errors import ConfigurationError
+from acemq.patterns.pipeline.course import Course, SlipForm
+from acemq.patterns.pipeline.running import RunningPipeline
+from acemq.patterns.pipeline.steps import PipelineStep, StepOptions, annotated_types, misfit, result_of
+from acemq.topology import Topology
+
+In = TypeVar("In")
+Out = TypeVar("Out", covariant=True)
+Next = TypeVar("Next")
+T = TypeVar("T")
+
+_NAME = re.compile(r"[A-Za-z0-9_.-]{1,100}")
+
+
+class Pipeline(Generic[In, Out]):
+    """Definition of a pipeline. Each method returns a new one; `start` runs it."""
+
+    if not TYPE_CHECKING:
+        __await__ = __aenter__ = __aexit__ = described(".start()")
+
+    def __init__(
+        self,
+        connection: Connection,
+        name: str,
+        entry: type[In],
+        steps: tuple[PipelineStep, ...] = (),
+        form: SlipForm = SlipForm.DECLARED,
+    ) -> None:
+        self.connection, self.name, self.entry, self.steps, self.form = (
+            connection,
+            check_short_name("pipeline", name),
+            entry,
+            steps,
+            form,
+        )
+
+    def step(
+        self: Pipeline[In, T | Ack | None],
+        name: str,
+        call: Callable[[T], Awaitable[Next]],
+        **options: Unpack[StepOptions],
+    ) -> Pipeline[In, Next]:
+        """Add a step: a function that takes the result of the step before. If it returns `None`, the run ends early.
+
+        If it returns an `Ack`, that decides about its message. Type checkers refuse a function that does not fit.
+        Here it raises `PipelineTypeError`.
+        """
+        self._check_new(name)
+        check_option_names("step", options, StepOptions.__annotations__)
+        takes, gives = annotated_types(name, call)
+        before = self._output_before(name)
+        asked = options.get("takes", takes)
+        if asked is not None and before is not Any and not is_assignable(before, asked):
+            giver = f"{self.steps[-1].name!r} gives" if self.steps else "the pipeline starts with"
+            raise misfit(name, asked, giver, before)
+        payload: Any = before if before is not Any else asked
+        if payload is None or payload is Any:
+            raise ConfigurationError(
+                f"step {name!r}: its payload class is not known; annotate the function, or pass takes="
+            )
+        consuming = cast("ConsumeOptions", {option: value for option, value in options.items() if option != "takes"})
+        # Made and not opened, to refuse bad options here.
+        queue = self._course().queue_of(name)
+        runtime_of(self.connection).create_consumer(Consumer, queue, payload, call, consuming).drop()
+        return self._with_step(PipelineStep(name, call, payload, gives, consuming))
+
+    def elsewhere(self, name: str, gives: type[Next]) -> Pipeline[In, Next]:
+        """Add a step that another service runs. Its queue is declared, and not consumed here."""
+        self._check_new(name)
+        return self._with_step(PipelineStep(name, None, self._output_before(name), gives))
+
+    def writing_slip_as(self, form: SlipForm) -> Pipeline[In, Out]:
+        """Set the form in which `send` writes routing slips. Both forms can always be read."""
+        return Pipeline(self.connection, self.name, self.entry, self.steps, SlipForm(form))
+
+    def start(self, *, only: Collection[str] | None = None) -> Opening[RunningPipeline[In, Out]]:
+        """Declare the queues of all steps, and consume those with a function. `only`: names of the steps to consume.
+
+        If the connection only verifies, everything that is missing gives one `TopologyError`, before any step is
+        consumed.
+        """
+        if not self.steps:
+            raise ConfigurationError(f"pipeline {self.name!r} has no steps; add one with .step(name, function)")
+        here = [step.name for step in self.steps if step.call is not None]
+        unknown = [name for name in only or () if name not in here]
+        if unknown:
+            raise ConfigurationError(
+                f"only= names {unknown[0]!r}; steps with a function are {', '.join(here) or 'none'}"
+            )
+        running: RunningPipeline[In, Out] = RunningPipeline(self)
+        names = here if only is None else only
+
+        async def open_pipeline() -> RunningPipeline[In, Out]:
+            await running.open_steps([step for step in self.steps if step.name in names])
+            return running
+
+        return Opening(f"pipeline {self.name!r}", open_pipeline, lambda opened: opened.close())
+
+    def topology(self) -> Topology:
+        """The queues of all steps, and the exchange over which libraries in other languages address them."""
+        whole = Topology().exchange(self.name)
+        for step in self.steps:
+            queue = self._course().queue_of(step.name)
+            whole = whole.queue(queue).bind(queue, self.name, step.name)
+        return whole
+
+    def _course(self) -> Course:
+        return Course(self.name, tuple(step.name for step in self.steps))
+
+    def _output_before(self, name: str) -> Any:
+        return result_of(self.steps[-1], name) if self.steps else self.entry
+
+    def _check_new(self, name: str) -> None:
+        check_short_name("step", name)
+        if any(step.name == name for step in self.steps):
+            raise ConfigurationError(f"pipeline {self.name!r} has a step {name!r} already")
+
+    def _with_step(self, step: PipelineStep) -> Pipeline[In, Any]:
+        return Pipeline(self.connection, self.name, self.entry, (*self.steps, step), self.form)
+
+
+def check_short_name(kind: str, name: str) -> str:
+    if not isinstance(name, str) or not _NAME.fullmatch(name):  # pyright: ignore[reportUnnecessaryIsInstance]
+        raise ConfigurationError(f"{kind} {name!r} must have 1 to 100 letters, digits, '-', '_' or '.'")
+    return name

@@ -1,0 +1,98 @@
+"""Sends the result of a step to the next stop. A failure here is not the step's, so only the sending is repeated."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from acemq.clock import sleep
+from acemq.connection import Runtime
+from acemq.envelope import Envelope
+from acemq.errors import (
+    ClosedError,
+    ConfigurationError,
+    EncodeError,
+    FatalError,
+    PayloadStoreError,
+    PublishFailedError,
+    PublishRefusedError,
+    UnroutableError,
+)
+from acemq.message import Message
+from acemq.publishing.options import with_envelope
+from acemq.retry import RetryPolicy
+from acemq.routes import ItineraryStop
+from acemq.telemetry import MOVE_FAILED, Diagnostic, text_of
+from acemq.transport import AccessDenied, ExchangeMissing, MessageRefused, QueueMissing
+
+_PAUSE_SECONDS = (0.25, 0.5, 1.0, 2.0, 4.0)
+"""Pauses while the broker or a store is away. The last one repeats."""
+_MAX_PAUSE_SECONDS = 30.0
+"""Longest pause by a retry policy: the message stays unacknowledged meanwhile."""
+
+
+async def hand_over(
+    runtime: Runtime,
+    handled: Message[Any],
+    result: object,
+    envelope: Envelope,
+    addresses: Sequence[ItineraryStop],
+    policy: RetryPolicy,
+) -> None:
+    """Return when a queue at one of the addresses has the result. Raises `FatalError` if none will take it.
+
+    It waits without a limit for a broker or store that is away. Other failures get as many tries as `policy` allows.
+    """
+    tries = counted = 0
+    while True:
+        try:
+            return await _publish(runtime, result, envelope, addresses)
+        except ClosedError:
+            raise
+        except Exception as error:
+            if _is_lasting(error, policy):
+                raise _not_sent(error) from error
+            if _ends_by_itself(error):
+                pause = _PAUSE_SECONDS[min(tries, len(_PAUSE_SECONDS) - 1)]
+            else:
+                counted += 1
+                decided = policy.decide(counted, handled.age)
+                if decided.gave_up:
+                    raise _not_sent(error) from error
+                pause = min(decided.delay.total_seconds(), _MAX_PAUSE_SECONDS)
+            if not tries:
+                _report(runtime, handled, addresses[0], error)
+        tries += 1
+        await sleep(runtime.clock, pause)
+
+
+async def _publish(runtime: Runtime, result: object, envelope: Envelope, addresses: Sequence[ItineraryStop]) -> None:
+    unroutable: list[UnroutableError] = []
+    for to in addresses:
+        try:
+            await runtime.producer.publish(to.exchange, to.routing_key, result, with_envelope(envelope), internal=True)
+        except UnroutableError as error:
+            unroutable.append(error)
+        else:
+            return
+    raise unroutable[0]
+
+
+def _is_lasting(error: Exception, policy: RetryPolicy) -> bool:
+    is_refused_for_good = isinstance(error.__cause__, MessageRefused)
+    return is_refused_for_good or isinstance(error, (EncodeError, ConfigurationError, FatalError, *policy.never_for))
+
+
+def _ends_by_itself(error: Exception) -> bool:
+    is_astray = isinstance(error.__cause__, AccessDenied | ExchangeMissing | QueueMissing)
+    return not is_astray and isinstance(error, PublishRefusedError | PublishFailedError | PayloadStoreError)
+
+
+def _not_sent(error: Exception) -> FatalError:
+    return FatalError(f"the step has run, but its result could not be sent: {text_of(error)}")
+
+
+def _report(runtime: Runtime, handled: Message[Any], to: ItineraryStop, error: Exception) -> None:
+    report = runtime.report
+    text = f"the result of a step was not sent to {to.label}; it is kept and sent again: {report.named(error)}"
+    report(Diagnostic(MOVE_FAILED, "error", text, handled.queue, to.label, handled.id, handled.attempt))

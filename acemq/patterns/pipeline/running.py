@@ -1,0 +1,215 @@
+"""A started pipeline: starts runs, and runs the steps."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+from collections.abc import Mapping, Sequence
+from datetime import timedelta
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack
+
+import msgspec
+from msgspec.structs import replace
+
+from acemq._aio import Closable
+from acemq.ack import Ack, Verdict
+from acemq.connection import runtime_of
+from acemq.consuming.consumer import Consumer
+from acemq.consuming.group import drain_all
+from acemq.consuming.shutdown import DrainResult
+from acemq.envelope import Envelope
+from acemq.errors import ConfigurationError, FatalError
+from acemq.headers import HeaderValue
+from acemq.message import Message
+from acemq.patterns.pipeline.course import Course
+from acemq.patterns.pipeline.hand_over import hand_over
+from acemq.patterns.pipeline.steps import PipelineStep, check_route
+from acemq.patterns.routing_slip import envelope_of_hop
+from acemq.publishing.options import PublishOptions, with_envelope
+from acemq.publishing.producer import Receipt
+from acemq.routes import Itinerary, ItineraryStop, Slip
+from acemq.stores import Idempotency, IdempotencyStore, envelope_id, queue_and_id
+
+if TYPE_CHECKING:
+    from acemq.patterns.pipeline.definition import Pipeline
+
+In = TypeVar("In")
+Out = TypeVar("Out", covariant=True)
+
+
+class PipelineCounters(msgspec.Struct, frozen=True):
+    """Numbers of the runs of a pipeline that this process has handled."""
+
+    entered: int = 0
+    completed: int = 0
+    ended_early: int = 0
+    failed: int = 0
+    """Runs whose message was dead-lettered or parked at a step."""
+
+    @property
+    def in_flight(self) -> int:
+        """Runs that have not ended. Too low if steps run elsewhere, or after a replay or `resume`: such a run was
+        counted as failed, and is counted again when it ends."""
+        return max(self.entered - self.completed - self.ended_early - self.failed, 0)
+
+
+class _Outcome(msgspec.Struct, frozen=True):
+    """What a step has returned, and where its run goes from there."""
+
+    result: object
+    envelope: Envelope
+    slip: Slip
+    addresses: Sequence[ItineraryStop]
+
+
+class RunningPipeline(Closable, Generic[In, Out]):
+    """A started pipeline: sends messages to it, and consumes the queues of its steps."""
+
+    def __init__(self, described: Pipeline[In, Out]) -> None:
+        self.name = described.name
+        self.steps = tuple(step.name for step in described.steps)
+        self._described, self._runtime = described, runtime_of(described.connection)
+        self._course = Course(self.name, self.steps)
+        self._consumers: list[Consumer] = []
+        self._counters = PipelineCounters()
+
+    @property
+    def counters(self) -> PipelineCounters:
+        seen = [consumer.counters for consumer in self._consumers]
+        return replace(self._counters, failed=sum(c.dead_lettered + c.parked + c.rejected for c in seen))
+
+    def queue_for(self, step: str) -> str:
+        return self._course.queue_of(self._step(step).name)
+
+    async def send(
+        self, payload: In, *, via: Sequence[str] | None = None, **options: Unpack[PublishOptions]
+    ) -> Receipt:
+        """Start a run over all steps, or over those of `via` in that order. The first step must take `payload`.
+
+        Raises `PipelineTypeError` if a step of `via` could not read what it gets.
+        """
+        if "envelope" in options:
+            raise ConfigurationError("envelope= cannot start a new run; use resume() for a message that has one")
+        if isinstance(via, str):
+            raise ConfigurationError(f"via={via!r} must be a list, also for one step: via=[…]")
+        if via is not None:
+            check_route(payload, [self._step(name) for name in via])
+        slip = self._course.start(self.steps if via is None else via, self._described.form)
+        receipt = await self._enter(slip, payload, self._runtime.producer.encoder.envelope(self.name, options), options)
+        self._counters = replace(self._counters, entered=self._counters.entered + 1)
+        return receipt
+
+    async def resume(self, payload: object, wire_headers: Mapping[str, HeaderValue]) -> Receipt:
+        """Continue the run of a message at the step that it had reached, with the same id, attempt 1 and no error.
+
+        `wire_headers`: the message's raw headers. Raises `RouteError`, and publishes nothing, if they have no slip or a
+        finished one, or for a step that this pipeline does not have.
+        """
+        slip = self._course.resumed(wire_headers)
+        envelope = Envelope.from_headers(
+            wire_headers, routing_key=self.name, message_id=None, now=self._runtime.clock.now()
+        )
+        return await self._enter(slip, payload, envelope.replace(attempt=1, error=None))
+
+    async def depths(self) -> dict[str, int]:
+        """Return how many messages wait at each step, as the broker counts them."""
+        return {step: (await self._described.connection.depth(self.queue_for(step))).ready for step in self.steps}
+
+    async def close(self, timeout: timedelta | None = None) -> DrainResult:
+        """Drain all steps at once, within one time limit. Their results wait in the queues of the next steps.
+
+        Cancelling this cancels the running steps.
+        """
+        return await drain_all(self._consumers, self._runtime.time_left() if timeout is None else timeout)
+
+    async def open_steps(self, steps: Sequence[PipelineStep]) -> None:
+        whole = self._described.topology()
+        whole.validate()
+        for step in steps:
+            whole |= self._runtime.topology.of_consumer(self.queue_for(step.name), step.options.get("retry"))
+        await self._runtime.topology.ensure(whole)
+        try:
+            for step in steps:
+                self._consumers.append(await self._consume(step))
+        except BaseException:
+            await self.close(timedelta())
+            raise
+
+    def _step(self, name: str) -> PipelineStep:
+        if name not in self.steps:
+            raise ConfigurationError(f"pipeline {self.name!r} has no step {name!r}; it has {', '.join(self.steps)}")
+        return self._described.steps[self.steps.index(name)]
+
+    async def _enter(
+        self, slip: Slip, payload: object, envelope: Envelope, options: PublishOptions | None = None
+    ) -> Receipt:
+        ((_, to),) = self._course.destinations(slip, interop=self._runtime.interop)
+        return await self._runtime.producer.publish(
+            to.exchange, to.routing_key, payload, with_envelope(slip.on(envelope), options)
+        )
+
+    # One step
+
+    async def _consume(self, step: PipelineStep) -> Consumer:
+        options = step.options.copy()
+        options["declare"] = False  # declared for all steps, before the first one takes a message
+        if "idempotency" in options:
+            options["idempotency"] = idempotency_of_step(self._course, step.name, options["idempotency"])
+
+        async def handle(message: Message[Any]) -> Any:
+            return await self._run(step, message)
+
+        handle.__name__ = step.name
+        make = functools.partial(Consumer, follow_up=functools.partial(self._go_on, step))
+        return await self._runtime.create_consumer(
+            make, self.queue_for(step.name), step.takes, handle, options, may_postpone=True
+        )
+
+    async def _run(self, step: PipelineStep, message: Message[Any]) -> _Outcome:
+        # Whatever could stop the run afterwards is checked before the work.
+        arrival = self._course.arrival(message, step.name)
+        addresses = self._allowed_addresses(arrival.slip.advance())
+        assert step.call is not None
+        answer = step.call(message.payload)
+        if not inspect.isawaitable(answer):
+            raise FatalError(f"step {step.name!r} returned {type(answer).__name__}, not an awaitable")
+        return _Outcome(await answer, arrival.envelope, arrival.slip, addresses)
+
+    def _allowed_addresses(self, slip: Slip) -> Sequence[ItineraryStop]:
+        if slip.is_finished:
+            return ()
+        destinations = self._course.destinations(slip, interop=self._runtime.interop)
+        allowed, is_known = self._runtime.allowed_targets, self._course.current_step(slip) is not None
+        addresses = [address for name, address in destinations if is_known or name in allowed]
+        if not addresses:
+            allowed.check("", destinations[0][0])
+        return addresses
+
+    async def _go_on(self, step: PipelineStep, message: Message[Any], done: _Outcome) -> Ack | None:
+        """End the run, or hand the result over. Returning then acknowledges the message."""
+        result, runtime = done.result, self._runtime
+        if isinstance(result, Ack) and result.verdict is not Verdict.ACCEPT:
+            return result
+        if not done.addresses:
+            self._finish_run(message, step.name, "completed")
+        elif result is None or isinstance(result, Ack):
+            self._finish_run(message, step.name, "ended_early")
+        else:
+            slip, policy = done.slip, step.options.get("retry", runtime.retry)
+            onward = slip.advance(now=runtime.clock.now()) if isinstance(slip, Itinerary) else slip.advance()
+            hop = envelope_of_hop(done.envelope, done.addresses[0], interop=runtime.interop)
+            envelope = onward.on(hop.replace(attempt=1, error=None))
+            await hand_over(runtime, message, result, envelope, done.addresses, policy)
+        return None
+
+    def _finish_run(self, message: Message[Any], step: str, outcome: str) -> None:
+        self._counters = replace(self._counters, **{outcome: getattr(self._counters, outcome) + 1})
+        age = message.age or timedelta()
+        self._runtime.telemetry.run_finished(self.name, step, outcome, age.total_seconds())
+
+
+def idempotency_of_step(course: Course, step: str, given: IdempotencyStore | Idempotency) -> Idempotency:
+    """Return options whose keys name one stop of one run: a duplicate ends the run."""
+    options = Idempotency.of(given)
+    identity = envelope_id if options.key is queue_and_id else options.key
+    return replace(options, key=lambda message: course.claim_key(message, step, identity(message)))

@@ -1,0 +1,121 @@
+"""The steps of a pipeline, and whether their types fit together."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from datetime import timedelta
+from itertools import pairwise
+from typing import Any, TypedDict, Union, get_args, get_origin, is_typeddict
+
+import msgspec
+
+from acemq._inspection import is_async, is_union, signature_of, type_name, without_alias
+from acemq.ack import Ack
+from acemq.consuming.annotations import is_assignable, resolve_annotations
+from acemq.consuming.options import ConsumeOptions
+from acemq.errors import ConfigurationError, PipelineTypeError
+from acemq.message import callable_name
+from acemq.retry import RetryPolicy
+from acemq.stores import Idempotency, IdempotencyStore
+
+
+class StepOptions(TypedDict, total=False):
+    """Options of a step. They are those of a consumer, for the queue of the step."""
+
+    concurrency: int
+    prefetch: int
+    retry: RetryPolicy
+    handler_timeout: timedelta
+    """Time limit of the function. Sending its result does not count."""
+    idempotency: IdempotencyStore | Idempotency
+    """Its keys contain the queue of the step, so that one store can serve all steps and pipelines."""
+    takes: type[Any]
+    """Payload class. Only for functions without annotations."""
+
+
+class PipelineStep(msgspec.Struct, frozen=True):
+    name: str
+    call: Callable[[Any], Awaitable[Any]] | None
+    """`None`: another service runs the step."""
+    takes: Any
+    """Payload class of the queue."""
+    gives: Any
+    """Class of the result, without `None` and `Ack`. `None`: the step returns no data. `Any`: not known."""
+    options: ConsumeOptions = msgspec.field(default_factory=ConsumeOptions)
+
+
+def annotated_types(step: str, call: Any) -> tuple[Any, Any]:
+    """Return the class that a function takes, or `None`, and the data that it gives. Refuses what cannot be a step."""
+    if not callable(call):
+        raise ConfigurationError(f"step {step!r}: {call!r} is not a function")
+    try:
+        signature = signature_of(call)
+        signature.bind(None)
+    except (TypeError, ValueError) as error:
+        raise ConfigurationError(
+            f"step {step!r}: {callable_name(call)!r} must take one argument, the payload: {error}"
+        ) from None
+    annotations = resolve_annotations(call)
+    gives = without_alias(annotations.get("return", Any))
+    if not is_async(call) and gives is not Any and not _is_a(gives, Awaitable):
+        raise ConfigurationError(f"step {step!r}: {callable_name(call)!r} must be `async def`")
+    return annotations.get(next(iter(signature.parameters))), _data_in(gives)
+
+
+def _data_in(gives: Any) -> Any:
+    kinds = get_args(gives) if is_union(gives) else (gives,)
+    data = tuple(kind for kind in kinds if kind not in (None, type(None), Ack))
+    return Union[data] if data else None  # noqa: UP007 - made at run time
+
+
+def _is_a(kind: Any, base: type) -> bool:
+    origin = get_origin(kind) or kind
+    return isinstance(origin, type) and issubclass(origin, base)
+
+
+def result_of(before: PipelineStep, step: str) -> Any:
+    """Return the class that `step` gets from the one before it. Refuses a step that would get nothing."""
+    if before.gives is None:
+        raise PipelineTypeError(
+            step, "something", "None", f"{step!r} never runs: {before.name!r} before it returns only None"
+        )
+    return before.gives
+
+
+def misfit(step: str, takes: Any, giver: str, gives: Any) -> PipelineTypeError:
+    takes, gives = type_name(takes), type_name(gives)
+    return PipelineTypeError(step, takes, gives, f"{step!r} takes {takes}, but {giver} {gives}")
+
+
+def check_route(payload: object, route: Sequence[PipelineStep]) -> None:
+    """Refuse a `via=` on which a step could not read what it gets."""
+    if route and _fields_of(type(payload)) is not None and not _can_be_read_as(type(payload), route[0].takes):
+        raise misfit(route[0].name, route[0].takes, "via= starts there with", type(payload))
+    for before, step in pairwise(route):
+        if not _can_be_read_as(result_of(before, step.name), step.takes):
+            raise misfit(step.name, step.takes, f"in via= it follows {before.name!r}, which gives", before.gives)
+
+
+def _can_be_read_as(gives: Any, takes: Any) -> bool:
+    """Whether a queue of `takes` may read a value of `gives`. The body has no class, so fields that fit are enough."""
+    given, taken = _fields_of(gives), _fields_of(takes)
+    if is_assignable(gives, takes):
+        return True
+    if given is None or taken is None:
+        return _is_a(gives if given is None else takes, Mapping) and (given or taken) is not None
+    return all(name in given for name, is_required in taken.items() if is_required)
+
+
+def _fields_of(kind: Any) -> Mapping[str, bool] | None:
+    """Return the fields of a record class, each with whether it is required. `None`: it is no such class."""
+    if isinstance(fields := getattr(kind, "model_fields", None), dict):  # pydantic
+        return {name: field.is_required() for name, field in fields.items()}  # pyright: ignore
+    if _is_a(kind, msgspec.Struct):
+        return {field.encode_name: field.required for field in msgspec.structs.fields(kind)}
+    if is_typeddict(kind):
+        return dict.fromkeys(kind.__optional_keys__, False) | dict.fromkeys(kind.__required_keys__, True)
+    if dataclasses.is_dataclass(kind):
+        missing = dataclasses.MISSING
+        return {each.name: each.default is each.default_factory is missing for each in dataclasses.fields(kind)}
+    return None
