@@ -36,7 +36,7 @@ from acemq.mq import AceMQ
 from acemq.patterns.bus.bus import Bus, BusConsumers
 from acemq.patterns.bus.class_routes import Routes
 from acemq.patterns.bus.handlers import Deliveries
-from acemq.patterns.replay import MAX_HELD_MESSAGES, Replay, ReplayResult
+from acemq.patterns.replay import MAX_HELD_MESSAGES, MessageFilter, Replay, ReplayResult
 from acemq.patterns.request_reply import TIMEOUT, RequestOptions
 from acemq.publishing.draft import Draft
 from acemq.publishing.interceptors import PublishInterceptor
@@ -441,7 +441,7 @@ class BlockingReplay:
     def into(self, queue: str) -> BlockingReplay:
         return BlockingReplay(self._mq, self._replay.into(queue))
 
-    def where(self, accepts: Callable[[Message[bytes]], bool], *, hold: int = MAX_HELD_MESSAGES) -> BlockingReplay:
+    def where(self, accepts: MessageFilter, *, hold: int = MAX_HELD_MESSAGES) -> BlockingReplay:
         return BlockingReplay(self._mq, self._replay.where(accepts, hold=hold))
 
     def keeping_attempts(self) -> BlockingReplay:

@@ -28,7 +28,7 @@ from acemq.ops import doctor as doctors
 from acemq.ops.apply_outcome import outcome_between
 from acemq.ops.capabilities import TABLE_LABELS
 from acemq.ops.replays import ReplayRequest
-from acemq.patterns.replay import ReplayResult, ReplayStopReason
+from acemq.patterns.replay import ReplayResult, ReplayStopReason, name_counts, name_targets
 from acemq.topology import Declaration, Plan, Topology
 from acemq.transport import SchemaMissing
 
@@ -55,11 +55,11 @@ app.add_typer(outbox, name="outbox")
 app.add_typer(topology_app, name="topology")
 
 
-def with_connection(url: str, timeout: timedelta, work: Callable[[AceMQ], Awaitable[T]]) -> T:
+def with_connection(url: str, timeout: timedelta, work: Callable[[AceMQ], Awaitable[T]], *, interop: bool = False) -> T:
     """Run `work` with an open connection and return its result. Ctrl-C and SIGTERM cancel it, so that it cleans up."""
 
     async def run() -> T:
-        async with connect(url, name="acemq-cli", connect_timeout=timeout) as mq:
+        async with connect(url, name="acemq-cli", connect_timeout=timeout, interop=interop) as mq:
             return await work(mq)
 
     return asyncio.run(run())
@@ -226,7 +226,8 @@ def _show_dead_letter(message: dead_letters.DeadLetter, output: Output) -> None:
 def replay(
     source: Annotated[str, typer.Argument(metavar="QUEUE", help="The queue, such as orders.dlq.")],
     into: Annotated[
-        str | None, typer.Option(metavar="QUEUE", help="Queue to put them into. Default: orders for orders.dlq.")
+        str | None,
+        typer.Option(metavar="QUEUE", help="Queue for all of them. Default: where each has failed."),
     ] = None,
     where: Annotated[
         list[str] | None,
@@ -251,6 +252,9 @@ def replay(
     ] = False,
     dry_run: Annotated[
         bool, typer.Option("--dry-run", help="Count the messages that would be replayed, and move none.")
+    ] = False,
+    interop: Annotated[
+        bool, typer.Option("--interop", help="Write the copies as the sister libraries in other languages do.")
     ] = False,
     yes: Yes = False,
     url: Url = None,
@@ -285,7 +289,7 @@ def replay(
                     results[:] = [result]
                     update(result)
 
-                with_connection(broker, timeout, lambda mq: replays.run(mq, request, progress))
+                with_connection(broker, timeout, lambda mq: replays.run(mq, request, progress), interop=interop)
         except KeyboardInterrupt:
             if not results:
                 raise
@@ -296,9 +300,12 @@ def replay(
         result = results[-1]
         output.json_result(result.replayed, skipped=replays.skipped(result), took=result.took, replay=result)
         output.line(_replay_summary(result))
+        if result.missing_targets:
+            output.line(f"These stay, as their queue is gone: {name_counts(result.missing_targets)}.")
+            output.line("To put them into another queue, add --where queue=NAME --into QUEUE.")
         if dry_run and rate is not None:
             output.line("A dry run puts nothing back, so --rate did not slow it down.")
-        if code or result.stopped is ReplayStopReason.HELD:
+        if code or result.missing_targets or result.stopped is ReplayStopReason.HELD:
             raise typer.Exit(ExitCode.PARTLY)
 
 
@@ -307,13 +314,14 @@ def _replay_question(request: ReplayRequest, before: replays.ReplayPreview) -> s
     those = f"messages with {' and '.join(request.where)} among " if request.where else ""
     at_most = f", {before.total:,} at most" if before.total < before.waiting else ""
     those += f"the {counted(before.waiting, 'message')} of {request.source}"
-    return printable(f"Replay {those} into {request.target}{at_most}?")
+    target = request.into or "their queues"
+    return printable(f"Replay {those} into {target}{at_most}?")
 
 
 def _replay_summary(result: ReplayResult) -> str:
     would = "would go" if result.dry else "replayed"
     parts = [
-        f"{result.replayed:,} of {result.looked_at:,} {would} into {result.target}",
+        f"{result.replayed:,} of {result.looked_at:,} {would} into {name_targets(result)}",
         f"{result.put_back:,} put back",
         f"stopped: {result.stopped}",
         f"{result.took.total_seconds():.1f} s",

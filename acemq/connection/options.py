@@ -67,8 +67,8 @@ class ConnectOptions(TypedDict, total=False):
     error_text: bool
     """False: logs, spans and dead letters contain only the class of an exception, not its text. Default: true."""
     allowed_targets: Collection[str]
-    """Queues and exchanges that a request, a routing slip or a scheduled message may name. `shop.*` allows all that
-    begin with `shop.`. Default: all."""
+    """Queues and exchanges that a request, a routing slip, a scheduled or a replayed message may name. `shop.*` allows
+    all that begin with `shop.`. Default: all."""
     interop: bool
     """True: write messages exactly as the sister libraries in other languages do. Reading is the same either way.
     Default: false."""

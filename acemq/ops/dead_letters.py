@@ -65,7 +65,8 @@ async def peek(mq: Connection, source: str, *, limit: int = 20) -> list[DeadLett
     try:
         return [_dead_letter(place, message) for place, message in enumerate(fetched, 1)]
     finally:
-        await runtime_of(mq).transport.settle([Settlement(message.delivery, Verb.REQUEUE) for message in fetched])
+        # Through the settler, which ends the renewal of their leases.
+        await runtime_of(mq).pulling.settler.settle([Settlement(each.delivery, Verb.REQUEUE) for each in fetched])
 
 
 async def find(mq: Connection, source: str, id: str) -> DeadLetter:

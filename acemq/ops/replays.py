@@ -10,7 +10,7 @@ import msgspec
 
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.mq import AceMQ
-from acemq.ops import filters
+from acemq.ops import dead_letters, filters
 from acemq.ops.queues import explain_missing_queue
 from acemq.patterns.replay import MAX_BATCH_SIZE, Replay, ReplayResult, target_of
 
@@ -47,7 +47,9 @@ class ReplayRequest(msgspec.Struct, frozen=True, kw_only=True):
         return self.into if self.into is not None else target_of(self.source)
 
     def replay(self, mq: AceMQ) -> Replay:
-        replay = mq.replay(self.source).into(self.target).in_batches(self.batch)
+        replay = mq.replay(self.source).in_batches(self.batch)
+        if self.into is not None:
+            replay = replay.into(self.into)
         for text in self.where:
             replay = replay.where(filters.parse(text))
         if self.rate is not None:
@@ -72,7 +74,7 @@ async def preview(mq: AceMQ, request: ReplayRequest) -> ReplayPreview:
     replay = request.replay(mq)
     async with explain_missing_queue(mq, request.source):
         waiting = await replay.pending()
-    if not await mq.exists(request.target):
+    if not await mq.exists(request.target) and not await _has_other_targets(mq, request):
         raise TopologyError(
             f"there is no queue {request.target!r} to replay into. Nothing was moved",
             advice="Name another queue with --into. To create this one, start its service, "
@@ -80,6 +82,14 @@ async def preview(mq: AceMQ, request: ReplayRequest) -> ReplayPreview:
         )
     total = waiting if request.limit is None else min(waiting, request.limit)
     return ReplayPreview(request.source, request.target, waiting, total)
+
+
+async def _has_other_targets(mq: AceMQ, request: ReplayRequest) -> bool:
+    """Whether messages name queues of their own. Those that share a dead-letter queue need no queue of its name."""
+    if request.into is not None:
+        return False
+    first = await dead_letters.peek(mq, request.source, limit=dead_letters.MAX_MESSAGES)
+    return any(message.failed_queue not in (None, request.target) for message in first)
 
 
 async def run(mq: AceMQ, request: ReplayRequest, progress: Callable[[ReplayResult], None]) -> ReplayResult:
@@ -93,4 +103,6 @@ async def run(mq: AceMQ, request: ReplayRequest, progress: Callable[[ReplayResul
 
 def skipped(result: ReplayResult) -> dict[str, int]:
     """Return how many messages were read and not replayed, by reason."""
-    return {"put_back": result.put_back} if result.put_back else {}
+    missing = sum(result.missing_targets.values())
+    counts = {"put_back": result.put_back - missing, "missing_target": missing}
+    return {reason: count for reason, count in counts.items() if count}

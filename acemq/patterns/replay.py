@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import math
 import time
-from collections.abc import Callable, Sequence
-from datetime import datetime, timedelta
+from collections import Counter
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
 from enum import StrEnum
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 import msgspec
 from msgspec.structs import replace
 
 from acemq import headers as h
 from acemq._aio import described, wait_until_done
+from acemq._inspection import check_plain_function
 from acemq.clock import Clock, InterruptibleSleep, check_duration, utc_timestamp
 from acemq.connection import Connection, runtime_of
 from acemq.consuming.count_resets import pull_with_low_counts
@@ -23,12 +27,14 @@ from acemq.envelope import message_id_in, new_id, to_millis
 from acemq.errors import AcemqError, ConfigurationError, ReplayError
 from acemq.headers import Headers, HeaderValue
 from acemq.message import Message
+from acemq.patterns.replay_targets import ReplayTargets
 from acemq.publishing.copies import is_too_large, publish_smaller_copy
 from acemq.telemetry import REPLAY_STOPPED, Diagnostic
 from acemq.topology import check_name
 from acemq.transport import (
     Delivery,
     Depth,
+    LostBy,
     Nacked,
     Outgoing,
     Phase,
@@ -39,9 +45,11 @@ from acemq.transport import (
     Verb,
 )
 
+T = TypeVar("T")
+
 DEAD_LETTER_SUFFIXES = (".dlq", ".parked", ".dead")
 MAX_HELD_MESSAGES = 10_000
-"""Messages that filters may refuse before a run stops, as each stays unacknowledged until the end."""
+"""Messages that a run may skip before a run stops, as each stays unacknowledged until the end."""
 
 _PULL_TIMEOUT = timedelta(milliseconds=200)
 _DRY_RUN_BATCH_SIZE = 100
@@ -49,6 +57,9 @@ _DRY_RUN_BATCH_SIZE = 100
 MAX_BATCH_SIZE = 1_000
 _MAX_CATCH_UP_SECONDS = 0.1
 """Longest delay that a run with a rate makes up for. After a longer one it does not hurry."""
+_MAX_REQUEUE_SECONDS = 5.0
+"""Longest wait until the source counts the requeued messages. Another program may take them meanwhile."""
+_COUNT_AGAIN_SECONDS = 0.01
 
 
 class ReplayStopReason(StrEnum):
@@ -62,7 +73,7 @@ class ReplayStopReason(StrEnum):
     DEADLINE = "deadline"
     """The time of `until` is over."""
     HELD = "held"
-    """The filters refused as many messages as may stay unacknowledged."""
+    """The run has skipped as many messages as may stay unacknowledged."""
     CANCELLED = "cancelled"
     FAILED = "failed"
     """A copy or the connection failed, or a function of yours raised. The other messages stay in their queue."""
@@ -73,20 +84,25 @@ class ReplayResult(msgspec.Struct, frozen=True):
 
     source: str
     target: str
+    """The queue of `into`, or the one that the name of the source stands for. See also `other_targets`."""
     looked_at: int
     replayed: int
     """Messages that were copied. In a dry run: those that would be."""
     put_back: int
-    """Messages that the filters refused."""
+    """Messages that stay in the source: those that the filters refused, and those of `missing_targets`."""
     stopped: ReplayStopReason
     took: timedelta
     dry: bool
     last_error: str | None = None
     in_doubt: int = 0
     """Messages that may be in both queues, as the connection was lost before the broker answered. Usually 0."""
+    other_targets: Mapping[str, int] = {}
+    """How many of the replayed messages have returned to another queue than `target`, by queue."""
+    missing_targets: Mapping[str, int] = {}
+    """Messages that stay because their own queue is gone, or is not among the `allowed_targets`, by queue."""
 
 
-MessageFilter = Callable[[Message[bytes]], bool]
+MessageFilter = Callable[[Message[bytes]], Awaitable[bool] | bool]
 ProgressListener = Callable[[ReplayResult], None]
 
 
@@ -109,18 +125,21 @@ class Replay(msgspec.Struct, frozen=True):
         __await__ = __aenter__ = __aexit__ = described(".run()")
 
     def into(self, queue: str) -> Replay:
-        """Set the target queue. Default: the queue that the messages came from."""
+        """Set one target for all messages. Default: each returns to the queue in which it failed."""
         return replace(self, target=check_name("queue", queue))
 
-    def where(self, accepts: Callable[[Message[bytes]], bool], *, hold: int = MAX_HELD_MESSAGES) -> Replay:
+    def where(self, accepts: MessageFilter, *, hold: int = MAX_HELD_MESSAGES) -> Replay:
         """Replay only messages for which `accepts` returns true. Of several filters, all must. The rest keeps its
         place.
 
-        Refused messages stay unacknowledged until the run ends. With `hold` of them, it stops as `HELD`.
+        `accepts` is `async def`, or a plain function that does not block. Refused messages stay unacknowledged until
+        the run ends. With `hold` of them, it stops as `HELD`.
         """
         if hold < 1:
             raise ConfigurationError(f"hold={hold} must be 1 or more")
-        return replace(self, filters=(*self.filters, _check_callable("where", accepts)), hold=hold)
+        if not callable(accepts):
+            raise ConfigurationError(f"where() takes a function, not {accepts!r}")
+        return replace(self, filters=(*self.filters, accepts), hold=hold)
 
     def keeping_attempts(self) -> Replay:
         """Keep the attempt of each message. Without this it starts at 1."""
@@ -142,13 +161,14 @@ class Replay(msgspec.Struct, frozen=True):
         return replace(self, deadline=deadline)
 
     def reporting(self, progress: Callable[[ReplayResult], None], *, every: int = 100) -> Replay:
-        """Call `progress` on the event loop after every `every` messages, and once at the end.
+        """Call `progress`, a plain function, on the event loop after every `every` messages, and once at the end.
 
         The last call has the final result, however the run ended. An error that an earlier call raises ends the run.
         """
         if every < 1:
             raise ConfigurationError(f"every={every} must be 1 or more")
-        return replace(self, progress=_check_callable("reporting", progress), progress_every=every)
+        check_plain_function("progress", progress, "takes a ReplayResult")
+        return replace(self, progress=progress, progress_every=every)
 
     def in_batches(self, most: int) -> Replay:
         """Copy up to `most` messages at a time (1 to 1,000). That is much faster, but a crash may duplicate as many.
@@ -202,17 +222,11 @@ def target_of(queue: str) -> str:
     )
 
 
-def _check_callable(verb: str, function: Callable[..., object]) -> Callable[..., object]:
-    if not callable(function):
-        raise ConfigurationError(f"{verb}() takes a function, not {function!r}")
-    return function
-
-
 class _ReplayStopped(Exception):
     """The run cannot go on, for the reason in the text."""
 
-    def __init__(self, text: str, *, nacked: bool = False) -> None:
-        self.nacked = nacked
+    def __init__(self, text: str, *, target: str | None = None, nacked: bool = False) -> None:
+        self.target, self.nacked = target, nacked
         super().__init__(text)
 
 
@@ -220,20 +234,24 @@ class _ReplayRun:
     """One run over a queue."""
 
     def __init__(self, replay: Replay, target: str, limit: int | None, dry: bool) -> None:
-        self._replay, self._target, self._limit, self._dry = replay, target, limit, dry
+        self._replay, self._limit, self._dry = replay, limit, dry
         self._runtime = runtime_of(replay.connection)
-        self._transport = self._runtime.transport
+        self._transport, self._settler = self._runtime.transport, self._runtime.pulling.settler
+        self._targets = ReplayTargets(self._runtime, target, is_fixed=replay.target is not None)
         clock = self._clock = self._runtime.clock
         self._began, self._began_at = time.monotonic(), clock.now()
         self._ends_at = _ends_at(replay.deadline, clock)
         self._rate_limit = _RateLimit(replay.rate, clock) if replay.rate is not None and not dry else None
-        self._looked_at = self._replayed = self._put_back = self._in_doubt = self._reported_at = 0
+        self._looked_at = self._put_back = self._in_doubt = self._reported_at = 0
+        self._replayed, self._missing_targets = Counter[str](), Counter[str]()
         self._held: dict[Delivery, None] = {}
         """Unacknowledged messages. The end of the run returns them in the order in which they were taken."""
         self._unconfirmed_acks = 0
         """Acknowledgements after which the broker has not answered yet."""
         self._generation = 0
-        self._is_interrupted = False
+        self._waiting_at_start = 0
+        self._is_interrupted = self._has_lost_lease = False
+        self._filtering: asyncio.Future[bool] | None = None
         self._pauses = InterruptibleSleep(clock)
 
     async def go(self) -> ReplayResult:
@@ -245,10 +263,12 @@ class _ReplayRun:
     def _interrupt(self) -> None:
         self._is_interrupted = True
         self._pauses.end()
+        if self._filtering is not None:
+            self._filtering.cancel()
 
     async def _run(self) -> ReplayResult:
         depth = await self._replay.connection.depth(self._replay.queue)
-        self._generation = self._transport.state.generation
+        self._generation, self._waiting_at_start = self._transport.state.generation, depth.ready
         try:
             stopped = await self._replay_all(depth)
             result = await self._end(stopped)
@@ -289,7 +309,7 @@ class _ReplayRun:
             most = min(_DRY_RUN_BATCH_SIZE if self._dry else self._replay.together, self._replay.hold - len(self._held))
             most = min(most, max(depth.ready - self._looked_at, 1))
             if self._limit is not None:
-                most = min(most, self._limit - self._replayed)
+                most = min(most, self._limit - self._replayed.total())
             wait = self._rate_limit.wait() if self._rate_limit is not None else 0.0
             if wait <= 0:
                 return self._rate_limit.due(most) if self._rate_limit is not None else most
@@ -298,7 +318,7 @@ class _ReplayRun:
     def _stop_reason(self, depth: Depth) -> ReplayStopReason | None:
         if self._is_interrupted:
             return ReplayStopReason.CANCELLED
-        if self._limit is not None and self._replayed >= self._limit:
+        if self._limit is not None and self._replayed.total() >= self._limit:
             return ReplayStopReason.LIMIT
         if self._ends_at is not None and self._clock.monotonic() >= self._ends_at:
             return ReplayStopReason.DEADLINE
@@ -315,17 +335,31 @@ class _ReplayRun:
     async def _pull(self, most: int, depth: Depth) -> Sequence[Delivery]:
         # Beyond the broker's count, do not wait for messages.
         wait = _PULL_TIMEOUT if self._looked_at < depth.ready else timedelta()
-        try:
-            some = await pull_with_low_counts(self._runtime.pulling.settler, self._replay.queue, most, wait)
-        except AcemqError as error:
-            # A pull can fail before the transport notices that its connection is lost.
-            self._in_doubt, self._unconfirmed_acks = self._in_doubt + self._unconfirmed_acks, 0
-            raise _ReplayStopped(str(error)) from error
+        some = await self._ask(pull_with_low_counts(self._settler, self._replay.queue, most, wait))
         self._held.update(dict.fromkeys(some))
-        if self._is_link_lost:
-            raise _ReplayStopped("the connection was lost, and the broker has taken its messages back")
+        if self._settler.leases is not None:
+            self._settler.leases.track(some, self._lose_leases)
+        self._check_still_held()
         self._unconfirmed_acks = 0  # the broker has answered after them
         return some
+
+    async def _ask(self, broker_call: Awaitable[T]) -> T:
+        try:
+            return await broker_call
+        except AcemqError as error:
+            # A call can fail before the transport notices that its connection is lost.
+            self._in_doubt, self._unconfirmed_acks = self._in_doubt + self._unconfirmed_acks, 0
+            raise _ReplayStopped(str(error)) from error
+
+    def _lose_leases(self, lost: Sequence[Delivery], by: LostBy) -> None:
+        self._has_lost_lease = True
+
+    def _check_still_held(self) -> None:
+        """Stop if the broker has taken messages back. The run would count them twice, or copy what stays."""
+        if self._is_link_lost:
+            raise _ReplayStopped("the connection was lost, and the broker has taken its messages back")
+        if self._has_lost_lease:
+            raise _ReplayStopped("a lease could not be renewed, and the broker has taken its message back")
 
     @property
     def _is_link_lost(self) -> bool:
@@ -340,10 +374,7 @@ class _ReplayRun:
         """
         counted = min(max(depth.ready - self._looked_at, 0), len(some))
         for delivery in some[counted:]:
-            failed_at = h.integer(delivery.headers.get(h.FAILED_AT)) or 0
-            replayed_at = h.text(delivery.headers.get(h.REPLAYED_AT)) or ""
-            is_since = failed_at >= to_millis(self._began_at) or replayed_at >= utc_timestamp(self._began_at)
-            if depth.exact or is_since or not delivery.redelivered:
+            if depth.exact or not delivery.redelivered or _has_moved_since(delivery.headers, self._began_at):
                 break
             counted += 1
         return counted
@@ -354,23 +385,43 @@ class _ReplayRun:
         accepted: list[Delivery] = []
         for delivery in some:
             self._looked_at += 1
-            message = Message(delivery.body, delivery, self._clock)
-            if all(accepts(message) for accepts in self._replay.filters):
+            if not await self._passes_filters(delivery):
+                self._put_back += 1
+            elif await self._ask(self._targets.is_available(target := self._targets.of(delivery))):
                 accepted.append(delivery)
             else:
                 self._put_back += 1
+                self._missing_targets[target] += 1
         if self._dry:
-            self._replayed += len(accepted)
+            self._replayed.update(map(self._targets.of, accepted))
             return
+        self._check_still_held()
         if self._rate_limit is not None:
             self._rate_limit.spend(len(accepted))
         while accepted:
             accepted = accepted[await self._copy_and_acknowledge(accepted) :]
 
+    async def _passes_filters(self, delivery: Delivery) -> bool:
+        message = Message(delivery.body, delivery, self._clock)
+        for accepts in self._replay.filters:
+            answer = accepts(message)
+            if inspect.isawaitable(answer):
+                # A cancelled run finishes its copies, but must not wait for a filter, which has no time limit.
+                self._filtering = asyncio.ensure_future(answer)
+                if self._is_interrupted:
+                    self._filtering.cancel()
+                answer = await self._filtering
+            if not answer:
+                return False
+        return True
+
     async def _copy_and_acknowledge(self, some: Sequence[Delivery]) -> int:
         """Copy and acknowledge messages. Return how many: as many as there were permits for, at least one."""
-        now, keep = self._clock.now(), self._replay.keep_attempts
-        copies = [build_replay_copy(delivery, self._target, now=now, keep_attempts=keep) for delivery in some]
+        now, keep, interop = self._clock.now(), self._replay.keep_attempts, self._runtime.interop
+        copies = [
+            build_replay_copy(each, self._targets.of(each), now=now, keep_attempts=keep, interop=interop)
+            for each in some
+        ]
         self._in_doubt += len(some)
         producer = self._runtime.producer
         results = list(await producer.publish_copies(copies, producer.timeout))
@@ -380,18 +431,18 @@ class _ReplayRun:
         landed = [each for each, result in zip(some, results, strict=False) if result.outcome is Published.ROUTED]
         unknown = sum(result.outcome is Published.FAILED and not _is_nacked(result) for result in results)
         self._in_doubt += unknown - len(some)
-        self._replayed += len(landed)
+        self._replayed.update(map(self._targets.of, landed))
         # Acknowledged only after the confirm: a crash in between leaves two messages, never none.
-        settled = await self._transport.settle([Settlement(delivery, Verb.ACCEPT) for delivery in landed])
+        settled = await self._settler.settle([Settlement(delivery, Verb.ACCEPT) for delivery in landed])
         for delivery in landed:
             del self._held[delivery]
         done = settled.count(Settled.DONE)
         self._unconfirmed_acks += done
         self._in_doubt += len(landed) - done
-        for result in results:
+        for copy, result in zip(copies, results, strict=False):
             if result.outcome is not Published.ROUTED:
-                text = f"a copy to {self._target!r} did not land: {result.error}"
-                raise _ReplayStopped(text, nacked=_is_nacked(result)) from result.error
+                text = f"a copy to {copy.routing_key!r} did not land: {result.error}"
+                raise _ReplayStopped(text, target=copy.routing_key, nacked=_is_nacked(result)) from result.error
         if done < len(landed):
             raise _ReplayStopped("the broker has taken back messages after they were copied")
         return len(results)
@@ -401,12 +452,25 @@ class _ReplayRun:
     async def _end(self, stopped: ReplayStopReason, error: BaseException | None = None) -> ReplayResult:
         """Return the unacknowledged messages to their place, in order."""
         held, self._held = self._held, {}
-        settled = await self._transport.settle([Settlement(delivery, Verb.REQUEUE) for delivery in held])
+        settled = await self._settler.settle([Settlement(delivery, Verb.REQUEUE) for delivery in held])
         if self._is_link_lost:
             self._in_doubt += self._unconfirmed_acks  # written, but the broker may not have read them
         elif error is None and Settled.STALE in settled:
             raise _ReplayStopped("the broker has taken messages back before the run had ended")
+        elif held and set(settled) == {Settled.DONE}:
+            gone = 0 if self._dry else self._replayed.total()
+            await self._wait_until_counted(max(self._waiting_at_start - gone, len(held)))
         return self._result(stopped, error)
+
+    async def _wait_until_counted(self, expected: int) -> None:
+        """Wait until the source has its messages again. RabbitMQ does not answer a requeue, and counts them later."""
+        with suppress(AcemqError, TimeoutError):
+            async with asyncio.timeout(_MAX_REQUEUE_SECONDS):
+                while not self._is_interrupted:
+                    depth = await self._replay.connection.depth(self._replay.queue)
+                    if depth.exact or depth.ready >= expected:
+                        return
+                    await asyncio.sleep(_COUNT_AGAIN_SECONDS)
 
     async def _failed(self, error: _ReplayStopped) -> ReplayError:
         result = await self._end(ReplayStopReason.FAILED, error)
@@ -414,20 +478,23 @@ class _ReplayRun:
         text = f"{error}; {result.replayed} replayed before, the others stay where they were"
         if result.in_doubt:
             text += f", and {result.in_doubt} may be in both queues"
-        return ReplayError(text, result=result, routing_key=self._target, nacked=error.nacked)
+        return ReplayError(text, result=result, routing_key=error.target or self._targets.default, nacked=error.nacked)
 
     def _result(self, stopped: ReplayStopReason, error: BaseException | None = None) -> ReplayResult:
+        target = self._targets.default
         return ReplayResult(
             source=self._replay.queue,
-            target=self._target,
+            target=target,
             looked_at=self._looked_at,
-            replayed=self._replayed,
+            replayed=self._replayed.total(),
             put_back=self._put_back,
             stopped=stopped,
             took=timedelta(seconds=time.monotonic() - self._began),
             dry=self._dry,
             last_error=str(error) if error is not None else None,
             in_doubt=self._in_doubt,
+            other_targets={queue: count for queue, count in self._replayed.items() if queue != target},
+            missing_targets=dict(self._missing_targets),
         )
 
     def _report_progress(self, result: ReplayResult) -> None:
@@ -438,11 +505,27 @@ class _ReplayRun:
     def _report_end(self, result: ReplayResult) -> None:
         if not result.dry:
             telemetry, failed = self._runtime.telemetry, int(result.stopped is ReplayStopReason.FAILED)
-            for outcome, count in (("replayed", result.replayed), ("put_back", result.put_back), ("failed", failed)):
+            for target, count in self._replayed.items():
+                telemetry.replayed(result.source, target, "replayed", count)
+            for outcome, count in (("put_back", result.put_back), ("failed", failed)):
                 telemetry.replayed(result.source, result.target, outcome, count)
-        text = f"{result.stopped}: {result.replayed} of {result.looked_at} replayed into {result.target}"
+        text = f"{result.stopped}: {result.replayed} of {result.looked_at} replayed into {name_targets(result)}"
+        if result.missing_targets:
+            text += f"; no queue for {name_counts(result.missing_targets)}"
         self._runtime.report(Diagnostic(REPLAY_STOPPED, "info", text, result.source, result.target))
         self._report_progress(result)
+
+
+def name_targets(result: ReplayResult) -> str:
+    """Return the queues that got messages, as text: `orders`, or `charges (2), refunds (1)`."""
+    if not result.other_targets:
+        return result.target
+    rest = result.replayed - sum(result.other_targets.values())
+    return name_counts({result.target: rest, **result.other_targets})
+
+
+def name_counts(by_queue: Mapping[str, int]) -> str:
+    return ", ".join(f"{queue} ({count:,})" for queue, count in by_queue.items() if count)
 
 
 class _RateLimit:
@@ -477,9 +560,25 @@ def _is_nacked(result: PublishResult) -> bool:
     return isinstance(result.error, Nacked)
 
 
-def build_replay_copy(delivery: Delivery, target: str, *, now: datetime, keep_attempts: bool = False) -> Outgoing:
+def _has_moved_since(headers: Headers, moment: datetime) -> bool:
+    """Whether the message was dead-lettered or replayed at this moment or later."""
+    if (h.integer(headers.get(h.FAILED_AT)) or 0) >= to_millis(moment):
+        return True
+    try:
+        replayed_at = datetime.fromisoformat(h.text(headers.get(h.REPLAYED_AT)) or "")
+    except ValueError:
+        return False
+    # The header may have whole seconds only.
+    return replayed_at.replace(tzinfo=replayed_at.tzinfo or UTC) >= moment.replace(microsecond=0)
+
+
+def build_replay_copy(
+    delivery: Delivery, target: str, *, now: datetime, keep_attempts: bool = False, interop: bool = False
+) -> Outgoing:
     """Return the copy of a dead-lettered message: attempt 1, no error, and the headers of a replay."""
     headers = replay_headers(delivery.headers, source=delivery.queue, now=now, keep_attempts=keep_attempts)
+    if interop:
+        headers[h.REPLAYED_AT] = now.astimezone(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
     return copy_to(target, delivery, headers, message_id_in(delivery.headers, delivery.message_id) or new_id())
 
 

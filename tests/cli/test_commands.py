@@ -20,6 +20,7 @@ from acemq import AceMQ, Message, Topology, TopologyError
 from acemq.cli.exit_codes import ExitCode
 from acemq.cli.settings import broker_url
 from tests.cli.conftest import Run
+from tests.engine.test_copies import put
 from tests.services import free_ports
 from tests.waiting import until_async
 
@@ -128,6 +129,26 @@ async def test_a_dry_run_asks_nobody_and_moves_nothing(run: Run, mq: AceMQ, queu
     shown = await run("replay", dead, "--where", "header.x-tenant=acme", "--dry-run")
     assert (shown.code, "2 of 3 would go into" in shown.out) == (ExitCode.DONE, True)
     assert (await ids(mq, dead), await ids(mq, queue)) == (["o-1", "o-2", "o-3"], [])
+
+
+async def test_replay_names_each_queue_and_the_messages_whose_queue_is_gone(run, mq, name):
+    shared, refunds = f"{name}.shared", f"{name}.refunds"  # there is no queue `shared`
+    await mq.declare(Topology().queue(f"{shared}.dlq", type="classic").queue(refunds, type="classic"))
+    for failed_in in (refunds, "gone", refunds):
+        await put(mq, f"{shared}.dlq", {"x-acemq-failed-queue": failed_in, "x-acemq-failed-as": "rejected"})
+
+    dry = await run("replay", f"{shared}.dlq", "--dry-run")
+    assert f"2 of 3 would go into {refunds} (2); 1 put back" in dry.out
+    assert "These stay, as their queue is gone: gone (1)." in dry.out
+
+    done = await run("replay", f"{shared}.dlq", "--yes", "--json")
+    assert (done.code, done.json["affected"], done.json["skipped"]) == (ExitCode.PARTLY, 2, {"missing_target": 1})
+    assert len(await ids(mq, refunds)) == 2
+
+
+async def test_replay_with_interop_writes_its_time_with_milliseconds(run, mq, queue, dead):
+    await run("replay", dead, "--yes", "--interop")
+    assert re.fullmatch(r".*:\d\d\.\d{3}Z", (await mq.pull(queue, bytes)).headers["acemq-replayed-at"])
 
 
 async def test_a_dry_run_says_that_it_needs_no_rate(run: Run, dead: str) -> None:

@@ -60,7 +60,7 @@ async def test_at_a_terminal_it_asks_and_does_what_is_answered(
     terminal: Open, foreign: Foreign, queue: str, dead: str, answer: str, code: int, moved: int
 ) -> None:
     shown = terminal("replay", dead)
-    shown.shows(f"Replay the 3 messages of {dead} into {queue}? [y/N]: ")
+    shown.shows(f"Replay the 3 messages of {dead} into their queues? [y/N]: ")
     assert foreign.depth(dead) == 3
     shown.press(f"{answer}\n")
     assert shown.ended() == code, shown.output

@@ -5,7 +5,10 @@ from __future__ import annotations
 import asyncio
 from datetime import timedelta
 
-from acemq import AceMQ, Idempotency, MemoryIdempotencyStore, Message, MovableClock, RetryPolicy
+import pytest
+
+from acemq import AceMQ, Idempotency, MemoryIdempotencyStore, Message, MovableClock, ReplayError, RetryPolicy
+from acemq.ops import dead_letters
 from acemq.transport import LostBy
 from acemq.transports.memory import MemoryBroker
 from tests.engine.leased import LEASE
@@ -105,3 +108,33 @@ async def test_what_was_pulled_is_kept_until_it_is_settled(mq: AceMQ, clock: Mov
     assert await pulled.accept()
     await clock.advance(5 * LEASE)
     assert await mq.pull("q", int) is None
+
+
+# Replays, and looking at dead letters
+
+
+async def test_a_replay_that_outlasts_a_lease_keeps_its_skipped_messages(mq, clock, caplog):
+    await mq.send_many("q.dlq", range(20))
+    run = asyncio.ensure_future(mq.replay("q.dlq").where(lambda message: int(message.body) % 2).at_rate(0.1).run())
+    await clock.advance(10 * LEASE)
+    result = await run
+    assert (result.replayed, result.put_back, result.stopped) == (10, 10, "drained")
+    assert "lease" not in caplog.text
+
+
+async def test_a_replay_that_loses_a_lease_fails_and_reads_no_message_twice(mq, broker, clock):
+    await mq.send_many("q.dlq", range(20))
+    run = asyncio.ensure_future(mq.replay("q.dlq").where(lambda message: message.body != b"0").at_rate(0.05).run())
+    await clock.rest()
+    broker.expire_leases("q.dlq")
+    await clock.advance(LEASE)
+    with pytest.raises(ReplayError, match="a lease could not be renewed") as failed:
+        await run
+    assert (failed.value.result.replayed, failed.value.result.put_back) == (1, 1)
+
+
+async def test_dead_letters_that_were_only_looked_at_leave_no_lease_to_renew(mq, clock, caplog):
+    await mq.send("q.dlq", 1)
+    assert len(await dead_letters.peek(mq, "q.dlq", limit=1)) == 1
+    await clock.advance(2 * LEASE)
+    assert "lease" not in caplog.text

@@ -6,8 +6,10 @@ import asyncio
 from collections.abc import AsyncIterator, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
+from msgspec.structs import replace
 
 import acemq
 from acemq import (
@@ -25,6 +27,7 @@ from acemq import (
 from acemq import headers as h
 from acemq.connection import runtime_of
 from acemq.transport import Outgoing, Settled, Settlement, Verb
+from acemq.transports.memory import MemoryBroker, Profile
 from tests.engine.also_on_redis import url as url
 from tests.engine.test_replay import left
 
@@ -335,7 +338,7 @@ async def test_two_runs_share_a_queue_and_lose_and_double_nothing(mq: AceMQ, que
         (lambda replay: replay.until(datetime(2027, 1, 1)), "is naive"),
         (lambda replay: replay.until(5), "must be a timedelta"),
         (lambda replay: replay.reporting(print, every=0), "every=0"),
-        (lambda replay: replay.reporting(None), "takes a function"),
+        (lambda replay: replay.reporting(None), "must be a function"),
         (lambda replay: replay.where("error~timeout"), "takes a function"),
         (lambda replay: replay.in_batches(0), "most=0"),
         (lambda replay: replay.in_batches(1_001), "most=1001"),
@@ -346,3 +349,88 @@ async def test_what_cannot_be_is_refused_where_it_is_said(describe: Any, match: 
         replay: Replay = mq.replay("orders.dlq")
         with pytest.raises(ConfigurationError, match=match):
             describe(replay)
+
+
+# Filters that are awaited
+
+
+async def test_an_async_filter_is_awaited(still):
+    async def is_seven(message):
+        await asyncio.sleep(0)
+        return message.payload == b"7"
+
+    result = await still.replay("orders.dlq").where(is_seven).run()
+    assert (result.replayed, result.put_back, await left(still, "orders")) == (1, 199, [7])
+
+
+async def test_cancelling_a_run_cancels_its_filter_and_returns_the_messages(still):
+    asked, results = asyncio.Event(), []
+
+    async def never_answers(message):
+        asked.set()
+        await asyncio.Future()
+
+    run = asyncio.ensure_future(still.replay("orders.dlq").where(never_answers).reporting(results.append).run())
+    await asked.wait()
+    run.cancel()
+    with pytest.raises(asyncio.CancelledError):
+        await run
+    assert (results[-1].stopped, await left(still, "orders.dlq")) == ("cancelled", list(range(200)))
+
+
+async def test_a_message_that_the_broker_took_back_during_its_filter_is_not_copied(still, name):
+    async def loses_the_connection(message):
+        MemoryBroker.named(name).disconnect("the network is down")
+        await asyncio.sleep(0)
+        return True
+
+    with pytest.raises(ReplayError, match="the connection was lost") as failed:
+        await still.replay("orders.dlq").where(loses_the_connection).run()
+    assert (failed.value.result.replayed, failed.value.result.in_doubt) == (0, 0)
+
+
+# Skipped messages
+
+
+@pytest.mark.parametrize("kind", ["classic", "quorum"])
+async def test_skipped_messages_are_counted_again_when_the_run_returns(rabbit_url, name, kind):
+    async with acemq.connect(rabbit_url) as mq, acemq.connect(rabbit_url) as other:
+        await mq.declare(Topology().queue(f"{name}.dlq", type=kind))
+        await mq.send_many(f"{name}.dlq", range(200))
+        await mq.replay(f"{name}.dlq").where(lambda message: False).run()
+        assert await other.replay(f"{name}.dlq").pending() == 200
+
+
+# The time of a replay
+
+
+@pytest.mark.parametrize(("interop", "stamp"), [(False, "2027-01-01T08:00:05Z"), (True, "2027-01-01T08:00:05.120Z")])
+async def test_the_time_of_a_replay_has_milliseconds_with_interop(interop, stamp):
+    clock = MovableClock(datetime(2027, 1, 1, 8, 0, 5, 120_999, tzinfo=UTC))
+    async with acemq.connect("memory://", clock=clock, interop=interop) as mq:
+        await mq.declare(Topology().queue("orders", dead_letter=True))
+        await mq.send("orders.dlq", 1)
+        await mq.replay("orders.dlq").run()
+        assert (await mq.pull("orders", int)).headers[h.REPLAYED_AT] == stamp
+
+
+@pytest.mark.parametrize(
+    ("stamp", "is_taken"),
+    [
+        ("2027-01-01T08:00:05Z", False),
+        ("2027-01-01T08:00:05.700Z", False),
+        ("2027-01-01T07:00:06-01:00", False),
+        ("2027-01-01T08:00:04.999Z", True),
+        ("yesterday", True),
+    ],
+)
+async def test_an_uncounted_message_is_left_if_it_was_replayed_since_the_run_began(stamp, is_taken, name):
+    clock = MovableClock(datetime(2027, 1, 1, 8, 0, 5, 500_000, tzinfo=UTC))
+    MemoryBroker.named(name, clock=clock, profile=Profile.RABBITMQ)
+    async with acemq.connect(f"memory://{name}", clock=clock) as mq:
+        await mq.declare(Topology().queue("orders", dead_letter=True))
+        await mq.send("orders.dlq", 1, headers={h.REPLAYED_AT: stamp})
+        await left(mq, "orders.dlq")  # marks it as redelivered
+        uncounted = replace(await mq.depth("orders.dlq"), ready=0, exact=False)
+        runtime_of(mq).transport.depth = AsyncMock(side_effect=[uncounted, replace(uncounted, ready=1)])
+        assert (await mq.replay("orders.dlq").run()).replayed == is_taken

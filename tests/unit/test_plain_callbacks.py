@@ -45,6 +45,7 @@ CALLS = {
     "Idempotency fingerprint": lambda mq, f: Idempotency(store=MemoryIdempotencyStore(), fingerprint=f),
     "once key": lambda mq, f: mq.once(handle_once, session=None, inbox=None, key=f),
     "ordered key": lambda mq, f: mq.ordered("ledger", int).keyed_by(f),
+    "replay progress": lambda mq, f: mq.replay("orders.dlq").reporting(f),
     "Routes naming": lambda mq, f: Routes(naming=f),
     "JobIdempotency key": lambda mq, f: JobIdempotency(key=f, retention=timedelta(days=1)),
     "task classify": lambda mq, f: Jobs(MemoryJobStore()).task("pay", classify=f),
