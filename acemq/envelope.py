@@ -174,6 +174,9 @@ def _text(value: object) -> str | None:
     return value or None if type(value) is str else h.text(value)
 
 
+DEFAULT_TYPE = "message"
+"""Type of a message that is published with an empty routing key, as to a fanout exchange."""
+
 MAX_EPOCH_MS = 253_402_300_800_000  # the year 10000, beyond which no datetime reaches
 
 
@@ -197,7 +200,7 @@ def write(
     """Write the headers of an envelope. Empty values get no header."""
     out: dict[str, HeaderValue] = {
         h.ID: id,
-        h.TYPE: type,
+        h.TYPE: type or DEFAULT_TYPE,
         h.VERSION: version,
         h.CORRELATION: correlation_id,
         h.ATTEMPT: attempt,

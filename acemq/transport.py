@@ -123,7 +123,7 @@ class SchemaMissing(TransportError):
 
 
 class AmqpProperties(msgspec.Struct, frozen=True, kw_only=True):
-    """AMQP properties that acemq never sets by itself. Other clients do, and each copy of their messages keeps them."""
+    """AMQP properties of other clients, which each copy keeps. acemq sets `correlation_id` on requests and replies."""
 
     content_encoding: str | None = None
     correlation_id: str | None = None

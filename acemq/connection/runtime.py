@@ -105,6 +105,7 @@ class Runtime:
             ensure_delay_queues=lambda: self.topology.ensure_delay_queues(),
             max_outstanding=options.get("max_outstanding", 1_000),
             correlate=options.get("correlate", True),
+            interop=self.interop,
             when_blocked=options.get("when_blocked", WhenBlocked.REFUSE),
             clock=self.clock,
         )

@@ -78,7 +78,7 @@ class SchedulerCounters(msgspec.Struct):
     foreign: int = 0
     """Messages without a destination or a time, which were dropped."""
     kept: int = 0
-    """Failed attempts to forward a message, which then stayed in its queue."""
+    """Failed attempts to forward a message, which then waits for its next attempt."""
 
 
 class Scheduler(Closable):
@@ -163,7 +163,7 @@ class Scheduler(Closable):
     def _count_first_step(self, exchange: str, routing_key: str, delay: timedelta) -> int | None:
         """Count the first step of a scheduled message. Return the number of hops, with this one."""
         if self._uses_delay_queues:
-            hops = _hops(delay)
+            hops = _hops(delay, self._runtime.producer.encoder.extra_delay_ms)
             self._count_step("hopped" if hops else "delivered")
             return hops
         if self._runtime.producer.encoder.delay_method(exchange, routing_key, delay) is not DelayMethod.HOPS:
@@ -183,12 +183,7 @@ class Scheduler(Closable):
         if waiting is None:
             self._drop_foreign(message)
             return None
-        now_ms = to_millis(self._runtime.clock.now())
-        if self._uses_delay_queues:
-            next_copy = delay_queues.next_copy(waiting, message.body, now_ms=now_ms, origin=self._runtime.origin)
-            copy = replace(next_copy, is_copy=True)
-        else:
-            copy = delays.next_hop(waiting, message.delivery, now_ms=now_ms, longest=self._max_hop)
+        copy = self._next_copy(waiting, message)
         try:
             if not delays.is_delayed_copy(copy):
                 self._runtime.allowed_targets.check(copy.exchange, copy.routing_key)
@@ -198,16 +193,32 @@ class Scheduler(Closable):
             result = await self._runtime.producer.publish_copy(copy)
         if result.outcome is not Published.ROUTED:
             self._report_failed_move(message, copy, result)
-            # Delay queues give the message a new envelope, so its attempt may grow. Otherwise it must stay unchanged.
-            return (
-                Ack.retry(str(result.error), delay=INTERNAL_RETRY_DELAY)
-                if self._uses_delay_queues
-                else Ack.in_progress(INTERNAL_RETRY_DELAY)
-            )
+            return await self._try_later(waiting, message, copy, result)
         # The copy is confirmed; returning acknowledges the original. A crash in between delivers twice, never loses.
         self._failing.pop((copy.exchange, copy.routing_key), None)
         self._count_step("hopped" if delays.is_delayed_copy(copy) else "delivered")
         return None
+
+    def _next_copy(self, waiting: DelayedTarget, message: Message[bytes]) -> Outgoing:
+        now_ms = to_millis(self._runtime.clock.now())
+        if not self._uses_delay_queues:
+            return delays.next_hop(waiting, message.delivery, now_ms=now_ms, longest=self._max_hop)
+        copy = delay_queues.next_copy(waiting, message.body, now_ms=now_ms, origin=self._runtime.origin)
+        return replace(copy, is_copy=True)
+
+    async def _try_later(
+        self, waiting: DelayedTarget, message: Message[bytes], failed: Outgoing, result: PublishResult
+    ) -> Ack | None:
+        """Let a message wait in the broker if possible. In the consumer, it would hold up those of all services."""
+        if not self._uses_delay_queues:
+            return Ack.in_progress(INTERNAL_RETRY_DELAY)  # it keeps its envelope, so its attempt must not grow
+        if not delays.is_delayed_copy(failed):
+            due_ms = to_millis(self._runtime.clock.now() + INTERNAL_RETRY_DELAY) + delay_queues.MAX_EARLY_MS
+            again = self._next_copy(replace(waiting, due_ms=due_ms), message)
+            if (await self._runtime.producer.publish_copy(again)).outcome is Published.ROUTED:
+                self._count_step("hopped")
+                return None
+        return Ack.retry(str(result.error), delay=INTERNAL_RETRY_DELAY)
 
     def _count_step(self, outcome: str) -> None:
         if outcome == "hopped":
@@ -248,5 +259,5 @@ class Scheduler(Closable):
 
 
 @lru_cache(1_024)
-def _hops(delay: timedelta) -> int:
-    return delay_queues.count_hops(delay // _MILLISECOND)
+def _hops(delay: timedelta, extra_ms: int) -> int:
+    return delay_queues.count_hops(delay // _MILLISECOND + extra_ms)

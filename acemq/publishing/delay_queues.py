@@ -37,6 +37,9 @@ DELAY_QUEUES = tuple(
 )
 """The delay queues, the longest first."""
 
+MAX_EARLY_MS = DELAY_QUEUES[-1].millis - 1
+"""How early a scheduler delivers at most, as no delay queue is shorter. Added to a due time, it prevents that."""
+
 
 class DelayedTarget(msgspec.Struct, frozen=True):
     """Destination and due time of a message in the delay queues."""

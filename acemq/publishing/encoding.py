@@ -19,7 +19,8 @@ from acemq.publishing import delay_queues, delays
 from acemq.publishing.delays import DelayMethod
 from acemq.publishing.options import ENVELOPE_FIELDS, PUBLISH_OPTIONS, PublishOptions
 from acemq.topology import SCHEDULE_QUEUE, check_key, check_name, lane_queues_of
-from acemq.transport import Capabilities, Outgoing, Transport
+from acemq.topology.names import MAX_NAME_BYTES
+from acemq.transport import AmqpProperties, Capabilities, Outgoing, Transport
 
 _ZERO, _MILLISECOND = timedelta(), timedelta(milliseconds=1)
 
@@ -27,10 +28,14 @@ _ZERO, _MILLISECOND = timedelta(), timedelta(milliseconds=1)
 class Encoder:
     """Encodes the messages of one connection, and refuses options that its broker does not support."""
 
-    def __init__(self, transport: Transport, *, codecs: Codecs, origin: str, correlate: bool, clock: Clock) -> None:
-        """`correlate`: messages that a handler publishes refer to the message being handled."""
+    def __init__(
+        self, transport: Transport, *, codecs: Codecs, origin: str, correlate: bool, interop: bool, clock: Clock
+    ) -> None:
+        """`correlate` and `interop` are the options of the connection."""
         self._transport, self.codecs, self._origin, self._clock = transport, codecs, origin, clock
         self.correlate = correlate
+        self.extra_delay_ms = delay_queues.MAX_EARLY_MS if interop else 0
+        """Added to each wait in the delay queues. The sister libraries never deliver early."""
 
     def encode(
         self,
@@ -161,6 +166,7 @@ class Encoder:
             expires_in=expires_in,
             priority=options.get("priority"),
             ordering_key=_as_text(options.get("ordering_key")),
+            amqp=_request_properties(identity) if "reply_to" in options and h.REPLY_TO in headers else None,
         )
         if method is DelayMethod.HOPS and delay is not None:
             now_ms, longest = self._now_ms(), self._control_queue_capabilities().publish_delay or _ZERO
@@ -177,7 +183,8 @@ class Encoder:
         self, exchange: str, routing_key: str, delay: timedelta, body: bytes, content_type: str
     ) -> Outgoing:
         now_ms = self._now_ms()
-        waiting = delay_queues.DelayedTarget(exchange, routing_key, now_ms + delay // _MILLISECOND, content_type)
+        due_ms = now_ms + delay // _MILLISECOND + self.extra_delay_ms
+        waiting = delay_queues.DelayedTarget(exchange, routing_key, due_ms, content_type)
         return delay_queues.next_copy(waiting, body, now_ms=now_ms, origin=self._origin)
 
     def envelope(self, type: str, options: PublishOptions) -> Envelope:
@@ -260,6 +267,11 @@ class Encoder:
 
     def _now_ms(self) -> int:
         return time.time_ns() // 1_000_000 if self._clock is SYSTEM else to_millis(self._clock.now())
+
+
+def _request_properties(identity: str) -> AmqpProperties | None:
+    """Servers without acemq repeat `correlation_id` in their reply. An id that has arrived may be too long for it."""
+    return AmqpProperties(correlation_id=identity) if len(identity.encode()) <= MAX_NAME_BYTES else None
 
 
 def _as_text(given: object) -> str | None:

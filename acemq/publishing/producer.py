@@ -91,12 +91,15 @@ class Producer:
         ensure_delay_queues: Callable[[], Awaitable[None]],
         max_outstanding: int = 1_000,
         correlate: bool = True,
+        interop: bool = False,
         when_blocked: WhenBlocked = WhenBlocked.REFUSE,
         clock: Clock = SYSTEM,
     ) -> None:
         """`ensure_delay_queues`: declares the queues for delayed publishes where the broker cannot delay."""
         self._transport, self._telemetry = transport, telemetry
-        self.encoder = Encoder(transport, codecs=codecs, origin=origin, correlate=correlate, clock=clock)
+        self.encoder = Encoder(
+            transport, codecs=codecs, origin=origin, correlate=correlate, interop=interop, clock=clock
+        )
         self._ensure_delay_queues, self._has_delay_queues = ensure_delay_queues, False
         self.lanes = LaneCache(transport.exists, clock)
         self.timeout = timeout

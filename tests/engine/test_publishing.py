@@ -422,3 +422,11 @@ async def test_what_is_no_draft_ends_itself_and_not_its_batch(mq: AceMQ, queue: 
     failed = [number for number, each in enumerate(refused.value.results) if not isinstance(each, acemq.Receipt)]
     assert (failed, len(refused.value.results)) == ([600], 603)
     assert (await mq.depth(queue)).ready == 602
+
+
+@pytest.mark.parametrize("options", [{}, {"version": 2}])
+async def test_the_type_of_a_message_without_a_routing_key_is_message(options):
+    async with acemq.connect("memory://") as mq:
+        await mq.declare(Topology().exchange("news", "fanout").queue("all").bind("all", "news", ""))
+        await mq.publish("news", "", 1, **options)
+        assert (await mq.pull("all", int)).wire_headers["x-acemq-type"] == "message"

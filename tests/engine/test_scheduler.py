@@ -313,6 +313,44 @@ async def test_an_exchange_that_is_deleted_meanwhile_keeps_the_message_until_it_
     assert [each.name for each in diagnostics] == ["acemq.move.failed"]
 
 
+async def test_messages_without_a_destination_hold_up_no_other(climbing, clock):
+    async with climbing.scheduler() as later:
+        for number in range(120):
+            await later.after(SECOND, "", "not-deployed-yet", number)
+        await later.after(2 * SECOND, "", "due", "on time")
+        await clock.advance(2 * SECOND)
+        assert (await climbing.depth("due")).ready == 1
+        await climbing.declare(Topology().queue("not-deployed-yet"))
+        await clock.advance(5 * SECOND)
+    assert sorted(each.payload for each in await climbing.pull_many("not-deployed-yet", int, most=200)) == [*range(120)]
+
+
+async def test_a_due_message_that_no_delay_queue_takes_either_is_kept(climbing, broker, clock):
+    async with climbing.scheduler() as later:
+        await later.after(10 * SECOND, "", "gone", 1)
+        broker.drop_queue("acemq.schedule.1s")
+        await clock.advance(12 * SECOND)
+        await climbing.declare(Topology().queue("gone"))
+        await clock.advance(5 * SECOND)
+    assert (later.counters.kept, (await climbing.depth("gone")).ready) == (1, 1)
+
+
+@pytest.mark.parametrize(("interop", "delay", "seconds"), [(False, 3.5, 3), (True, 3.5, 4), (True, 3, 3), (True, 0, 0)])
+async def test_with_interop_no_message_is_early(broker, name, clock, interop, delay, seconds):
+    came, began = [], clock.now()
+
+    async def note(message):
+        came.append(clock.now() - began)
+
+    async with acemq.connect(f"memory://{name}", clock=clock, interop=interop) as mq, mq.scheduler() as later:
+        await mq.declare(Topology().queue("due"))
+        async with mq.consume("due", int, note):
+            assert (await later.after(delay * SECOND, "", "due", 1)).hops == seconds
+            await mq.send("due", 2, delay=delay * SECOND)
+            await clock.advance(5 * SECOND)
+    assert came == [seconds * SECOND] * 2
+
+
 async def test_every_step_is_counted_by_its_outcome(climbing: AceMQ, broker: MemoryBroker, clock: MovableClock) -> None:
     with patch.object(runtime_of(climbing).telemetry, "scheduled") as counted:
         async with climbing.scheduler() as later:
@@ -322,7 +360,7 @@ async def test_every_step_is_counted_by_its_outcome(climbing: AceMQ, broker: Mem
             await clock.advance(14 * SECOND)
     outcomes = [call.args[0] for call in counted.call_args_list]
     assert outcomes.count("scheduled") == later.counters.scheduled == 2
-    assert outcomes.count("hopped") == later.counters.hops == 3
+    assert outcomes.count("hopped") == later.counters.hops == 3 + 14, "the kept message waits in the delay queues"
     assert outcomes.count("delivered") == later.counters.delivered == 1
     assert outcomes.count("foreign") == later.counters.foreign == 1
     assert outcomes.count("kept") == later.counters.kept == 3

@@ -26,7 +26,7 @@ async def test_another_client_reads_the_address_twice_and_one_id(mq: AceMQ, fore
     assert letter.headers["acemq-reply-to"] == address
     assert letter.headers["x-acemq-correlation"] == letter.headers["x-acemq-id"] == letter.properties["message_id"]
     assert letter.headers["x-acemq-type"] == "quote.requested"
-    assert "correlation_id" not in letter.properties
+    assert letter.properties["correlation_id"] == letter.id
     foreign.declare(address, **{"x-expires": 600_000})  # durable and classic, with this argument and no other
     with pytest.raises(Refused, match="PRECONDITION_FAILED"):
         foreign.declare(address)
@@ -53,13 +53,13 @@ async def test_an_answer_of_another_client_matches_by_its_correlation_header_alo
 async def test_an_answer_without_our_headers_matches_by_the_property_for_it(
     mq: AceMQ, foreign: Foreign, queue: str
 ) -> None:
-    """Some clients put the id of a message there that has no correlation_id itself."""
+    """An ordinary RPC server repeats the property, and knows nothing of our headers."""
     asking, letter = await asked(mq, foreign, queue)
     foreign.put(
         letter.properties["reply_to"],
         b'{"pence":5}',
         content_type="application/json",
-        correlation_id=letter.properties["message_id"],
+        correlation_id=letter.properties["correlation_id"],
     )
     assert await asking == {"pence": 5}
 

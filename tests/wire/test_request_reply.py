@@ -64,6 +64,8 @@ async def request(given: Values) -> Values:
             "exchange": sent.exchange,
             "routing_key": sent.routing_key,
             "reply_to": wire["properties"]["reply_to"],
+            "amqp_correlation_id": wire["properties"]["correlation_id"],
+            h.ID: wire["headers"][h.ID],
             "headers": wire["headers"],
         }
 

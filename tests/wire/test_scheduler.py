@@ -189,7 +189,9 @@ async def due(given: Values) -> Values:
             at.broker.release("publish")
             await at.clock.rest()
             answer = _what_became(at, later.counters, shift)
-            if answer["action"] == "retry":
+            if answer["action"] == "retry" and len(at.published) > 1:
+                answer |= await _through_the_delay_queues(at, shift)
+            elif answer["action"] == "retry":
                 began = at.clock.now()
                 await at.clock.advance(millis(4_999))
                 assert len(at.published) == 1
@@ -227,6 +229,19 @@ def _what_became(at: Bench, counters: acemq.SchedulerCounters, shift: int) -> Va
     if message.exchange == "acemq.schedule":
         return {"action": "hop", "rung_queue": message.routing_key, **shown, **settle}
     return {"action": "deliver", **shown, **settle}
+
+
+async def _through_the_delay_queues(at: Bench, shift: int) -> Values:
+    """The message that no destination took waits in the broker, and is then delivered."""
+    began, waiting = at.clock.now(), at.published[1]
+    assert waiting.exchange == "acemq.schedule"
+    assert [each.verb for each in at.settled] == [Verb.ACCEPT]
+    await at.clock.advance(millis(4_999))
+    assert [each.exchange for each in at.published].count("billing") == 1
+    await at.clock.advance(millis(1))
+    assert at.published[-1].exchange == "billing"
+    headers = _moved(on_the_wire(waiting)["headers"], -shift)
+    return {"waits_in": "delay queues", "headers": headers, "wait_ms": (at.clock.now() - began) // millis(1)}
 
 
 def _again(at: Bench, shift: int) -> Values:
