@@ -32,6 +32,7 @@ from acemq.consuming.options import (
     ConsumeOptions,
     check_options,
     check_retry_waits,
+    concurrency_of,
     normalized,
 )
 from acemq.consuming.poison import Trials
@@ -311,7 +312,7 @@ class Runtime:
         policy, can = options.get("retry", self.retry), self.transport.capabilities_of("queue", queue)
         prefetch = max(check_options(options, can, self._prefetch), min_prefetch)
         check_retry_waits(policy, can)
-        known, handled_at_once = self.producer.lanes, max(options.get("concurrency", 10), min_prefetch)
+        known, handled_at_once = self.producer.lanes, max(concurrency_of(options), min_prefetch)
 
         def lanes_if(there: bool | None) -> PriorityLanes | None:
             return priority_lanes_of(
@@ -344,7 +345,7 @@ class Runtime:
         async def open_consumer() -> C:
             self.check_usable()
             starting: asyncio.Task[None] | None = None
-            threads = self._threads or self._make_threads(options.get("concurrency", 10))
+            threads = self._threads or self._make_threads(concurrency_of(options))
             call = HandlerCall(handler, threads)
 
             def ended(consumer: Consumer) -> None:

@@ -16,7 +16,7 @@ from acemq.consuming.handler import HandlerCall
 from acemq.consuming.handler_runner import FollowUp, HandlerRunner
 from acemq.consuming.idempotency import IdempotencyGuard
 from acemq.consuming.interceptors import ConsumerInterceptors
-from acemq.consuming.options import DEFAULT_MAX_DELIVERIES, ConsumeOptions
+from acemq.consuming.options import DEFAULT_MAX_DELIVERIES, ConsumeOptions, concurrency_of
 from acemq.consuming.poison import PoisonDetector
 from acemq.consuming.priority_lanes import PriorityLanes
 from acemq.consuming.processor import MakeProcessor, MessageProcessor
@@ -87,7 +87,7 @@ class Consumer(AnyConsumer):
         super().__init__(subscriber, settler, stop, drain_timeout)
         self.handler = call.name
         """Name of the handler."""
-        self.concurrency = options.get("concurrency", 10)
+        self.concurrency = concurrency_of(options)
         self.idempotency_guard = (
             IdempotencyGuard(Idempotency.of(options["idempotency"]), settler, reader)
             if "idempotency" in options

@@ -20,6 +20,7 @@ from acemq.retry import RetryPolicy, check_retry
 from acemq.stores import Idempotency, IdempotencyStore
 from acemq.transport import Capabilities
 
+DEFAULT_CONCURRENCY = 10
 DEFAULT_MAX_DELIVERIES = 15
 
 
@@ -27,7 +28,7 @@ class ConsumeOptions(ReleasedConsumeOptions, total=False):
     """Options of a consumer. All are optional."""
 
     concurrency: int
-    """Handlers that run at the same time. Default: 10."""
+    """Handlers that run at the same time. Default: 10, or `prefetch` if that is given and less."""
     prefetch: int
     """Unacknowledged messages of this consumer. Default: that of the connection, and at least `concurrency`. With
     priority lanes, four times that."""
@@ -109,17 +110,22 @@ def check_prefetch(prefetch: int) -> int:
     return prefetch
 
 
+def concurrency_of(options: ConsumeOptions) -> int:
+    """Return the number of handlers that run at the same time."""
+    return options.get("concurrency", min(DEFAULT_CONCURRENCY, options.get("prefetch", DEFAULT_CONCURRENCY)))
+
+
 def check_options(options: ConsumeOptions, can: Capabilities, prefetch: int) -> int:
     """Refuse `normalized` options that are invalid or that this transport lacks. Return the prefetch to use."""
-    concurrency = options.get("concurrency", 10)
-    if concurrency < 1:
-        raise ConfigurationError(f"concurrency={concurrency} must be 1 or more")
     if "prefetch" in options:
         prefetch = check_prefetch(options["prefetch"])
-        if prefetch < concurrency:
-            raise ConfigurationError(
-                f"prefetch={prefetch} keeps {concurrency} handlers from being busy; raise it to {concurrency}"
-            )
+    concurrency = concurrency_of(options)
+    if concurrency < 1:
+        raise ConfigurationError(f"concurrency={concurrency} must be 1 or more")
+    if "prefetch" in options and prefetch < concurrency:
+        raise ConfigurationError(
+            f"prefetch={prefetch} keeps {concurrency} handlers from being busy; raise it to {concurrency}"
+        )
     limit = check_duration("handler_timeout", options["handler_timeout"]) if "handler_timeout" in options else None
     if limit is not None and can.hold_limit is not None and limit > can.hold_limit * 0.9:
         raise CapabilityError(

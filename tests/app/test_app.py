@@ -617,7 +617,7 @@ async def test_what_cannot_run_is_refused_before_it_connects(events: list[str]) 
     app = app_with("q")
     add_services(app, events, "pool")
 
-    @app.consume("q", int, prefetch=1)  # and ten handlers
+    @app.consume("q", int, prefetch=1, concurrency=2)
     async def handle(message: Message[int]) -> None: ...
 
     with pytest.raises(ConfigurationError, match="prefetch=1"):

@@ -217,7 +217,7 @@ def test_words_with_a_mistake_are_left_to_typer(words: str) -> None:
 
 FAILURES = {
     "a missing queue": (GREETER.replace("app.declare", "#"), ExitCode.ATTENTION, "there is no queue 'greetings'"),
-    "an option that cannot be": (GREETER.replace('ngs", str', 'ngs", str, prefetch=1'), ExitCode.USAGE, "prefetch=1"),
+    "an option that cannot be": (GREETER.replace('ngs", str', 'ngs", str, prefetch=0'), ExitCode.USAGE, "prefetch=0"),
     "on_start": (
         f"{GREETER}\n@app.on_start\nasync def register(mq):\n    raise OSError('no licence')\n",
         ExitCode.ATTENTION,
@@ -263,7 +263,7 @@ async def test_a_failure_has_its_exit_code_and_is_logged_once(start: Start, what
     worker = start("shop:app", url="memory://")
     assert await worker.ended() == code, worker.output
     assert text.replace("{folder}", str(start.folder)) in worker.output
-    assert len(re.findall(r" (?:ERROR|CRITICAL) |^.*prefetch=1|^the App", worker.output)) == 1, worker.output
+    assert len(re.findall(r" (?:ERROR|CRITICAL) |^.*prefetch=0|^the App", worker.output)) == 1, worker.output
     is_of_program = code == ExitCode.ATTENTION and what not in ("a missing queue", "a typing mistake")
     assert ("Traceback" in worker.output) == is_of_program, worker.output
     assert "acemq/cli" not in worker.output

@@ -70,6 +70,14 @@ async def test_no_more_handlers_than_concurrency_and_no_more_held_than_prefetch(
     assert most == 10
 
 
+@pytest.mark.parametrize(("prefetch", "concurrency"), [(1, 1), (9, 9), (50, 10)])
+async def test_a_small_prefetch_lowers_the_default_of_concurrency(mq, queue, prefetch, concurrency):
+    async with mq.consume(queue, int, lambda message: None, prefetch=prefetch) as consumer:
+        await mq.send(queue, 1)
+        await until(lambda: consumer.counters.acked == 1)
+    assert consumer.concurrency == concurrency
+
+
 async def test_concurrency_of_one_handles_in_the_order_of_the_queue(mq: AceMQ, queue: str) -> None:
     seen: list[int] = []
     await mq.send_many(queue, range(200))
