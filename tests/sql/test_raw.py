@@ -104,6 +104,18 @@ async def bodies(mq: AceMQ, queue: str) -> list[int]:
     return [each.payload for each in await mq.pull_many(queue, int, most=100)]
 
 
+async def test_many_messages_of_an_ordered_queue_follow_the_transaction(mq, handle):
+    ledger = await mq.ordered("ledger", int).partitions(2).keyed_by(lambda number: "abc"[number % 3]).declare()
+    for numbers, end in ((range(10, 20), "ROLLBACK"), (range(7), "COMMIT")):
+        await handle.say("BEGIN")
+        receipts = await ledger.send_many(numbers, transaction=handle.raw)
+        await handle.say(end)
+    pulled = [await mq.pull_many(queue, int, most=100) for queue in ledger.queues]
+    assert [[each.payload for each in partition] for partition in pulled] == [[0, 2, 3, 5, 6], [1, 4]]
+    ids = {each.payload: each.id for partition in pulled for each in partition}
+    assert [receipt.message_id for receipt in receipts] == [ids[number] for number in range(7)]
+
+
 async def test_row_and_message_are_both_there_or_both_not(mq: AceMQ, handle: Handle, url: str) -> None:
     async def both(number: int) -> None:
         await handle.say(f"INSERT INTO business VALUES ({number})")

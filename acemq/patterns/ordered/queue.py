@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Iterable, Mapping
+from collections import defaultdict, deque
+from collections.abc import Awaitable, Iterable, Mapping
 from contextlib import suppress
 from datetime import timedelta
 from functools import partial
@@ -133,14 +133,24 @@ class OrderedQueue(Generic[T]):
 
     async def _send_heads(self, heads: list[tuple[str, T]], options: PublishOptions) -> list[Receipt | Exception]:
         """Send at most one message of each key, so that their order does not matter."""
+        if "transaction" in options:
+            return await self._send_heads_in_transaction(heads, options)
         each = cast("PublishOptions", {name: value for name, value in options.items() if name != "timeout"})
         drafts = [Draft("", self.queues[self.partition_of(key)], payload, **each) for key, payload in heads]
-        try:
-            return list(await self._runtime.producer.publish_batch(drafts, options.get("timeout")))
-        except BatchPublishError as error:
-            return list(error.results)
-        except (PublishingPausedError, ClosedError) as error:
-            return [error] * len(heads)  # the results of earlier messages are reported with these
+        return await _results_of(self._runtime.producer.publish_batch(drafts, options.get("timeout")), len(drafts))
+
+    async def _send_heads_in_transaction(
+        self, heads: list[tuple[str, T]], options: PublishOptions
+    ) -> list[Receipt | Exception]:
+        """Send to one partition after the other, as a transaction takes one statement at a time."""
+        by_partition: defaultdict[int, dict[str, T]] = defaultdict(dict)
+        for key, payload in heads:
+            by_partition[self.partition_of(key)][key] = payload
+        results: dict[str, Receipt | Exception] = {}
+        for number, payloads in sorted(by_partition.items()):
+            sending = self._runtime.producer.publish_many("", self.queues[number], payloads.values(), options)
+            results.update(zip(payloads, await _results_of(sending, len(payloads)), strict=True))
+        return [results[key] for key, _ in heads]
 
     def _key_of(self, payload: T) -> str:
         read = self._described.key
@@ -312,6 +322,15 @@ def check_order(options: PublishOptions) -> PublishOptions:
         if option in options:
             raise ConfigurationError(f"{option}= lets messages pass each other, and an ordered queue keeps their order")
     return options
+
+
+async def _results_of(sending: Awaitable[list[Receipt]], count: int) -> list[Receipt | Exception]:
+    try:
+        return list(await sending)
+    except BatchPublishError as error:
+        return list(error.results)
+    except (PublishingPausedError, ClosedError) as error:
+        return [error] * count  # the results of earlier messages are reported with these
 
 
 def _not_sent_after(key: str, because: Exception) -> PublishRefusedError:
