@@ -5,13 +5,14 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
-from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterable, Iterator, Sequence
 from contextlib import suppress
 from datetime import timedelta
-from typing import Protocol
+from typing import Any, Protocol
 
+from acemq._inspection import implements
 from acemq.clock import Clock, Timer
-from acemq.transport import Delivery, Settled, Settlement, Subscription, Verb
+from acemq.transport import Delivery, GivesBack, Settled, Settlement, Subscription, Verb
 
 log = logging.getLogger("acemq")
 
@@ -37,12 +38,23 @@ class DeliveryQueue(Protocol):
 class PrefetchBuffer:
     """Buffer of prefetched deliveries that no handler has started. Workers wait here for the next one."""
 
-    def __init__(self, queue: str, settle: Settle, clock: Clock) -> None:
+    def __init__(
+        self,
+        queue: str,
+        settle: Settle,
+        clock: Clock,
+        *,
+        keeps_order: bool,
+        on_return: Callable[[Sequence[Delivery]], None],
+    ) -> None:
+        """`keeps_order`: the consumer is exclusive. `on_return`: called with unstarted deliveries that are returned."""
         self.ready: DeliveryQueue = deque[Delivery]()
         """The deliveries. This object is not replaced after the first delivery."""
         self.paused = False
         self._queue, self._settle, self._clock = queue, settle, clock
+        self._keeps_order, self._on_return = keeps_order, on_return
         self._subscription: Subscription | None = None
+        self._has_paused_subscription = False
         self._timer: Timer | None = None
         self._requeuing: set[asyncio.Task[object]] = set()
         self._waiters: deque[asyncio.Future[None]] = deque()
@@ -74,6 +86,12 @@ class PrefetchBuffer:
         if self.paused and self._timer is None:
             self._start_timer()
 
+    def put_back(self, batch: Sequence[Delivery]) -> None:
+        """Put deliveries back at the front, as a pause has begun before their handler."""
+        self.ready.extendleft(reversed(batch))
+        if self._timer is None:
+            self._start_timer()
+
     def remove(self, gone: Collection[Delivery]) -> None:
         """Remove deliveries that the broker has taken back."""
         left = [delivery for delivery in self.ready if delivery not in gone]
@@ -81,11 +99,16 @@ class PrefetchBuffer:
         self.ready.extend(left)
 
     def pause(self, subscription: Subscription | None) -> None:
-        """Fetch nothing more. After `MAX_PAUSED_BUFFER_TIME`, requeue the buffer with attempts unchanged."""
+        """Start nothing more. After `MAX_PAUSED_BUFFER_TIME`, return the buffer with attempts unchanged.
+
+        Where the order is kept, the subscription goes on until its prefetch is full. A broker may put a delivery that
+        is on its way to a paused subscription at the end of the queue.
+        """
         if self.paused:
             return
         self.paused, self._subscription = True, subscription
-        if subscription is not None:
+        if subscription is not None and not self._keeps_order:
+            self._has_paused_subscription = True
             subscription.pause()
         self._start_timer()
 
@@ -93,7 +116,8 @@ class PrefetchBuffer:
         if not self.paused:
             return
         self.end_pause()
-        if self._subscription is not None:
+        if self._subscription is not None and self._has_paused_subscription:
+            self._has_paused_subscription = False
             self._subscription.resume()
 
     def end_pause(self) -> None:
@@ -105,23 +129,48 @@ class PrefetchBuffer:
             self._timer = None
 
     def _start_timer(self) -> None:
-        self._timer = self._clock.call_later(MAX_PAUSED_BUFFER_TIME.total_seconds(), self._requeue_all)
+        self._timer = self._clock.call_later(MAX_PAUSED_BUFFER_TIME.total_seconds(), self._return_all)
 
-    def _requeue_all(self) -> None:
+    def _return_all(self) -> None:
         self._timer = None
         if not self.paused or not self.ready:
             return
+        if not self._keeps_order:
+            self.requeue(self._take_all())
+        elif self._subscription is not None:
+            self._start_return(self._give_back(self._subscription))
+
+    def _take_all(self) -> list[Delivery]:
         batch = list(self.ready)
         self.ready.clear()
-        self.requeue(batch)
+        return batch
 
-    def requeue(self, batch: Iterable[Delivery]) -> None:
+    async def _give_back(self, subscription: Subscription) -> None:
+        """Return the buffer to its place, if the broker limits the time for which a delivery is unacknowledged."""
+        if not self.paused or not implements(subscription, GivesBack):
+            return
+        if subscription.state.held > len(self.ready):  # it would also return a message whose handler runs
+            if self._timer is None:
+                self._start_timer()
+            return
+        self._on_return(self._take_all())
+        try:
+            await subscription.give_back()
+        finally:
+            if self.paused:
+                self._has_paused_subscription = True
+            else:
+                subscription.resume()
+
+    def requeue(self, batch: Sequence[Delivery]) -> None:
         """Start to requeue deliveries. `wait_until_idle` returns when that is done."""
-        requeuing = asyncio.ensure_future(
-            self._settle_requeues([Settlement(delivery, Verb.REQUEUE) for delivery in batch])
-        )
-        self._requeuing.add(requeuing)
-        requeuing.add_done_callback(self._requeuing.discard)
+        self._on_return(batch)
+        self._start_return(self._settle_requeues([Settlement(delivery, Verb.REQUEUE) for delivery in batch]))
+
+    def _start_return(self, returning: Coroutine[Any, Any, None]) -> None:
+        task = asyncio.create_task(returning, name=f"returns prefetched deliveries of {self._queue}")
+        self._requeuing.add(task)
+        task.add_done_callback(self._requeuing.discard)
 
     async def wait_until_idle(self) -> None:
         if self._requeuing:

@@ -202,7 +202,8 @@ class Consumer(AnyConsumer):
         """Start no more handlers, and fetch nothing more. Running handlers continue.
 
         Prefetched messages are kept for 60 s, then requeued with their attempt unchanged. A consumer that is paused
-        before its start starts paused. The call changes nothing while the consumer is paused or stops.
+        before its start starts paused. The call changes nothing while the consumer is paused or stops. An exclusive
+        consumer keeps its queue and the order, and still fills its prefetch.
         """
         if self.state in (ConsumerState.RUNNING, ConsumerState.RECOVERING):
             self._processor.pause()

@@ -22,8 +22,6 @@ from acemq.telemetry import CONNECTION_RECOVERED, CONSUMER_LOST, Diagnostic
 from acemq.transport import (
     Delivery,
     LostBy,
-    Settled,
-    Settlement,
     Sink,
     Subscription,
     SubscriptionPhase,
@@ -86,7 +84,9 @@ class Subscriber:
         """When deliveries last arrived, by the connection's clock."""
         self.subscription: Subscription | None = None
         """`None`: the consumer has not started."""
-        self.buffer = PrefetchBuffer(queue, self._requeue_unstarted, settler.clock)
+        self.buffer = PrefetchBuffer(
+            queue, settler.settle, settler.clock, keeps_order=exclusive, on_return=self._forget
+        )
         self.count_resets = CountResets(queue, settler, self.buffer, poison, keeps_order=exclusive)
         self._subscribe_instead = subscribe
         self._settler, self._prefetch, self._stop = settler, prefetch, stop
@@ -163,7 +163,7 @@ class Subscriber:
         self._settler.report(Diagnostic(CONSUMER_LOST, "warning", f"cannot start yet: {error}", self.queue))
 
     def pause(self) -> None:
-        """Fetch nothing more. Before the start, this holds from the start on. No effect while paused or stopping."""
+        """Start nothing more. Before the start, this holds from the start on. No effect while paused or stopping."""
         if self.state in (ConsumerState.RUNNING, ConsumerState.RECOVERING):
             self.state = ConsumerState.PAUSED
             self.buffer.pause(self.subscription)
@@ -200,9 +200,11 @@ class Subscriber:
         if self._on_lost is not None:
             self._on_lost(gone, by)
 
-    async def _requeue_unstarted(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
-        self._excuse(each.delivery for each in batch)
-        return await self._settler.settle(batch)
+    def _forget(self, unstarted: Sequence[Delivery]) -> None:
+        self._excuse(unstarted)
+        if self._settler.leases is not None:
+            for delivery in unstarted:
+                self._settler.leases.release(delivery)
 
     def _excuse(self, unstarted: Iterable[Delivery]) -> None:
         if self._poison is not None:

@@ -185,7 +185,7 @@ class Workers:
             self._settlements.give_back(deliveries)
             return False
         if self._buffer.paused:
-            self._buffer.ready.extendleft(reversed(deliveries))
+            self._buffer.put_back(deliveries)
             return False
         return True
 

@@ -171,7 +171,7 @@ async def test_a_fault_in_a_partition_that_is_paused_gives_back_and_goes_on_when
             partition.pause()
             broker.faults.next("settle", raises(mistake))
             gate.set()
-            await until(lambda: partition.subscription is not None and partition.subscription.held == 0)
+            await until(lambda: partition.waiting == 1)  # delivered again
             assert handled == [1]
             partition.resume()
             await until(lambda: handled == [1, 1, 2])

@@ -109,6 +109,7 @@ class OrderedConsumer(Closable):
         """Last reported reasons why a partition could not be checked, taken or released."""
         self._offer_pause, self._next_offer = OFFER_PAUSE_SECONDS[0], 0.0
         self._offering: asyncio.Task[None] | None = None
+        self._is_paused = False
 
     @property
     def partitions(self) -> Mapping[int, PartitionConsumer]:
@@ -127,6 +128,21 @@ class OrderedConsumer(Closable):
         except BaseException:
             await self.close(timedelta())
             raise
+
+    def pause(self) -> None:
+        """Start no more handlers in any partition, also not for a retry. Running handlers continue.
+
+        The partitions stay with this process, and their messages keep their order. With `sharing`, it takes no more.
+        """
+        self._is_paused = True
+        for consumer in self._own.values():
+            consumer.pause()
+
+    def resume(self) -> None:
+        """Continue after `pause`. A halted partition stays halted: see `OrderedQueue.resume`."""
+        self._is_paused = False
+        for consumer in self._own.values():
+            consumer.resume()
 
     async def close(self, timeout: timedelta | None = None) -> DrainResult:
         """The same as `drain()`."""
@@ -223,7 +239,7 @@ class OrderedConsumer(Closable):
         else:
             has_room = len(self._own) < sharing.at_most
             may_take = has_room or now - since >= sharing.take_over_after.total_seconds()
-        if may_take:
+        if may_take and not self._is_paused:
             await self._take(partition)
 
     async def _is_claimed(self, partition: int) -> bool:
@@ -235,6 +251,8 @@ class OrderedConsumer(Closable):
         if self._offered.pop(partition, None) is not None:
             self._offer_pause = min(2 * self._offer_pause, OFFER_PAUSE_SECONDS[1])
         consumer = self._own[partition] = await self._opening(partition)
+        if self._is_paused:
+            consumer.pause()
         if not consumer.owns:
             await self._release(partition)  # another process was quicker
 

@@ -310,7 +310,12 @@ class PartitionProcessor(Processor):
         if self._subscriber.state is ConsumerState.DRAINING:
             self._settlements.given_back += 1
             return False
-        return blocked.is_due and delivery not in self._settlements.taken_back
+        if not blocked.is_due or delivery in self._settlements.taken_back:
+            return False
+        if self._subscriber.buffer.paused and blocked.skipping is None:
+            self._subscriber.buffer.put_back((delivery,))
+            return False
+        return True
 
     def _expire_hold(self) -> None:
         self._hold_expired = True
@@ -367,8 +372,7 @@ class PartitionProcessor(Processor):
     def _resume_fetching(self) -> None:
         assert self._subscriber.subscription is not None
         self._is_given_back = False
-        if not self._subscriber.buffer.paused:  # otherwise the resume of the consumer does it
-            self._subscriber.subscription.resume()
+        self._subscriber.subscription.resume()
 
     def _retry_now(self, blocked: BlockedHead) -> None:
         blocked.is_due = True

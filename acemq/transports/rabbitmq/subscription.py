@@ -461,7 +461,7 @@ class Subscription:
         return self._target is not _Target.DELIVERIES and self._lock is None
 
     def on_requeue(self, channel: ConsumerChannel) -> None:
-        """The engine requeues its deliveries after a long pause. Those behind them must not come first afterwards."""
+        """Deliveries are requeued during a pause. Those behind them must not come first afterwards."""
         if self._target is _Target.PAUSE and self._lock is not None:
             channel.requeue_buffered()
 
