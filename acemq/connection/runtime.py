@@ -368,6 +368,7 @@ class Runtime:
                 prefetch=prefetch,
                 drain_timeout=self.time_left,
                 ended=ended,
+                run_background=self.run_background,
             )
 
             async def start(begin: Callable[[], Awaitable[object]]) -> None:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Iterable
+import logging
+from collections.abc import Callable, Collection, Coroutine, Iterable
 from contextvars import Context
 from datetime import timedelta
 from typing import Any, Self
@@ -29,6 +30,8 @@ from acemq.errors import AcemqError, ClosedError
 from acemq.stores import Idempotency
 from acemq.transport import Delivery, LostBy
 
+log = logging.getLogger("acemq")
+
 
 class Consumer(AnyConsumer):
     """Passes the messages of one queue to a handler. `Connection.consume` makes it; the end of its block drains it."""
@@ -46,6 +49,7 @@ class Consumer(AnyConsumer):
         prefetch: int,
         drain_timeout: Callable[[], timedelta],
         ended: Callable[[Consumer], None],
+        run_background: Callable[[Coroutine[Any, Any, None], str], object] | None = None,
         lanes: PriorityLanes | None = None,
         context: Context | None = None,
         processor: MakeProcessor | None = None,
@@ -54,7 +58,7 @@ class Consumer(AnyConsumer):
         subscribe: Subscribe | None = None,
         follow_up: FollowUp | None = None,
     ) -> None:
-        """`lanes`: see `set_lanes`.
+        """`run_background`: runs a task until the connection closes. `lanes`: see `set_lanes`.
 
         `context`: copied for each message. `None`: the context in which the consumer is started.
 
@@ -112,6 +116,7 @@ class Consumer(AnyConsumer):
         self.stuck = runner.stuck
         """Messages whose handlers still run at twice their time limit."""
         self._call, self._runner, self._ended = call, runner, ended
+        self._is_exclusive, self._run_background = exclusive, run_background
         self._admission = admission(reader, poison, settler.clock, drops_expired=options.get("expired") == "drop")
         self._settlements = Settlements(
             settler, subscriber, poison, keeps_order=exclusive, before_dead_letter=before_dead_letter
@@ -227,6 +232,8 @@ class Consumer(AnyConsumer):
         handler settles nothing. Cancelling `drain` cancels the handlers at once. A later call with a shorter `timeout`
         shortens the stop. Called in a handler, it returns when the other handlers have ended; the result of that
         handler still settles its message.
+
+        A handler that does not end keeps its idempotency claim, and an exclusive queue until the connection closes.
         """
         if self.exclude_current_task() and not self._stop.is_over:
             self._stop.ask(self._drain, timeout, self._drain_timeout())
@@ -259,9 +266,29 @@ class Consumer(AnyConsumer):
             await workers.end()
             if self.idempotency_guard is not None:
                 await self.idempotency_guard.wait_until_idle()
-            await subscriber.close(deadline)
+            if self._is_exclusive and self._run_background is not None and self._handlers_left():
+                self._run_background(self._close_after_handlers(), f"keeps {self.queue} for a handler")
+            else:
+                await subscriber.close(deadline)
             self._ended(self)
         return self._drain_result(abandoned)
+
+    def _handlers_left(self) -> list[asyncio.Future[Any]]:
+        return [each for each in (*self._workers.running, *self._call.abandoned.values()) if not each.done()]
+
+    async def _close_after_handlers(self) -> None:
+        """Keep an exclusive queue while a handler runs. Otherwise later messages would be handled before its own."""
+        log.warning(
+            "handler %r still runs after its stop; other consumers get %r when it ends or the connection closes",
+            self.handler, self.queue,
+        )  # fmt: skip
+        try:
+            while left := self._handlers_left():
+                await asyncio.wait(left)
+            if self.idempotency_guard is not None:
+                await self.idempotency_guard.wait_for_threads()
+        finally:
+            await self._subscriber.close(Deadline(timedelta()))
 
     def _give_back_unstarted(self) -> None:
         self._processor.drain()

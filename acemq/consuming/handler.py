@@ -22,12 +22,15 @@ log = logging.getLogger("acemq")
 class HandlerCall:
     """Awaitable call of a handler: coroutines run on the event loop, plain functions in threads."""
 
+    ends_with_handler = True
+    """Whether the work on a message is done when the handler returns."""
+
     def __init__(self, handler: Callable[[Any], Any], threads: ThreadPool) -> None:
         self.name = callable_name(handler)
         self.handler, self.threads = handler, threads
         self._abandons_threads = False
-        self._abandoned: list[object] = []
-        """Messages that a stop has requeued while their threads still ran."""
+        self.abandoned: dict[object, asyncio.Future[Any]] = {}
+        """Threads that still ran at the time limit of a stop, by their message or batch."""
         self.is_async = is_async(handler)
 
     def __call__(self, given: Any) -> Awaitable[object]:
@@ -55,13 +58,9 @@ class HandlerCall:
         try:
             return self.handler(given)
         finally:
-            if given in self._abandoned:
+            if given in self.abandoned:
                 # Logged by the thread itself, as the event loop may have ended before it.
-                log.warning(
-                    "handler %r has ended after its stop, which had requeued %r; the broker delivers it again",
-                    self.name,
-                    given,
-                )
+                log.warning("handler %r has ended after its stop; the broker delivers %r again", self.name, given)
 
     async def _result_of(self, given: Any, thread: asyncio.Future[Any]) -> object:
         cancelled: asyncio.CancelledError | None = None
@@ -70,7 +69,7 @@ class HandlerCall:
                 await shielded(thread, expected=BaseException)
             except asyncio.CancelledError as error:
                 if self._abandons_threads:
-                    self._abandoned.append(given)
+                    self.abandoned[given] = thread
                     raise
                 # A running thread counts as a running handler. Otherwise more than `concurrency` of them could run.
                 cancelled = error

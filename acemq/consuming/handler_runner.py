@@ -134,6 +134,15 @@ class HandlerRunner:
                 return Ack.release()  # the stop has closed what the handler used; the message is not at fault
             return error
 
+    def abandoned_thread(self, message: Message[Any]) -> asyncio.Future[Any] | None:
+        """Return the outcome of the message's thread, if that has outlived a stop."""
+        return self._call.abandoned.get(message)
+
+    @property
+    def ends_with_handler(self) -> bool:
+        """Whether the work on a message is done when the handler returns. No hook or reply follows."""
+        return self._call.ends_with_handler and self.interceptors.chain is None
+
     async def _call_within_limit(self, given: Any) -> object:
         limit = self._time_limit
         assert limit is not None

@@ -58,6 +58,8 @@ class IdempotencyGuard:
         """Calls to the store that failed in a row. 0: the store answers."""
         self._tasks: set[asyncio.Task[Any]] = set()
         """Calls to the store, which go on when their handler is cancelled."""
+        self._keepers: set[asyncio.Task[None]] = set()
+        """Renew the claims of threads that have outlived a stop."""
         self._unreleased: dict[str, int] = {}
         """Fencing tokens of claims whose release the store has not confirmed, by key."""
 
@@ -196,6 +198,29 @@ class IdempotencyGuard:
         """Confirm or release the claim of a cancelled handler in the background, as its own task must end."""
         self._run(self._confirm(held) if held.has_accepted else self._release(held))
 
+    def keep_until_end(self, held: HeldClaim, thread: asyncio.Future[object], *, may_confirm: bool) -> None:
+        """Renew the claim of a thread that cannot be cancelled, and confirm or release it when the thread ends.
+
+        If the event loop ends first, the claim ends with its lease.
+        """
+
+        async def keep() -> None:
+            await self.renew_while(held, asyncio.ensure_future(asyncio.wait({thread})))
+            if not held.is_lost:
+                held.has_accepted = may_confirm and _has_accepted(thread)
+                self.abandon(held)
+
+        if not held.is_lost:
+            keeper = asyncio.create_task(keep(), name=f"keeps the idempotency claim {held.key}")
+            self._keepers.add(keeper)
+            keeper.add_done_callback(self._keepers.discard)
+
+    async def wait_for_threads(self) -> None:
+        """Return when no claim is kept for a thread, and the store has answered."""
+        if self._keepers:
+            await asyncio.wait(self._keepers)
+        await self.wait_until_idle()
+
     async def wait_until_idle(self) -> None:
         """Return when no call to the store is left, or half a second passes without an answer."""
         while self._tasks and (await asyncio.wait(self._tasks, timeout=_CLOSE_SECONDS))[0]:
@@ -256,7 +281,7 @@ class IdempotencyGuard:
         )
 
 
-def _has_accepted(handling: asyncio.Task[object]) -> bool:
+def _has_accepted(handling: asyncio.Future[object]) -> bool:
     if not handling.done() or handling.cancelled() or handling.exception() is not None:
         return False
     answer = handling.result()

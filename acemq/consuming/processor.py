@@ -13,7 +13,7 @@ from opentelemetry.trace import Span
 from acemq.ack import ACCEPT, Ack, Verdict
 from acemq.consuming.admission import Admission
 from acemq.consuming.handler_runner import HandlerRunner
-from acemq.consuming.idempotency import IdempotencyGuard
+from acemq.consuming.idempotency import HeldClaim, IdempotencyGuard
 from acemq.consuming.outcomes import Case, Decision, decide, give_up
 from acemq.consuming.poison import PoisonDetector
 from acemq.consuming.settlements import Settlements
@@ -149,13 +149,20 @@ class MessageProcessor(Processor):
             result = await self.runner.run(message, span, worker, partial(guard.renew_while, held))
             decision = decide(result, message)
         except BaseException:
-            guard.abandon(held)
+            self._abandon(guard, held)
             raise
         if self.subscriber.state is ConsumerState.CLOSED:
             held.has_accepted = decision.outcome.case is Case.ACCEPTED
-            guard.abandon(held)
+            self._abandon(guard, held)
             return None
         return await guard.finish(held, decision)
+
+    def _abandon(self, guard: IdempotencyGuard, held: HeldClaim) -> None:
+        thread = self.runner.abandoned_thread(held.message)
+        if thread is None:
+            guard.abandon(held)
+        else:
+            guard.keep_until_end(held, thread, may_confirm=self.runner.ends_with_handler)
 
     def decide(self, result: object, message: Message[Any]) -> Decision:
         """Return the decision for a handler's result."""

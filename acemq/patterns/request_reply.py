@@ -493,6 +493,8 @@ def _is_refused_for_good(result: PublishResult) -> bool:
 class _ReplyingCall(HandlerCall):
     """A handler whose reply is sent before the request is acknowledged."""
 
+    ends_with_handler = False
+
     def __init__(
         self,
         call: HandlerCall,
