@@ -179,6 +179,11 @@ class Consumer(AnyConsumer):
         """Whether messages that wait for a retry use up the prefetch, so that the consumer fetches nothing."""
         return self._subscriber.is_prefetch_exhausted
 
+    @property
+    def blocked_by(self) -> str | None:
+        """Why all messages wait behind one that keeps its place. `None`: they do not."""
+        return None
+
     def running_tasks(self) -> Iterable[asyncio.Task[Any]]:
         """Return the tasks that handle messages: the busy workers, and the tasks of their handlers."""
         handlers = (task for task in asyncio.all_tasks() if task.get_name() == self.handler_task_name)

@@ -74,11 +74,14 @@ class _Stall:
 
 def _has_work(consumer: Consumer) -> bool:
     is_running = consumer.state is ConsumerState.RUNNING and consumer.halted is None
-    return is_running and bool(consumer.waiting or consumer.in_flight or consumer.is_prefetch_exhausted)
+    has_messages = consumer.waiting or consumer.in_flight or consumer.is_prefetch_exhausted or consumer.blocked_by
+    return is_running and bool(has_messages)
 
 
 def _reason(consumer: Consumer) -> str | None:
     """Return what most messages wait for. `None`: a handler runs that does not wait for the library."""
+    if consumer.blocked_by is not None:
+        return consumer.blocked_by
     if consumer.is_prefetch_exhausted:
         return "messages that wait for a retry use up its prefetch"
     if consumer.waiting and consumer.orphaned_handlers >= consumer.concurrency:

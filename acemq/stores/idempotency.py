@@ -20,6 +20,8 @@ CLAIM_LEASE = timedelta(minutes=5)
 RETENTION = timedelta(hours=24)
 PUT_BACK_AFTER = timedelta(seconds=5)
 """These three defaults are those of fixtures/wire/CONTRACT.md section 13."""
+_UNSET_LEASE = timedelta(seconds=CLAIM_LEASE.total_seconds())
+"""Equal to `CLAIM_LEASE`. Its identity tells that the caller has given no lease."""
 
 
 class IdempotencyClaim(msgspec.Struct, frozen=True):
@@ -145,8 +147,11 @@ class Idempotency(msgspec.Struct, frozen=True, kw_only=True):
 
     store: IdempotencyStore
     key: Callable[[Message[Any]], str] = queue_and_id
-    lease: timedelta = CLAIM_LEASE
-    """After this time the claim of a crashed process is free. It is renewed while the handler runs."""
+    lease: timedelta = _UNSET_LEASE
+    """After this time the claim of a crashed process is free. It is renewed while the handler runs.
+
+    Default: 5 minutes; for an ordered queue, 30 s.
+    """
     retention: timedelta = RETENTION
     """How long a handled key is remembered; a duplicate that arrives later is handled again. Choose it by how late
     duplicates can come, and by what one costs."""
@@ -172,6 +177,11 @@ class Idempotency(msgspec.Struct, frozen=True, kw_only=True):
     @staticmethod
     def of(given: IdempotencyStore | Idempotency) -> Idempotency:
         return given if isinstance(given, Idempotency) else Idempotency(store=given)
+
+
+def with_default_lease(given: Idempotency, lease: timedelta) -> Idempotency:
+    """Return the options with this lease, unless the caller has given one."""
+    return msgspec.structs.replace(given, lease=lease) if given.lease is _UNSET_LEASE else given
 
 
 def check_claim_key(key: object) -> str:

@@ -1131,3 +1131,27 @@ async def test_the_next_message_waits_until_an_acknowledgement_has_an_answer(eff
             assert handled == [0]
             await h.run_until_idle()
     assert handled == [0, 1, 2, 3]
+
+
+@pytest.mark.parametrize(
+    ("given", "seconds"),
+    [
+        (lambda store: store, 30),
+        (lambda store: Idempotency(store=store, retention=timedelta(days=7)), 30),
+        (lambda store: Idempotency(store=store, lease=timedelta(minutes=5)), 300),
+    ],
+)
+async def test_claims_have_a_short_lease_unless_one_is_given(given, seconds):
+    leases = []
+
+    class Store(MemoryIdempotencyStore):
+        async def claim(self, key, /, *, lease, fingerprint=None):
+            leases.append(lease.total_seconds())
+            return await super().claim(key, lease=lease, fingerprint=fingerprint)
+
+    async with MessageHarness() as h:
+        ledger = await keyed(h.mq, "ledger").declare()
+        await ledger.send(Entry("a", 1))
+        async with ledger.consume(Book().apply, idempotency=given(Store())):
+            await h.run_until_idle()
+    assert leases == [seconds]

@@ -146,3 +146,32 @@ async def test_a_link_lost_by_a_blocked_event_loop_is_not_blamed_on_the_broker(
         await until(lambda: bool(said("acemq.connection.lost")))
         assert "this program's event loop stood still" in said("acemq.connection.lost")[0]
         await until(lambda: mq.state.phase == "connected")
+
+
+@pytest.mark.parametrize(
+    ("cause", "reason"),
+    [("claim", "another consumer has its idempotency claim"), ("failure", "tried again in its place: no such account")],
+)
+async def test_a_partition_that_waits_without_a_halt_names_its_message(name, said, cause, reason):
+    store, handled = acemq.MemoryIdempotencyStore(), []
+    claim = await store.claim("ledger:e-1" if cause == "claim" else "other", lease=HOUR)
+
+    async def apply(message):
+        if cause == "failure":
+            raise LookupError("no such account")
+        handled.append(message.payload)
+
+    async with acemq.connect(f"memory://{name}") as mq:
+        pause, retrying = timedelta(milliseconds=50), acemq.PartitionFailure.RETRY_IN_PLACE
+        ledger = await mq.ordered("ledger", int).partitions(1).on_failure(retrying, delay=pause).declare()
+        await ledger.send(1, key="a", message_id="e-1")
+        async with ledger.consume(apply, idempotency=acemq.Idempotency(store=store, put_back_after=pause)):
+            await until(lambda: said("acemq.consumer.stalled"))
+            (part,) = (each for each in (await mq.health()).parts if each.status == "degraded")
+            for text in (part.detail, *said("acemq.consumer.stalled")):
+                assert "partition 0 of 'ledger' waits for message e-1" in text
+                assert reason in text
+            cause = None
+            await store.release("ledger:e-1", claim.token)
+            await until(lambda: ledger.counters.handled)
+            assert (await mq.health()).status == "up"

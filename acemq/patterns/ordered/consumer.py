@@ -77,6 +77,10 @@ class PartitionConsumer(Consumer):
         return None if halt is None else halt_text(self.head.partition.name, halt)
 
     @property
+    def blocked_by(self) -> str | None:
+        return self.head.blocked_by
+
+    @property
     def in_flight(self) -> int:
         return super().in_flight - self.head.held
 

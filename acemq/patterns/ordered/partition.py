@@ -70,6 +70,8 @@ class BlockedHead:
         self.tries = 0
         self.is_due = False
         """Whether it may be tried again. True until it fails again, even if it is delivered several times."""
+        self.reason: str | None = None
+        """Why its last try has left it in its place, without a halt."""
         self.timer: Timer | None = None
         self.halt: Halt | None = None
         self.decision: Decision | None = None

@@ -75,6 +75,17 @@ class PartitionProcessor(Processor):
         return blocked.halt if is_here else None
 
     @property
+    def blocked_by(self) -> str | None:
+        """Why the partition waits for its first message. `None`: it does not, or it is halted."""
+        blocked = self._blocked
+        if blocked is None or blocked.reason is None or not self.owns or not self._messages.workers.running:
+            return None
+        if not blocked.tries and any(task.get_name() == self._runner.task_name for task in asyncio.all_tasks()):
+            return None  # the wait has ended, and the handler runs for the first time
+        where = f"partition {self.partition.number} of {self.partition.name!r}"
+        return f"{where} waits for message {blocked.message_id}: {blocked.reason}"
+
+    @property
     def held(self) -> int:
         """1 while the current message waits."""
         return int(self._turn is not None)
@@ -252,14 +263,25 @@ class PartitionProcessor(Processor):
         if _KEEPS_PLACE[case] == "halt":
             self._halt(blocked, decision, self._key_of(message.payload))
             return
+        blocked.reason = self._reason_to_wait(message, decision, blocked.tries)
         delay = decision.delay if case is Case.RETRY else decision.delay or MIN_RETRY_DELAY
         if delay:
             blocked.timer = self._clock.call_later(delay.total_seconds(), lambda: self._retry_now(blocked))
         else:
             blocked.is_due = True
 
+    def _reason_to_wait(self, message: Message[Any], decision: Decision, tries: int) -> str:
+        guard = self._messages.guard
+        if decision.outcome.case is Case.RETRY:
+            return f"attempt {tries} has failed, and it is tried again in its place: {decision.reason}"
+        if guard is not None and guard.consecutive_failures:
+            return "the idempotency store fails"
+        if message.is_over:
+            return "its handler has put it off, or has lost its idempotency claim"
+        return "another consumer has its idempotency claim; if that has crashed, the claim ends with its lease"
+
     def _halt(self, blocked: BlockedHead, decision: Decision, key: str | None) -> None:
-        blocked.decision = decision
+        blocked.decision, blocked.reason = decision, None
         error = decision.reason or "no reason given"
         if decision.outcome.case is Case.DELIVERY_LIMIT:
             error += ", by crashes or by restarts while it failed; its handler was not called this time"

@@ -38,6 +38,7 @@ from acemq.publishing.draft import Draft
 from acemq.publishing.options import PUBLISH_OPTIONS, PublishOptions
 from acemq.publishing.producer import Receipt, receipts_or_raise
 from acemq.stores import Idempotency, IdempotencyStore
+from acemq.stores.idempotency import with_default_lease
 from acemq.telemetry import text_of
 from acemq.topology.names import head_queue_of
 from acemq.transport import Claims
@@ -49,6 +50,8 @@ T = TypeVar("T")
 
 MAX_UNCONFIRMED = 1_000
 """Messages of `send_many` that are read before the first one is confirmed."""
+CLAIM_LEASE = timedelta(seconds=30)
+"""Default lease of idempotency claims. After a crash, all keys of a partition wait for its end."""
 
 
 class OrderedQueue(Generic[T]):
@@ -177,8 +180,8 @@ class OrderedQueue(Generic[T]):
         """Handle the messages of each partition one at a time, while no other process consumes it.
 
         For other partitions this process is on standby. With `idempotency`, a message waits in its place while another
-        worker has its claim. A halted message is kept for `hold`, then returned to its place, and the partition stays
-        halted. A connection can consume an ordered queue only once.
+        worker has its claim; the default lease of claims is 30 s. A halted message is kept for `hold`, then returned to
+        its place, and the partition stays halted. A connection can consume an ordered queue only once.
         """
         check_handler(handler, self._described.payload)
         check_prefetch(prefetch)
@@ -204,7 +207,7 @@ class OrderedQueue(Generic[T]):
         if handler_timeout is not None:
             options["handler_timeout"] = check_duration("handler_timeout", handler_timeout)
         if idempotency is not None:
-            options["idempotency"] = idempotency
+            options["idempotency"] = with_default_lease(Idempotency.of(idempotency), CLAIM_LEASE)
 
         def opening(number: int) -> Opening[PartitionConsumer]:
             part = PartitionContext(self.name, number, self._described.failure, hold, self._key_of, self._counters)
