@@ -217,9 +217,11 @@ class Settlements:
         """Return deliveries to the broker unhandled, by `requeue_given_back` or when the subscription closes."""
         # A copy goes to the end of the queue. Where order may matter, only a dead letter would be worse.
         needs_reset = self._poison.is_near_trial if self._keeps_order else self._poison.is_suspect
+        can = self._settler.transport.capabilities_of("queue", self._queue)
+        may_reset = not self._settler.in_place or (can.requeue_rewrites and can.delivery_limit is None)  # no copy
         for delivery in deliveries:
             self.given_back += 1
-            if self._settler.in_place or not needs_reset(delivery):
+            if not (may_reset and needs_reset(delivery)):
                 self._unhandled.append(delivery)
             else:
                 # Otherwise a message that meets a stop each time would be given up as one that crashes its process.

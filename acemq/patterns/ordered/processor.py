@@ -330,7 +330,7 @@ class PartitionProcessor(Processor):
                 await self._give_back(blocked)
                 return False
         if self._subscriber.state is ConsumerState.DRAINING:
-            self._settlements.given_back += 1
+            self._return_at_stop(blocked, delivery)
             return False
         if not blocked.is_due or delivery in self._settlements.taken_back:
             return False
@@ -338,6 +338,13 @@ class PartitionProcessor(Processor):
             self._subscriber.buffer.put_back((delivery,))
             return False
         return True
+
+    def _return_at_stop(self, blocked: BlockedHead, delivery: Delivery) -> None:
+        may_crash = blocked.halt is not None and not blocked.tries
+        if may_crash or delivery in self._settlements.taken_back:
+            self._settlements.given_back += 1  # it keeps its count, so that the next process halts at it, too
+        else:
+            self._settlements.give_back((delivery,))
 
     def _expire_hold(self) -> None:
         self._hold_expired = True
