@@ -212,4 +212,8 @@ def idempotency_of_step(course: Course, step: str, given: IdempotencyStore | Ide
     """Return options whose keys name one stop of one run: a duplicate ends the run."""
     options = Idempotency.of(given)
     identity = envelope_id if options.key is queue_and_id else options.key
-    return replace(options, key=lambda message: course.claim_key(message, step, identity(message)))
+
+    def key(message: Message[Any]) -> str:
+        return course.claim_key(message, step, identity(message))
+
+    return replace(options, key=key)
