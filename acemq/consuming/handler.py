@@ -22,9 +22,6 @@ log = logging.getLogger("acemq")
 class HandlerCall:
     """Awaitable call of a handler: coroutines run on the event loop, plain functions in threads."""
 
-    ends_with_handler = True
-    """Whether the work on a message is done when the handler returns."""
-
     def __init__(self, handler: Callable[[Any], Any], threads: ThreadPool) -> None:
         self.name = callable_name(handler)
         self.handler, self.threads = handler, threads

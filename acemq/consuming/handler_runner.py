@@ -63,6 +63,7 @@ class HandlerRunner:
             # Calling the bound method takes half as long as calling the object.
             call.__call__ if time_limit is None else self._call_within_limit
         )
+        self._has_follow_up = follow_up is not None
         if follow_up is not None:
             self._call_limited = partial(_call_and_follow_up, self._call_limited, follow_up)
         self._queue, self._time_limit, self._context = queue, time_limit, context
@@ -141,7 +142,7 @@ class HandlerRunner:
     @property
     def ends_with_handler(self) -> bool:
         """Whether the work on a message is done when the handler returns. No hook or reply follows."""
-        return self._call.ends_with_handler and self.interceptors.chain is None
+        return not self._has_follow_up and self.interceptors.chain is None
 
     async def _call_within_limit(self, given: Any) -> object:
         limit = self._time_limit

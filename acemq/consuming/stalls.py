@@ -132,7 +132,7 @@ _WAIT_REASONS: dict[CodeType, Callable[[FrameType], str]] = {
     _code(Admission.decode_payload): lambda _: "their payloads, from a codec or the store of claim checks",
     _code(ConsumeChain.before): lambda _: "an interceptor",
     _code(ConsumeChain.after): lambda _: "an interceptor",
-    _code(run_follow_up): lambda _: "the queue of the next step to take their results",
+    _code(run_follow_up): lambda _: "the broker to take their results",
     _code(Producer.publish): _destination,
     _code(Producer.publish_many): _destination,
     _code(Settler.acknowledge): lambda _: "the broker to take their acknowledgement",

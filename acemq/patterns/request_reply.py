@@ -365,7 +365,8 @@ class Responder(Consumer):
     ) -> None:
         super().__init__(
             queue,
-            call=_ReplyingCall(call, self._check_address, self._reply),
+            call=_CheckedCall(call, self._check_address),
+            follow_up=self._reply,
             before_dead_letter=self._reply_with_failure,
             **made,
         )
@@ -490,30 +491,20 @@ def _is_refused_for_good(result: PublishResult) -> bool:
     return result.outcome is Published.REFUSED and is_final
 
 
-class _ReplyingCall(HandlerCall):
-    """A handler whose reply is sent before the request is acknowledged."""
+class _CheckedCall(HandlerCall):
+    """A handler that runs only if `check` raises nothing."""
 
-    ends_with_handler = False
-
-    def __init__(
-        self,
-        call: HandlerCall,
-        check: Callable[[Message[Any]], None],
-        reply: Callable[[Message[Any], object], Awaitable[Ack | None]],
-    ) -> None:
+    def __init__(self, call: HandlerCall, check: Callable[[Message[Any]], None]) -> None:
         super().__init__(call.handler, call.threads)
-        self._check, self._reply = check, reply
+        self._check = check
 
-    async def __call__(self, given: Any) -> object:
+    def __call__(self, given: Any) -> Awaitable[object]:
         self._check(given)
-        return await self._reply_with(given, super().__call__(given))
+        return super().__call__(given)
 
     async def begin(self, given: Any) -> Awaitable[object]:
         self._check(given)
-        return self._reply_with(given, await super().begin(given))
-
-    async def _reply_with(self, given: Any, handling: Awaitable[object]) -> object:
-        return await self._reply(given, await handling)
+        return await super().begin(given)
 
 
 def responder(

@@ -73,4 +73,4 @@ async def test_a_scheduled_message_for_another_queue_is_kept(h):
         for target in TARGETS:
             await scheduler.after(timedelta(seconds=12), "", target, 1)
         assert await arrived(h) == [1, 1, 0]
-    assert (await h.mq.depth("acemq.schedule.due")).ready == 1
+    assert len([each for each in h.broker.snapshot() if each.queue.startswith("acemq.schedule.")]) == 1

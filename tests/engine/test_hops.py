@@ -27,7 +27,7 @@ from acemq import headers as h
 from acemq.connection import runtime_of
 from acemq.testing import MessageHarness
 from acemq.transport import Outgoing
-from acemq.transports.memory import Profile
+from acemq.transports.memory import Profile, delay
 
 SECOND, MINUTE = timedelta(seconds=1), timedelta(minutes=1)
 each_form = pytest.mark.parametrize("form", list(SlipForm))
@@ -378,3 +378,16 @@ async def test_via_is_refused_where_a_step_could_not_read_what_it_gets(at):
     await running.send({"id": "o-1", "receipt": "r-1"}, via=["store"])
     await at.run_until_idle()
     assert (running.counters.entered, running.counters.completed) == (2, 2)
+
+
+async def test_the_time_to_send_a_reply_does_not_count_as_the_responders(at):
+    async def quote(message):
+        return 7
+
+    await at.mq.declare(Topology().queue("quotes").queue("answers"))
+    responder = await at.mq.respond("quotes", int, quote, handler_timeout=SECOND)
+    at.broker.faults.next("publish", delay(3 * SECOND), match=lambda sent: sent.routing_key == "answers")
+    await at.mq.send("quotes", 1, reply_to="answers")
+    await at.advance(5 * SECOND)
+    assert (responder.counters.acked, responder.counters.dead_lettered) == (1, 0)
+    assert (await at.mq.pull("answers", int)).payload == 7

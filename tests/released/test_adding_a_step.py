@@ -31,7 +31,7 @@ class Deploy:
         output = self.folder / f"{next(self.numbers)}.steps"
         command = [sys.executable, "-c", PROGRAM, self.url, self.database, *steps]
         with output.open("w") as written:
-            process = subprocess.Popen(command, cwd=version, stdin=subprocess.PIPE, stdout=written)
+            process = subprocess.Popen(command, cwd=version, stdin=subprocess.PIPE, stdout=written)  # noqa: ASYNC220
         self.stack.enter_context(process)
         await until(lambda: "ready" in output.read_text())
         return process
@@ -83,7 +83,7 @@ async def test_each_step_runs_once_if_all_processes_have_this_version(deploy):
 
 
 async def test_a_process_of_the_release_repeats_the_step_before_the_new_one_and_loses_no_run(deploy, releases):
-    replayed = await deploy.roll(releases["f29e087"])
+    await deploy.roll(releases["f29e087"])
     ran = deploy.steps_by_order()
     assert [[step for step, _ in groupby(steps)] for steps in ran] == deploy.routes
     repeated = [(order, step) for order, steps in enumerate(ran) for step, n in Counter(steps).items() if n > 1]
