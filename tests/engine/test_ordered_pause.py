@@ -127,3 +127,26 @@ async def test_a_paused_process_takes_no_further_partitions(diagnostics):
             consumer.resume()
             await h.advance(timedelta(seconds=3))
             assert taken() == set(ledger.queues)
+
+
+async def test_more_long_pauses_than_the_delivery_limit_neither_halt_nor_delete_a_message():
+    handled = []
+
+    async def handle(message):
+        handled.append(message.payload)
+
+    async with MessageHarness(profile=Profile.RABBITMQ_4) as h:
+        ledger = await described(h.mq).declare()
+        async with ledger.consume(handle, prefetch=3) as consumer:
+            consumer.pause()
+            for number in range(6):
+                await ledger.send(number)
+            for _ in range(40):
+                await h.advance(timedelta(minutes=2))
+                consumer.resume()
+                consumer.pause()
+            assert not handled
+            assert await h.mq.exists("ledger.0.head")
+            consumer.resume()
+            await h.run_until_idle()
+    assert handled == list(range(6))
