@@ -1,21 +1,22 @@
 """Durable jobs: functions that a store remembers until they have succeeded or are dead with a reason."""
 
 from acemq.cron import Cron
+from acemq.jobs.admin.dead_jobs import DeadJobs
+from acemq.jobs.admin.history import JobEvent
+from acemq.jobs.admin.queues import Breakers, Queues
+from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
+from acemq.jobs.admin.schedules import Schedules
 from acemq.jobs.blocking import BlockingJobs
 from acemq.jobs.context import CancelReason, JobContext, current_job
-from acemq.jobs.controls import Breakers, Queues
-from acemq.jobs.dead_jobs import DeadJobs
 from acemq.jobs.enqueueing import JobHandle
-from acemq.jobs.failures import Failure
-from acemq.jobs.history import JobEvent
-from acemq.jobs.job_run import Middleware
 from acemq.jobs.jobs import Jobs
+from acemq.jobs.lag import Lag
 from acemq.jobs.limits import JobLimits
-from acemq.jobs.options import WorkerOptions
-from acemq.jobs.reading import Audit, JobReader, Lag, WorkerReader
-from acemq.jobs.schedules.controls import Schedules
 from acemq.jobs.task import Call, ConfiguredTask, JobIdempotency, Register, Task
-from acemq.jobs.worker import Worker, WorkerDrainResult
+from acemq.jobs.worker.failures import Failure
+from acemq.jobs.worker.job_run import Middleware
+from acemq.jobs.worker.options import WorkerOptions
+from acemq.jobs.worker.worker import Worker, WorkerDrainResult
 from acemq.stores.job_values import (
     Acted,
     Actor,

@@ -9,11 +9,11 @@ from datetime import datetime, timedelta
 from acemq.connection.health import PROBE_LIMIT, Health, HealthPart, Status, without_secrets
 from acemq.errors import ScheduleError, StoreError
 from acemq.jobs.enqueueing import Enqueuer
+from acemq.jobs.lag import lag_of
 from acemq.jobs.limits import DEFAULT_LAG
-from acemq.jobs.reading import lag_of
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.schedules.planning import cron_of
-from acemq.jobs.worker import Worker
+from acemq.jobs.worker.worker import Worker
 from acemq.stores.job_values import QueueView
 from acemq.stores.job_values.schedules import ScheduleRecord
 

@@ -20,12 +20,12 @@ from acemq.codec import AnyCodec, Codecs
 from acemq.connection.health import Health, HealthPart
 from acemq.connection.runtime import Runtime
 from acemq.errors import AcemqError, ClosedError, ConfigurationError, TaskDefinitionError
-from acemq.jobs.controls import Breakers, Queues, with_arguments
-from acemq.jobs.dead_jobs import DeadJobs
+from acemq.jobs.admin.dead_jobs import DeadJobs
+from acemq.jobs.admin.queues import Breakers, Queues, with_arguments
+from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
+from acemq.jobs.admin.schedules import Schedules
 from acemq.jobs.enqueueing import Enqueuer, JobHandle
-from acemq.jobs.failures import Failure
 from acemq.jobs.health import as_one_part, health_of
-from acemq.jobs.job_run import Middleware
 from acemq.jobs.limits import (
     JOB_RETRY,
     MAX_AGE,
@@ -47,15 +47,15 @@ from acemq.jobs.limits import (
     check_rate,
     check_span,
 )
-from acemq.jobs.options import WorkerOptions, WorkerSettings
-from acemq.jobs.reading import Audit, JobReader, WorkerReader
 from acemq.jobs.records import readable
-from acemq.jobs.schedules.controls import Schedules
 from acemq.jobs.schedules.declaring import DeclaredSchedules
-from acemq.jobs.signals import check_kill_after, run_until_signal
 from acemq.jobs.stores import store_at
 from acemq.jobs.task import Call, JobIdempotency, Register, Task, TaskOptions
-from acemq.jobs.worker import Worker, WorkerDrainResult
+from acemq.jobs.worker.failures import Failure
+from acemq.jobs.worker.job_run import Middleware
+from acemq.jobs.worker.options import WorkerOptions, WorkerSettings
+from acemq.jobs.worker.signals import check_kill_after, run_until_signal
+from acemq.jobs.worker.worker import Worker, WorkerDrainResult
 from acemq.message import callable_name
 from acemq.retry import RetryPolicy, check_retry
 from acemq.stores.job_values import (

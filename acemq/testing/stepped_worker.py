@@ -11,15 +11,15 @@ from msgspec.structs import replace
 
 from acemq.jobs.context import CancelReason
 from acemq.jobs.enqueueing import Enqueuer
-from acemq.jobs.fetching import JobFetcher
-from acemq.jobs.heartbeats import Heartbeats
-from acemq.jobs.job_run import Middleware
-from acemq.jobs.options import WorkerSettings
-from acemq.jobs.reporting import JobReporter
-from acemq.jobs.running import Runs
 from acemq.jobs.schedules.declaring import DeclaredSchedules
-from acemq.jobs.schedules.ticker import Ticker
 from acemq.jobs.store_calls import Outages
+from acemq.jobs.worker.fetcher import JobFetcher
+from acemq.jobs.worker.heartbeats import Heartbeats
+from acemq.jobs.worker.job_run import Middleware
+from acemq.jobs.worker.options import WorkerSettings
+from acemq.jobs.worker.reporter import JobReporter
+from acemq.jobs.worker.runs import Runs
+from acemq.jobs.worker.ticker import Ticker
 from acemq.stores.job_values import FencedId, JobRecord, WorkerRecord
 from acemq.stores.memory import MemoryJobStore
 from acemq.telemetry import Reporter

@@ -13,7 +13,7 @@ from acemq.cli.options import duration
 from acemq.cli.output import counted, format_value
 from acemq.errors import ConfigurationError, UnknownQueueError
 from acemq.jobs import Jobs
-from acemq.jobs.reading import Lag, lag_of
+from acemq.jobs.lag import Lag, lag_of
 from acemq.stores.job_values import Count, JobFilter, Place, QueueView, Rate
 
 commands = typer.Typer()

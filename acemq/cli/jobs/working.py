@@ -16,7 +16,7 @@ from acemq.cli.options import duration
 from acemq.cli.programs import ImportFailed, load_object
 from acemq.errors import ConfigurationError, ConnectionFailedError, StoreUnavailableError
 from acemq.jobs import Jobs, WorkerOptions
-from acemq.jobs.options import WorkerSettings
+from acemq.jobs.worker.options import WorkerSettings
 from acemq.telemetry import own_traceback
 
 log = logging.getLogger("acemq")

@@ -10,8 +10,8 @@ from itertools import islice
 import msgspec
 
 from acemq.errors import JobRefusedError, StoreError, StoreUnavailableError
-from acemq.jobs.job_run import JobRun
 from acemq.jobs.store_calls import Outage
+from acemq.jobs.worker.job_run import JobRun
 from acemq.stores.job_values import Bury, JobOutcome, JobState, Succeed
 from acemq.stores.jobs import JobStore
 

@@ -19,12 +19,12 @@ from acemq.ack import Ack
 from acemq.clock import Timer
 from acemq.errors import CapabilityError, FatalError, LeaseLostError, StoreError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, JobContext
-from acemq.jobs.dependency_results import DependencyResults
-from acemq.jobs.failures import BUSY_DELAY, Abandoned
 from acemq.jobs.limits import KEY_LIMIT
-from acemq.jobs.steps import RecordedSteps
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.task import JobIdempotency, Task
+from acemq.jobs.worker.dependency_results import DependencyResults
+from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned
+from acemq.jobs.worker.steps import RecordedSteps
 from acemq.stores.job_rules import storable
 from acemq.stores.job_values import Bury, CompletedKey, FetchedJob, JobClaim, KeptResult, Progress, Snooze, Succeed
 from acemq.stores.jobs import TransactionalJobWriter
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
     from sqlalchemy.orm import Session
 
-    from acemq.jobs.running import Runs
+    from acemq.jobs.worker.runs import Runs
 
 
 class Middleware(Protocol):

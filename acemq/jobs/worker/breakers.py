@@ -9,7 +9,7 @@ from typing import TypeAlias
 
 from acemq.clock import Clock, sleep
 from acemq.errors import StoreError
-from acemq.jobs.reporting import JobReporter
+from acemq.jobs.worker.reporter import JobReporter
 from acemq.stores.job_values import (
     Breaker,
     BreakerReport,

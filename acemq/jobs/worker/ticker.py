@@ -12,10 +12,10 @@ from msgspec.structs import replace
 from acemq.clock import InterruptibleSleep
 from acemq.errors import ConfigurationError, ScheduleError, StoreError
 from acemq.jobs.enqueueing import Enqueuer
-from acemq.jobs.heartbeats import Heartbeats
-from acemq.jobs.reporting import JobReporter
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.schedules.planning import next_tick, plan_tick
+from acemq.jobs.worker.heartbeats import Heartbeats
+from acemq.jobs.worker.reporter import JobReporter
 from acemq.stores.job_values.schedules import ScheduleRecord
 
 log = logging.getLogger("acemq")

@@ -10,10 +10,10 @@ from datetime import timedelta
 from acemq.clock import sleep
 from acemq.errors import StoreError
 from acemq.jobs.enqueueing import Enqueuer
-from acemq.jobs.heartbeats import JITTER, Heartbeats
-from acemq.jobs.options import WorkerSettings
-from acemq.jobs.reading import lag_of
-from acemq.jobs.reporting import JobReporter
+from acemq.jobs.lag import lag_of
+from acemq.jobs.worker.heartbeats import JITTER, Heartbeats
+from acemq.jobs.worker.options import WorkerSettings
+from acemq.jobs.worker.reporter import JobReporter
 from acemq.stores.job_values import Retention
 
 log = logging.getLogger("acemq")

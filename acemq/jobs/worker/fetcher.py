@@ -13,12 +13,12 @@ from typing import Any, cast
 from acemq.clock import sleep
 from acemq.errors import StoreError, StoreUnavailableError
 from acemq.jobs.enqueueing import Enqueuer
-from acemq.jobs.heartbeats import Heartbeats
 from acemq.jobs.ids import new_job_id
-from acemq.jobs.job_run import JobRun
-from acemq.jobs.reporting import JobReporter
-from acemq.jobs.running import Runs
 from acemq.jobs.store_calls import Outage, try_again
+from acemq.jobs.worker.heartbeats import Heartbeats
+from acemq.jobs.worker.job_run import JobRun
+from acemq.jobs.worker.reporter import JobReporter
+from acemq.jobs.worker.runs import Runs
 from acemq.stores.job_values import Fetched, FetchedJob, JobFetchRequest, Start, WorkerRecord
 from acemq.stores.jobs import StartingFetches
 from acemq.transport import NotConnected

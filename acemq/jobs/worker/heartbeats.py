@@ -12,10 +12,10 @@ from acemq.clock import sleep
 from acemq.errors import StoreError
 from acemq.jobs.context import CancelReason
 from acemq.jobs.enqueueing import Enqueuer
-from acemq.jobs.options import WorkerSettings
-from acemq.jobs.reporting import JobReporter
-from acemq.jobs.running import Runs
 from acemq.jobs.store_calls import Outage
+from acemq.jobs.worker.options import WorkerSettings
+from acemq.jobs.worker.reporter import JobReporter
+from acemq.jobs.worker.runs import Runs
 from acemq.stores.job_values import Heartbeat, StartPermit, TaskLimits, WorkerRecord
 
 WATCH_SECONDS = 1.0

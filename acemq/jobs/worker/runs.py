@@ -15,16 +15,16 @@ from msgspec.structs import replace
 
 from acemq.clock import sleep
 from acemq.errors import StoreError
-from acemq.jobs.breakers import BreakerReports, counts_as_failure
 from acemq.jobs.context import CancelReason
 from acemq.jobs.enqueueing import Enqueuer
-from acemq.jobs.failures import Abandoned, decide, describe
-from acemq.jobs.job_run import JobRun, Middleware
-from acemq.jobs.options import WorkerSettings
-from acemq.jobs.reporting import JobReporter
-from acemq.jobs.settling import Ended, JobSettler
 from acemq.jobs.store_calls import Outage
-from acemq.jobs.threads import HandlerThreads
+from acemq.jobs.worker.breakers import BreakerReports, counts_as_failure
+from acemq.jobs.worker.failures import Abandoned, decide, describe
+from acemq.jobs.worker.job_run import JobRun, Middleware
+from acemq.jobs.worker.options import WorkerSettings
+from acemq.jobs.worker.reporter import JobReporter
+from acemq.jobs.worker.settler import Ended, JobSettler
+from acemq.jobs.worker.threads import HandlerThreads
 from acemq.stores.job_values import (
     Bury,
     DeadReason,

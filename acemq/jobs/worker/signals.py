@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from acemq._aio import Opening
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError
-from acemq.jobs.worker import HURRIED_LIMIT, Worker, WorkerDrainResult
+from acemq.jobs.worker.worker import HURRIED_LIMIT, Worker, WorkerDrainResult
 
 MARGIN = timedelta(seconds=5)
 """Time between the end of a drain and the kill: for the last writes and the end of the program."""

@@ -8,8 +8,9 @@ import msgspec
 
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError, UnknownQueueError
+from acemq.jobs.admin.history import JobEvent, history_of
 from acemq.jobs.enqueueing import Enqueuer
-from acemq.jobs.history import JobEvent, history_of
+from acemq.jobs.lag import Lag, lag_of
 from acemq.jobs.limits import (
     NAME_LIMIT,
     actor_of,
@@ -35,29 +36,12 @@ from acemq.stores.job_values import (
     Page,
     Place,
     Point,
-    QueueView,
     WorkerRecord,
 )
 
 ALL = JobFilter()
 PAGE_SIZE = 50
 EXACT_COUNT = 10_000
-
-
-class Lag(msgspec.Struct, frozen=True):
-    """For how long the oldest due job of a queue has waited. Jobs that are due later do not count."""
-
-    runnable: timedelta
-    """Of the jobs that wait only for a worker."""
-    paused: timedelta
-    """Of those that wait for the end of a pause."""
-    held: timedelta
-    """Of those that wait for a circuit breaker or a rate limit."""
-
-
-def lag_of(queue: QueueView, now: datetime) -> Lag:
-    oldest = queue.oldest_due, queue.oldest_paused, queue.oldest_held
-    return Lag(*(max(now - (due or now), timedelta()) for due in oldest))
 
 
 class JobReader:

@@ -19,19 +19,19 @@ from acemq.connection.health import HealthPart, without_secrets
 from acemq.errors import LoopError, StoreError
 from acemq.jobs.context import CURRENT_JOB
 from acemq.jobs.enqueueing import Enqueuer
-from acemq.jobs.fetching import JobFetcher
-from acemq.jobs.heartbeats import Heartbeats
-from acemq.jobs.job_run import Middleware
 from acemq.jobs.limits import check_count
-from acemq.jobs.maintenance import Maintenance
-from acemq.jobs.options import WorkerSettings
-from acemq.jobs.reporting import JobReporter
-from acemq.jobs.running import Runs
 from acemq.jobs.schedules.declaring import DeclaredSchedules
-from acemq.jobs.schedules.ticker import Ticker
 from acemq.jobs.store_calls import Outages
 from acemq.jobs.telemetry import WorkerGauges
-from acemq.jobs.watchdog import Watchdog
+from acemq.jobs.worker.fetcher import JobFetcher
+from acemq.jobs.worker.heartbeats import Heartbeats
+from acemq.jobs.worker.job_run import Middleware
+from acemq.jobs.worker.maintenance import Maintenance
+from acemq.jobs.worker.options import WorkerSettings
+from acemq.jobs.worker.reporter import JobReporter
+from acemq.jobs.worker.runs import Runs
+from acemq.jobs.worker.ticker import Ticker
+from acemq.jobs.worker.watchdog import Watchdog
 from acemq.stores.job_values import Retention, WorkerRecord
 from acemq.telemetry import Reporter
 

@@ -25,8 +25,8 @@ from acemq.jobs.results import ResultCodec
 from acemq.stores.job_values import EncodedResult
 
 if TYPE_CHECKING:
-    from acemq.jobs.job_run import JobRun
-    from acemq.jobs.running import Runs
+    from acemq.jobs.worker.job_run import JobRun
+    from acemq.jobs.worker.runs import Runs
 
 log = logging.getLogger("acemq")
 

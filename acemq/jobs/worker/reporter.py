@@ -8,8 +8,8 @@ import msgspec
 
 from acemq import telemetry as names
 from acemq.clock import utc_timestamp
-from acemq.jobs.job_run import JobRun
 from acemq.jobs.telemetry import JobTelemetry
+from acemq.jobs.worker.job_run import JobRun
 from acemq.stores.job_values import (
     BreakerState,
     Bury,

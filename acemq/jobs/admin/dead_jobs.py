@@ -7,7 +7,8 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 
 from acemq.errors import ConfigurationError
-from acemq.jobs.controls import with_arguments
+from acemq.jobs.admin.queues import with_arguments
+from acemq.jobs.admin.readers import ALL, EXACT_COUNT, PAGE_SIZE, JobReader, check_filter
 from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.limits import (
     actor_of,
@@ -20,7 +21,6 @@ from acemq.jobs.limits import (
     check_note,
     check_priority,
 )
-from acemq.jobs.reading import ALL, EXACT_COUNT, PAGE_SIZE, JobReader, check_filter
 from acemq.jobs.records import readable
 from acemq.stores.job_rules import PAGE_LIMIT
 from acemq.stores.job_values import (

@@ -1,0 +1,1 @@
+"""The calls of an operator: `Jobs.read`, `Jobs.dead`, `Jobs.queues`, `Jobs.schedules` and the like."""

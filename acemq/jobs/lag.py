@@ -1,0 +1,25 @@
+"""The lag of a queue."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+
+import msgspec
+
+from acemq.stores.job_values import QueueView
+
+
+class Lag(msgspec.Struct, frozen=True):
+    """For how long the oldest due job of a queue has waited. Jobs that are due later do not count."""
+
+    runnable: timedelta
+    """Of the jobs that wait only for a worker."""
+    paused: timedelta
+    """Of those that wait for the end of a pause."""
+    held: timedelta
+    """Of those that wait for a circuit breaker or a rate limit."""
+
+
+def lag_of(queue: QueueView, now: datetime) -> Lag:
+    oldest = queue.oldest_due, queue.oldest_paused, queue.oldest_held
+    return Lag(*(max(now - (due or now), timedelta()) for due in oldest))

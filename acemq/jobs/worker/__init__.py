@@ -1,0 +1,5 @@
+"""The worker and its parts: it fetches jobs, runs them, and records their outcomes."""
+
+from acemq.jobs.worker.worker import Worker, WorkerDrainResult
+
+__all__ = ["Worker", "WorkerDrainResult"]  # pickles of released versions look for them here
