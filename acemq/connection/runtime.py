@@ -89,8 +89,6 @@ class Runtime:
         given: dict[str, object] = dict(options)
         passed_on = {option: given[option] for option in _OF_TRANSPORT if option in given}
         self.transport = make_transport(url, name=self.origin, on_change=self._transport_changed, **passed_on)
-        self.database_url = None if {"credentials", "tls"} & given.keys() else url.partition("?")[0]
-        """Address for other stores in the same database. `None`: it alone is not enough to connect."""
         self.codecs = Codecs.of(options["codec"]) if "codec" in options else Codecs.default()
         self.report = Reporter(options.get("on_diagnostic"), error_text=options.get("error_text", True))
         self.telemetry = Telemetry(self.transport.capabilities.transport)

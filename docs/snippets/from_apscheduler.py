@@ -1,7 +1,8 @@
 import asyncio
 from datetime import UTC, datetime, timedelta
 
-from acemq import JobContext, Jobs, MemoryJobStore, RetryPolicy
+from acemq import MemoryJobStore, RetryPolicy
+from acemq.jobs import JobContext, Jobs
 from acemq.testing import JobsHarness
 
 jobs = Jobs(MemoryJobStore(), retry=RetryPolicy.none())  # AsyncIOScheduler()

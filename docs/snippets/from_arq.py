@@ -1,7 +1,8 @@
 import asyncio
 from datetime import timedelta
 
-from acemq import Dedupe, JobContext, Jobs, MemoryJobStore, RetryPolicy
+from acemq import MemoryJobStore, RetryPolicy
+from acemq.jobs import Dedupe, JobContext, Jobs
 
 jobs = Jobs(MemoryJobStore())  # create_pool(RedisSettings())
 

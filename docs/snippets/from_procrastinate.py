@@ -1,7 +1,8 @@
 import asyncio
 from datetime import timedelta
 
-from acemq import Dedupe, JobContext, Jobs, MemoryJobStore, RetryPolicy, Until
+from acemq import MemoryJobStore, RetryPolicy
+from acemq.jobs import Dedupe, JobContext, Jobs, Until
 
 jobs = Jobs(MemoryJobStore(), retry=RetryPolicy.none())  # App(connector=…)
 

@@ -1,7 +1,8 @@
 import asyncio
 from datetime import timedelta
 
-from acemq import JobContext, Jobs, MemoryJobStore
+from acemq import MemoryJobStore
+from acemq.jobs import JobContext, Jobs
 
 jobs = Jobs(MemoryJobStore())
 

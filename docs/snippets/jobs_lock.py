@@ -1,6 +1,7 @@
 import asyncio
 
-from acemq import Jobs, MemoryJobStore
+from acemq import MemoryJobStore
+from acemq.jobs import Jobs
 
 jobs = Jobs(MemoryJobStore())
 balances = {"acct-7": 0}

@@ -1,7 +1,8 @@
 import asyncio
 from datetime import timedelta
 
-from acemq import Dedupe, Jobs, MemoryJobStore, Until
+from acemq import MemoryJobStore
+from acemq.jobs import Dedupe, Jobs, Until
 
 jobs = Jobs(MemoryJobStore())
 

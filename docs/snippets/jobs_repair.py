@@ -1,6 +1,7 @@
 import asyncio
 
-from acemq import FatalError, Jobs, MemoryJobStore
+from acemq import FatalError, MemoryJobStore
+from acemq.jobs import Jobs
 
 jobs = Jobs(MemoryJobStore())
 

@@ -1,6 +1,7 @@
 from datetime import timedelta
 
-from acemq import Jobs, MemoryJobStore
+from acemq import MemoryJobStore
+from acemq.jobs import Jobs
 from acemq.testing import JobsHarness
 
 jobs = Jobs(MemoryJobStore())  # or your real store; the harness never opens it

@@ -15,7 +15,8 @@ from collections.abc import Awaitable, Callable
 from datetime import date, datetime, timedelta
 from pathlib import Path
 
-from acemq import DeadReason, JobContext, JobFilter, Jobs, MemoryJobStore, Place
+from acemq import MemoryJobStore
+from acemq.jobs import DeadReason, JobContext, JobFilter, Jobs, Place
 from acemq.testing import JobsHarness
 from examples.nightly.server import flight_server
 from examples.nightly.tasks import NEW_YORK, define_tasks

@@ -11,7 +11,8 @@ from pathlib import Path
 from statistics import mean
 from zoneinfo import ZoneInfo
 
-from acemq import JobContext, Jobs, RetryPolicy
+from acemq import RetryPolicy
+from acemq.jobs import JobContext, Jobs
 from examples.flights.tables import known, read
 
 NEW_YORK = ZoneInfo("America/New_York")

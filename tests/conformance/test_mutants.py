@@ -6,10 +6,10 @@ from datetime import timedelta
 
 import pytest
 
-from acemq.testing.conformance.mutants import MUTANTS, MutantConformance
 from acemq.testing.conformance.runner import run_scenario
 from acemq.testing.conformance.scenario import scenarios_of
 from acemq.transports.memory import Profile
+from tests.conformance.mutants import MUTANTS, MutantConformance
 
 SCENARIOS = scenarios_of(MutantConformance)
 

@@ -3,7 +3,7 @@
 python -m acemq.transports.sql.schema postgresql [--from 0] [--prefix acemq_] [--schema NAME]
 
 Each version is a file of statements for each database, `NNN_*.sql`, and only adds. So code that is one version older
-continues to work.
+continues to work. MySQL uses the files of MariaDB.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ def _statements_since(dialect: Dialect, since: int, tables: TableNames) -> list[
 
 @cache
 def _versions(database: str) -> list[tuple[int, str]]:
-    folder = files(__name__) / database
+    folder = files(__name__) / ("mariadb" if database == "mysql" else database)
     found = [(int(file.name[:3]), file.read_text()) for file in folder.iterdir() if file.name.endswith(".sql")]
     return sorted(found)
 
