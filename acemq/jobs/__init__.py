@@ -7,14 +7,13 @@ from acemq.jobs.admin.queues import Breakers, Queues
 from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
 from acemq.jobs.admin.schedules import Schedules
 from acemq.jobs.blocking import BlockingJobs
-from acemq.jobs.context import CancelReason, JobContext, current_job
+from acemq.jobs.context import CancelReason, JobContext, Middleware, current_job
 from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.jobs import Jobs
 from acemq.jobs.lag import Lag
 from acemq.jobs.limits import JobLimits
 from acemq.jobs.task import Call, ConfiguredTask, JobIdempotency, Register, Task
 from acemq.jobs.worker.failures import Failure
-from acemq.jobs.worker.job_run import Middleware
 from acemq.jobs.worker.options import WorkerOptions
 from acemq.jobs.worker.worker import Worker, WorkerDrainResult
 from acemq.stores.job_values import (

@@ -28,7 +28,7 @@ class BlockingJobs:
     def __init__(self, jobs: Jobs) -> None:
         check_kind("jobs", jobs, Jobs)
         self._jobs, self._thread, self._lock = jobs, LoopThread("acemq jobs loop"), threading.Lock()
-        self._enqueuer = jobs._enqueuer  # pyright: ignore[reportPrivateUsage]
+        self._runtime = jobs._runtime  # pyright: ignore[reportPrivateUsage]
         self._portal: Portal | None = None
 
     @overload
@@ -63,7 +63,7 @@ class BlockingJobs:
 
     def run(self, work: Callable[[Jobs], Awaitable[T]]) -> T:
         """Make any other call: `plain.run(lambda jobs: jobs.queues.all())`."""
-        if (portal := self._enqueuer.portal) is None:
+        if (portal := self._runtime.portal) is None:
             with self._lock:
                 portal = self._portal = self._portal or Portal(self._thread.start(), repr(self._jobs))
         return portal.call(lambda: work(self._jobs))

@@ -1,4 +1,4 @@
-"""What a running job can ask and tell."""
+"""`JobContext`: the running job, as its handler and the middlewares see it."""
 
 from __future__ import annotations
 
@@ -43,13 +43,19 @@ class CancelReason(StrEnum):
     LEASE_LOST = "lease_lost"
 
 
+class Middleware(Protocol):
+    """Wraps each run. What it raises counts as the handler's failure. Without a call of `proceed` no handler runs."""
+
+    async def __call__(self, job: JobContext, proceed: Callable[[], Awaitable[object]], /) -> object: ...
+
+
 class StepControl(Protocol):
     async def run(self, name: str, call: Callable[[], Any]) -> Any: ...
     def run_sync(self, name: str, call: Callable[[], Any]) -> Any: ...
 
 
 class RunControl(Protocol):
-    """What a context needs of the worker."""
+    """The part of a run that a context uses."""
 
     task: Task[..., Any]
     arguments: Mapping[str, object]

@@ -3,35 +3,30 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, Callable, Iterable, Sequence
-from contextlib import AbstractContextManager, asynccontextmanager
+from collections.abc import Iterable, Sequence
+from contextlib import AbstractContextManager
 from datetime import timedelta
 from itertools import count
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
-from acemq._aio import Portal, shielded
 from acemq._inspection import implements
-from acemq.clock import Clock, check_duration, sleep
-from acemq.codec import Codecs
+from acemq.clock import check_duration, sleep
 from acemq.errors import (
     CapabilityError,
     ConfigurationError,
     JobFailedError,
     JobRefusedError,
-    LoopError,
     StoreUnavailableError,
     UnknownTaskError,
 )
 from acemq.jobs.graphs import jobs_of_graph
 from acemq.jobs.ids import new_job_ids
-from acemq.jobs.limits import BATCH_LIMIT, JobLimits, actor_of, check_id, check_note
-from acemq.jobs.records import readable
-from acemq.jobs.shared_store import SharedStore
+from acemq.jobs.limits import BATCH_LIMIT, check_id
+from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.store_calls import try_again
-from acemq.jobs.task import Call, Task
-from acemq.jobs.telemetry import JobTelemetry
-from acemq.stores.job_values import Actor, CancelResult, Inserted, JobRecord, JobState, NewJob, RateLimit
+from acemq.jobs.task import Call
+from acemq.stores.job_values import CancelResult, Inserted, JobRecord, JobState, NewJob
 from acemq.stores.jobs import JobStore, TransactionalJobWriter
 
 if TYPE_CHECKING:
@@ -45,27 +40,27 @@ else:
     R_co = TypeVar("R_co", covariant=True)
 
 _POLL_SECONDS = (0.02, 1.0)
-"""First and longest pause between two looks at a job that somebody waits for."""
+"""First and longest pause between two reads of a job for which a caller waits."""
 
 
 class JobHandle(Generic[R_co]):
     """A stored job."""
 
-    __slots__ = ("_enqueuer", "id", "queue", "task", "was_new")
+    __slots__ = ("_runtime", "id", "queue", "task", "was_new")
 
-    def __init__(self, enqueuer: Enqueuer, id: str, task: str, queue: str, was_new: bool) -> None:
-        self._enqueuer = enqueuer
+    def __init__(self, runtime: JobRuntime, id: str, task: str, queue: str, was_new: bool) -> None:
+        self._runtime = runtime
         self.id, self.task, self.queue = id, task, queue
         self.was_new = was_new
         """False if another job has the dedupe key. `id` is that job."""
 
     async def get(self) -> JobRecord | None:
         """Return the job as the store has it. `None`: it has ended, and was deleted since."""
-        return await self._enqueuer.get(self.id)
+        return await self._runtime.get(self.id)
 
     async def cancel(self, *, by: str = "code", note: str = "") -> CancelResult:
         """Cancel the job. A running one is asked to stop, wherever it runs."""
-        return await self._enqueuer.cancel(self.id, by, note)
+        return await self._runtime.cancel(self.id, by, note)
 
     async def wait(self, timeout: timedelta | None = None) -> JobRecord:
         """Return the job once it has succeeded or is dead, also after retries. Raises `TimeoutError`."""
@@ -79,7 +74,7 @@ class JobHandle(Generic[R_co]):
                     raise LookupError(f"job {self.id} is not in the store; ended jobs are deleted after a time")
                 if record.state in (JobState.SUCCEEDED, JobState.DEAD):
                     return record
-                await sleep(self._enqueuer.clock, pause)
+                await sleep(self._runtime.clock, pause)
                 pause = min(pause * 1.5, longest)
 
     async def result(self, timeout: timedelta | None = None) -> R_co:
@@ -87,7 +82,7 @@ class JobHandle(Generic[R_co]):
 
         Raises `JobFailedError` if the job is dead, `LookupError` if the store has no result, and `TimeoutError`.
         """
-        tasks = self._enqueuer.tasks
+        tasks = self._runtime.tasks
         if (task := tasks.get(self.task)) is None:
             raise UnknownTaskError(self.task)
         if task.result_codec is None:
@@ -98,7 +93,7 @@ class JobHandle(Generic[R_co]):
                 raise LookupError(f"job {self.id} belongs to task {record.task!r}, not to {self.task!r}")
             if record.state is JobState.DEAD and record.reason is not None:
                 raise JobFailedError(self.id, record.reason, record.last_error)
-            found = await (await self._enqueuer.opened()).results([self.id])
+            found = await (await self._runtime.opened()).results([self.id])
         if not found:
             raise LookupError(
                 f"job {self.id} has succeeded, but the store has no result: keep_result={task.defaults.keep_result} "
@@ -111,69 +106,13 @@ class JobHandle(Generic[R_co]):
 
 
 class Enqueuer:
-    """Writes jobs into a store, which it opens at its first use."""
+    """Writes the calls of tasks into the store."""
 
-    def __init__(self, store: JobStore, codecs: Codecs, limits: JobLimits, clock: Clock) -> None:
-        self.store, self.codecs, self.limits, self.clock = store, codecs, limits, clock
-        self.telemetry = JobTelemetry()
-        self.tasks: dict[str, Task[..., Any]] = {}
-        """By name and by alias."""
-        self.rates: dict[str, RateLimit] = {}
-        """Of the tasks that have one, by the same names."""
-        self.on_open: Callable[[], None] = lambda: None
-        self._opening: asyncio.Task[None] | None = None
-        self._shared: SharedStore = SharedStore.of(store)
-        self.portal: Portal | None = None
-        """Makes the calls of other threads on the event loop in which the store is open."""
-
-    @property
-    def is_open(self) -> bool:
-        return self._opening is not None
-
-    async def opened(self) -> JobStore:
-        """Return the store, open."""
-        opening = self._opening
-        if opening is None or (opening.done() and (opening.cancelled() or opening.exception() is not None)):
-            self.on_open()
-            self.telemetry.begin()
-            self._shared = SharedStore.of(self.store)
-            self._shared.users.add(self)
-            self.portal = Portal(asyncio.get_running_loop(), f"the job store {self.store.name}")
-            opening = self._opening = asyncio.ensure_future(self._shared.open())
-        elif opening.get_loop() is not asyncio.get_running_loop():
-            raise LoopError("these jobs are open in another event loop; close them there first: `async with jobs:`")
-        if not opening.done():
-            await shielded(opening)
-        return self.store
-
-    async def close(self) -> None:
-        self._opening = self.portal = None
-        await self._shared.leave(self)
-
-    @asynccontextmanager
-    async def replaced(self, store: JobStore, clock: Clock) -> AsyncGenerator[None]:
-        """Use another store and clock within the block. The own store stays as it is, open or closed."""
-        own = self.store, self.clock, self._opening, self._shared, self.portal
-        shared = SharedStore.of(store)
-        self.store, self.clock, self._opening = store, clock, None
-        try:
-            await self.opened()
-            yield
-        finally:
-            self.store, self.clock, self._opening, self._shared, self.portal = own
-            await shared.leave(self)
-
-    async def get(self, job_id: str) -> JobRecord | None:
-        check_id(job_id)
-        record = await (await self.opened()).get(job_id)
-        return None if record is None else readable(record, self.tasks)
+    def __init__(self, runtime: JobRuntime) -> None:
+        self.runtime, self._telemetry = runtime, runtime.telemetry
 
     def handle(self, job_id: str, task: str, queue: str) -> JobHandle:
-        return JobHandle(self, check_id(job_id), task, queue, was_new=False)
-
-    async def cancel(self, job_id: str, by: str | Actor, note: str) -> CancelResult:
-        checked = check_id(job_id), actor_of(by), check_note(note)
-        return await (await self.opened()).cancel(*checked)
+        return JobHandle(self.runtime, check_id(job_id), task, queue, was_new=False)
 
     async def enqueue(self, call: Call) -> JobHandle:
         return (await self.enqueue_all((call,)))[0]
@@ -194,7 +133,7 @@ class Enqueuer:
         with self._span(calls[0]):
             jobs = self._jobs(calls)
             ordered = sorted(jobs, key=attrgetter("id"))  # differs if a call waits for a later one
-            stored = await self._insert(await self.opened(), ordered)
+            stored = await self._insert(await self.runtime.opened(), ordered)
             if ordered != jobs:
                 by_id = {job.id: each for job, each in zip(ordered, stored, strict=True)}
                 stored = [by_id[job.id] for job in jobs]
@@ -211,21 +150,22 @@ class Enqueuer:
             return self._handles(jobs, writer.insert_in_sync(within, jobs))[0]
 
     def _span(self, call: Call) -> AbstractContextManager[object]:
-        return self.telemetry.enqueue_span(call.task, call.options.queue or call.defaults.queue)
+        return self._telemetry.enqueue_span(call.task, call.options.queue or call.defaults.queue)
 
     def _transactional(self, option: str) -> TransactionalJobWriter:
-        if self.store.capabilities.transactional and implements(self.store, TransactionalJobWriter):
-            return self.store
-        raise CapabilityError(f"the {self.store.name} job store", "transactions of the caller", option, "Use enqueue()")
+        store = self.runtime.store
+        if store.capabilities.transactional and implements(store, TransactionalJobWriter):
+            return store
+        raise CapabilityError(f"the {store.name} job store", "transactions of the caller", option, "Use enqueue()")
 
     def _jobs(self, calls: Sequence[Call]) -> list[NewJob]:
-        headers = self.telemetry.headers()
+        headers = self._telemetry.headers()
         if any(call.options.after for call in calls):
             jobs = jobs_of_graph(calls, headers)
         else:
             jobs = [call.job(id, headers) for call, id in zip(calls, new_job_ids(len(calls)), strict=True)]
         around = sum(len(name) + len(value) for name, value in headers.items())
-        most = min(self.limits.payload, self.store.capabilities.max_payload)
+        most = min(self.runtime.limits.payload, self.runtime.store.capabilities.max_payload)
         for number, job in enumerate(jobs):
             # A character has at most four bytes, so that most need no count.
             if len(job.payload) * 4 + around > most and (size := len(job.payload.encode()) + around) > most:
@@ -239,17 +179,18 @@ class Enqueuer:
         return jobs
 
     def _handles(self, jobs: Sequence[NewJob], stored: Sequence[Inserted]) -> list[JobHandle]:
-        if self.telemetry.metering:
+        if self._telemetry.metering:
             for job, each in zip(jobs, stored, strict=True):
-                self.telemetry.enqueued(job.queue, job.task, is_new=each.was_new)
+                self._telemetry.enqueued(job.queue, job.task, is_new=each.was_new)
         return [
-            JobHandle(self, each.id, job.task, job.queue, each.was_new) for job, each in zip(jobs, stored, strict=True)
+            JobHandle(self.runtime, each.id, job.task, job.queue, each.was_new)
+            for job, each in zip(jobs, stored, strict=True)
         ]
 
     async def _insert(self, store: JobStore, jobs: Sequence[NewJob]) -> list[Inserted]:
         tries = count()
         try:
-            return await try_again(lambda: store.insert(jobs, repeated=next(tries) > 0), self.clock)
+            return await try_again(lambda: store.insert(jobs, repeated=next(tries) > 0), self.runtime.clock)
         except StoreUnavailableError as error:
             ids = tuple(job.id for job in jobs)
             raise StoreUnavailableError(str(error), transient=error.transient, job_ids=ids) from error

@@ -1,4 +1,4 @@
-"""Whether jobs are worked off: the store, the workers of this process, lag, circuit breakers and schedules."""
+"""Health of jobs: the store, the workers of this process, lag, circuit breakers and schedules."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from datetime import datetime, timedelta
 
 from acemq.connection.health import PROBE_LIMIT, Health, HealthPart, Status, without_secrets
 from acemq.errors import ScheduleError, StoreError
-from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.lag import lag_of
 from acemq.jobs.limits import DEFAULT_LAG
+from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.schedules.planning import cron_of
 from acemq.jobs.worker.worker import Worker
@@ -22,23 +22,23 @@ _MAX_NAMED_SCHEDULES = 5
 _SCHEDULE_LAG = timedelta(seconds=60)
 
 
-async def health_of(jobs: Enqueuer, workers: Collection[Worker], declared: DeclaredSchedules) -> Health:
+async def health_of(runtime: JobRuntime, workers: Collection[Worker], declared: DeclaredSchedules) -> Health:
     parts = [worker.health() for worker in workers]
     try:
         async with asyncio.timeout(PROBE_LIMIT.total_seconds()):
-            store = await jobs.opened()
+            store = await runtime.opened()
             queues, breakers, now = await store.queues(), await store.breakers(), await store.now()
             schedules = await declared.read_served()
     except (StoreError, TimeoutError) as error:
         text = without_secrets(str(error)) or f"no response within {PROBE_LIMIT.total_seconds():g} s"
         return Health("down", (HealthPart("jobs.store", "down", text), *parts))
     parts.insert(0, HealthPart("jobs.store", "up"))
-    used = {task.defaults.queue for task in jobs.tasks.values()}.union(*(worker.queues for worker in workers))
-    parts += [_queue(each, now, jobs.limits.lag.get(each.name, DEFAULT_LAG)) for each in queues if each.name in used]
+    used = {task.defaults.queue for task in runtime.tasks.values()}.union(*(worker.queues for worker in workers))
+    parts += [_queue(each, now, runtime.limits.lag.get(each.name, DEFAULT_LAG)) for each in queues if each.name in used]
     parts += [
         HealthPart(f"jobs.breaker {each.task}", "degraded", f"opened by {each.forced_by or 'failures'}")
         for each in breakers
-        if each.state == "open" and each.task in jobs.tasks
+        if each.state == "open" and each.task in runtime.tasks
     ]
     if schedules:
         parts.append(_schedules(schedules, now))
@@ -56,13 +56,13 @@ def _queue(queue: QueueView, now: datetime, limits: tuple[timedelta, timedelta])
 
 
 def _schedules(schedules: Collection[ScheduleRecord], now: datetime) -> HealthPart:
-    faults = [f"{each.name}: {fault}" for each in schedules if (fault := _schedule_fault(each, now))]
-    if (more := len(faults) - _MAX_NAMED_SCHEDULES) > 0:
-        faults[_MAX_NAMED_SCHEDULES:] = [f"and {more:,} more"]
-    return HealthPart("jobs.schedules", "degraded" if faults else "up", "; ".join(faults))
+    problems = [f"{each.name}: {problem}" for each in schedules if (problem := _schedule_problem(each, now))]
+    if (more := len(problems) - _MAX_NAMED_SCHEDULES) > 0:
+        problems[_MAX_NAMED_SCHEDULES:] = [f"and {more:,} more"]
+    return HealthPart("jobs.schedules", "degraded" if problems else "up", "; ".join(problems))
 
 
-def _schedule_fault(schedule: ScheduleRecord, now: datetime) -> str:
+def _schedule_problem(schedule: ScheduleRecord, now: datetime) -> str:
     try:
         lag = now - next(cron_of(schedule).between(schedule.checked_until or now, now), now)
     except ScheduleError as error:
@@ -72,7 +72,7 @@ def _schedule_fault(schedule: ScheduleRecord, now: datetime) -> str:
 
 def as_one_part(health: Health) -> HealthPart:
     """Sum it up for the health of a connection. Lag only degrades that, as a restart would add to it."""
-    faults = [part for part in health.parts if part.status != "up"]
-    is_down = any(part.status == "down" and not part.name.startswith("jobs.lag") for part in faults)
-    detail = "; ".join(f"{part.name}: {part.detail}" for part in faults)
-    return HealthPart("jobs", "down" if is_down else "degraded" if faults else "up", detail)
+    problems = [part for part in health.parts if part.status != "up"]
+    is_down = any(part.status == "down" and not part.name.startswith("jobs.lag") for part in problems)
+    detail = "; ".join(f"{part.name}: {part.detail}" for part in problems)
+    return HealthPart("jobs", "down" if is_down else "degraded" if problems else "up", detail)

@@ -24,6 +24,7 @@ from acemq.jobs.admin.dead_jobs import DeadJobs
 from acemq.jobs.admin.queues import Breakers, Queues, with_arguments
 from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
 from acemq.jobs.admin.schedules import Schedules
+from acemq.jobs.context import Middleware
 from acemq.jobs.enqueueing import Enqueuer, JobHandle
 from acemq.jobs.health import as_one_part, health_of
 from acemq.jobs.limits import (
@@ -48,11 +49,11 @@ from acemq.jobs.limits import (
     check_span,
 )
 from acemq.jobs.records import readable
+from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.stores import store_at
 from acemq.jobs.task import Call, JobIdempotency, Register, Task, TaskOptions
 from acemq.jobs.worker.failures import Failure
-from acemq.jobs.worker.job_run import Middleware
 from acemq.jobs.worker.options import WorkerOptions, WorkerSettings
 from acemq.jobs.worker.signals import check_kill_after, run_until_signal
 from acemq.jobs.worker.worker import Worker, WorkerDrainResult
@@ -121,20 +122,21 @@ class Jobs:
         self._node = check_job_name("node", given, NODE_LIMIT) if given else ""
         self._retry, self._timeout = _check_policy(retry), check_span("timeout", timeout)
         self.retention = retention
-        self._report = Reporter(on_diagnostic)
-        self._enqueuer = Enqueuer(store, Codecs.default() if codec is None else Codecs.of(codec), limits, clock)
-        self.dead: DeadJobs = DeadJobs(self._enqueuer)
-        self.queues: Queues = Queues(self._enqueuer)
-        self.breakers: Breakers = Breakers(self._enqueuer)
-        self.workers: WorkerReader = WorkerReader(self._enqueuer)
-        self.read: JobReader = JobReader(self._enqueuer)
-        self.audit: Audit = Audit(self._enqueuer)
-        self._declared = DeclaredSchedules(self._enqueuer, self._node)
-        self.schedules: Schedules = Schedules(self._enqueuer, self._declared)
-        self._tasks = self._enqueuer.tasks
+        codecs = Codecs.default() if codec is None else Codecs.of(codec)
+        self._runtime = JobRuntime(store, codecs, limits, clock, Reporter(on_diagnostic))
+        self._enqueuer = Enqueuer(self._runtime)
+        self.dead: DeadJobs = DeadJobs(self._runtime)
+        self.queues: Queues = Queues(self._runtime)
+        self.breakers: Breakers = Breakers(self._runtime)
+        self.workers: WorkerReader = WorkerReader(self._runtime)
+        self.read: JobReader = JobReader(self._runtime)
+        self.audit: Audit = Audit(self._runtime)
+        self._declared = DeclaredSchedules(self._runtime, self._node)
+        self.schedules: Schedules = Schedules(self._runtime, self._declared)
+        self._tasks = self._runtime.tasks
         self._middlewares: list[Middleware] = []
         self._workers: list[Worker] = []
-        self._runtime: Runtime | None = None
+        self._connection: Runtime | None = None
         self._health_name: str | None = None
         """Name in the health of the connection, while these jobs are attached to it."""
         self._closing: asyncio.Task[None] | None = None
@@ -144,20 +146,20 @@ class Jobs:
         """Make the jobs of a connection. They share its codec, clock and diagnostics, and end with it."""
         options.setdefault("codec", runtime.codecs)
         jobs = cls(store, clock=runtime.clock, **options)
-        jobs._runtime, jobs._report = runtime, runtime.report
-        jobs._enqueuer.on_open = jobs._attach
+        jobs._connection, jobs._runtime.report = runtime, runtime.report
+        jobs._runtime.on_open = jobs._attach
         jobs._attach()
         return jobs
 
     def _attach(self) -> None:
-        if self._runtime is not None and self._health_name is None:
-            self._runtime.on_close(self.close)
-            self._health_name = self.add_health_to(self._runtime)
+        if self._connection is not None and self._health_name is None:
+            self._connection.on_close(self.close)
+            self._health_name = self.add_health_to(self._connection)
 
     def _detach(self) -> None:
-        if self._runtime is not None and self._health_name is not None:
-            self._runtime.drop_on_close(self.close)
-            self._runtime.checks.drop(self._health_name)
+        if self._connection is not None and self._health_name is not None:
+            self._connection.drop_on_close(self.close)
+            self._connection.checks.drop(self._health_name)
             self._health_name = None
 
     def task(
@@ -209,10 +211,10 @@ class Jobs:
         policy = self._retry if retry is None else _check_policy(retry)
         if policy.max_attempts is None and max_age is None:
             raise ConfigurationError(f"task {name!r}: a policy without a limit of attempts needs max_age=")
-        if idempotency is not None and idempotency.retention > self._enqueuer.limits.idempotency_retention:
+        if idempotency is not None and idempotency.retention > self._runtime.limits.idempotency_retention:
             raise ConfigurationError(
                 f"task {name!r}: retention={idempotency.retention} is longer than "
-                f"JobLimits.idempotency_retention={self._enqueuer.limits.idempotency_retention}"
+                f"JobLimits.idempotency_retention={self._runtime.limits.idempotency_retention}"
             )
         options = TaskOptions(
             queue=queue,
@@ -240,7 +242,7 @@ class Jobs:
             task: Task[..., Any] = Task(name, function, options, self._enqueuer)
             self._tasks.update(dict.fromkeys(names, task))
             if options.rate is not None:
-                self._enqueuer.rates.update(dict.fromkeys(names, options.rate))
+                self._runtime.rates.update(dict.fromkeys(names, options.rate))
             return task
 
         return cast("Register", register)
@@ -286,11 +288,11 @@ class Jobs:
 
     async def get(self, job_id: str) -> JobRecord | None:
         """Return a job as the store has it."""
-        return await self._enqueuer.get(job_id)
+        return await self._runtime.get(job_id)
 
     async def cancel(self, job_id: str, *, by: str | Actor, note: str = "") -> CancelResult:
         """Cancel a job. A running one is asked to stop, wherever it runs."""
-        return await self._enqueuer.cancel(job_id, by, note)
+        return await self._runtime.cancel(job_id, by, note)
 
     async def edit(
         self,
@@ -317,8 +319,8 @@ class Jobs:
             run_at=run_at,
         )
         if arguments is not None:
-            edit = await with_arguments(self._enqueuer, edit, arguments, unchecked=False)
-        return readable(await (await self._enqueuer.opened()).edit(edit, actor), self._tasks)
+            edit = await with_arguments(self._runtime, edit, arguments, unchecked=False)
+        return readable(await (await self._runtime.opened()).edit(edit, actor), self._tasks)
 
     def work(self, *queues: str, **options: Unpack[WorkerOptions]) -> Opening[Worker]:
         """Run the jobs of these queues, in this process: `async with jobs.work("default"):`.
@@ -338,23 +340,22 @@ class Jobs:
 
     async def _open_worker(self, queues: Sequence[str], settings: WorkerSettings) -> Worker:
         worker = Worker(
-            self._enqueuer,
+            self._runtime,
             tuple(dict.fromkeys(queues)),
             self._middlewares,
             settings,
             node=self._node,
             schedules=self._declared,
             retention=self.retention,
-            report=self._report,
             on_end=self._worker_ended,
         )
         await worker.open()
         self._workers.append(worker)
         try:
-            if not self._enqueuer.is_open:
+            if not self._runtime.is_open:
                 raise ClosedError("these jobs were closed while the worker opened; open it again")
-            if self._runtime is not None:
-                self._runtime.add_worker(worker)
+            if self._connection is not None:
+                self._connection.add_worker(worker)
         except AcemqError:
             await worker.drain()
             raise
@@ -362,8 +363,8 @@ class Jobs:
 
     def _worker_ended(self, worker: Worker) -> None:
         self._workers.remove(worker)
-        if self._runtime is not None:
-            self._runtime.workers.discard(worker)
+        if self._connection is not None:
+            self._connection.workers.discard(worker)
 
     async def run(
         self, *queues: str, kill_after: timedelta | None = None, **options: Unpack[WorkerOptions]
@@ -375,7 +376,7 @@ class Jobs:
         """
         check_option_names("run", options, WorkerOptions.__annotations__)
         check_kill_after(kill_after, WorkerSettings(**options).drain)
-        was_open = self._enqueuer.is_open
+        was_open = self._runtime.is_open
         try:
             return await run_until_signal(self.work(*queues, **options))
         finally:
@@ -384,7 +385,7 @@ class Jobs:
 
     async def health(self) -> Health:
         """Ask the store and the workers of this `Jobs` how they are."""
-        return await health_of(self._enqueuer, self._workers, self._declared)
+        return await health_of(self._runtime, self._workers, self._declared)
 
     def add_health_to(self, runtime: Runtime) -> str:
         """Make the health of these jobs the part `jobs` of a connection's. Return the name of the part."""
@@ -399,7 +400,7 @@ class Jobs:
 
     @property
     def store(self) -> JobStore:
-        return self._enqueuer.store
+        return self._runtime.store
 
     async def close(self) -> None:
         """Drain open workers, and close the store unless other open `Jobs` use it. The next call opens it again."""
@@ -412,13 +413,13 @@ class Jobs:
             while self._workers:
                 await asyncio.gather(*(worker.drain() for worker in self._workers), return_exceptions=True)
         finally:
-            await self._enqueuer.close()
-        if not self._enqueuer.is_open:  # another task may have opened it again
+            await self._runtime.close()
+        if not self._runtime.is_open:  # another task may have opened it again
             self._detach()
 
     async def __aenter__(self) -> Self:
         try:
-            await self._enqueuer.opened()
+            await self._runtime.opened()
         except AcemqError:
             await self.close()  # a store that refuses its server has connected to it
             raise
@@ -430,7 +431,7 @@ class Jobs:
         await self.close()
 
     def __repr__(self) -> str:
-        return f"<Jobs with {len(set(self._tasks.values()))} tasks in the job store {self._enqueuer.store.name}>"
+        return f"<Jobs with {len(set(self._tasks.values()))} tasks in the job store {self._runtime.store.name}>"
 
 
 def _check_policy(policy: RetryPolicy) -> RetryPolicy:

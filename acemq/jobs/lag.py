@@ -13,11 +13,11 @@ class Lag(msgspec.Struct, frozen=True):
     """For how long the oldest due job of a queue has waited. Jobs that are due later do not count."""
 
     runnable: timedelta
-    """Of the jobs that wait only for a worker."""
+    """Lag of the jobs that wait only for a worker."""
     paused: timedelta
-    """Of those that wait for the end of a pause."""
+    """Lag of the jobs that wait for the end of a pause."""
     held: timedelta
-    """Of those that wait for a circuit breaker or a rate limit."""
+    """Lag of the jobs that wait for a circuit breaker or a rate limit."""
 
 
 def lag_of(queue: QueueView, now: datetime) -> Lag:

@@ -34,7 +34,7 @@ class Outages:
         return Outage(self, step)
 
     @property
-    def fault(self) -> str:
+    def problem(self) -> str:
         """Empty while the store responds."""
         errors = tuple(self.errors.values())  # a health check asks from its own thread
         return next((f"the job store {self._store} does not respond: {error}" for error in errors), "")

@@ -127,11 +127,11 @@ class Call(msgspec.Struct, frozen=True, kw_only=True):
 class ConfiguredTask(Generic[P, R_co]):
     """A task with options for its next jobs. It never changes: `options()` returns another one."""
 
-    def __init__(self, name: str, function: Callable[..., Any], defaults: TaskOptions, jobs: Enqueuer) -> None:
+    def __init__(self, name: str, function: Callable[..., Any], defaults: TaskOptions, enqueuer: Enqueuer) -> None:
         self.name = name
         self.defaults = defaults
-        self.arguments = Arguments(name, function, jobs.codecs)
-        self._function, self._jobs = function, jobs
+        self.arguments = Arguments(name, function, enqueuer.runtime.codecs)
+        self._function, self._enqueuer = function, enqueuer
         self._options = EnqueueOptions()
 
     def options(
@@ -174,7 +174,7 @@ class ConfiguredTask(Generic[P, R_co]):
             run_at=run_at,
             priority=old.priority if priority is None else check_priority(priority),
             dedupe=dedupe or old.dedupe,
-            tags=old.tags if tags is None else _check_tags(check_list("tags", tags), self._jobs.limits),
+            tags=old.tags if tags is None else _check_tags(check_list("tags", tags), self._enqueuer.runtime.limits),
             created_by=old.created_by if created_by is None else check_text("created_by", created_by, CREATED_BY_LIMIT),
             queue=old.queue if queue is None else check_job_name("queue", queue),
             lock=old.lock if lock is None else check_text("lock", lock, KEY_LIMIT),
@@ -202,7 +202,7 @@ class ConfiguredTask(Generic[P, R_co]):
     async def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R_co]: ...
     async def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """Store a call of the task. Returns once the store has committed it."""
-        return await self._jobs.enqueue(self.call(*args, **kwargs))
+        return await self._enqueuer.enqueue(self.call(*args, **kwargs))
 
     @overload
     async def enqueue_in(
@@ -220,7 +220,7 @@ class ConfiguredTask(Generic[P, R_co]):
         self, within: AsyncSession | AsyncConnection, /, *args: P.args, **kwargs: P.kwargs
     ) -> JobHandle:
         """Store a call in your own transaction. The job exists once that commits."""
-        return await self._jobs.enqueue_in(within, self.call(*args, **kwargs))
+        return await self._enqueuer.enqueue_in(within, self.call(*args, **kwargs))
 
     @overload
     def enqueue_in_sync(
@@ -232,7 +232,7 @@ class ConfiguredTask(Generic[P, R_co]):
     ) -> JobHandle[R_co]: ...
     def enqueue_in_sync(self, within: Session | Connection, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """The same for a synchronous session. It needs no event loop."""
-        return self._jobs.enqueue_in_sync(within, self.call(*args, **kwargs))
+        return self._enqueuer.enqueue_in_sync(within, self.call(*args, **kwargs))
 
     @overload
     def handle(self: ConfiguredTask[P, Awaitable[R]], job_id: str) -> JobHandle[R]: ...
@@ -240,7 +240,7 @@ class ConfiguredTask(Generic[P, R_co]):
     def handle(self, job_id: str) -> JobHandle[R_co]: ...
     def handle(self, job_id: str) -> JobHandle:
         """Return a handle for a job of this task that was enqueued elsewhere. It does not ask the store."""
-        return self._jobs.handle(job_id, self.name, self._options.queue or self.defaults.queue)
+        return self._enqueuer.handle(job_id, self.name, self._options.queue or self.defaults.queue)
 
     def __repr__(self) -> str:
         return f"<task {self.name!r}>"
@@ -249,8 +249,8 @@ class ConfiguredTask(Generic[P, R_co]):
 class Task(ConfiguredTask[P, R_co]):
     """A function that jobs call. Call it yourself to test it: that enqueues nothing."""
 
-    def __init__(self, name: str, function: Callable[..., Any], defaults: TaskOptions, jobs: Enqueuer) -> None:
-        super().__init__(name, function, defaults, jobs)
+    def __init__(self, name: str, function: Callable[..., Any], defaults: TaskOptions, enqueuer: Enqueuer) -> None:
+        super().__init__(name, function, defaults, enqueuer)
         self.is_async = is_async(function)
         self.fatal: tuple[type[BaseException], ...] = (FatalError, *defaults.retry.never_for)
         """Errors after which it is not retried."""
@@ -264,7 +264,7 @@ class Task(ConfiguredTask[P, R_co]):
                 known = ", ".join(self.arguments.names) or "none"
                 raise TaskDefinitionError(f"task {name!r}: {option} names {unknown[0]!r}; its parameters are: {known}")
         try:
-            self.result_codec = None if defaults.keep_result is None else ResultCodec(function, jobs.codecs)
+            self.result_codec = None if defaults.keep_result is None else ResultCodec(function, enqueuer.runtime.codecs)
         except HandlerTypeError as error:
             raise TaskDefinitionError(f"task {name!r} cannot keep its result: {error}") from error
 
@@ -281,7 +281,7 @@ class Task(ConfiguredTask[P, R_co]):
         function: Callable[..., R_co] = self._function
         if not self.arguments.takes_context:
             return function(*args, **kwargs)
-        context = DirectCall(self, self.arguments.bind(args, kwargs)).context(self._jobs.clock.now())
+        context = DirectCall(self, self.arguments.bind(args, kwargs)).context(self._enqueuer.runtime.clock.now())
         return function(context, *args, **kwargs)
 
     @property

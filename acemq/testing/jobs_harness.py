@@ -49,14 +49,14 @@ class JobsHarness:
         if store is not None and not hasattr(store, "capabilities"):
             raise ConfigurationError(f"store= must be a job store, not {type(store).__name__}")
         self._jobs, self._patience = jobs, check_span("patience", patience)
-        self._enqueuer = jobs._enqueuer  # pyright: ignore[reportPrivateUsage]
+        self._runtime = jobs._runtime  # pyright: ignore[reportPrivateUsage]
         self._store = HarnessStore(clock=self.clock) if store is None else store
         self._worker: SteppedWorker | None = None
         self._exit = AsyncExitStack()
 
     async def __aenter__(self) -> Self:
         jobs = self._jobs
-        workers, middlewares, schedules, report = jobs._workers, jobs._middlewares, jobs._declared, jobs._report  # pyright: ignore[reportPrivateUsage]
+        workers, middlewares, schedules = jobs._workers, jobs._middlewares, jobs._declared  # pyright: ignore[reportPrivateUsage]
         if jobs in _in_a_harness:
             raise ConfigurationError("these jobs are in a JobsHarness already; use one at a time")
         if workers:
@@ -66,10 +66,10 @@ class JobsHarness:
             stack.callback(_in_a_harness.remove, jobs)
             stack.callback(setattr, schedules, "node", schedules.node)
             schedules.node = schedules.node or "harness"
-            await stack.enter_async_context(self._enqueuer.replaced(self._store, self.clock))
+            await stack.enter_async_context(self._runtime.replaced(self._store, self.clock))
             if await self._store.now() != self.clock.now():
                 raise ConfigurationError("the store has another clock; give one MovableClock to both as clock=")
-            worker = SteppedWorker(self._enqueuer, middlewares, schedules, report, self._patience)
+            worker = SteppedWorker(self._runtime, middlewares, schedules, self._patience)
             stack.push_async_callback(worker.close)
             await worker.open()
             self._worker, self._exit = worker, stack.pop_all()
@@ -119,7 +119,7 @@ class JobsHarness:
         check_kind("task", task, ConfiguredTask)
         if not isinstance(self._store, HarnessStore):
             raise ConfigurationError("enqueued() cannot read the store given as store=; use jobs.read.page()")
-        return [readable(job, self._enqueuer.tasks) for job in self._store.of_task(task.name)]
+        return [readable(job, self._runtime.tasks) for job in self._store.of_task(task.name)]
 
     async def dead(self) -> list[JobRecord]:
         """Return the dead jobs, in the order of their ends."""
@@ -132,7 +132,7 @@ class JobsHarness:
     async def _opened(self) -> SteppedWorker:
         if self._worker is None:
             raise ClosedError("this harness is not open; use it within `async with JobsHarness(jobs) as h:`")
-        await self._enqueuer.opened()  # the program may have closed its jobs
+        await self._runtime.opened()  # the program may have closed its jobs
         return self._worker
 
     def _after(self, option: str, span: timedelta) -> datetime:

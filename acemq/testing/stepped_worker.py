@@ -9,20 +9,14 @@ from datetime import datetime, timedelta
 
 from msgspec.structs import replace
 
-from acemq.jobs.context import CancelReason
-from acemq.jobs.enqueueing import Enqueuer
+from acemq.jobs.context import CancelReason, Middleware
+from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
-from acemq.jobs.store_calls import Outages
-from acemq.jobs.worker.fetcher import JobFetcher
-from acemq.jobs.worker.heartbeats import Heartbeats
-from acemq.jobs.worker.job_run import Middleware
+from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.options import WorkerSettings
-from acemq.jobs.worker.reporter import JobReporter
-from acemq.jobs.worker.runs import Runs
-from acemq.jobs.worker.ticker import Ticker
+from acemq.jobs.worker.worker import worker_parts
 from acemq.stores.job_values import FencedId, JobRecord, WorkerRecord
 from acemq.stores.memory import MemoryJobStore
-from acemq.telemetry import Reporter
 
 MAX_RUNS_PER_INSTANT = 100_000
 _SETTINGS = WorkerSettings(heartbeat_timeout=timedelta(days=3_650))
@@ -47,27 +41,18 @@ class SteppedWorker:
     """Made of the parts of a real worker, so that jobs end as they do in production."""
 
     def __init__(
-        self,
-        jobs: Enqueuer,
-        middlewares: Sequence[Middleware],
-        schedules: DeclaredSchedules,
-        report: Reporter,
-        patience: timedelta,
+        self, runtime: JobRuntime, middlewares: Sequence[Middleware], schedules: DeclaredSchedules, patience: timedelta
     ) -> None:
-        self._jobs, self._patience = jobs, patience.total_seconds()
+        self._runtime, self._patience = runtime, patience.total_seconds()
         self._record = WorkerRecord(
             id="harness", node=schedules.node, host="harness", pid=os.getpid(), version="", queues=(), tasks=(),
-            concurrency=_SETTINGS.concurrency, in_flight=0, started_at=jobs.clock.now(),
+            concurrency=_SETTINGS.concurrency, in_flight=0, started_at=runtime.clock.now(),
         )  # fmt: skip
-        reporter, self._outages = JobReporter(report, jobs.telemetry), Outages(jobs.store.name, jobs.clock, report)
-        outage = self._outages.of("step")
-        self._runs = runs = Runs(jobs, middlewares, _SETTINGS, reporter, outage, _interrupt_test)
-        self._heartbeats = Heartbeats(jobs, runs, _SETTINGS, reporter, outage, lambda: self._record)
-        self._fetcher = JobFetcher(jobs, runs, self._heartbeats, reporter, outage, lambda: self._record)
-        self._ticker = Ticker(jobs, schedules, reporter)
+        self._context = WorkerContext(runtime, middlewares, _SETTINGS, lambda: self._record, _interrupt_test)
+        self._runs, self._heartbeats, self._fetcher, self._ticker = worker_parts(self._context, schedules)
         self._slow: set[tuple[FencedId, CancelReason | None]] = set()
         """Runs that have used up the patience. A cancelled one gets it once more, to clean up."""
-        runs.life = asyncio.create_task(runs.settler.run(), name="acemq harness records ends")
+        self._context.life = asyncio.create_task(self._runs.settler.run(), name="acemq harness records ends")
 
     async def open(self) -> None:
         await self._serve_new_queues()
@@ -75,7 +60,7 @@ class SteppedWorker:
 
     async def run_due(self) -> datetime | None:
         """Run all that is due at this instant. Returns when the next job or occurrence is due."""
-        store, now, started = self._jobs.store, self._jobs.clock.now(), 0
+        store, now, started = self._runtime.store, self._runtime.clock.now(), 0
         while True:
             while (occurrence := self._ticker.next_due) is not None and occurrence <= now:
                 await self._ticker.tick()
@@ -94,8 +79,8 @@ class SteppedWorker:
 
     async def _serve_new_queues(self) -> bool:
         """Return whether there were any. A job can name another queue than that of its task."""
-        tasks = self._jobs.tasks
-        queues = {queue.name for queue in await self._jobs.store.queues()}
+        tasks = self._runtime.tasks
+        queues = {queue.name for queue in await self._runtime.store.queues()}
         queues.update(task.defaults.queue for task in tasks.values())
         if queues.issubset(self._record.queues) and len(tasks) == len(self._record.tasks):
             return False
@@ -129,10 +114,10 @@ class SteppedWorker:
         )
 
     def _check_settler(self) -> None:
-        if self._runs.life.done():
-            self._runs.life.result()
-        if fault := self._outages.fault:
-            raise AssertionError(f"the end of a job could not be stored: {fault}")
+        if self._context.life.done():
+            self._context.life.result()
+        if problem := self._context.outages.problem:
+            raise AssertionError(f"the end of a job could not be stored: {problem}")
 
     async def close(self) -> None:
         """Cancel the handlers that still run."""
@@ -143,8 +128,8 @@ class SteppedWorker:
         finally:
             runs.leave()
             runs.close()
-            runs.life.cancel()
-            await asyncio.wait((runs.life,))
+            self._context.life.cancel()
+            await asyncio.wait((self._context.life,))
 
 
 def _interrupt_test() -> None:

@@ -9,7 +9,6 @@ from datetime import timedelta
 from acemq.errors import ConfigurationError
 from acemq.jobs.admin.queues import with_arguments
 from acemq.jobs.admin.readers import ALL, EXACT_COUNT, PAGE_SIZE, JobReader, check_filter
-from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.limits import (
     actor_of,
     check_count,
@@ -22,6 +21,7 @@ from acemq.jobs.limits import (
     check_priority,
 )
 from acemq.jobs.records import readable
+from acemq.jobs.runtime import JobRuntime
 from acemq.stores.job_rules import PAGE_LIMIT
 from acemq.stores.job_values import (
     Acted,
@@ -45,21 +45,21 @@ SLOWEST_PER_SECOND = 0.001
 class DeadJobs:
     """`Jobs.dead`: the jobs that have ended without success. `record.reason.next_step` says what to do about one."""
 
-    def __init__(self, jobs: Enqueuer) -> None:
-        self._jobs = jobs
+    def __init__(self, runtime: JobRuntime) -> None:
+        self._runtime = runtime
 
     async def page(self, match: JobFilter = ALL, after: Cursor | None = None, most: int = PAGE_SIZE) -> Page[JobRecord]:
         """Return at most 200 dead jobs, the latest first."""
-        return await JobReader(self._jobs).page(Place.DEAD, match, after, most)
+        return await JobReader(self._runtime).page(Place.DEAD, match, after, most)
 
     async def faults(self, match: JobFilter = ALL, newest: int = 5_000) -> list[Fault]:
         """Group the newest dead jobs by cause: reason, type of error and place in the code. The largest comes first."""
         checked = check_filter(match), check_count("newest", newest)
-        return await (await self._jobs.opened()).faults(*checked)
+        return await (await self._runtime.opened()).faults(*checked)
 
     async def get(self, job_id: str) -> JobRecord | None:
         """Return the job if it is dead."""
-        record = await self._jobs.get(job_id)
+        record = await self._runtime.get(job_id)
         return record if record is not None and record.state is JobState.DEAD else None
 
     async def edit(
@@ -80,8 +80,8 @@ class DeadJobs:
         check_kind("unchecked", unchecked, bool)
         actor = actor_of(by)
         edit = JobEdit(id=check_id(job_id), revision=check_count("revision", revision), note=check_note(note))
-        edit = await with_arguments(self._jobs, edit, arguments, unchecked=unchecked)
-        return readable(await self._jobs.store.edit_dead(edit, actor), self._jobs.tasks)
+        edit = await with_arguments(self._runtime, edit, arguments, unchecked=unchecked)
+        return readable(await self._runtime.store.edit_dead(edit, actor), self._runtime.tasks)
 
     async def requeue(
         self,
@@ -114,7 +114,7 @@ class DeadJobs:
             check_priority(priority)
         how = Requeue(inspected=inspected, delay=delay or timedelta(), priority=priority)
         checked = check_ids(ids), how, actor_of(by)
-        return await (await self._jobs.opened()).requeue(*checked)
+        return await (await self._runtime.opened()).requeue(*checked)
 
     async def requeue_fault(
         self,
@@ -135,7 +135,7 @@ class DeadJobs:
         check_count("most", most, most=EXACT_COUNT)
         if per_second is not None and not (type(per_second) in (int, float) and per_second >= SLOWEST_PER_SECOND):
             raise ConfigurationError(f"per_second={per_second!r} must be a number of at least {SLOWEST_PER_SECOND}")
-        store = await self._jobs.opened()
+        store = await self._runtime.opened()
         # All ids are read first: a job that fails again meanwhile is not requeued twice.
         ids = sorted(await _newest_ids(store, match, most))
         skipped = Counter(over_cap=(await store.count(Place.DEAD, match, most + EXACT_COUNT)).value - most)
@@ -151,7 +151,7 @@ class DeadJobs:
     async def purge(self, what: Sequence[str], *, by: str | Actor) -> Acted:
         """Delete up to 1,000 dead jobs by their ids, for good."""
         checked = check_ids(what), actor_of(by)
-        return await (await self._jobs.opened()).purge(Place.DEAD, *checked)
+        return await (await self._runtime.opened()).purge(Place.DEAD, *checked)
 
 
 async def _newest_ids(store: JobStore, match: JobFilter, most: int) -> list[str]:

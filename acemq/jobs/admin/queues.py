@@ -1,4 +1,4 @@
-"""What operators change about queues, circuit breakers and waiting jobs. The store audits each change."""
+"""Changes of queues, circuit breakers and waiting jobs. The store audits each change."""
 
 from __future__ import annotations
 
@@ -8,31 +8,31 @@ from datetime import timedelta
 import msgspec
 
 from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError
-from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.limits import actor_of, check_count, check_job_name, check_note, check_rate
 from acemq.jobs.records import encode_edit
+from acemq.jobs.runtime import JobRuntime
 from acemq.stores.job_values import Actor, BreakerState, JobEdit, QueueView, Rate, Retention
 
 
 class Queues:
     """`Jobs.queues`. The first job or worker creates a queue; other names raise `UnknownQueueError`."""
 
-    def __init__(self, jobs: Enqueuer) -> None:
-        self._jobs = jobs
+    def __init__(self, runtime: JobRuntime) -> None:
+        self._runtime = runtime
 
     async def all(self) -> list[QueueView]:
         """Return each queue with its counts, its oldest due job, its pause and its cap."""
-        return await (await self._jobs.opened()).queues()
+        return await (await self._runtime.opened()).queues()
 
     async def pause(self, name: str, *, by: str | Actor, note: str = "") -> bool:
         """Start no more jobs of the queue, on any worker. Running ones continue. `False`: it was paused already."""
         checked = check_job_name("queue", name), actor_of(by), check_note(note)
-        return await (await self._jobs.opened()).pause(*checked)
+        return await (await self._runtime.opened()).pause(*checked)
 
     async def resume(self, name: str, *, by: str | Actor) -> bool:
         """End a pause. `False`: the queue was not paused."""
         checked = check_job_name("queue", name), actor_of(by)
-        return await (await self._jobs.opened()).resume(*checked)
+        return await (await self._runtime.opened()).resume(*checked)
 
     async def cap(self, name: str, most: int | None, *, revision: int, by: str | Actor) -> int:
         """Let all workers together run at most so many jobs of the queue. `None` removes the cap.
@@ -42,7 +42,7 @@ class Queues:
         if most is not None:
             check_count("most", most, least=0)
         checked = check_job_name("queue", name), most, check_count("revision", revision), actor_of(by)
-        return await (await self._jobs.opened()).cap(*checked)
+        return await (await self._runtime.opened()).cap(*checked)
 
     async def limit(self, name: str, rate: Rate | None, *, by: str | Actor = "code") -> bool:
         """Limit how many jobs of the queue all workers together start in a period. `None` removes the limit.
@@ -50,7 +50,7 @@ class Queues:
         Returns `False` if the queue had this rate already. Starts before its first limit do not count.
         """
         checked = check_job_name("queue", name), check_rate(rate), actor_of(by)
-        return await (await self._jobs.opened()).limit(*checked)
+        return await (await self._runtime.opened()).limit(*checked)
 
     async def keep(self, name: str, *, done: timedelta | None, dead: timedelta | None, by: str | Actor) -> None:
         """Set how long the succeeded and the dead jobs of a queue are kept, at most 100 years.
@@ -59,41 +59,43 @@ class Queues:
         """
         Retention(done=timedelta.resolution if done is None else done, dead=dead)  # checks them as for the whole store
         checked = check_job_name("queue", name), done, dead, actor_of(by)
-        await (await self._jobs.opened()).keep(*checked)
+        await (await self._runtime.opened()).keep(*checked)
 
 
 class Breakers:
     """`Jobs.breakers`: the circuit breakers of tasks, which all workers share."""
 
-    def __init__(self, jobs: Enqueuer) -> None:
-        self._jobs = jobs
+    def __init__(self, runtime: JobRuntime) -> None:
+        self._runtime = runtime
 
     async def all(self) -> list[BreakerState]:
         """Return the breakers that have counted a run, or that an operator has changed."""
-        return await (await self._jobs.opened()).breakers()
+        return await (await self._runtime.opened()).breakers()
 
     async def open(self, task: str, *, by: str | Actor) -> BreakerState:
         """Hold the jobs of a task until `close()`. They lose no attempt. The task needs no `breaker=` for this."""
         name, actor = check_job_name("task", task), actor_of(by)
-        return await (await self._jobs.opened()).force_breaker(name, True, actor)
+        return await (await self._runtime.opened()).force_breaker(name, True, actor)
 
     async def close(self, task: str, *, by: str | Actor) -> BreakerState:
         """Let the jobs of a task run again, whether failures or an operator opened its breaker."""
         name, actor = check_job_name("task", task), actor_of(by)
-        return await (await self._jobs.opened()).force_breaker(name, False, actor)
+        return await (await self._runtime.opened()).force_breaker(name, False, actor)
 
 
-async def with_arguments(jobs: Enqueuer, edit: JobEdit, arguments: Mapping[str, object], *, unchecked: bool) -> JobEdit:
+async def with_arguments(
+    runtime: JobRuntime, edit: JobEdit, arguments: Mapping[str, object], *, unchecked: bool
+) -> JobEdit:
     """Return the edit with new arguments, which are checked against the task of its job."""
     if not isinstance(arguments, Mapping):  # pyright: ignore[reportUnnecessaryIsInstance]
         raise ConfigurationError(f"arguments= must be a dict by parameter name, not {type(arguments).__name__}")
-    store = await jobs.opened()
+    store = await runtime.opened()
     record = await store.get(edit.id)
     if record is None:
         raise StaleRevisionError(f"job {edit.id}", seen=edit.revision, found=None)
-    payload, content_type = encode_edit(record, arguments, jobs.tasks.get(record.task), unchecked=unchecked)
+    payload, content_type = encode_edit(record, arguments, runtime.tasks.get(record.task), unchecked=unchecked)
     size = len("".join((payload, *record.headers, *record.headers.values())).encode())
-    if size > (most := min(jobs.limits.payload, store.capabilities.max_payload)):
+    if size > (most := min(runtime.limits.payload, store.capabilities.max_payload)):
         rule = f"has {size:,} bytes with its headers, and may have {most:,}; use a claim check"
         raise JobRefusedError("payload", record.task, rule)
     return msgspec.structs.replace(edit, payload=payload, content_type=content_type)

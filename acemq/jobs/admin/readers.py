@@ -1,4 +1,4 @@
-"""What operators read: jobs, their history, lag, workers and the audit."""
+"""Readers of jobs and their history, of lag, workers and the audit."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ import msgspec
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError, UnknownQueueError
 from acemq.jobs.admin.history import JobEvent, history_of
-from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.lag import Lag, lag_of
 from acemq.jobs.limits import (
     NAME_LIMIT,
@@ -22,6 +21,7 @@ from acemq.jobs.limits import (
     check_text,
 )
 from acemq.jobs.records import readable, revealed
+from acemq.jobs.runtime import JobRuntime
 from acemq.stores.job_rules import PAGE_LIMIT
 from acemq.stores.job_values import (
     Actor,
@@ -47,26 +47,26 @@ EXACT_COUNT = 10_000
 class JobReader:
     """`Jobs.read`: lists, counts and histories. No call changes a job."""
 
-    def __init__(self, jobs: Enqueuer) -> None:
-        self._jobs = jobs
+    def __init__(self, runtime: JobRuntime) -> None:
+        self._runtime = runtime
 
     async def page(
         self, place: Place, match: JobFilter = ALL, after: Cursor | None = None, most: int = PAGE_SIZE
     ) -> Page[JobRecord]:
         """Return at most 200 jobs, the newest first. Pass `page.next` as `after` for the next ones."""
         checked = check_choice("place", place, Place), check_filter(match), after, _check_page(after, most)
-        page = await (await self._jobs.opened()).page(*checked)
-        return Page([readable(record, self._jobs.tasks) for record in page.rows], page.next)
+        page = await (await self._runtime.opened()).page(*checked)
+        return Page([readable(record, self._runtime.tasks) for record in page.rows], page.next)
 
     async def count(self, place: Place, match: JobFilter = ALL) -> Count:
         """Count jobs, exactly up to 10,000."""
         checked = check_choice("place", place, Place), check_filter(match)
-        return await (await self._jobs.opened()).count(*checked, EXACT_COUNT)
+        return await (await self._runtime.opened()).count(*checked, EXACT_COUNT)
 
     async def lag(self, queue: str) -> Lag:
         """Return the lag of a queue, by the store's clock. Raises `UnknownQueueError`."""
         check_job_name("queue", queue)
-        store = await self._jobs.opened()
+        store = await self._runtime.opened()
         for view in await store.queues():
             if view.name == queue:
                 return lag_of(view, await store.now())
@@ -75,7 +75,7 @@ class JobReader:
     async def attempts(self, job_id: str) -> list[AttemptRecord]:
         """Return the newest 50 runs of a job that did not succeed, the oldest first."""
         check_id(job_id)
-        return await (await self._jobs.opened()).attempts(job_id)
+        return await (await self._runtime.opened()).attempts(job_id)
 
     async def series(self, *, since: datetime, step: timedelta, queue: str | None = None) -> list[Point]:
         """Return how many runs have ended in each step of time, by task and outcome. `step` is whole minutes."""
@@ -84,44 +84,44 @@ class JobReader:
             raise ConfigurationError(f"step={step} must be whole minutes, as the store counts by the minute")
         if queue is not None:
             check_job_name("queue", queue)
-        return await (await self._jobs.opened()).series(since, step, queue)
+        return await (await self._runtime.opened()).series(since, step, queue)
 
     async def reveal(self, job_id: str, *, by: str | Actor) -> JobRecord | None:
         """Return a job with the arguments that its task redacts. The audit records each such call."""
         checked = check_id(job_id), actor_of(by)
-        record = await (await self._jobs.opened()).reveal(*checked)
-        return None if record is None else revealed(record, self._jobs.tasks)
+        record = await (await self._runtime.opened()).reveal(*checked)
+        return None if record is None else revealed(record, self._runtime.tasks)
 
     async def explain(self, job_id: str) -> list[JobEvent]:
         """Return what has happened to a job, in the order of time. Empty: the store does not have the job."""
-        record = await self._jobs.get(job_id)
+        record = await self._runtime.get(job_id)
         if record is None:
             return []
-        store = self._jobs.store
+        store = self._runtime.store
         return history_of(record, await store.attempts(job_id), (await store.audit(None, PAGE_LIMIT, job_id)).rows)
 
 
 class WorkerReader:
     """`Jobs.workers`: the workers of all processes."""
 
-    def __init__(self, jobs: Enqueuer) -> None:
-        self._jobs = jobs
+    def __init__(self, runtime: JobRuntime) -> None:
+        self._runtime = runtime
 
     async def all(self) -> list[WorkerRecord]:
         """Return each worker as of its last heartbeat. A killed one stays in the list for a day."""
-        return await (await self._jobs.opened()).workers()
+        return await (await self._runtime.opened()).workers()
 
 
 class Audit:
     """`Jobs.audit`: who has changed what."""
 
-    def __init__(self, jobs: Enqueuer) -> None:
-        self._jobs = jobs
+    def __init__(self, runtime: JobRuntime) -> None:
+        self._runtime = runtime
 
     async def page(self, after: Cursor | None = None, most: int = PAGE_SIZE) -> Page[AuditRecord]:
         """Return at most 200 actions of operators, the newest first."""
         _check_page(after, most)
-        return await (await self._jobs.opened()).audit(after, most)
+        return await (await self._runtime.opened()).audit(after, most)
 
 
 def _check_page(after: object, most: int) -> int:

@@ -1,4 +1,4 @@
-"""What operators read and change of schedules."""
+"""`Jobs.schedules`: read, save, edit, remove and trigger schedules."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from acemq.errors import (
     UnknownScheduleError,
     UnknownTaskError,
 )
-from acemq.jobs.enqueueing import Enqueuer, JobHandle
+from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.limits import (
     KEY_LIMIT,
     NODE_LIMIT,
@@ -26,6 +26,7 @@ from acemq.jobs.limits import (
     check_text,
 )
 from acemq.jobs.records import REDACTED
+from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules, change_of, check_comes_due, check_schedule
 from acemq.jobs.schedules.planning import check_readable, cron_of, plan_manual_run
 from acemq.jobs.store_calls import try_again
@@ -38,15 +39,15 @@ from acemq.stores.job_values.schedules import Misfire, Occurrence, Overlap, Sche
 class Schedules:
     """`Jobs.schedules`. The first worker that starts with a declaration stores the schedule."""
 
-    def __init__(self, jobs: Enqueuer, declared: DeclaredSchedules) -> None:
-        self._jobs, self._declared = jobs, declared
+    def __init__(self, runtime: JobRuntime, declared: DeclaredSchedules) -> None:
+        self._runtime, self._declared = runtime, declared
 
     async def all(self, after: str | None = None, most: int = 100) -> list[ScheduleRecord]:
         """Return at most 200 schedules, by name. Pass the last name as `after` for the next ones."""
         if after is not None:
             check_job_name("after", after)
         check_count("most", most, most=PAGE_LIMIT)
-        records = await (await self._jobs.opened()).schedules(after, most, self._declared.node)
+        records = await (await self._runtime.opened()).schedules(after, most, self._declared.node)
         return [self._redacted(record) for record in records]
 
     async def get(self, name: str) -> ScheduleRecord:
@@ -76,8 +77,8 @@ class Schedules:
             tolerance=tolerance, overlap=overlap,
         )  # fmt: skip
         record, actor = check_schedule(record), actor_of(by)
-        check_comes_due(record, self._jobs.clock.now())
-        store = await self._jobs.opened()
+        check_comes_due(record, self._runtime.clock.now())
+        store = await self._runtime.opened()
         record = replace(record, edited_by=actor.by, edited_at=await store.now())
         while True:
             old = await store.schedule(name)
@@ -118,14 +119,14 @@ class Schedules:
         if not changed:
             raise ConfigurationError(f"this edit changes nothing; give one of {'=, '.join(given)}=")
         check_count("revision", revision)
-        actor, old, now = actor_of(by), await self._stored(name), await self._jobs.store.now()
+        actor, old, now = actor_of(by), await self._stored(name), await self._runtime.store.now()
         check_readable(old)
         new = check_schedule(replace(old, **changed, edited_by=actor.by, edited_at=now))
         if cron is not None or zone is not None:
             check_comes_due(new, now)
         detail = "; ".join(f"{option}: {getattr(old, option)} → {value}" for option, value in changed.items())
         change = replace(change_of(old, new), actor=actor, detail=detail)
-        if old.revision != revision or not await self._jobs.store.save_schedule(change):
+        if old.revision != revision or not await self._runtime.store.save_schedule(change):
             raise await self._stale(name, revision)
         self._declared.changed()
         return await self.get(name)
@@ -133,7 +134,7 @@ class Schedules:
     async def remove(self, name: str, *, revision: int, by: str | Actor) -> None:
         """Delete a schedule. Its jobs and occurrences stay. The next worker that declares it stores it anew."""
         checked = check_job_name("schedule", name), check_count("revision", revision), actor_of(by)
-        if not await (await self._jobs.opened()).remove_schedule(*checked):
+        if not await (await self._runtime.opened()).remove_schedule(*checked):
             raise await self._stale(name, revision)
         self._declared.changed()
 
@@ -147,9 +148,9 @@ class Schedules:
         """
         check_kind("force", force, bool)
         target = self._declared.node if node is None else check_job_name("node", node, NODE_LIMIT)
-        actor, record, store = actor_of(by), await self._stored(name), self._jobs.store
+        actor, record, store = actor_of(by), await self._stored(name), self._runtime.store
         check_readable(record)
-        if record.call.task not in self._jobs.tasks and not unchecked:
+        if record.call.task not in self._runtime.tasks and not unchecked:
             raise UnknownTaskError(record.call.task)
         if record.scope is Scope.NODE and not target:
             raise NodeIdRequiredError(name)
@@ -159,11 +160,11 @@ class Schedules:
         job, overlap = run.job, Overlap.ALLOW if force else record.overlap
         assert job is not None
         try:
-            await try_again(lambda: store.trigger(run, overlap, actor), self._jobs.clock)
+            await try_again(lambda: store.trigger(run, overlap, actor), self._runtime.clock)
         except StoreUnavailableError as error:
             raise StoreUnavailableError(str(error), transient=error.transient, job_ids=[job.id]) from error
-        self._jobs.telemetry.enqueued(job.queue, job.task, is_new=True)
-        return JobHandle(self._jobs, job.id, job.task, job.queue, was_new=True)
+        self._runtime.telemetry.enqueued(job.queue, job.task, is_new=True)
+        return JobHandle(self._runtime, job.id, job.task, job.queue, was_new=True)
 
     async def occurrences(self, name: str, after: Cursor | None = None, most: int = 100) -> Page[Occurrence]:
         """Return at most 200 occurrences, the newest first. Pass `page.next` as `after` for the next ones."""
@@ -172,20 +173,20 @@ class Schedules:
             check_instant("after.at", after.at)
             check_text("after.id", after.id, KEY_LIMIT)
         checked = check_job_name("schedule", name), after, check_count("most", most, most=PAGE_LIMIT)
-        return await (await self._jobs.opened()).occurrences(*checked)
+        return await (await self._runtime.opened()).occurrences(*checked)
 
     def next(self, record: ScheduleRecord, count: int = 5, *, after: datetime | None = None) -> list[datetime]:
         """Return at most 200 due times to come, in UTC, also of a disabled schedule. Default of `after`: now."""
         check_kind("record", record, ScheduleRecord)
         check_count("count", count, most=PAGE_LIMIT)
-        times = [self._jobs.clock.now() if after is None else check_instant("after", after)]
+        times = [self._runtime.clock.now() if after is None else check_instant("after", after)]
         while len(times) <= count and (due := cron_of(record).next(times[-1])) is not None:
             times.append(due)
         return times[1:]
 
     async def _stored(self, name: str) -> ScheduleRecord:
         check_job_name("schedule", name)
-        record = await (await self._jobs.opened()).schedule(name, self._declared.node)
+        record = await (await self._runtime.opened()).schedule(name, self._declared.node)
         if record is None:
             raise UnknownScheduleError(name)
         return record
@@ -194,7 +195,7 @@ class Schedules:
         return StaleRevisionError(f"schedule {name!r}", seen=seen, found=(await self._stored(name)).revision)
 
     def _redacted(self, record: ScheduleRecord) -> ScheduleRecord:
-        task = self._jobs.tasks.get(record.call.task)
+        task = self._runtime.tasks.get(record.call.task)
         if REDACT_HEADER in record.call.headers or (task is not None and task.defaults.redact):
             return replace(record, call=replace(record.call, payload=REDACTED))
         return record

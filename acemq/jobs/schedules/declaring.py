@@ -13,8 +13,8 @@ from msgspec.structs import replace
 from acemq.clock import InterruptibleSleep
 from acemq.cron import Cron
 from acemq.errors import ConfigurationError, DecodeError, NodeIdRequiredError, ScheduleConflictError, ScheduleError
-from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.limits import check_all, check_choice, check_count, check_job_name, check_kind, check_span
+from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.task import Call
 from acemq.stores.job_rules import PAGE_LIMIT, check_new_jobs
 from acemq.stores.job_values.schedules import Misfire, Overlap, ScheduleChange, ScheduledCall, ScheduleRecord, Scope
@@ -28,29 +28,29 @@ _OPTIONS_OF_ONE_JOB = ("delay", "run_at", "dedupe", "after")
 class DeclaredSchedules:
     """The schedules of one program."""
 
-    def __init__(self, jobs: Enqueuer, node: str) -> None:
-        self._jobs, self.node = jobs, node
+    def __init__(self, runtime: JobRuntime, node: str) -> None:
+        self._runtime, self.node = runtime, node
         self.records: dict[str, ScheduleRecord] = {}
         self.changes = 0
         """Number of this program's declarations and edits."""
         self.pauses: WeakSet[InterruptibleSleep] = WeakSet()
-        """Those of its tickers."""
+        """The pauses of its tickers, which a change ends."""
         self._outdated: set[str] = set()
 
     def call_of(self, call: Call) -> ScheduledCall:
         if type(call) is not Call:
             raise ConfigurationError(f"a schedule needs a call, not {type(call).__name__}; make one with task.call(…)")
-        if call.task not in self._jobs.tasks:
+        if call.task not in self._runtime.tasks:
             raise ConfigurationError(f"task {call.task!r} belongs to other Jobs; declare its schedule there")
         if given := [name for name in _OPTIONS_OF_ONE_JOB if getattr(call.options, name)]:
             raise ConfigurationError(f"{given[0]}= is for a single job; leave it out in the call of a schedule")
         job = call.job("", {})
-        check_new_jobs([job], min(self._jobs.limits.payload, self._jobs.store.capabilities.max_payload))
+        check_new_jobs([job], min(self._runtime.limits.payload, self._runtime.store.capabilities.max_payload))
         return msgspec.convert(job, ScheduledCall, from_attributes=True)
 
     def add(self, record: ScheduleRecord) -> None:
         record = check_schedule(record)
-        check_comes_due(record, self._jobs.clock.now())
+        check_comes_due(record, self._runtime.clock.now())
         if record.name in self.records:
             raise ConfigurationError(f"schedule {record.name!r} is declared already; choose another name")
         self.records[record.name] = replace(record, declared=_digest(record))
@@ -64,7 +64,7 @@ class DeclaredSchedules:
 
     async def apply(self, declared: ScheduleRecord) -> None:
         """Store a declaration, unless the store has this version or a higher one."""
-        store, name = self._jobs.store, declared.name
+        store, name = self._runtime.store, declared.name
         if declared.scope is Scope.NODE and not self.node:
             raise NodeIdRequiredError(name)
         while (stored := await store.schedule(name)) is None or stored.version < declared.version:
@@ -82,7 +82,7 @@ class DeclaredSchedules:
 
     def _have_same_arguments(self, one: ScheduledCall, other: ScheduledCall) -> bool:
         """Equal arguments can differ as text: a set has no order, and encryption is random."""
-        decode = self._jobs.tasks[other.task].arguments.decode
+        decode = self._runtime.tasks[other.task].arguments.decode
         try:
             return one.payload == other.payload or (
                 decode(one.payload, one.content_type) == decode(other.payload, other.content_type)
@@ -93,11 +93,11 @@ class DeclaredSchedules:
     def is_served(self, record: ScheduleRecord) -> bool:
         """Whether workers of this program tick a stored schedule. It need not be declared here."""
         has_scope = record.scope is Scope.CLUSTER or bool(self.node)
-        return record.enabled and has_scope and record.call.task in self._jobs.tasks
+        return record.enabled and has_scope and record.call.task in self._runtime.tasks
 
     async def was_removed(self, name: str) -> bool:
         """Whether the store's audit shows a removal of the schedule."""
-        page = await self._jobs.store.audit(None, PAGE_LIMIT, name)
+        page = await self._runtime.store.audit(None, PAGE_LIMIT, name)
         return any(each.action == "remove_schedule" for each in page.rows)
 
     async def read_served(self) -> list[ScheduleRecord]:
@@ -106,7 +106,7 @@ class DeclaredSchedules:
     async def read_all(self) -> list[ScheduleRecord]:
         records: list[ScheduleRecord] = []
         while True:
-            page = await self._jobs.store.schedules(records[-1].name if records else None, PAGE_LIMIT, self.node)
+            page = await self._runtime.store.schedules(records[-1].name if records else None, PAGE_LIMIT, self.node)
             records += page
             if len(page) < PAGE_LIMIT:
                 return records

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.results import ResultCodec
+from acemq.jobs.runtime import JobRuntime
 from acemq.stores.job_values import TaskResult
 
 
 class DependencyResults(Mapping[str, Any]):
     """Decodes a result when it is read, so that one that does not decode fails only a handler that needs it."""
 
-    def __init__(self, after: Sequence[str], kept: Mapping[str, TaskResult], jobs: Enqueuer) -> None:
-        self._kept, self._jobs = {job_id: kept[job_id] for job_id in after if job_id in kept}, jobs
+    def __init__(self, after: Sequence[str], kept: Mapping[str, TaskResult], runtime: JobRuntime) -> None:
+        self._kept, self._runtime = {job_id: kept[job_id] for job_id in after if job_id in kept}, runtime
 
     def __getitem__(self, job_id: str) -> Any:
         if job_id not in self._kept:
@@ -22,8 +22,8 @@ class DependencyResults(Mapping[str, Any]):
                 f"job {job_id} has no result here: it must be in after=, succeed, and keep_result long enough"
             )
         kept = self._kept[job_id]
-        task = self._jobs.tasks.get(kept.task)
-        codec = (task and task.result_codec) or ResultCodec(lambda: None, self._jobs.codecs)  # without a type
+        task = self._runtime.tasks.get(kept.task)
+        codec = (task and task.result_codec) or ResultCodec(lambda: None, self._runtime.codecs)  # without a type
         return codec.decode(kept.value, f"the result of job {job_id}")
 
     def __contains__(self, job_id: object) -> bool:

@@ -1,4 +1,4 @@
-"""What a failure means, and what becomes of a run: the rules of retries, dead letters and shutdowns for jobs."""
+"""Decides the outcome of a run: success, retry or dead letter."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from acemq.telemetry.logs import is_foreign, traceback_text
 log = logging.getLogger("acemq")
 
 BUSY_DELAY = timedelta(seconds=5)
-"""Until a job is tried again whose idempotency key is in use, or which its handler released."""
+"""Delay of a job whose idempotency key is in use, or whose handler has released it."""
 
 
 class Failure(msgspec.Struct, frozen=True):

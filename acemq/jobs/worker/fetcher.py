@@ -8,13 +8,13 @@ import random
 from collections.abc import Callable, Coroutine, Sequence
 from datetime import datetime, timedelta
 from itertools import compress
-from typing import Any, cast
+from typing import Any, TypeAlias, cast
 
 from acemq.clock import sleep
 from acemq.errors import StoreError, StoreUnavailableError
-from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.ids import new_job_id
-from acemq.jobs.store_calls import Outage, try_again
+from acemq.jobs.store_calls import try_again
+from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.heartbeats import Heartbeats
 from acemq.jobs.worker.job_run import JobRun
 from acemq.jobs.worker.reporter import JobReporter
@@ -29,25 +29,18 @@ _SHORTEST_WAIT = timedelta(milliseconds=1)
 _GIVE_BACK_SECONDS = 1.0
 MAX_JOBS_PER_FETCH = 1_000
 
+OnIdle: TypeAlias = Callable[[], Coroutine[Any, Any, None]]
+"""Replaces the fetcher's wait when no job runs and none can start."""
+
 
 class JobFetcher:
     """The loop of one worker. It keeps no buffer, so nothing waits in front of a more urgent job."""
 
-    def __init__(
-        self,
-        jobs: Enqueuer,
-        runs: Runs,
-        heartbeats: Heartbeats,
-        reporter: JobReporter,
-        outage: Outage,
-        describe: Callable[[], WorkerRecord],
-        on_idle: Callable[[], Coroutine[Any, Any, None]] | None = None,
-    ) -> None:
-        """`on_idle` replaces the wait when no job runs and none can start."""
-        self._store, self._clock, self._tasks = jobs.store, jobs.clock, jobs.tasks
-        self._runs, self._settings, self._reporter, self._outage = runs, runs.settings, reporter, outage
-        self._heartbeats, self._describe, self._on_idle = heartbeats, describe, on_idle
-        self._rates = jobs.rates
+    def __init__(self, worker: WorkerContext, runs: Runs, heartbeats: Heartbeats, on_idle: OnIdle | None) -> None:
+        self._store, self._clock, self._settings = worker.store, worker.clock, worker.settings
+        self._tasks, self._rates, self._threads = worker.runtime.tasks, worker.runtime.rates, worker.threads
+        self._reporter, self._outage = JobReporter(worker.runtime), worker.outages.of("fetch")
+        self._runs, self._heartbeats, self._describe, self._on_idle = runs, heartbeats, worker.describe, on_idle
         self._rotation = 0
         self._is_stopped = False
         self._open_fetch: JobFetchRequest | None = None
@@ -139,7 +132,7 @@ class JobFetcher:
         return 0 if self._is_stopped else max(self._runs.room, 0)
 
     def _runnable_tasks(self) -> frozenset[str]:
-        if self._runs.threads.fault:
+        if self._threads.problem:
             return frozenset(name for name, task in self._tasks.items() if task.is_async)
         return frozenset(self._tasks)
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable
 from contextlib import suppress
 from datetime import datetime, timedelta
 from math import inf
@@ -11,12 +10,10 @@ from math import inf
 from acemq.clock import sleep
 from acemq.errors import StoreError
 from acemq.jobs.context import CancelReason
-from acemq.jobs.enqueueing import Enqueuer
-from acemq.jobs.store_calls import Outage
-from acemq.jobs.worker.options import WorkerSettings
+from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.jobs.worker.runs import Runs
-from acemq.stores.job_values import Heartbeat, StartPermit, TaskLimits, WorkerRecord
+from acemq.stores.job_values import Heartbeat, StartPermit, TaskLimits
 
 WATCH_SECONDS = 1.0
 PROGRESS_SECONDS = 1.0
@@ -27,24 +24,16 @@ JITTER = (0.8, 1.2)
 class Heartbeats:
     """The heartbeats of one worker."""
 
-    def __init__(
-        self,
-        jobs: Enqueuer,
-        runs: Runs,
-        settings: WorkerSettings,
-        reporter: JobReporter,
-        outage: Outage,
-        describe: Callable[[], WorkerRecord],
-    ) -> None:
-        self._store, self._clock, self._runs, self._describe = jobs.store, jobs.clock, runs, describe
-        self._reporter, self._outage = reporter, outage
-        self._interval, self._lease = settings.heartbeat.total_seconds(), settings.heartbeat_timeout
+    def __init__(self, worker: WorkerContext, runs: Runs) -> None:
+        self._store, self._clock, self._tasks, self._runs = worker.store, worker.clock, worker.runtime.tasks, runs
+        self._describe, self._has_progress = worker.describe, worker.has_progress
+        self._reporter, self._outage = JobReporter(worker.runtime), worker.outages.of("heartbeat")
+        self._interval, self._lease = worker.settings.heartbeat.total_seconds(), worker.settings.heartbeat_timeout
         self._sent_at = -inf
         """When the last successful heartbeat was sent, by the worker's clock."""
         self._steady_since = inf
         """When the first heartbeat succeeded after the last failure or gap."""
         self._store_ahead = timedelta()
-        self._tasks = jobs.tasks
         self.start_permit: StartPermit | None = None
 
     def store_time(self) -> datetime:
@@ -52,7 +41,7 @@ class Heartbeats:
         return self._clock.now() + self._store_ahead
 
     @property
-    def fault(self) -> str:
+    def problem(self) -> str:
         """Empty unless heartbeats are missing for half a lease, for example because a call hangs."""
         age = self._clock.monotonic() - self._sent_at
         return f"no heartbeat has succeeded for {age:.0f} s" if age > self._lease.total_seconds() / 2 else ""
@@ -60,7 +49,7 @@ class Heartbeats:
     @property
     def are_steady(self) -> bool:
         """Whether the store has responded for so long that every live worker has had time to renew its leases."""
-        return self._sent_at - self._steady_since >= self._interval * max(JITTER) and not self.fault
+        return self._sent_at - self._steady_since >= self._interval * max(JITTER) and not self.problem
 
     async def send(self) -> None:
         sent_at = self._clock.monotonic()
@@ -70,7 +59,7 @@ class Heartbeats:
         answer = await self._store.heartbeat(
             Heartbeat(worker=self._describe(), jobs=tuple(sorted(runs)), lease=self._lease, progress=progress)
         )
-        if self.fault or self._steady_since == inf:
+        if self.problem or self._steady_since == inf:
             self._steady_since = self._clock.monotonic()
         self._sent_at, self._store_ahead = sent_at, answer.now - self._clock.now()
         if self._store.capabilities.starts_at_fetch:
@@ -91,7 +80,7 @@ class Heartbeats:
         )
 
     async def send_repeatedly(self) -> None:
-        is_due = self._runs.has_progress
+        is_due = self._has_progress
         while True:
             timer = self._clock.call_later(self._interval * random.uniform(*JITTER), is_due.set)
             try:

@@ -10,7 +10,7 @@ from contextvars import Context
 from functools import partial
 from hashlib import sha256
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Protocol, cast
+from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, cast
 
 from msgspec import UNSET
 
@@ -22,6 +22,7 @@ from acemq.jobs.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.limits import KEY_LIMIT
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.task import JobIdempotency, Task
+from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.dependency_results import DependencyResults
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned
 from acemq.jobs.worker.steps import RecordedSteps
@@ -36,13 +37,8 @@ if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
     from sqlalchemy.orm import Session
 
-    from acemq.jobs.worker.runs import Runs
-
-
-class Middleware(Protocol):
-    """Wraps each run. What it raises counts as the handler's failure. Without a call of `proceed` no handler runs."""
-
-    async def __call__(self, job: JobContext, proceed: Callable[[], Awaitable[object]], /) -> object: ...
+OnEnd: TypeAlias = Callable[["JobRun", object], None]
+"""Takes a run that has ended, and the value or error of its handler."""
 
 
 class _Transaction(Protocol):
@@ -59,7 +55,7 @@ class JobRun:
     """The outcome of a job that cannot run."""
     has_begun = False
     is_over = False
-    """It has ended or was abandoned: what its handler still does changes nothing."""
+    """The run has ended or was abandoned. Its handler can no longer change the job."""
     began_at = ended_at = 0.0
     cancelled: CancelReason | None = None
     error: Exception | None = None
@@ -70,7 +66,7 @@ class JobRun:
     stored_progress: Progress | None = None
     result: KeptResult | None = None
     results: Mapping[str, Any] = MappingProxyType({})
-    """Of its dependencies."""
+    """Results of the jobs that it has waited for."""
     _steps: RecordedSteps | None = None
     transaction: _Transaction | None = None
     """The handler's own transaction, in which it has recorded the end of the job."""
@@ -81,16 +77,16 @@ class JobRun:
     _left: asyncio.Future[object] | None = None
     _timer: Timer | None = None
 
-    def __init__(self, runs: Runs, job: FetchedJob, task: Task[..., Any], now: float) -> None:
-        self._runs, self.job, self.task = runs, job, task
+    def __init__(self, worker: WorkerContext, job: FetchedJob, task: Task[..., Any], now: float, on_end: OnEnd) -> None:
+        self._worker, self.job, self.task, self._on_end = worker, job, task, on_end
         self.renewed_at = now
         """By the worker's clock, the moment before the last call that began or renewed its lease."""
 
     def begin(self, context: Context) -> None:
         """Run until the handler first waits. Most need no timer."""
-        clock = self._runs.clock
+        clock = self._worker.clock
         self.has_begun, self.began_at = True, clock.monotonic()
-        task = start_eagerly(self._run(), self._runs.loop, name=self.job.task, context=context)
+        task = start_eagerly(self._run(), self._worker.loop, name=self.job.task, context=context)
         if not self.is_over:
             left = self.began_at + self.task.defaults.timeout.total_seconds() - clock.monotonic()
             self._task, self._timer = task, clock.call_later(left, partial(self.cancel, CancelReason.TIMEOUT))
@@ -105,29 +101,29 @@ class JobRun:
             return
         self._stop_timer()
         if reason is not CancelReason.SHUTDOWN:  # the drain has a time limit of its own
-            grace = self._runs.settings.stop_grace.total_seconds()
-            self._timer = self._runs.clock.call_later(grace, partial(self._end, Abandoned()))
+            grace = self._worker.settings.stop_grace.total_seconds()
+            self._timer = self._worker.clock.call_later(grace, partial(self._end, Abandoned()))
         # A thread cannot be cancelled, and what it returns in time still counts.
-        if self._task is not None and self._thread is None and not self._runs.loop_ends:
+        if self._task is not None and self._thread is None and not self._worker.loop_ends:
             self._task.cancel()
 
     def leave(self) -> None:
         """Ignore the handler from now on."""
-        self.is_over, self.ended_at = True, self._runs.clock.monotonic()
+        self.is_over, self.ended_at = True, self._worker.clock.monotonic()
         self._stop_timer()
         self._task = None  # its context refers to the run, and would keep the arguments in memory
         if self._steps is not None:
             self._steps.abandon()
             self._steps = None  # they refer to the run, too
         if self._thread is not None:
-            self._runs.threads.abandon(self._thread, self.job.task)
+            self._worker.threads.abandon(self._thread, self.job.task)
             if self._left is not None:
                 self._left.cancel()
 
     def _end(self, result: object) -> None:
         if not self.is_over:
             self.leave()
-            self._runs.ended(self, result if self._thread is None or self._thread.done() else Abandoned())
+            self._on_end(self, result if self._thread is None or self._thread.done() else Abandoned())
 
     def _stop_timer(self) -> None:
         if self._timer is not None:
@@ -136,17 +132,17 @@ class JobRun:
 
     async def _run(self) -> None:
         self._has_entered = True
-        CURRENT_JOB.set(context := JobContext(self.job, self, self._runs.clock.now()))
+        CURRENT_JOB.set(context := JobContext(self.job, self, self._worker.clock.now()))
         try:
             if self.cancelled is not None:
                 context.raise_if_cancelled()
-            is_wrapped = self._runs.middlewares or self.span is not None
+            is_wrapped = self._worker.middlewares or self.span is not None
             if self.job.after and not await self._read_results():
                 result: object = Snooze(job=self.job.job, delay=BUSY_DELAY)
             else:
                 result = await (self._call_wrapped(context) if is_wrapped else self._call(context))
         except BaseException as error:
-            if not self._runs.loop.is_closed():  # or the garbage collector ends a handler that was left behind
+            if not self._worker.loop.is_closed():  # or the garbage collector ends a handler that was left behind
                 if self._steps is not None:
                     await self._steps.close()
                 self._end(error)
@@ -157,10 +153,10 @@ class JobRun:
 
     async def _read_results(self) -> bool:
         try:
-            kept = await try_again(lambda: self._runs.store.results(self.job.after), self._runs.clock)
+            kept = await try_again(lambda: self._worker.store.results(self.job.after), self._worker.clock)
         except StoreError:  # which is no failure of the job
             return False
-        self.results = DependencyResults(self.job.after, kept, self._runs.jobs)
+        self.results = DependencyResults(self.job.after, kept, self._worker.runtime)
         return True
 
     async def _call_wrapped(self, context: JobContext) -> object:
@@ -172,7 +168,7 @@ class JobRun:
             return None if isinstance(decided, Succeed | Snooze) else decided
 
         proceed: Callable[[], Awaitable[object]] = handler
-        for middleware in reversed(self._runs.middlewares):
+        for middleware in reversed(self._worker.middlewares):
             proceed = partial(middleware, context, proceed)
         with within_span(self.span):
             result = await proceed()
@@ -193,13 +189,13 @@ class JobRun:
         return value
 
     async def _call_in_thread(self, call: Callable[[], object]) -> object:
-        self._thread = thread = self._runs.threads.start(call)
+        self._thread = thread = self._worker.threads.start(call)
         try:
             result = await shielded(thread, expected=BaseException)
         except asyncio.CancelledError:  # by a middleware or the event loop. A retry would run beside the thread.
             if not thread.done() and not self.is_over:
-                self.cancel(CancelReason.SHUTDOWN if self._runs.loop_ends else CancelReason.TIMEOUT)
-                self._left = self._runs.loop.create_future()
+                self.cancel(CancelReason.SHUTDOWN if self._worker.loop_ends else CancelReason.TIMEOUT)
+                self._left = self._worker.loop.create_future()
                 with shield_from_anyio():
                     await asyncio.wait((thread, self._left), return_when="FIRST_COMPLETED")
             if not thread.done():
@@ -218,7 +214,7 @@ class JobRun:
         if not key:
             return None
         try:
-            self.claim = await try_again(lambda: self._runs.store.claim(self.job.task, key, job), self._runs.clock)
+            self.claim = await try_again(lambda: self._worker.store.claim(self.job.task, key, job), self._worker.clock)
             if self.claim.answer == "duplicate" and self.claim.job_id is not None:
                 await self._share_result_of(self.claim.job_id)
         except StoreError:  # which is no failure of the job
@@ -234,7 +230,7 @@ class JobRun:
 
     async def _share_result_of(self, other: str) -> None:
         keep = self.task.defaults.keep_result
-        if keep is not None and (found := await self._runs.store.results([other])):
+        if keep is not None and (found := await self._worker.store.results([other])):
             self.result = KeptResult(found[other].value, keep)
 
     # For the context and the heartbeats
@@ -242,7 +238,7 @@ class JobRun:
     @property
     def steps(self) -> RecordedSteps:
         # Atomic, as two threads of a handler may ask at once.
-        steps = self._steps or vars(self).setdefault("_steps", RecordedSteps(self, self._runs))
+        steps = self._steps or vars(self).setdefault("_steps", RecordedSteps(self, self._worker))
         if steps is None:
             raise self._lost()
         return steps
@@ -250,7 +246,9 @@ class JobRun:
     @property
     def lease_left(self) -> float:
         """Seconds until another worker may recover the job."""
-        return self.renewed_at + self._runs.settings.heartbeat_timeout.total_seconds() - self._runs.clock.monotonic()
+        return (
+            self.renewed_at + self._worker.settings.heartbeat_timeout.total_seconds() - self._worker.clock.monotonic()
+        )
 
     @property
     def has_lease(self) -> bool:
@@ -259,9 +257,9 @@ class JobRun:
     def report_progress(self, progress: Progress) -> None:
         if not self.is_over:
             self.progress = progress
-            if not self._runs.has_progress.is_set():
+            if not self._worker.has_progress.is_set():
                 with suppress(RuntimeError):  # the event loop has ended
-                    self._runs.loop.call_soon_threadsafe(self._runs.has_progress.set)
+                    self._worker.loop.call_soon_threadsafe(self._worker.has_progress.set)
 
     @property
     def is_finishing(self) -> bool:
@@ -290,7 +288,7 @@ class JobRun:
 
     @contextmanager
     def _writing_end(self, call: str) -> Generator[TransactionalJobWriter]:
-        store = self._runs.store
+        store = self._worker.store
         if not store.capabilities.transactional:
             raise CapabilityError(f"the {store.name} job store", "transactions of the caller", call)
         if self.is_over:

@@ -1,4 +1,4 @@
-"""What every worker does for the whole store, without a leader: recovery, retention, and reading the lag."""
+"""Recovery, retention and reading the lag. Every worker does these for the whole store, without a leader."""
 
 from __future__ import annotations
 
@@ -9,10 +9,9 @@ from datetime import timedelta
 
 from acemq.clock import sleep
 from acemq.errors import StoreError
-from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.lag import lag_of
+from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.heartbeats import JITTER, Heartbeats
-from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.stores.job_values import Retention
 
@@ -33,16 +32,9 @@ LAG_INTERVAL = timedelta(seconds=10)
 class Maintenance:
     """Each public method but `catch_up` is an endless loop."""
 
-    def __init__(
-        self,
-        jobs: Enqueuer,
-        heartbeats: Heartbeats,
-        settings: WorkerSettings,
-        retention: Retention,
-        reporter: JobReporter,
-    ) -> None:
-        self._store, self._clock, self._heartbeats = jobs.store, jobs.clock, heartbeats
-        self._settings, self._retention, self._reporter = settings, retention, reporter
+    def __init__(self, worker: WorkerContext, heartbeats: Heartbeats, retention: Retention) -> None:
+        self._store, self._clock, self._heartbeats = worker.store, worker.clock, heartbeats
+        self._settings, self._retention, self._reporter = worker.settings, retention, JobReporter(worker.runtime)
         self.lag: Mapping[str, float] = {}
         """Seconds by queue, at the last read."""
         self._has_caught_up = False

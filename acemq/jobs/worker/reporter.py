@@ -8,7 +8,7 @@ import msgspec
 
 from acemq import telemetry as names
 from acemq.clock import utc_timestamp
-from acemq.jobs.telemetry import JobTelemetry
+from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.worker.job_run import JobRun
 from acemq.stores.job_values import (
     BreakerState,
@@ -22,7 +22,7 @@ from acemq.stores.job_values import (
     Succeed,
 )
 from acemq.stores.job_values.schedules import Occurrence, ScheduledCall
-from acemq.telemetry import Diagnostic, Reporter
+from acemq.telemetry import Diagnostic
 from acemq.telemetry.diagnostics import Level
 from acemq.telemetry.spans import end_span, fail_span
 
@@ -37,10 +37,10 @@ _OUTCOMES: dict[type, str] = {
 
 
 class JobReporter:
-    """Tells operators what became of jobs. It never logs their arguments."""
+    """Reports the outcomes of jobs to operators. It never logs their arguments."""
 
-    def __init__(self, report: Reporter, telemetry: JobTelemetry) -> None:
-        self._report, self._telemetry, self._count = report, telemetry, telemetry.count
+    def __init__(self, runtime: JobRuntime) -> None:
+        self._report, self._telemetry, self._count = runtime.report, runtime.telemetry, runtime.telemetry.count
 
     def settled(self, run: JobRun, outcome: JobOutcome) -> None:
         """The store has recorded an outcome."""

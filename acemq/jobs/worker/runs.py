@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import threading
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Coroutine, Sequence
 from contextlib import suppress
 from contextvars import copy_context
 from datetime import datetime, timedelta
@@ -16,15 +15,12 @@ from msgspec.structs import replace
 from acemq.clock import sleep
 from acemq.errors import StoreError
 from acemq.jobs.context import CancelReason
-from acemq.jobs.enqueueing import Enqueuer
-from acemq.jobs.store_calls import Outage
 from acemq.jobs.worker.breakers import BreakerReports, counts_as_failure
+from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import Abandoned, decide, describe
-from acemq.jobs.worker.job_run import JobRun, Middleware
-from acemq.jobs.worker.options import WorkerSettings
+from acemq.jobs.worker.job_run import JobRun, OnEnd
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.jobs.worker.settler import Ended, JobSettler
-from acemq.jobs.worker.threads import HandlerThreads
 from acemq.stores.job_values import (
     Bury,
     DeadReason,
@@ -42,31 +38,19 @@ log = logging.getLogger("acemq")
 
 _TRANSACTION_CHECK_SECONDS = 0.1
 _CLOCK_SKEW = timedelta(minutes=10)
-"""By so much the store's clock may be ahead."""
+"""Longest time by which the store's clock may be ahead."""
 
 
 class Runs:
     """Counts runs toward the concurrency, decides their outcomes, and hands these to the settler."""
 
-    life: asyncio.Task[Any]
-    """The worker's own task."""
-
-    def __init__(
-        self,
-        jobs: Enqueuer,
-        middlewares: Sequence[Middleware],
-        settings: WorkerSettings,
-        reporter: JobReporter,
-        outage: Outage,
-        stop_worker: Callable[[], object],
-    ) -> None:
-        self.store, self.clock, self.middlewares, self.settings = jobs.store, jobs.clock, middlewares, settings
-        self.loop, self._context = asyncio.get_running_loop(), copy_context()
-        self._tasks, self._telemetry, self._reporter = jobs.tasks, jobs.telemetry, reporter
-        self._outage, self.stop_worker = outage, stop_worker
-        self.codecs, self.loop_thread = jobs.codecs, threading.get_ident()
-        self.jobs = jobs
-        self.concurrency = settings.concurrency
+    def __init__(self, worker: WorkerContext) -> None:
+        runtime = worker.runtime
+        self._worker, self._store, self._clock, self._loop = worker, worker.store, worker.clock, worker.loop
+        self._tasks, self._telemetry, self._reporter = runtime.tasks, runtime.telemetry, JobReporter(runtime)
+        self._outage, self._context = worker.outages.of("settle"), copy_context()
+        self._on_end: OnEnd = self._ended  # bound once, not for each job
+        self.concurrency, self._until_idle = worker.settings.concurrency, worker.settings.until_idle
         self.leased: dict[FencedId, JobRun] = {}
         """Heartbeats renew all of them: a finished job must not be recovered while its end waits for the store."""
         self._settling = 0
@@ -74,10 +58,8 @@ class Runs:
         """There may be more room."""
         self.may_be_due = asyncio.Event()
         """The last fetch no longer tells when the next job is due."""
-        self.has_progress = asyncio.Event()
-        self.threads = HandlerThreads()
-        self.settler = JobSettler(self.store, outage, self._settled)
-        self.breakers = BreakerReports(self.store, self.clock, reporter, self.may_be_due.set)
+        self.settler = JobSettler(self._store, self._outage, self._settled)
+        self.breakers = BreakerReports(self._store, self._clock, self._reporter, self.may_be_due.set)
         self._store_calls: set[asyncio.Task[None]] = set()
 
     @property
@@ -86,13 +68,8 @@ class Runs:
         beside = min(self._settling, self.concurrency) if self._outage.error is None else 0
         return self.concurrency - len(self.leased) + beside
 
-    @property
-    def loop_ends(self) -> bool:
-        """Whether all tasks were cancelled, as `asyncio.run` does at its end."""
-        return self.life.cancelling() > 0
-
     def unfinished(self) -> list[JobRun]:
-        """From any thread."""
+        """Return the runs that are not over. Safe in any thread."""
         return [run for run in self.leased.copy().values() if not run.is_over]
 
     def task_names(self) -> list[str]:
@@ -103,7 +80,7 @@ class Runs:
     def prepare(self, job: FetchedJob, leased_at: float) -> JobRun:
         """Decode the arguments of a job, or find out why it cannot run."""
         task = self._tasks[job.task]
-        run = JobRun(self, job, task, leased_at)
+        run = JobRun(self._worker, job, task, leased_at, self._on_end)
         if job.attempt and (limit := task.defaults.retry.max_attempts) is not None and job.attempt >= limit:
             why = f"it has had {job.attempt} attempts, and the limit is {limit}"
             run.refusal = _dead(job, DeadReason.EXHAUSTED, why)
@@ -133,12 +110,12 @@ class Runs:
     def forget(self, run: JobRun) -> None:
         self.leased.pop(run.job.job, None)
         self.changed.set()
-        if not self.leased and self.settings.until_idle:
+        if not self.leased and self._until_idle:
             self.may_be_due.set()
 
     # Ending
 
-    def ended(self, run: JobRun, result: object) -> None:
+    def _ended(self, run: JobRun, result: object) -> None:
         """Record how a run has ended. `result` is what its handler returned or raised."""
         job = run.job
         if result is None and run.cancelled is None:
@@ -159,13 +136,13 @@ class Runs:
 
     def _decide(self, run: JobRun, result: object) -> JobOutcome | None:
         if isinstance(result, KeyboardInterrupt):
-            self.loop.call_soon(self.stop_worker, context=self._context)
+            self._loop.call_soon(self._worker.stop, context=self._context)
             run.cancelled = run.cancelled or CancelReason.SHUTDOWN
         elif isinstance(result, Abandoned):
             self._reporter.abandoned(run)
         elif isinstance(result, Exception):
             run.error = result
-        elif self.loop_ends:
+        elif self._worker.loop_ends:
             run.cancelled = run.cancelled or CancelReason.SHUTDOWN
         try:
             outcome = decide(run.job.job, result, run.task, run.job.attempt + 1, run.cancelled)
@@ -190,7 +167,7 @@ class Runs:
         text = "job %s of %s has ended, but the transaction of its finish_in is open; commit it or roll it back"
         log.error(text, run.job.job.id, run.job.task)
         while run.is_finishing:
-            await sleep(self.clock, _TRANSACTION_CHECK_SECONDS)
+            await sleep(self._clock, _TRANSACTION_CHECK_SECONDS)
         self.settler.add(ended)
 
     def _settled(self, run: JobRun, outcome: JobOutcome, written: bool) -> None:
@@ -211,19 +188,19 @@ class Runs:
     def _may_be_dead(self, run: JobRun, outcome: JobOutcome) -> bool:
         """Whether the store may have dead-lettered the job instead, for its age or its interruptions."""
         if isinstance(outcome, Retry | Snooze) and (max_age := run.task.defaults.max_age) is not None:
-            return self.clock.now() + _CLOCK_SKEW + outcome.delay > run.job.created_at + max_age
+            return self._clock.now() + _CLOCK_SKEW + outcome.delay > run.job.created_at + max_age
         return isinstance(outcome, GiveBack) and outcome.job.fence > outcome.most
 
     async def _report_as_stored(self, run: JobRun, outcome: JobOutcome) -> None:
         with suppress(StoreError):
-            job = await self.store.get(outcome.job.id)
+            job = await self._store.get(outcome.job.id)
             if job and job.reason and job.state is JobState.DEAD and job.fence == outcome.job.fence:
                 failure = outcome.failure if isinstance(outcome, Retry) else None
                 outcome = Bury(job=outcome.job, reason=job.reason, failure=failure)
         self._reporter.settled(run, outcome)
 
     def _call_store(self, call: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        task = self.loop.create_task(call, name="acemq worker asks its store", context=self._context.copy())
+        task = self._loop.create_task(call, name="acemq worker asks its store", context=self._context.copy())
         self._store_calls.add(task)
         task.add_done_callback(self._store_calls.discard)
         return task
@@ -259,10 +236,10 @@ class Runs:
         await asyncio.gather(*self._store_calls, self.breakers.flush())
 
     def close(self) -> tuple[str, ...]:
-        """Returns the ids of the jobs whose end is not recorded."""
+        """Return the ids of the jobs whose end is not recorded."""
         for call in self._store_calls:
             call.cancel()
-        self.threads.close()
+        self._worker.threads.close()
         return tuple(job.id for job in self.leased)
 
 

@@ -1,4 +1,4 @@
-"""Records how runs ended: what ended during one settlement is settled by the next, in one transaction."""
+"""Records the outcomes of runs. Runs that end during one settlement share the transaction of the next."""
 
 from __future__ import annotations
 

@@ -19,7 +19,7 @@ MARGIN = timedelta(seconds=5)
 """Time between the end of a drain and the kill: for the last writes and the end of the program."""
 
 _handlers: list[Callable[[], None]] = []
-"""Of the workers that run until a signal. A process has only one handler for each signal."""
+"""One for each worker that runs until a signal. A process has only one handler for each signal."""
 _installed = ExitStack()
 
 

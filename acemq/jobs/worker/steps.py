@@ -22,11 +22,11 @@ from acemq.errors import (
     StoreUnavailableError,
 )
 from acemq.jobs.results import ResultCodec
+from acemq.jobs.worker.context import WorkerContext
 from acemq.stores.job_values import EncodedResult
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.job_run import JobRun
-    from acemq.jobs.worker.runs import Runs
 
 log = logging.getLogger("acemq")
 
@@ -39,13 +39,13 @@ _RETRY_SECONDS = 1.0
 class RecordedSteps:
     """The steps of one run. They may run side by side, in tasks or in threads."""
 
-    def __init__(self, run: JobRun, runs: Runs) -> None:
-        self._run, self._runs, self._job = run, runs, run.job.job
+    def __init__(self, run: JobRun, worker: WorkerContext) -> None:
+        self._run, self._worker, self._job = run, worker, run.job.job
         self._recorded: dict[str, EncodedResult] = {}
         self._is_read = self._job.fence == 1  # the first run has nothing to read
         self._is_lost = False
         self._names: set[str] = set()
-        """Of the steps that run or have returned."""
+        """Names of the steps that run or have returned."""
         self._names_lock, self._reading = threading.Lock(), asyncio.Lock()
         self._threads: set[asyncio.Future[object]] = set()
         self._callers: dict[asyncio.Future[None], asyncio.Task[Any] | None] = {}
@@ -62,7 +62,7 @@ class RecordedSteps:
             return await self._record(name, await returned if inspect.isawaitable(returned) else returned, codec)
 
     def run_sync(self, name: str, call: Callable[[], Any]) -> Any:
-        if threading.get_ident() == self._runs.loop_thread:
+        if threading.get_ident() == self._worker.loop_thread:
             raise FatalError(f"step {name!r}: step_sync() would block the event loop; use `await job.step(…)`")
         with self._step(name, call) as codec, self._running_in_thread():
             if recorded := self._in_loop(self._find, name):
@@ -83,13 +83,13 @@ class RecordedSteps:
     def abandon(self) -> None:
         """Stop waiting for steps, as the run is over."""
         for thread in self._threads:
-            self._runs.threads.abandon(thread, self._run.job.task)
+            self._worker.threads.abandon(thread, self._run.job.task)
         for wait in self._waits:
             _end(wait)
 
     def _end_of(self, work: asyncio.Future[Any]) -> asyncio.Future[None]:
         """Return a future that ends with the work or the run. The end of the event loop would cancel a task."""
-        wait: asyncio.Future[None] = self._runs.loop.create_future()
+        wait: asyncio.Future[None] = self._worker.loop.create_future()
         self._waits.add(wait)
         wait.add_done_callback(self._waits.discard)
         work.add_done_callback(lambda _: _end(wait))
@@ -97,7 +97,7 @@ class RecordedSteps:
 
     @contextmanager
     def _running(self) -> Generator[None]:
-        end: asyncio.Future[None] = self._runs.loop.create_future()
+        end: asyncio.Future[None] = self._worker.loop.create_future()
         self._callers[end] = asyncio.current_task()
         try:
             yield
@@ -107,7 +107,7 @@ class RecordedSteps:
     @contextmanager
     def _running_in_thread(self) -> Generator[None]:
         self._check_not_lost()
-        loop = self._runs.loop
+        loop = self._worker.loop
         end: asyncio.Future[None] = loop.create_future()
         loop.call_soon_threadsafe(self._callers.__setitem__, end, None)
         try:
@@ -125,7 +125,7 @@ class RecordedSteps:
         if self._run.transaction is not None:
             raise FatalError(f"step {name!r} comes after finish_in(), which has ended the job; call that last")
         try:
-            codec = ResultCodec(call, self._runs.codecs)
+            codec = ResultCodec(call, self._worker.runtime.codecs)
         except HandlerTypeError as error:
             raise FatalError(f"step {name!r} cannot be recorded: {error}") from error
         with self._names_lock:
@@ -143,7 +143,7 @@ class RecordedSteps:
         """Return the recorded result. `None`: the step may run now."""
         async with self._reading:
             if not self._is_read:
-                self._recorded = await self._ask(name, lambda: self._runs.store.steps(self._job.id))
+                self._recorded = await self._ask(name, lambda: self._worker.store.steps(self._job.id))
                 self._is_read = True
         if name in self._recorded:
             return self._recorded[name]
@@ -159,7 +159,7 @@ class RecordedSteps:
 
     async def _call_in_thread(self, name: str, call: Callable[[], Any], codec: ResultCodec) -> Any:
         """Nothing can cancel a thread, so a cancellation waits for it and records its result."""
-        thread = self._runs.threads.start(call)
+        thread = self._worker.threads.start(call)
         self._threads.add(thread)
         thread.add_done_callback(self._threads.discard)
         try:
@@ -185,7 +185,7 @@ class RecordedSteps:
             with suppress(AcemqError):  # the caller gets its cancellation instead
                 await self._write(name, value, codec)
 
-        writing = self._runs.loop.create_task(write(), name="acemq worker records a step")
+        writing = self._worker.loop.create_task(write(), name="acemq worker records a step")
         try:
             await wait_until_done(self._end_of(writing))
         finally:
@@ -195,7 +195,7 @@ class RecordedSteps:
         if self._run.transaction is not None:  # the step has ended the job, whose row is locked or archived
             return value
         encoded = codec.encode(value, _result_of(name))
-        if not await self._ask(name, lambda: self._runs.store.record_step(self._job, name, encoded)):
+        if not await self._ask(name, lambda: self._worker.store.record_step(self._job, name, encoded)):
             self._is_lost = True
         self._check_not_lost()
         self._recorded[name] = encoded
@@ -215,11 +215,11 @@ class RecordedSteps:
                 if not has_failed:
                     has_failed = True
                     log.warning("step %r of job %s waits for the job store: %s", name, self._job.id, error)
-            await sleep(self._runs.clock, _RETRY_SECONDS)
+            await sleep(self._worker.clock, _RETRY_SECONDS)
 
     def _in_loop(self, work: Callable[..., Coroutine[Any, Any, T]], *args: object) -> T:
         self._check_not_lost()  # the event loop of an abandoned run may have ended
-        return asyncio.run_coroutine_threadsafe(work(*args), self._runs.loop).result()
+        return asyncio.run_coroutine_threadsafe(work(*args), self._worker.loop).result()
 
     def _check_not_lost(self) -> None:
         if self._is_lost or self._run.is_over:

@@ -46,7 +46,7 @@ class HandlerThreads:
             self._abandoned[result] = task
 
     @property
-    def fault(self) -> str:
+    def problem(self) -> str:
         """Why no more plain functions may start. Empty: they may."""
         if len(self._abandoned) < MAX_ABANDONED_THREADS:
             return ""

@@ -11,9 +11,9 @@ from msgspec.structs import replace
 
 from acemq.clock import InterruptibleSleep
 from acemq.errors import ConfigurationError, ScheduleError, StoreError
-from acemq.jobs.enqueueing import Enqueuer
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.schedules.planning import next_tick, plan_tick
+from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.heartbeats import Heartbeats
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.stores.job_values.schedules import ScheduleRecord
@@ -33,8 +33,9 @@ _AT_ONCE = datetime.min.replace(tzinfo=UTC)
 class Ticker:
     """The schedules of one worker. Between two reads, it calls the store only when one of them is due."""
 
-    def __init__(self, jobs: Enqueuer, declared: DeclaredSchedules, reporter: JobReporter) -> None:
-        self._store, self._clock, self._declared, self._reporter = jobs.store, jobs.clock, declared, reporter
+    def __init__(self, worker: WorkerContext, declared: DeclaredSchedules) -> None:
+        self._store, self._clock, self._declared = worker.store, worker.clock, declared
+        self._reporter = JobReporter(worker.runtime)
         self._due: dict[str, tuple[datetime, ScheduleRecord]] = {}
         self._applied = set[str]()
         self._stored = set[str]()
@@ -152,7 +153,8 @@ class Ticker:
                 pause, back_off = await self._turn(heartbeats, refresh), _FIRST_BACK_OFF_SECONDS
             except (StoreError, ConfigurationError) as error:
                 pause, back_off = back_off, min(2 * back_off, refresh)
-                if isinstance(error, ConfigurationError) or not heartbeats.fault:  # a long outage is in the log already
+                # A long outage is in the log already.
+                if isinstance(error, ConfigurationError) or not heartbeats.problem:
                     log.warning("the worker could not tick its schedules, and goes on in %g s: %s", pause, error)
             await (self._sleep.pause(pause) if pause > 0 else asyncio.sleep(0))  # a store in memory never yields
 

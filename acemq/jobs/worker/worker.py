@@ -17,15 +17,14 @@ from acemq._aio import Closable, shielded, supervise, wait_until_done
 from acemq.clock import InterruptibleSleep, check_duration
 from acemq.connection.health import HealthPart, without_secrets
 from acemq.errors import LoopError, StoreError
-from acemq.jobs.context import CURRENT_JOB
-from acemq.jobs.enqueueing import Enqueuer
+from acemq.jobs.context import CURRENT_JOB, Middleware
 from acemq.jobs.limits import check_count
+from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
-from acemq.jobs.store_calls import Outages
 from acemq.jobs.telemetry import WorkerGauges
-from acemq.jobs.worker.fetcher import JobFetcher
+from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.fetcher import JobFetcher, OnIdle
 from acemq.jobs.worker.heartbeats import Heartbeats
-from acemq.jobs.worker.job_run import Middleware
 from acemq.jobs.worker.maintenance import Maintenance
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.reporter import JobReporter
@@ -33,16 +32,15 @@ from acemq.jobs.worker.runs import Runs
 from acemq.jobs.worker.ticker import Ticker
 from acemq.jobs.worker.watchdog import Watchdog
 from acemq.stores.job_values import Retention, WorkerRecord
-from acemq.telemetry import Reporter
 
 log = logging.getLogger("acemq")
 
 HURRIED_LIMIT = timedelta(seconds=2)
 """Time limit of a drain after a second signal or a cancellation."""
 _FLUSH_SECONDS = 2.0
-"""For recording the last ends after the time limit of a drain."""
+"""Time to record the last outcomes, after the time limit of a drain."""
 _CANCEL_SECONDS = 0.1
-"""For a cancelled task to end, even if no time is left."""
+"""Time for a cancelled task to end, even if no time is left."""
 
 
 class WorkerDrainResult(msgspec.Struct, frozen=True, kw_only=True):
@@ -63,12 +61,21 @@ class WorkerDrainResult(msgspec.Struct, frozen=True, kw_only=True):
         return not (self.abandoned or self.unsettled or self.cut_short)
 
 
+def worker_parts(
+    context: WorkerContext, schedules: DeclaredSchedules, on_idle: OnIdle | None = None
+) -> tuple[Runs, Heartbeats, JobFetcher, Ticker]:
+    """Build the parts that run jobs, for a worker or for the test harness."""
+    runs = Runs(context)
+    heartbeats = Heartbeats(context, runs)
+    return runs, heartbeats, JobFetcher(context, runs, heartbeats, on_idle), Ticker(context, schedules)
+
+
 class Worker(Closable):
     """Runs the jobs of some queues. `Jobs.work` opens it."""
 
     def __init__(
         self,
-        jobs: Enqueuer,
+        runtime: JobRuntime,
         queues: tuple[str, ...],
         middlewares: Sequence[Middleware],
         settings: WorkerSettings,
@@ -76,31 +83,27 @@ class Worker(Closable):
         node: str,
         schedules: DeclaredSchedules,
         retention: Retention,
-        report: Reporter,
         on_end: Callable[[Worker], None],
     ) -> None:
         self._node, self._host = node, socket.gethostname()
         self.id = f"{node or self._host[:100]}:{os.getpid()}:{os.urandom(4).hex()}"
-        """For people. Nothing is decided by it."""
+        """Name in logs and lists. No decision depends on it."""
         self.queues = queues
-        self._jobs, self._settings, self._on_end = jobs, settings, on_end
-        self._clock, self._loop, self._started_at = jobs.clock, asyncio.get_running_loop(), jobs.clock.now()
-        self._reporter = reporter = JobReporter(report, jobs.telemetry)
-        self._outages = outages = Outages(jobs.store.name, self._clock, report)
-        self._runs = runs = Runs(jobs, middlewares, settings, reporter, outages.of("settle"), self.stop)
-        self._heartbeats = Heartbeats(jobs, runs, settings, reporter, outages.of("heartbeat"), self._describe)
+        self._runtime, self._settings, self._on_end = runtime, settings, on_end
+        self._context = context = WorkerContext(runtime, middlewares, settings, self._describe, self.stop)
+        self._clock, self._outages, self._started_at = context.clock, context.outages, context.clock.now()
         on_idle = self._stop_after_maintenance if settings.until_idle else None
-        self._fetcher = JobFetcher(jobs, runs, self._heartbeats, reporter, outages.of("fetch"), self._describe, on_idle)
-        self._maintenance = Maintenance(jobs, self._heartbeats, settings, retention, reporter)
-        self._ticker = Ticker(jobs, schedules, reporter)
-        self._watchdog = Watchdog(report, runs.task_names)
+        self._runs, self._heartbeats, self._fetcher, self._ticker = worker_parts(context, schedules, on_idle)
+        self._maintenance = Maintenance(context, self._heartbeats, retention)
+        self._reporter = JobReporter(runtime)
+        self._watchdog = Watchdog(runtime.report, self._runs.task_names)
         self._interrupted, self._abandoned = set[str](), set[str]()
         self._drain_limit, self._drained_by = settings.drain, 0.0
         """End of the time limit of the drain, by the worker's clock."""
         self._time_limit, self._told_to_stop = InterruptibleSleep(self._clock), asyncio.Event()
 
     async def open(self) -> None:
-        store = await self._jobs.opened()
+        store = await self._runtime.opened()
         if not (store.capabilities.durable or store.capabilities.shared):
             log.warning("jobs are lost when this process ends, as the job store %s does not keep them", store.name)
         await self._ticker.refresh()
@@ -110,7 +113,7 @@ class Worker(Closable):
         self._watchdog.begin()
         self._start_loops()
         self._life = asyncio.create_task(self._live(), name="acemq worker")
-        self._runs.life = self._life
+        self._context.life = self._life
         self._reporter.worker_started(self.id, self.queues)
 
     def _start_loops(self) -> None:
@@ -125,9 +128,9 @@ class Worker(Closable):
         }
         if self._settings.on_heartbeat_lost == "cancel":
             loops["cancels jobs without a lease"] = self._heartbeats.cancel_expired
-        if self._jobs.telemetry.metering:
+        if self._runtime.telemetry.metering:
             loops["reads the lag"] = self._maintenance.read_lag
-            self._jobs.telemetry.workers[self.id] = self._gauges
+            self._runtime.telemetry.workers[self.id] = self._gauges
         self._fetching = supervise(self._fetcher.run, "acemq worker fetches jobs")
         self._others = [supervise(run, f"acemq worker {what}") for what, run in loops.items()]
 
@@ -165,10 +168,10 @@ class Worker(Closable):
 
     def health(self) -> HealthPart:
         """Return whether this worker can work, without a call of the store."""
-        fault = self._runs.threads.fault or self._outages.fault or self._heartbeats.fault
+        problem = self._context.threads.problem or self._outages.problem or self._heartbeats.problem
         if self._life.done():
-            fault = "the worker has stopped"
-        return HealthPart(f"jobs.worker {self.id}", "down" if fault else "up", without_secrets(fault))
+            problem = "the worker has stopped"
+        return HealthPart(f"jobs.worker {self.id}", "down" if problem else "up", without_secrets(problem))
 
     def _describe(self) -> WorkerRecord:
         return WorkerRecord(
@@ -178,7 +181,7 @@ class Worker(Closable):
             pid=os.getpid(),
             version=sys.modules["acemq"].__version__,  # by name: the package stands on this module
             queues=self.queues,
-            tasks=tuple(self._jobs.tasks),
+            tasks=tuple(self._runtime.tasks),
             concurrency=self.concurrency,
             in_flight=self.in_flight,
             state="draining" if self._told_to_stop.is_set() else "working",
@@ -237,7 +240,7 @@ class Worker(Closable):
             self.stop()
 
     def _check_loop(self) -> None:
-        if asyncio.get_running_loop() is not self._loop:
+        if asyncio.get_running_loop() is not self._context.loop:
             raise LoopError("this worker belongs to another event loop; drain it there")
 
     async def _live(self) -> WorkerDrainResult:
@@ -252,7 +255,7 @@ class Worker(Closable):
             await self._drain()
         finally:
             self._watchdog.end()
-            self._jobs.telemetry.workers.pop(self.id, None)
+            self._runtime.telemetry.workers.pop(self.id, None)
             self._on_end(self)
         unsettled = self._runs.close()
         self._reporter.worker_stopped(self.id, unsettled)
@@ -292,7 +295,7 @@ class Worker(Closable):
 
     async def _unregister(self) -> None:
         try:
-            await self._jobs.store.unregister(self.id)
+            await self._runtime.store.unregister(self.id)
         except StoreError as error:
             log.info("worker %s stays in the list of workers for a while: %s", self.id, error)
 

@@ -1,0 +1,43 @@
+"""The state that the parts of one worker share."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from acemq.jobs.context import Middleware
+from acemq.jobs.runtime import JobRuntime
+from acemq.jobs.store_calls import Outages
+from acemq.jobs.worker.options import WorkerSettings
+from acemq.jobs.worker.threads import HandlerThreads
+from acemq.stores.job_values import WorkerRecord
+
+
+class WorkerContext:
+    """Store, clock, settings and threads of a worker. Create it in the worker's event loop."""
+
+    life: asyncio.Task[Any]
+    """The worker's own task."""
+
+    def __init__(
+        self,
+        runtime: JobRuntime,
+        middlewares: Sequence[Middleware],
+        settings: WorkerSettings,
+        describe: Callable[[], WorkerRecord],
+        stop: Callable[[], object],
+    ) -> None:
+        self.runtime, self.store, self.clock = runtime, runtime.store, runtime.clock
+        self.middlewares, self.settings, self.describe, self.stop = middlewares, settings, describe, stop
+        self.loop, self.loop_thread = asyncio.get_running_loop(), threading.get_ident()
+        self.outages = Outages(self.store.name, self.clock, runtime.report)
+        self.threads = HandlerThreads()
+        self.has_progress = asyncio.Event()
+        """A handler has reported progress, which the next heartbeat stores."""
+
+    @property
+    def loop_ends(self) -> bool:
+        """Whether all tasks were cancelled, as `asyncio.run` does at its end."""
+        return self.life.cancelling() > 0
