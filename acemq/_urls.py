@@ -42,11 +42,6 @@ def read_scheme(url: object) -> tuple[str, str]:
     return _SCHEME_ALIASES.get(scheme, scheme), rest
 
 
-def is_meant_for_redis(url: str) -> bool:
-    """Also true for the schemes of other clients, so that their error names the schemes of Redis."""
-    return url.lower().startswith(("redis", "valkey", "sentinel"))
-
-
 def _shown(url: str | None) -> str:
     # It may have a password, as a mistyped URL or as `host=… password=…`.
     return "the text" if url and ("@" in url or "=" in url) else repr(url)

@@ -110,9 +110,10 @@ class AceMQ(Connection):
         Default store: the database or memory of the connection. Other transports need `store=`.
         """
         from acemq.jobs.jobs import Jobs  # which most programs do not need
-        from acemq.jobs.stores import store_of
+        from acemq.stores.registry import job_store_of
 
-        return Jobs.of(self._runtime, store_of(self._runtime) if store is None else store, **options)
+        store = job_store_of(self._runtime.transport, self._runtime.clock) if store is None else store
+        return Jobs.of(self._runtime, store, **options)
 
     def replay(self, queue: str) -> Replay:
         """Describe a replay, which returns dead-lettered or parked messages to their queue. Then run it."""

@@ -51,7 +51,6 @@ from acemq.jobs.limits import (
 from acemq.jobs.records import readable
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
-from acemq.jobs.stores import store_at
 from acemq.jobs.task import Call, JobIdempotency, Register, Task, TaskOptions
 from acemq.jobs.worker.failures import Failure
 from acemq.jobs.worker.options import WorkerOptions, WorkerSettings
@@ -72,6 +71,7 @@ from acemq.stores.job_values import (
 )
 from acemq.stores.job_values.schedules import NODE_TIMEOUT, Misfire, Overlap, ScheduleRecord, Scope
 from acemq.stores.jobs import JobStore
+from acemq.stores.registry import job_store_at
 from acemq.telemetry import Diagnostic, Reporter
 
 log = logging.getLogger("acemq")
@@ -110,7 +110,7 @@ class Jobs:
 
         `node` is the stable name of this machine, for schedules that run on each. Default: the variable `ACEMQ_NODE`.
         """
-        store = store_at(store) if isinstance(store, str) else store
+        store = job_store_at(store) if isinstance(store, str) else store
         if not hasattr(store, "capabilities"):  # not shown: it may be a URL with a password
             raise ConfigurationError(
                 f"store must be a job store or its URL, not {type(store).__name__}: Jobs(DbJobStore(engine))"

@@ -7,15 +7,13 @@ import getpass
 import inspect
 import os
 import time
-from collections.abc import Awaitable, Callable, Generator, Mapping
-from contextlib import contextmanager
+from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
 from pathlib import Path
 from typing import Annotated, Any, TypeVar
 
 import typer
 
-from acemq._urls import is_meant_for_redis
 from acemq.cli.exit_codes import report_errors
 from acemq.cli.options import TEN_SECONDS, Json, Timeout, Wide
 from acemq.cli.output import Output
@@ -24,13 +22,13 @@ from acemq.cli.settings import jobs_url
 from acemq.errors import (
     ConfigurationError,
     ConnectionFailedError,
-    MissingExtraError,
     StoreUnavailableError,
     UnknownQueueError,
 )
 from acemq.jobs import Jobs
 from acemq.stores.job_values import Actor, JobRecord
 from acemq.stores.jobs import JobStore
+from acemq.stores.registry import backend_of, job_store_at, needing_sql
 
 T = TypeVar("T")
 
@@ -137,28 +135,17 @@ _SHARED = tuple(inspect.signature(StoreAccess, eval_str=True).parameters.values(
 
 
 def _store(url: str, prefix: str, schema: str | None, may_be_new: bool) -> JobStore:
-    if is_meant_for_redis(url):
-        from acemq.stores.redis import RedisJobStore
-
+    if backend_of(url) != "sql":
         if schema is not None:
             raise ConfigurationError("Redis has no schemas; leave out --schema")
-        return RedisJobStore(url) if prefix == PREFIX else RedisJobStore(url, prefix=prefix)
+        return job_store_at(url) if prefix == PREFIX else job_store_at(url, prefix=prefix)
     with needing_sql():
         from acemq._sql.address import parse_database_url
-        from acemq.stores.sql import DbJobStore
 
     must_be_file = url.startswith("sqlite") and not may_be_new  # opening it would create an empty database
     if must_be_file and not Path(file := parse_database_url(url).database or "").is_file():
         raise ConfigurationError(f"there is no file {file!r}; a SQLite job store is sqlite:///path/to/it.db")
-    return DbJobStore(url, prefix=prefix, schema=schema, create_schema=False, listen=False)  # works behind a pooler
-
-
-@contextmanager
-def needing_sql() -> Generator[None]:
-    try:
-        yield
-    except ModuleNotFoundError:
-        raise MissingExtraError("A job store in a database", "sql") from None
+    return job_store_at(url, prefix=prefix, schema=schema, create_schema=False, listen=False)  # works behind a pooler
 
 
 def operator(by: str | None) -> Actor:

@@ -7,9 +7,10 @@ from typing import Annotated
 import typer
 
 from acemq.cli.exit_codes import report_errors
-from acemq.cli.jobs.access import PREFIX, Prefix, Schema, StoreAccess, needing_sql, store_command
+from acemq.cli.jobs.access import PREFIX, Prefix, Schema, StoreAccess, store_command
 from acemq.cli.output import Output
 from acemq.jobs import Jobs
+from acemq.stores.registry import needing_sql
 
 commands = typer.Typer()
 

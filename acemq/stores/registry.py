@@ -1,0 +1,77 @@
+"""Finds the store for a URL or a transport. It imports no driver before a store needs it.
+
+To add a job store, add a folder beside this file and a row to `JOB_STORES`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Mapping
+from contextlib import contextmanager
+from importlib import import_module
+from typing import TYPE_CHECKING, NamedTuple, Protocol
+
+from acemq._inspection import implements
+from acemq.errors import CapabilityError, MissingExtraError
+
+if TYPE_CHECKING:
+    from acemq.clock import Clock
+    from acemq.stores.jobs import JobStore
+    from acemq.transport import Transport
+
+
+class Known(NamedTuple):
+    class_name: str
+    url_starts: tuple[str, ...] = ()
+    """Beginnings of its URLs. Those of other clients count too, so that the store's error names the right scheme."""
+
+
+JOB_STORES = {
+    "memory": Known("MemoryJobStore"),
+    "redis": Known("RedisJobStore", ("redis", "valkey", "sentinel")),
+    "sql": Known("DbJobStore"),
+}
+"""Job stores by backend. The folder and the transport on the same server have the name of the backend."""
+
+
+class SharesServer(Protocol):
+    """A transport whose server can also keep a store."""
+
+    @property
+    def store_options(self) -> Mapping[str, object] | None:
+        """Arguments for that store. `None`: it could not connect as the transport does."""
+
+
+def backend_of(url: str) -> str:
+    """Return the backend of a URL. Any unknown URL goes to `sql`, whose error lists the databases."""
+    return next((name for name, known in JOB_STORES.items() if url.lower().startswith(known.url_starts)), "sql")
+
+
+def job_store_at(url: str, **options: object) -> JobStore:
+    return _job_store(backend_of(url), url, **options)
+
+
+def job_store_of(transport: Transport, clock: Clock) -> JobStore:
+    """Return a store in the database, Redis or memory that the transport uses."""
+    backend = transport.capabilities.transport
+    if backend == "memory":
+        return _job_store(backend, clock=clock)
+    if backend in JOB_STORES and implements(transport, SharesServer) and (options := transport.store_options):
+        return _job_store(backend, **options)
+    advice = "Only memory, Redis, and a database without tls= and credentials= have one. Use mq.jobs(DbJobStore(…))"
+    raise CapabilityError(backend, "a job store of its own", "jobs()", advice)
+
+
+def _job_store(backend: str, /, *arguments: object, **options: object) -> JobStore:
+    with needing_sql():  # Redis reports its missing extra itself
+        make = getattr(import_module(f"acemq.stores.{backend}"), JOB_STORES[backend].class_name)
+    store: JobStore = make(*arguments, **options)
+    return store
+
+
+@contextmanager
+def needing_sql() -> Generator[None]:
+    """Turn a failed import of SQLAlchemy into the error that names the extra."""
+    try:
+        yield
+    except ModuleNotFoundError:
+        raise MissingExtraError("A job store in a database", "sql") from None
