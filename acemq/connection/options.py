@@ -70,8 +70,8 @@ class ConnectOptions(TypedDict, total=False):
     """Queues and exchanges that a request, a routing slip, a scheduled or a replayed message may name. `shop.*` allows
     all that begin with `shop.`. Default: all."""
     interop: bool
-    """True: write messages exactly as the sister libraries in other languages do. Reading is the same either way.
-    Default: false."""
+    """True: write hops, replays and scheduled messages as the sister libraries in other languages do. Reading is the
+    same either way. Default: false."""
     clock: Clock
     """Source of time. Default: the system's clock. Tests on memory can use a `MovableClock`."""
 

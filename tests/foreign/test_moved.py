@@ -88,7 +88,7 @@ async def test_a_parked_message_keeps_body_and_headers_and_says_why(mq: AceMQ, f
         await until(lambda: consumer.counters.parked == 1)
     letter = foreign.take_one(f"{queue}.parked")
     assert letter.body == BODY
-    assert letter.properties == MOVED, "neither expiration nor priority"
+    assert letter.properties == MOVED | {"priority": 3}, "without the expiration"
     del letter.headers["x-acemq-failed-at"]
     assert letter.headers == FROM_ELSEWHERE | {
         "x-acemq-error": "the handler parked it: look at it",
@@ -263,7 +263,7 @@ async def test_a_replayed_message_is_stamped_and_begins_again(
     assert foreign.depth(source) == 0
     (letter,) = foreign.look(queue)
     assert letter.body == BODY
-    assert letter.properties == MOVED
+    assert letter.properties == MOVED | {"priority": 3}
     assert letter.routing_key == queue
     stamp = letter.headers.pop("acemq-replayed-at")
     assert SECONDS.fullmatch(stamp)

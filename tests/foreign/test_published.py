@@ -97,6 +97,7 @@ async def test_every_option_of_a_publish_is_where_the_contract_says(mq: AceMQ, f
         "reply_to": "answers",
         "expiration": "60000",
         "message_id": "m-1",
+        "correlation_id": "m-1",  # with both addresses for a reply, it is a request
     }
     assert (letter.exchange, letter.routing_key) == (name, "order.placed")
     foreign.delete(name)

@@ -55,7 +55,7 @@ class Calls:
         """Return a function that counts a body, follows the behaviour, and returns the body."""
         seen = Counter()
 
-        async def handle(body):
+        async def handle(body: dict) -> dict:
             identity = body["id"]
             seen[identity] += 1
             call = seen[identity]
