@@ -20,9 +20,12 @@ from acemq.consuming import outcomes, processor, settler
 from acemq.consuming.outcomes import OUTCOMES, Case
 from acemq.envelope import Envelope
 from acemq.errors import PayloadStoreError, RouteError
-from acemq.patterns import replay, request_reply, scheduler
+from acemq.patterns import request_reply, scheduler
 from acemq.patterns.ordered import keys as partition
 from acemq.patterns.pipeline.course import Course
+from acemq.patterns.replay import copies as replay_copies
+from acemq.patterns.replay import definition as replay
+from acemq.patterns.replay.run import ReplayRun
 from acemq.publishing import delay_queues
 from acemq.publishing import encoding as publishing
 from acemq.retry import RetryPolicy
@@ -479,13 +482,13 @@ def partitions_are_named_as_in_java(patch: Patch) -> None:
 
 @mutant(REPLAY)
 def a_replay_keeps_the_error(patch: Patch) -> None:
-    patch.setattr(replay, "_REMOVED_HEADERS", replay._REMOVED_HEADERS - {headers.ERROR})
+    patch.setattr(replay_copies, "_REMOVED_HEADERS", replay_copies._REMOVED_HEADERS - {headers.ERROR})
 
 
 @mutant(REPLAY)
 def a_replay_keeps_the_legacy_names(patch: Patch) -> None:
     kept = set(headers.LEGACY_REPLAY)
-    patch.setattr(replay, "_REMOVED_HEADERS", replay._REMOVED_HEADERS - kept)
+    patch.setattr(replay_copies, "_REMOVED_HEADERS", replay_copies._REMOVED_HEADERS - kept)
 
 
 @mutant(REPLAY)
@@ -495,31 +498,31 @@ def the_count_does_not_continue_the_legacy_one(patch: Patch) -> None:
 
 @mutant(REPLAY)
 def an_unreadable_count_falls_back_on_the_legacy_one(patch: Patch) -> None:
-    replay_headers = replay.replay_headers
+    replay_headers = replay_copies.replay_headers
 
     def mutated(given: Any, **options: Any) -> Any:
         readable = headers.integer(given.get(headers.REPLAY_COUNT)) is not None
         kept = given if readable else {name: v for name, v in given.items() if name != headers.REPLAY_COUNT}
         return replay_headers(kept, **options)
 
-    patch.setattr(replay, "replay_headers", mutated)
+    patch.setattr(replay_copies, "replay_headers", mutated)
 
 
 @mutant(REPLAY)
 def a_replay_drops_unknown_reserved_headers(patch: Patch) -> None:
-    replay_headers = replay.replay_headers
+    replay_headers = replay_copies.replay_headers
     known = {value for name, value in vars(headers).items() if name.isupper() and isinstance(value, str)}
 
     def mutated(given: Any, **options: Any) -> Any:
         out = replay_headers(given, **options)
         return {name: v for name, v in out.items() if not name.startswith(headers.RESERVED) or name in known}
 
-    patch.setattr(replay, "replay_headers", mutated)
+    patch.setattr(replay_copies, "replay_headers", mutated)
 
 
 @mutant(REPLAY)
 def a_replay_is_stamped_with_microseconds(patch: Patch) -> None:
-    patch.setattr(replay, "utc_timestamp", lambda at: at.astimezone(UTC).isoformat(timespec="microseconds"))
+    patch.setattr(replay_copies, "utc_timestamp", lambda at: at.astimezone(UTC).isoformat(timespec="microseconds"))
 
 
 @mutant(REPLAY)
@@ -547,13 +550,13 @@ def every_suffix_is_taken_off(patch: Patch) -> None:
 
 @mutant(REPLAY)
 def a_dead_letter_is_accepted_before_its_copy_is_confirmed(patch: Patch) -> None:
-    look_at = replay._ReplayRun._replay_batch
+    look_at = ReplayRun._replay_batch
 
     async def hasty(run: Any, delivery: Any) -> Any:
         await run._transport.settle((Settlement(delivery, Verb.ACCEPT),))
         return await look_at(run, delivery)
 
-    patch.setattr(replay._ReplayRun, "_replay_batch", hasty)
+    patch.setattr(ReplayRun, "_replay_batch", hasty)
 
 
 # Section 6: the scheduler

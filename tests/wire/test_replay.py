@@ -7,8 +7,8 @@ from datetime import datetime
 from typing import Any
 
 from acemq.errors import ConfigurationError, ReplayError
-from acemq.patterns import replay as r
-from acemq.patterns.replay import Replay
+from acemq.patterns.replay import Replay, copies
+from acemq.patterns.replay import definition as r
 from acemq.transport import NotConnected, Outgoing, Verb
 from acemq.transports.memory import raises
 from tests.wire.broker import Bench, arrived, bench, on_the_wire
@@ -45,7 +45,7 @@ async def _refused(replay: Replay) -> bool:
 
 @REPLAY.op("stamp")
 def stamp(given: Values) -> Values:
-    copy = r.build_replay_copy(
+    copy = copies.build_replay_copy(
         arrived(given["headers"], queue=given["from"], message_id="m-1"),
         "orders.placed",
         now=datetime.fromisoformat(given["now"]),

@@ -1,42 +1,32 @@
-"""Replays dead-lettered messages to the queue that they came from (fixtures/wire/CONTRACT.md section 7)."""
+"""One run of a replay: pulls messages, copies those that pass the filters, and returns the others."""
 
 from __future__ import annotations
 
 import asyncio
 import inspect
-import math
 import time
 from collections import Counter
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Sequence
 from contextlib import suppress
-from datetime import UTC, datetime, timedelta
-from enum import StrEnum
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, TypeVar
 
-import msgspec
-from msgspec.structs import replace
-
-from acemq import headers as h
-from acemq._aio import described, wait_until_done
-from acemq._inspection import check_plain_function
-from acemq.clock import Clock, InterruptibleSleep, check_duration, utc_timestamp
-from acemq.connection import Connection, runtime_of
+from acemq._aio import wait_until_done
+from acemq.clock import Clock, InterruptibleSleep
+from acemq.connection import runtime_of
 from acemq.consuming.count_resets import pull_with_low_counts
-from acemq.copies import copy_to
-from acemq.envelope import message_id_in, new_id, to_millis
-from acemq.errors import AcemqError, ConfigurationError, ReplayError
-from acemq.headers import Headers, HeaderValue
+from acemq.errors import AcemqError, ReplayError
 from acemq.message import Message
-from acemq.patterns.replay_targets import ReplayTargets
+from acemq.patterns.replay.copies import build_replay_copy, has_moved_since
+from acemq.patterns.replay.result import ReplayResult, ReplayStopReason, name_counts, name_targets
+from acemq.patterns.replay.targets import ReplayTargets
 from acemq.publishing.copies import is_too_large, publish_smaller_copy
 from acemq.telemetry import REPLAY_STOPPED, Diagnostic
-from acemq.topology import check_name
 from acemq.transport import (
     Delivery,
     Depth,
     LostBy,
     Nacked,
-    Outgoing,
     Phase,
     Published,
     PublishResult,
@@ -45,181 +35,20 @@ from acemq.transport import (
     Verb,
 )
 
-T = TypeVar("T")
+if TYPE_CHECKING:
+    from acemq.patterns.replay.definition import Replay
 
-DEAD_LETTER_SUFFIXES = (".dlq", ".parked", ".dead")
-MAX_HELD_MESSAGES = 10_000
-"""Messages that a run may skip before a run stops, as each stays unacknowledged until the end."""
+
+T = TypeVar("T")
 
 _PULL_TIMEOUT = timedelta(milliseconds=200)
 _DRY_RUN_BATCH_SIZE = 100
 """Messages pulled at a time by a dry run, which copies nothing."""
-MAX_BATCH_SIZE = 1_000
 _MAX_CATCH_UP_SECONDS = 0.1
 """Longest delay that a run with a rate makes up for. After a longer one it does not hurry."""
 _MAX_REQUEUE_SECONDS = 5.0
 """Longest wait until the source counts the requeued messages. Another program may take them meanwhile."""
 _COUNT_AGAIN_SECONDS = 0.01
-
-
-class ReplayStopReason(StrEnum):
-    """Why a replay ended."""
-
-    RUNNING = "running"
-    """The replay has not ended. Only in results for `reporting`."""
-    DRAINED = "drained"
-    """All messages that were waiting at the start have been checked."""
-    LIMIT = "limit"
-    DEADLINE = "deadline"
-    """The time of `until` is over."""
-    HELD = "held"
-    """The run has skipped as many messages as may stay unacknowledged."""
-    CANCELLED = "cancelled"
-    FAILED = "failed"
-    """A copy or the connection failed, or a function of yours raised. The other messages stay in their queue."""
-
-
-class ReplayResult(msgspec.Struct, frozen=True):
-    """Result of a replay. While it runs, the numbers so far."""
-
-    source: str
-    target: str
-    """The queue of `into`, or the one that the name of the source stands for. See also `other_targets`."""
-    looked_at: int
-    replayed: int
-    """Messages that were copied. In a dry run: those that would be."""
-    put_back: int
-    """Messages that stay in the source: those that the filters refused, and those of `missing_targets`."""
-    stopped: ReplayStopReason
-    took: timedelta
-    dry: bool
-    last_error: str | None = None
-    in_doubt: int = 0
-    """Messages that may be in both queues, as the connection was lost before the broker answered. Usually 0."""
-    other_targets: Mapping[str, int] = {}
-    """How many of the replayed messages have returned to another queue than `target`, by queue."""
-    missing_targets: Mapping[str, int] = {}
-    """Messages that stay because their own queue is gone, or is not among the `allowed_targets`, by queue."""
-
-
-MessageFilter = Callable[[Message[bytes]], Awaitable[bool] | bool]
-ProgressListener = Callable[[ReplayResult], None]
-
-
-class Replay(msgspec.Struct, frozen=True):
-    """Definition of a replay. Each method returns a new one; `run` starts it."""
-
-    connection: Connection
-    queue: str
-    target: str | None = None
-    filters: tuple[MessageFilter, ...] = ()
-    hold: int = MAX_HELD_MESSAGES
-    keep_attempts: bool = False
-    rate: float | None = None
-    deadline: datetime | timedelta | None = None
-    progress: ProgressListener | None = None
-    progress_every: int = 100
-    together: int = 1
-
-    if not TYPE_CHECKING:
-        __await__ = __aenter__ = __aexit__ = described(".run()")
-
-    def into(self, queue: str) -> Replay:
-        """Set one target for all messages. Default: each returns to the queue in which it failed."""
-        return replace(self, target=check_name("queue", queue))
-
-    def where(self, accepts: MessageFilter, *, hold: int = MAX_HELD_MESSAGES) -> Replay:
-        """Replay only messages for which `accepts` returns true. Of several filters, all must. The rest keeps its
-        place.
-
-        `accepts` is `async def`, or a plain function that does not block. Refused messages stay unacknowledged until
-        the run ends. With `hold` of them, it stops as `HELD`.
-        """
-        if hold < 1:
-            raise ConfigurationError(f"hold={hold} must be 1 or more")
-        if not callable(accepts):
-            raise ConfigurationError(f"where() takes a function, not {accepts!r}")
-        return replace(self, filters=(*self.filters, accepts), hold=hold)
-
-    def keeping_attempts(self) -> Replay:
-        """Keep the attempt of each message. Without this it starts at 1."""
-        return replace(self, keep_attempts=True)
-
-    def at_rate(self, per_second: float) -> Replay:
-        """Replay at most this many messages a second, evenly."""
-        if not (math.isfinite(per_second) and per_second > 0):
-            raise ConfigurationError(f"per_second={per_second!r} must be more than 0, for example 50 or 0.5")
-        return replace(self, rate=float(per_second))
-
-    def until(self, deadline: datetime | timedelta) -> Replay:
-        """Stop as `DEADLINE` at this time, or this long after the start. The current messages are finished."""
-        if isinstance(deadline, datetime):
-            if deadline.utcoffset() is None:
-                raise ConfigurationError(f"deadline={deadline.isoformat()} is naive; give it a time zone, such as UTC")
-        else:
-            check_duration("deadline", deadline)
-        return replace(self, deadline=deadline)
-
-    def reporting(self, progress: Callable[[ReplayResult], None], *, every: int = 100) -> Replay:
-        """Call `progress`, a plain function, on the event loop after every `every` messages, and once at the end.
-
-        The last call has the final result, however the run ended. An error that an earlier call raises ends the run.
-        """
-        if every < 1:
-            raise ConfigurationError(f"every={every} must be 1 or more")
-        check_plain_function("progress", progress, "takes a ReplayResult")
-        return replace(self, progress=progress, progress_every=every)
-
-    def in_batches(self, most: int) -> Replay:
-        """Copy up to `most` messages at a time (1 to 1,000). That is much faster, but a crash may duplicate as many.
-
-        Order, confirms and counts are the same: no message is acknowledged before its own copy is confirmed.
-        """
-        if not 1 <= most <= MAX_BATCH_SIZE:
-            raise ConfigurationError(f"most={most} must lie between 1 and {MAX_BATCH_SIZE:,}")
-        return replace(self, together=most)
-
-    async def pending(self) -> int:
-        """Return how many messages wait in the source, as the broker counts them."""
-        return (await self.connection.depth(self.queue)).ready
-
-    async def run(self, limit: int | None = None) -> ReplayResult:
-        """Replay the messages that wait now, in order, `limit` at most.
-
-        A message that fails again and comes back is not replayed twice, so the run ends by itself. Raises
-        `ReplayError`, with the result so far, if a copy or the connection fails. A message leaves the source only after
-        its copy is confirmed. If the run is cancelled, it first finishes the current messages and returns the others.
-        """
-        return await self._run(limit, dry=False)
-
-    async def dry_run(self, limit: int | None = None) -> ReplayResult:
-        """Check messages without publishing any, and return all of them.
-
-        They stay unacknowledged meanwhile, so it stops as `HELD` at 10,000, or at `hold` of `where()`.
-        """
-        return await self._run(limit, dry=True)
-
-    async def _run(self, limit: int | None, *, dry: bool) -> ReplayResult:
-        if limit is not None and limit < 0:
-            raise ConfigurationError(f"limit={limit} must be 0 or more")
-        target = self.target or target_of(self.queue)
-        if target == self.queue:
-            raise ConfigurationError(
-                f"replaying {self.queue!r} onto itself would never end; name a target with .into(queue)"
-            )
-        return await _ReplayRun(self, target, limit, dry).go()
-
-
-def target_of(queue: str) -> str:
-    """Return the queue from which the messages of a dead-letter or parked queue came. Refuses other names."""
-    check_name("queue", queue)
-    for suffix in DEAD_LETTER_SUFFIXES:
-        if queue.endswith(suffix) and queue != suffix:
-            return queue.removesuffix(suffix)
-    raise ConfigurationError(
-        f"{queue!r} does not end in {', '.join(DEAD_LETTER_SUFFIXES)}, so where its messages came from is not known; "
-        "name a target with .into(queue), on the command line --into QUEUE"
-    )
 
 
 class _ReplayStopped(Exception):
@@ -230,7 +59,7 @@ class _ReplayStopped(Exception):
         super().__init__(text)
 
 
-class _ReplayRun:
+class ReplayRun:
     """One run over a queue."""
 
     def __init__(self, replay: Replay, target: str, limit: int | None, dry: bool) -> None:
@@ -374,7 +203,7 @@ class _ReplayRun:
         """
         counted = min(max(depth.ready - self._looked_at, 0), len(some))
         for delivery in some[counted:]:
-            if depth.exact or not delivery.redelivered or _has_moved_since(delivery.headers, self._began_at):
+            if depth.exact or not delivery.redelivered or has_moved_since(delivery.headers, self._began_at):
                 break
             counted += 1
         return counted
@@ -516,18 +345,6 @@ class _ReplayRun:
         self._report_progress(result)
 
 
-def name_targets(result: ReplayResult) -> str:
-    """Return the queues that got messages, as text: `orders`, or `charges (2), refunds (1)`."""
-    if not result.other_targets:
-        return result.target
-    rest = result.replayed - sum(result.other_targets.values())
-    return name_counts({result.target: rest, **result.other_targets})
-
-
-def name_counts(by_queue: Mapping[str, int]) -> str:
-    return ", ".join(f"{queue} ({count:,})" for queue, count in by_queue.items() if count)
-
-
 class _RateLimit:
     """Spaces messages evenly, by a clock that tests can move."""
 
@@ -558,47 +375,3 @@ def _ends_at(deadline: datetime | timedelta | None, clock: Clock) -> float | Non
 
 def _is_nacked(result: PublishResult) -> bool:
     return isinstance(result.error, Nacked)
-
-
-def _has_moved_since(headers: Headers, moment: datetime) -> bool:
-    """Whether the message was dead-lettered or replayed at this moment or later."""
-    if (h.integer(headers.get(h.FAILED_AT)) or 0) >= to_millis(moment):
-        return True
-    try:
-        replayed_at = datetime.fromisoformat(h.text(headers.get(h.REPLAYED_AT)) or "")
-    except ValueError:
-        return False
-    # The header may have whole seconds only.
-    return replayed_at.replace(tzinfo=replayed_at.tzinfo or UTC) >= moment.replace(microsecond=0)
-
-
-def build_replay_copy(
-    delivery: Delivery, target: str, *, now: datetime, keep_attempts: bool = False, interop: bool = False
-) -> Outgoing:
-    """Return the copy of a dead-lettered message: attempt 1, no error, and the headers of a replay."""
-    headers = replay_headers(delivery.headers, source=delivery.queue, now=now, keep_attempts=keep_attempts)
-    if interop:
-        headers[h.REPLAYED_AT] = now.astimezone(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
-    return copy_to(target, delivery, headers, message_id_in(delivery.headers, delivery.message_id) or new_id())
-
-
-def replay_headers(
-    headers: Headers, *, source: str, now: datetime, keep_attempts: bool = False
-) -> dict[str, HeaderValue]:
-    out = {name: value for name, value in h.without_broker_headers(headers).items() if name not in _REMOVED_HEADERS}
-    if not keep_attempts:
-        out[h.ATTEMPT] = 1
-    out[h.REPLAYED_FROM] = source
-    out[h.REPLAYED_AT] = utc_timestamp(now)
-    out[h.REPLAY_COUNT] = h.cap_integer(replay_count(headers) + 1)
-    return out
-
-
-def replay_count(headers: Headers) -> int:
-    """Return how often the message was replayed before."""
-    # The current header counts even if it cannot be read, as a legacy one would be older still.
-    count = headers.get(h.REPLAY_COUNT) if h.REPLAY_COUNT in headers else headers.get(h.LEGACY_REPLAY_COUNT)
-    return h.integer(count) or 0
-
-
-_REMOVED_HEADERS = frozenset({h.ERROR, h.EXPIRES_AT, h.PUBLISHED_AT, h.CC_HEADER, *h.FORENSICS, *h.LEGACY_REPLAY})

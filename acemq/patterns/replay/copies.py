@@ -1,0 +1,59 @@
+"""The copy that a replay publishes, and the headers that tell of earlier replays."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+
+from acemq import headers as h
+from acemq.clock import utc_timestamp
+from acemq.copies import copy_to
+from acemq.envelope import message_id_in, new_id, to_millis
+from acemq.headers import Headers, HeaderValue
+from acemq.transport import (
+    Delivery,
+    Outgoing,
+)
+
+
+def has_moved_since(headers: Headers, moment: datetime) -> bool:
+    """Whether the message was dead-lettered or replayed at this moment or later."""
+    if (h.integer(headers.get(h.FAILED_AT)) or 0) >= to_millis(moment):
+        return True
+    try:
+        replayed_at = datetime.fromisoformat(h.text(headers.get(h.REPLAYED_AT)) or "")
+    except ValueError:
+        return False
+    # The header may have whole seconds only.
+    return replayed_at.replace(tzinfo=replayed_at.tzinfo or UTC) >= moment.replace(microsecond=0)
+
+
+def build_replay_copy(
+    delivery: Delivery, target: str, *, now: datetime, keep_attempts: bool = False, interop: bool = False
+) -> Outgoing:
+    """Return the copy of a dead-lettered message: attempt 1, no error, and the headers of a replay."""
+    headers = replay_headers(delivery.headers, source=delivery.queue, now=now, keep_attempts=keep_attempts)
+    if interop:
+        headers[h.REPLAYED_AT] = now.astimezone(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    return copy_to(target, delivery, headers, message_id_in(delivery.headers, delivery.message_id) or new_id())
+
+
+def replay_headers(
+    headers: Headers, *, source: str, now: datetime, keep_attempts: bool = False
+) -> dict[str, HeaderValue]:
+    out = {name: value for name, value in h.without_broker_headers(headers).items() if name not in _REMOVED_HEADERS}
+    if not keep_attempts:
+        out[h.ATTEMPT] = 1
+    out[h.REPLAYED_FROM] = source
+    out[h.REPLAYED_AT] = utc_timestamp(now)
+    out[h.REPLAY_COUNT] = h.cap_integer(replay_count(headers) + 1)
+    return out
+
+
+def replay_count(headers: Headers) -> int:
+    """Return how often the message was replayed before."""
+    # The current header counts even if it cannot be read, as a legacy one would be older still.
+    count = headers.get(h.REPLAY_COUNT) if h.REPLAY_COUNT in headers else headers.get(h.LEGACY_REPLAY_COUNT)
+    return h.integer(count) or 0
+
+
+_REMOVED_HEADERS = frozenset({h.ERROR, h.EXPIRES_AT, h.PUBLISHED_AT, h.CC_HEADER, *h.FORENSICS, *h.LEGACY_REPLAY})

@@ -1,0 +1,145 @@
+"""The definition of a replay: source, target, filters and speed."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Awaitable, Callable
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING
+
+import msgspec
+from msgspec.structs import replace
+
+from acemq._aio import described
+from acemq._inspection import check_plain_function
+from acemq.clock import check_duration
+from acemq.connection import Connection
+from acemq.errors import ConfigurationError
+from acemq.message import Message
+from acemq.patterns.replay.result import ReplayResult
+from acemq.patterns.replay.run import ReplayRun
+from acemq.topology import check_name
+
+DEAD_LETTER_SUFFIXES = (".dlq", ".parked", ".dead")
+MAX_HELD_MESSAGES = 10_000
+"""Messages that a run may skip before a run stops, as each stays unacknowledged until the end."""
+MAX_BATCH_SIZE = 1_000
+
+MessageFilter = Callable[[Message[bytes]], Awaitable[bool] | bool]
+ProgressListener = Callable[[ReplayResult], None]
+
+
+class Replay(msgspec.Struct, frozen=True):
+    """Definition of a replay. Each method returns a new one; `run` starts it."""
+
+    connection: Connection
+    queue: str
+    target: str | None = None
+    filters: tuple[MessageFilter, ...] = ()
+    hold: int = MAX_HELD_MESSAGES
+    keep_attempts: bool = False
+    rate: float | None = None
+    deadline: datetime | timedelta | None = None
+    progress: ProgressListener | None = None
+    progress_every: int = 100
+    together: int = 1
+
+    if not TYPE_CHECKING:
+        __await__ = __aenter__ = __aexit__ = described(".run()")
+
+    def into(self, queue: str) -> Replay:
+        """Set one target for all messages. Default: each returns to the queue in which it failed."""
+        return replace(self, target=check_name("queue", queue))
+
+    def where(self, accepts: MessageFilter, *, hold: int = MAX_HELD_MESSAGES) -> Replay:
+        """Replay only messages for which `accepts` returns true. Of several filters, all must. The rest keeps its
+        place.
+
+        `accepts` is `async def`, or a plain function that does not block. Refused messages stay unacknowledged until
+        the run ends. With `hold` of them, it stops as `HELD`.
+        """
+        if hold < 1:
+            raise ConfigurationError(f"hold={hold} must be 1 or more")
+        if not callable(accepts):
+            raise ConfigurationError(f"where() takes a function, not {accepts!r}")
+        return replace(self, filters=(*self.filters, accepts), hold=hold)
+
+    def keeping_attempts(self) -> Replay:
+        """Keep the attempt of each message. Without this it starts at 1."""
+        return replace(self, keep_attempts=True)
+
+    def at_rate(self, per_second: float) -> Replay:
+        """Replay at most this many messages a second, evenly."""
+        if not (math.isfinite(per_second) and per_second > 0):
+            raise ConfigurationError(f"per_second={per_second!r} must be more than 0, for example 50 or 0.5")
+        return replace(self, rate=float(per_second))
+
+    def until(self, deadline: datetime | timedelta) -> Replay:
+        """Stop as `DEADLINE` at this time, or this long after the start. The current messages are finished."""
+        if isinstance(deadline, datetime):
+            if deadline.utcoffset() is None:
+                raise ConfigurationError(f"deadline={deadline.isoformat()} is naive; give it a time zone, such as UTC")
+        else:
+            check_duration("deadline", deadline)
+        return replace(self, deadline=deadline)
+
+    def reporting(self, progress: Callable[[ReplayResult], None], *, every: int = 100) -> Replay:
+        """Call `progress`, a plain function, on the event loop after every `every` messages, and once at the end.
+
+        The last call has the final result, however the run ended. An error that an earlier call raises ends the run.
+        """
+        if every < 1:
+            raise ConfigurationError(f"every={every} must be 1 or more")
+        check_plain_function("progress", progress, "takes a ReplayResult")
+        return replace(self, progress=progress, progress_every=every)
+
+    def in_batches(self, most: int) -> Replay:
+        """Copy up to `most` messages at a time (1 to 1,000). That is much faster, but a crash may duplicate as many.
+
+        Order, confirms and counts are the same: no message is acknowledged before its own copy is confirmed.
+        """
+        if not 1 <= most <= MAX_BATCH_SIZE:
+            raise ConfigurationError(f"most={most} must lie between 1 and {MAX_BATCH_SIZE:,}")
+        return replace(self, together=most)
+
+    async def pending(self) -> int:
+        """Return how many messages wait in the source, as the broker counts them."""
+        return (await self.connection.depth(self.queue)).ready
+
+    async def run(self, limit: int | None = None) -> ReplayResult:
+        """Replay the messages that wait now, in order, `limit` at most.
+
+        A message that fails again and comes back is not replayed twice, so the run ends by itself. Raises
+        `ReplayError`, with the result so far, if a copy or the connection fails. A message leaves the source only after
+        its copy is confirmed. If the run is cancelled, it first finishes the current messages and returns the others.
+        """
+        return await self._run(limit, dry=False)
+
+    async def dry_run(self, limit: int | None = None) -> ReplayResult:
+        """Check messages without publishing any, and return all of them.
+
+        They stay unacknowledged meanwhile, so it stops as `HELD` at 10,000, or at `hold` of `where()`.
+        """
+        return await self._run(limit, dry=True)
+
+    async def _run(self, limit: int | None, *, dry: bool) -> ReplayResult:
+        if limit is not None and limit < 0:
+            raise ConfigurationError(f"limit={limit} must be 0 or more")
+        target = self.target or target_of(self.queue)
+        if target == self.queue:
+            raise ConfigurationError(
+                f"replaying {self.queue!r} onto itself would never end; name a target with .into(queue)"
+            )
+        return await ReplayRun(self, target, limit, dry).go()
+
+
+def target_of(queue: str) -> str:
+    """Return the queue from which the messages of a dead-letter or parked queue came. Refuses other names."""
+    check_name("queue", queue)
+    for suffix in DEAD_LETTER_SUFFIXES:
+        if queue.endswith(suffix) and queue != suffix:
+            return queue.removesuffix(suffix)
+    raise ConfigurationError(
+        f"{queue!r} does not end in {', '.join(DEAD_LETTER_SUFFIXES)}, so where its messages came from is not known; "
+        "name a target with .into(queue), on the command line --into QUEUE"
+    )
