@@ -392,6 +392,8 @@ def test_every_command_exists() -> None:
                         assert (here / f"{program.partition(':')[0]}.py").exists(), line
                     case ["python", program] | ["pytest", "--asyncio-mode=auto", program]:
                         assert (here / program).exists() or (ROOT / program).exists(), line
+                    case ["python", _, "--management", _, "--driver", '"python', driver]:
+                        assert (ROOT / driver.removesuffix('"')).exists(), line
                     case ["python", "-m", module, *_]:
                         assert (ROOT / module.replace(".", "/") / "__main__.py").exists(), line
                     case _:
