@@ -12,7 +12,7 @@ from typing import Any, Protocol
 
 from acemq._inspection import implements
 from acemq.clock import Clock, Timer
-from acemq.transport import Delivery, GivesBack, Settled, Settlement, Subscription, Verb
+from acemq.transport import Delivery, GivesBack, Settled, Settlement, Subscription, SubscriptionPhase, Verb
 
 log = logging.getLogger("acemq")
 
@@ -102,12 +102,14 @@ class PrefetchBuffer:
         """Start nothing more. After `MAX_PAUSED_BUFFER_TIME`, return the buffer with attempts unchanged.
 
         Where the order is kept, the subscription goes on until its prefetch is full. A broker may put a delivery that
-        is on its way to a paused subscription at the end of the queue.
+        is on its way to a paused subscription at the end of the queue. None is on its way to a standby.
         """
         if self.paused:
             return
         self.paused, self._subscription = True, subscription
-        if subscription is not None and not self._keeps_order:
+        if subscription is not None and (
+            not self._keeps_order or subscription.state.phase is SubscriptionPhase.WAITING
+        ):
             self._has_paused_subscription = True
             subscription.pause()
         self._start_timer()

@@ -21,10 +21,12 @@ from acemq.transport import (
     QueueMissing,
     Settled,
     Settlement,
+    SubscriptionPhase,
     SubscriptionState,
     Verb,
 )
 from acemq.transports.memory import MemoryBroker, Profile
+from acemq.transports.rabbitmq.delivery_channel import ConsumerChannel
 from tests.proxy import WAYS, Proxy
 from tests.rabbitmq.helpers import suspend_leader
 from tests.services import RabbitMQ
@@ -114,6 +116,42 @@ async def test_one_that_stands_by_opens_pauses_and_closes_at_once(url: str, mq: 
         assert drained.finished
         await mq.send(queue, 1)
         await until(lambda: owner.counters.acked == 1)
+
+
+@pytest.mark.parametrize("while_subscribing", [False, True])
+async def test_on_rabbitmq_a_paused_standby_leaves_the_queue_to_others(
+    rabbit_url, name, watched, monkeypatch, while_subscribing
+):
+    monkeypatch.setattr("acemq.transports.rabbitmq.subscription.ACQUIRE_RETRY_SECONDS", (0.02, 0.02))
+    register = ConsumerChannel.register
+
+    async def pause_and_register(channel):
+        standby.pause()
+        await register(channel)
+
+    async with acemq.connect(rabbit_url) as mq, acemq.connect(rabbit_url) as other:
+        await mq.declare(acemq.Topology().queue(name))
+        owner = await mq.consume(name, int, watched.of("owner"), exclusive=True)
+        standby = await other.consume(name, int, watched.of("standby"), exclusive=True)
+        await asyncio.sleep(0.1)  # its first attempt is over
+        if while_subscribing:
+            monkeypatch.setattr(ConsumerChannel, "register", pause_and_register)
+        else:
+            standby.pause()
+        await owner.close()
+        await mq.send_many(name, range(5))
+        await until(lambda: standby.state == "paused")
+        await asyncio.sleep(0.2)  # time to take over, if it would
+
+        async with mq.consume(name, int, watched.of("third"), exclusive=True, concurrency=1):
+            await until(lambda: watched.handled("third") == 5)
+        assert [number for _, number in watched.by] == list(range(5))
+        assert standby.subscription.phase is SubscriptionPhase.WAITING
+
+        monkeypatch.setattr(ConsumerChannel, "register", register)
+        standby.resume()
+        await mq.send(name, 5)
+        await until(lambda: watched.handled("standby") == 1)
 
 
 class Collecting:

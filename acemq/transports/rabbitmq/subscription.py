@@ -153,7 +153,8 @@ class Subscription:
                 self._channel.cancel()
                 if self._lock is None:
                     self._channel.requeue_buffered()
-            self._set_phase(SubscriptionPhase.PAUSED, soon=True)
+            if self._state.phase is not SubscriptionPhase.WAITING:
+                self._set_phase(SubscriptionPhase.PAUSED, soon=True)
 
     async def give_back(self) -> None:
         if self._reopening is None and self._target <= _Target.PAUSE:
@@ -331,6 +332,12 @@ class Subscription:
                 await channel.close()
             elif self._lock is None:  # as in `stop`
                 channel.cancel()  # and no more: handlers settle on this channel until `close`
+            return
+        is_paused_standby = self._target is _Target.PAUSE and self._state.phase is SubscriptionPhase.WAITING
+        if is_paused_standby and self._lock is not None and channel is not self._channel:
+            await channel.close()  # not cancelled, as in `stop`
+            self._lock.recheck_consumers()
+            await self._release(self._lock)
             return
         self._channel, self._is_queue_missing, self._was_queue_deleted = channel, False, False
         self._state = replace(self._state, generation=self._state.generation + 1, gap=gap)
