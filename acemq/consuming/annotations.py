@@ -69,10 +69,10 @@ def is_assignable(gives: Any, takes: Any) -> bool:
     """Whether a value of class `gives` may be passed as `takes`. True where the classes do not tell."""
     if gives is Any or takes is Any:
         return True
-    if is_union(takes):
-        return any(is_assignable(gives, kind) for kind in typing.get_args(takes))
     if is_union(gives):
         return all(is_assignable(kind, takes) for kind in typing.get_args(gives))
+    if is_union(takes):
+        return any(is_assignable(gives, kind) for kind in typing.get_args(takes))
     if not (isinstance(gives, type) and isinstance(takes, type)):
         return True
     if typing.is_typeddict(gives) or typing.is_typeddict(takes):

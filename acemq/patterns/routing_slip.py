@@ -48,12 +48,12 @@ async def forward(runtime: Runtime, slip: Slip, payload: object, envelope: Envel
 def envelope_of_hop(handled: Envelope, to: ItineraryStop, *, interop: bool) -> Envelope:
     """Return the envelope with which a message goes on to its next stop. The caller adds the slip."""
     if h.CC_HEADER in handled.headers:  # it would copy the message to other queues again
-        handled = handled.replace(headers=_without(h.CC_HEADER, handled.headers))
+        handled = handled.replace(headers=h.ReadOnly({n: v for n, v in handled.headers.items() if n != h.CC_HEADER}))
     if not interop:
         return handled
-    # Derived, so that a hop that is published twice is still one message. The new id makes laps needless.
+    # Derived, so that a hop that is published twice is still one message.
     id = uuid.uuid5(_HOP_IDS, json.dumps([handled.id, to.exchange, to.routing_key]))
-    return handled.replace(id=str(id), causation_id=handled.id, carried=_without(h.ROUTE_LAP, handled.carried))
+    return handled.replace(id=str(id), causation_id=handled.id)
 
 
 def _may_go_back(handled: Envelope, slip: Slip) -> bool:
@@ -64,7 +64,3 @@ def _may_go_back(handled: Envelope, slip: Slip) -> bool:
         return message is not None and ("", message.declared_queue) in addresses[slip.position :]
     passed = addresses_of(before)[: before.position + 1]
     return slip.position < len(passed) or addresses[: len(passed)] != passed
-
-
-def _without(name: str, headers: h.Headers) -> h.ReadOnly:
-    return h.ReadOnly({each: value for each, value in headers.items() if each != name})

@@ -90,6 +90,7 @@ async def claim_in(
         if earlier.answer != "claimed":
             return earlier
         await store.release(key.legacy, earlier.token)
+        key = str(key)  # otherwise a store behind a wrapper would write the legacy key, and the next look would find it
     return await store.claim(key, lease=lease, fingerprint=fingerprint)
 
 

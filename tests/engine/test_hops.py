@@ -4,8 +4,11 @@ import asyncio
 import uuid
 from dataclasses import dataclass
 from datetime import timedelta
+from types import SimpleNamespace
 
+import pydantic
 import pytest
+from sqlalchemy.ext.asyncio import create_async_engine
 
 from acemq import (
     Ack,
@@ -21,13 +24,16 @@ from acemq import (
     SlipForm,
     Topology,
     body_fingerprint,
+    connect,
     current_message,
 )
 from acemq import headers as h
 from acemq.connection import runtime_of
+from acemq.stores.sql import DbIdempotencyStore
 from acemq.testing import MessageHarness
 from acemq.transport import Outgoing
 from acemq.transports.memory import Profile, delay
+from tests.waiting import until
 
 SECOND, MINUTE = timedelta(seconds=1), timedelta(minutes=1)
 each_form = pytest.mark.parametrize("form", list(SlipForm))
@@ -192,6 +198,23 @@ async def test_pipelines_with_a_step_of_one_name_share_a_store(at, steps):
     assert [message.queue for message in steps.messages] == ["billing.validate", "shipping.validate"]
 
 
+async def test_pipelines_with_a_step_of_one_name_share_a_database_behind_a_wrapper(tmp_path):
+    engine, ran = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/claims.db"), []
+    store = DbIdempotencyStore(engine)
+    await store.create()
+    wrapper = SimpleNamespace(claim=store.claim, renew=store.renew, confirm=store.confirm, release=store.release)
+
+    async def validate(number: int) -> None:
+        ran.append(current_message().queue)
+
+    async with connect("memory://") as mq:
+        for name in ("billing", "shipping"):
+            async with mq.pipeline(name, int).step("validate", validate, idempotency=wrapper).start() as running:
+                await running.send(1, message_id="o-1")
+                await until(lambda name=name: f"{name}.validate" in ran)
+    await engine.dispose()
+
+
 async def test_a_claim_under_the_step_alone_counts_in_any_store(at, steps):
     for id, body in (("same", b"1"), ("other", b"2")):
         fingerprint = body_fingerprint(type("Sent", (), {"body": body}))
@@ -231,6 +254,18 @@ async def test_a_run_that_is_replayed_into_an_earlier_step_goes_on_from_there(at
         await at.mq.replay("orders.charge.dlq").into("orders.validate").run()
         await at.run_until_idle()
     assert steps.ran == ["validate", "charge"] * 3 + ["ship"]
+
+
+@pytest.mark.parametrize("options", [{}, {"interop": True}])
+async def test_a_run_that_goes_back_passes_steps_with_a_key_of_their_own_again(at, steps):
+    idempotency = Idempotency(store=steps.claims, key=lambda message: f"order-{message.payload}")
+    running = await steps.pipeline("validate charge ship", idempotency=idempotency).start()
+    steps.answers["ship"] = Ack.reject()
+    await running.send(1)
+    await at.run_until_idle()
+    await at.mq.replay("orders.ship.dlq").into("orders.validate").run()
+    await at.run_until_idle()
+    assert steps.ran == ["validate", "charge", "ship"] * 2
 
 
 @each_form
@@ -378,6 +413,35 @@ async def test_via_is_refused_where_a_step_could_not_read_what_it_gets(at):
     await running.send({"id": "o-1", "receipt": "r-1"}, via=["store"])
     await at.run_until_idle()
     assert (running.counters.entered, running.counters.completed) == (2, 2)
+
+
+class Aliased(pydantic.BaseModel):
+    key: str = pydantic.Field(alias="id")
+
+
+@pytest.mark.parametrize(
+    ("gives", "result", "takes"),
+    [
+        (uuid.UUID, uuid.UUID(int=1), str),
+        (object, Order("o-1"), Order),
+        (Order | int, Order("o-1"), Order),
+        (Order, Order("o-1"), bytes),
+        (Order, Order("o-1"), Aliased),
+    ],
+)
+async def test_via_takes_a_route_whose_types_may_fit(at, gives, result, takes):
+    async def first(number: int) -> gives:
+        return result
+
+    async def skipped(given: gives) -> takes: ...
+
+    async def last(given: takes) -> None: ...
+
+    described = at.mq.pipeline("orders", int).step("first", first).step("skipped", skipped).step("last", last)
+    running = await described.start()
+    await running.send(1, via=["first", "last"])
+    await at.run_until_idle()
+    assert running.counters.completed == 1
 
 
 async def test_the_time_to_send_a_reply_does_not_count_as_the_responders(at):

@@ -19,6 +19,8 @@ from acemq.message import callable_name
 from acemq.retry import RetryPolicy
 from acemq.stores import Idempotency, IdempotencyStore
 
+_SCALARS = (bool, int, float, str)
+
 
 class StepOptions(TypedDict, total=False):
     """Options of a step. They are those of a consumer, for the queue of the step."""
@@ -99,18 +101,19 @@ def check_route(payload: object, route: Sequence[PipelineStep]) -> None:
 
 def _can_be_read_as(gives: Any, takes: Any) -> bool:
     """Whether a queue of `takes` may read a value of `gives`. The body has no class, so fields that fit are enough."""
-    given, taken = _fields_of(gives), _fields_of(takes)
     if is_assignable(gives, takes):
         return True
+    given, taken = _fields_of(gives), _fields_of(takes)
     if given is None or taken is None:
-        return _is_a(gives if given is None else takes, Mapping) and (given or taken) is not None
+        # Of other classes, such as `UUID`, `bytes` or a union, only the codec and the value tell.
+        return (given is None and gives not in _SCALARS) or (taken is None and takes not in _SCALARS)
     return all(name in given for name, is_required in taken.items() if is_required)
 
 
 def _fields_of(kind: Any) -> Mapping[str, bool] | None:
     """Return the fields of a record class, each with whether it is required. `None`: it is no such class."""
     if isinstance(fields := getattr(kind, "model_fields", None), dict):  # pydantic
-        return {name: field.is_required() for name, field in fields.items()}  # pyright: ignore
+        return _fields_of_model(kind, fields)  # pyright: ignore[reportUnknownArgumentType]
     if _is_a(kind, msgspec.Struct):
         return {field.encode_name: field.required for field in msgspec.structs.fields(kind)}
     if is_typeddict(kind):
@@ -119,3 +122,10 @@ def _fields_of(kind: Any) -> Mapping[str, bool] | None:
         missing = dataclasses.MISSING
         return {each.name: each.default is each.default_factory is missing for each in dataclasses.fields(kind)}
     return None
+
+
+def _fields_of_model(model: Any, fields: Mapping[str, Any]) -> Mapping[str, bool]:
+    """A field with an alias may travel under either name, so neither counts as required."""
+    aliases = [field.serialization_alias for field in fields.values() if field.serialization_alias]
+    named = {name: field.is_required() and field.validation_alias is None for name, field in fields.items()}
+    return dict.fromkeys([*aliases, *model.model_computed_fields], False) | named
