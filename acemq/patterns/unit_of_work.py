@@ -149,6 +149,9 @@ class Once(Generic[T]):
                     return await self._work(message, session, claim.token)
 
     async def _work(self, message: Message[T], session: AsyncSession, token: int) -> Ack | None:
+        from acemq._sql.caught_errors import refuse_commit_after_rollback
+
+        await session.run_sync(lambda own: refuse_commit_after_rollback(own.connection()))
         transaction = session.sync_session.get_transaction()
         outbox = None if self._outbox is None else self._outbox.bind(session)
         with _CommitGuard(session) as attempts:

@@ -1,6 +1,7 @@
 """`enqueue_in` and `finish_in`: a job and the application's rows are committed together, or not at all."""
 
 import asyncio
+from contextlib import suppress
 from datetime import timedelta
 
 import pytest
@@ -223,6 +224,25 @@ async def test_a_pool_of_one_connection_is_enough_for_application_and_worker(url
         assert (await handle.wait(PATIENCE)).state is JobState.SUCCEEDED
     await engine.dispose()
     assert orders(url) == [1, 2]
+
+
+@both_callers
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+async def test_a_job_does_not_succeed_by_a_commit_that_the_database_turns_into_a_rollback(url, jobs, caller_on):
+    @jobs.task("book")
+    async def book(ctx: JobContext) -> None:
+        async with caller_on(url) as caller:
+            await caller.order(ctx.attempt)
+            await caller.finish(ctx)
+            if ctx.attempt == 1:
+                with suppress(sa.exc.DBAPIError):
+                    await caller.do(caller.session.execute, sa.text("SELECT 1 / 0"))
+            await caller.commit()
+
+    handle = await book.enqueue()
+    async with jobs.work("default"):
+        assert (await handle.wait(PATIENCE)).state is JobState.SUCCEEDED
+    assert orders(url) == [2]
 
 
 async def test_the_commit_of_a_caller_wakes_those_who_wait(url, jobs):

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from contextlib import nullcontext, suppress
 from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
 import pytest
 from sqlalchemy import event, text
+from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
 from acemq import (
@@ -177,6 +179,64 @@ async def test_savepoints_are_the_handlers_own(shop: Shop) -> None:
         await shop.mq.send("orders", 7)
         await until(lambda: consumer.counters.acked == 1)
     assert await shop.found() == (1, 1)
+
+
+@pytest.mark.parametrize("place", ["sqlite", "postgresql", "psycopg"], indirect=True)
+async def test_a_caught_error_that_has_ended_the_transaction_fails_the_message(shop: Shop) -> None:
+    await shop.place.execute("CREATE TABLE customer (id INTEGER PRIMARY KEY)")
+    insert = "INSERT OR ROLLBACK" if shop.place.name == "sqlite" else "INSERT"
+
+    async def careless(message: Message[int], unit: UnitOfWork) -> None:
+        await bill(message, unit)
+        with suppress(DBAPIError):
+            await unit.session.execute(text(f"{insert} INTO customer VALUES (1), (1)"))
+        with suppress(DBAPIError):
+            await bill(message, unit)
+
+    async with shop.mq.consume("orders", int, shop.once(careless), retry=AT_ONCE) as consumer:
+        await shop.mq.send("orders", 7)
+        await until(lambda: consumer.counters.acked or consumer.counters.dead_lettered)
+    assert await shop.found() == (0, 0)
+    dead = await shop.mq.pull("orders.dlq", int)
+    assert "(IntegrityError)" in dead.failure.text
+    assert "begin_nested()" in dead.failure.text
+
+
+async def test_a_caught_error_that_leaves_the_transaction_open_is_the_handlers_own(shop: Shop) -> None:
+    await shop.place.execute("CREATE TABLE customer (id INTEGER PRIMARY KEY)")
+    needs_savepoint = shop.place.engine.dialect.name == "postgresql"
+
+    async def careful(message: Message[int], unit: UnitOfWork) -> None:
+        await bill(message, unit)
+        with suppress(DBAPIError):
+            async with unit.session.begin_nested() if needs_savepoint else nullcontext():
+                await unit.session.execute(text("INSERT INTO customer VALUES (1), (1)"))
+
+    async with shop.mq.consume("orders", int, shop.once(careful)) as consumer:
+        await shop.mq.send("orders", 7)
+        await until(lambda: consumer.counters.acked == 1)
+    assert await shop.found() == (1, 1)
+
+
+@pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
+async def test_a_handler_that_has_caught_a_deadlock_runs_again(shop: Shop) -> None:
+    await shop.place.execute("CREATE TABLE account (id INTEGER PRIMARY KEY, n INTEGER)")
+    await shop.place.execute("INSERT INTO account VALUES (0, 0), (1, 0)")
+    both, runs = asyncio.Barrier(2), []
+
+    async def transfer(message: Message[int], unit: UnitOfWork) -> None:
+        runs.append(message.payload)
+        update = text("UPDATE account SET n = n + 1 WHERE id = :id")
+        await unit.session.execute(update, {"id": message.payload})
+        if len(runs) <= 2:
+            await both.wait()
+        with suppress(DBAPIError):
+            await unit.session.execute(update, {"id": 1 - message.payload})
+
+    async with shop.mq.consume("orders", int, shop.once(transfer), concurrency=2) as consumer:
+        await shop.mq.send_many("orders", [0, 1])
+        await until(lambda: consumer.counters.acked == 2)
+    assert await shop.place.execute("SELECT n FROM account") == [(2,), (2,)]
 
 
 async def test_a_stop_in_the_middle_leaves_nothing_and_the_next_delivery_does_it(shop: Shop) -> None:

@@ -8,6 +8,7 @@ from typing import Literal
 
 import sqlalchemy as sa
 
+from acemq._sql.caught_errors import refuse_commit_after_rollback
 from acemq.stores.job_rules import storable
 from acemq.stores.job_values import (
     Bury,
@@ -47,6 +48,7 @@ def finish(tx: JobTransaction, done: Succeed) -> bool:
     ends = Ends(tx, is_shared=True)
     is_done = bool(rows) and _settle(tx, ends, rows[0], done)
     ends.write()
+    refuse_commit_after_rollback(tx.connection)  # or the handler would return, and its job succeed without its work
     return is_done
 
 

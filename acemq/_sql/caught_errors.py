@@ -1,0 +1,93 @@
+"""Makes a commit raise if an error that the application has caught has ended the transaction.
+
+No database says so. PostgreSQL answers the commit with a rollback and no error. MySQL and SQLite go on in a new
+transaction, and commit only what came after the error. A transaction without errors costs no round trip here.
+"""
+
+from __future__ import annotations
+
+from weakref import WeakSet
+
+from sqlalchemy import Connection, RootTransaction, event
+from sqlalchemy.engine import ExceptionContext
+from sqlalchemy.exc import DBAPIError
+
+from acemq.errors import AcemqError
+
+from .caller_transaction import sqlite_connection
+from .errors import error_code, is_lock_timeout, is_rolled_back
+
+_IN_ABORTED_TRANSACTION = "25P02"
+_LOCK_TABLE_FULL = "1206"
+
+_WATCHED: WeakSet[RootTransaction] = WeakSet()
+_CAUGHT = "acemq.caught_error"
+"""Key in the `info` of a connection: a watched transaction, and the error that may have ended it."""
+
+
+def refuse_commit_after_rollback(connection: Connection) -> None:
+    """Watch the open transaction from now on. If the database rolls it back, its commit raises.
+
+    That is the caught error itself after a deadlock or a conflict, which may be tried again, or else `AcemqError`.
+    """
+    if not event.contains(connection.dialect, "handle_error", _note_error):
+        event.listen(connection.dialect, "handle_error", _note_error)
+    if (transaction := connection.get_transaction()) is not None:
+        _WATCHED.add(transaction)
+
+
+def _note_error(context: ExceptionContext) -> None:
+    connection, error = context.connection, context.sqlalchemy_exception
+    if connection is None or context.is_disconnect or connection.invalidated or not isinstance(error, DBAPIError):
+        return  # after a disconnect, SQLAlchemy refuses the commit
+    transaction = connection.get_transaction()
+    if transaction is not None and transaction in _WATCHED and _may_end_transaction(connection, error):
+        connection.info[_CAUGHT] = transaction, error
+        event.listen(connection, "commit", _check_commit)
+        if not _is_in_doubt(connection, error):
+            _WATCHED.discard(transaction)  # so that no later error takes the place of this one
+
+
+def _may_end_transaction(connection: Connection, error: DBAPIError) -> bool:
+    match connection.dialect.name:
+        case "postgresql":
+            return error_code(error.orig) != _IN_ABORTED_TRANSACTION
+        case "sqlite":
+            return not sqlite_connection(connection.connection.driver_connection).in_transaction
+        case _:
+            return is_rolled_back(error) or is_lock_timeout(error) or error_code(error.orig) == _LOCK_TABLE_FULL
+
+
+def _is_in_doubt(connection: Connection, error: DBAPIError) -> bool:
+    """On PostgreSQL a savepoint may undo the error. On MySQL a setting decides what a lock's time limit ends."""
+    name = connection.dialect.name
+    return name == "postgresql" or (name != "sqlite" and is_lock_timeout(error))
+
+
+def _has_ended(connection: Connection) -> bool:
+    if connection.dialect.name != "postgresql":
+        return bool(connection.exec_driver_sql("SELECT @@innodb_rollback_on_timeout").scalar())
+    try:
+        connection.exec_driver_sql("SELECT 1")
+    except DBAPIError as error:
+        if error_code(error.orig) != _IN_ABORTED_TRANSACTION:
+            raise
+        return True
+    return False
+
+
+def _check_commit(connection: Connection) -> None:
+    if connection.invalidated or _CAUGHT not in connection.info:
+        return
+    transaction, error = connection.info.pop(_CAUGHT)
+    if transaction is not connection.get_transaction():
+        return
+    if _is_in_doubt(connection, error) and not _has_ended(connection):
+        return
+    connection.dialect.do_rollback(connection.connection)  # SQLAlchemy sends none after a commit that has raised
+    if is_rolled_back(error):
+        raise error
+    raise AcemqError(
+        f"nothing is committed: the database rolled back the transaction for an error ({type(error).__name__}) that "
+        "the handler caught. Let that error pass, or run its statement within begin_nested()"
+    ) from error
