@@ -12,6 +12,7 @@ import msgspec
 import sqlalchemy as sa
 
 from .dialects import Dialect
+from .plans import TableSize
 
 _NAMED_PLACEHOLDER = re.compile(r"%\(\w+\)s")
 _MARK = re.compile(r"\{(\w+)\}")
@@ -58,7 +59,9 @@ class Statements:
         own = "mariadb" if dialect.name == "mysql" else dialect.name
         texts = {**_read_statements(package, "common"), **_read_statements(package, own)}
         texts = {name: _MARK.sub(lambda mark: texts.get(mark[1], mark[0]), text) for name, text in texts.items()}
-        self._clauses = {name: _clause(tables.fill(text, dialect)) for name, text in texts.items()}
+        self._texts = {name: tables.fill(text, dialect) for name, text in texts.items()}
+        self._clauses = {name: _clause(text) for name, text in self._texts.items()}
+        self._size = TableSize()
         self._driver_texts: dict[tuple[str, str], str] = {}
         self._names_are_bytes = own == "mariadb"
 
@@ -71,6 +74,12 @@ class Statements:
         A text would be stored in the encoding of the connection, and a caller's may have another one than UTF-8.
         """
         return text.encode() if self._names_are_bytes and not text.isascii() else text
+
+    def note_size(self, size_bytes: int) -> None:
+        """Have PostgreSQL plan the statements anew if their main table has grown or shrunk much."""
+        if (size := self._size.updated(size_bytes)) is not self._size:
+            self._size = size
+            self._clauses = {name: _clause(text + size.comment) for name, text in self._texts.items()}
 
     def use_indexes(self, connection: sa.Connection) -> None:
         """Make PostgreSQL use indexes for the rest of this transaction.

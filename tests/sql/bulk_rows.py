@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import pytest
 import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import AsyncEngine
 
 from tests.services import MariaDB
 
@@ -33,3 +35,25 @@ def fill(connection: sa.Connection, queue: str, count: int, *, state: int = 0, v
 def analyze(connection: sa.Connection, table: str = "acemq_message") -> None:
     """Update the statistics, as the database does by itself within a minute."""
     connection.exec_driver_sql(f"ANALYZE {'TABLE' if connection.dialect.name == MariaDB.scheme else ''} {table}")
+
+
+async def analyze_idle(engine: AsyncEngine, table: str) -> None:
+    """Vacuum and analyse a table of PostgreSQL as it is now, and keep these statistics."""
+    async with engine.connect() as connection:
+        await connection.execution_options(isolation_level="AUTOCOMMIT")
+        await connection.exec_driver_sql(f"ALTER TABLE {table} SET (autovacuum_enabled = off)")
+        await connection.exec_driver_sql(f"VACUUM ANALYZE {table}")
+
+
+async def rows_read(engine: AsyncEngine, table: str) -> int:
+    """Return how many rows and index entries of a table PostgreSQL has read. The pool must have one connection."""
+    async with engine.connect() as connection:
+        await connection.execution_options(isolation_level="AUTOCOMMIT")
+        if connection.dialect.server_version_info < (15,):
+            pytest.skip("PostgreSQL reports its counts on request from version 15 on")
+        await connection.exec_driver_sql("SELECT pg_stat_force_next_flush()")
+        found = await connection.exec_driver_sql(
+            "SELECT seq_tup_read + (SELECT sum(idx_tup_read) FROM pg_stat_user_indexes WHERE relid = t.relid) "
+            f"FROM pg_stat_user_tables t WHERE relname = '{table}'"
+        )
+        return int(found.scalar_one())

@@ -21,7 +21,7 @@ from acemq import AceMQ, Topology
 from acemq.connection import runtime_of
 from acemq.transports.sql import cleanup, exclusive
 from acemq.transports.sql.operations import SqlOperations
-from tests.sql.bulk_rows import analyze, fill
+from tests.sql.bulk_rows import analyze, analyze_idle, fill, rows_read
 from tests.sql.engines import database_of, engine_for, explain_on
 from tests.sql.test_living import operations_of
 from tests.waiting import until, until_async
@@ -81,6 +81,31 @@ def scans(database: str, plan: str) -> bool:
 
 HOUR = timedelta(hours=1)
 ROWS = [20_000, pytest.param(1_000_000, marks=[pytest.mark.slow, pytest.mark.timeout(300)])]
+
+
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+async def test_the_plans_of_an_empty_table_are_not_kept_for_a_burst(url: str) -> None:
+    engine = create_async_engine(url.partition("?")[0].replace(":", "+asyncpg:", 1), pool_size=1, max_overflow=0)
+
+    async def take_one() -> None:
+        (message,) = await mq.pull_many("q", int, most=1)
+        await message.accept()
+
+    async with acemq.connect(url, engine=engine) as mq:
+        await mq.declare(Topology().queue("q"))
+        await analyze_idle(engine, "acemq_message")
+        for _ in range(12):  # until the server keeps its plans
+            await mq.send("q", 1)
+            await take_one()
+        await mq.send("q", 1)
+        async with engine.begin() as connection:
+            await connection.run_sync(fill, "q", 20_000)
+        await take_one()  # finds the new size
+        before = await rows_read(engine, "acemq_message")
+        await take_one()
+        read = await rows_read(engine, "acemq_message") - before
+    await engine.dispose()
+    assert 0 < read < 1_000
 
 
 @pytest.mark.parametrize("rows", ROWS)

@@ -155,11 +155,12 @@ def _fetch_by_arrays(
         "floor": request.first_seq,
     }
     found = connection.execute(statements["fetch"], parameters).all()
-    at, topology, due, due_in = found[0][:4]
+    at, topology, due, due_in, table_bytes = found[0][:5]
+    statements.note_size(table_bytes)
     taken.topology_version = topology or NO_TOPOLOGY
     taken.due_count += due
     taken.next_due_seconds = None if due_in is None else due_in / 1_000_000
-    return [row[4:] for row in found if row[4] is not None], at
+    return [row[5:] for row in found if row[5] is not None], at
 
 
 def _fetch_by_steps(

@@ -71,6 +71,7 @@ SELECT clock.now,
        (SELECT min(visible_at) FROM {t}message
         WHERE CAST(:due AS boolean) AND queue_id = :queue AND state <> 0
           AND visible_at > (SELECT now FROM clock)) - clock.now,
+       pg_relation_size('{t}message'),
        taken.*
 FROM clock LEFT JOIN taken ON true
 
