@@ -219,6 +219,11 @@ DIAGNOSTICS = {
         "error",
         "An outbox record failed permanently. See [An outbox that does not empty](outbox.md).",
     ),
+    telemetry.OUTBOX_RETRYING: (
+        "warning",
+        "An outbox record failed for the first time, and is tried again. See "
+        "[An outbox that does not empty](outbox.md).",
+    ),
     telemetry.OUTBOX_FAILED: (
         "error",
         "The database of the outbox does not answer. The relay tries again. Check the database.",

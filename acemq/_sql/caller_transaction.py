@@ -9,6 +9,9 @@ from typing import Any
 from sqlalchemy import Connection
 from sqlalchemy.util import await_only
 
+KEEPS_SAVEPOINTS = "acemq.keeps_savepoints"
+"""Key in the `info` of a connection whose engine is from `with_savepoints`."""
+
 
 def is_autocommit(connection: Connection) -> bool:
     """Whether the connection commits each statement by itself. Begins SQLAlchemy's transaction, as the next statement
@@ -41,6 +44,11 @@ def begins_at_first_write(connection: Connection) -> bool:
         return False
     driver = connection.connection.driver_connection
     return not sqlite_connection(driver).in_transaction and _begins_by_itself(driver)
+
+
+def may_lose_savepoint(connection: Connection) -> bool:
+    """Whether a savepoint that begins now would be outside of the transaction, so that its release would commit."""
+    return KEEPS_SAVEPOINTS not in connection.info and begins_at_first_write(connection)
 
 
 def _begins_by_itself(connection: Any) -> bool:

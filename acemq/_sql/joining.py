@@ -14,7 +14,7 @@ from sqlalchemy.orm import Session, scoped_session
 
 from acemq.errors import ConfigurationError
 
-from .caller_transaction import begins_at_first_write, is_autocommit
+from .caller_transaction import is_autocommit, may_lose_savepoint
 from .dialects import DIALECTS
 
 R = TypeVar("R")
@@ -79,7 +79,7 @@ class CallerTransactions:
                 "within= is in autocommit mode: it has no transaction that a record could join"
                 + (advice if connection.dialect.name == "sqlite" else "")
             )
-        if not self._has_warned_of_savepoints and begins_at_first_write(connection):
+        if not self._has_warned_of_savepoints and may_lose_savepoint(connection):
             self._has_warned_of_savepoints = True
             warnings.warn(
                 "this SQLite driver begins transactions by itself, and late: a savepoint that is rolled back may leave "

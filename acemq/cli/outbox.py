@@ -21,7 +21,7 @@ from acemq.ops.outbox import OutboxActionResult, Progress
 from acemq.stores import MAX_ATTEMPTS, OutboxKeeper
 
 outbox = typer.Typer(
-    help="Look at an outbox and its retired records.",
+    help="Look at an outbox and its failed records.",
     no_args_is_help=True,
     rich_markup_mode=None,
 )
@@ -57,7 +57,7 @@ def show_status(
     as_json: Json = False,
     wide: Wide = False,
 ) -> None:
-    """Count pending and retired records. Also shows the age of the oldest."""
+    """Count pending and retired records. Also shows the age of the oldest, and why it waits."""
     output = Output(as_json=as_json, wide=wide)
     with report_errors(output):
         location = _location(database, table, schema, max_attempts, timeout)
@@ -70,8 +70,13 @@ def show_status(
         )
         if line.retired:
             output.line("Retired records are not tried again; `acemq outbox retired` shows them with their errors.")
-        elif line.needs_attention:
+        if (failing := line.failing) is not None:
+            output.line(printable(f"Record {failing.id} failed at attempt {failing.attempts}: {failing.error}"))
+            output.line("It is tried again; `acemq outbox retired --failing` shows all such records.")
+        if line.is_unattended:
             output.line("No relay publishes from it: none runs, or it has no connection to its broker.")
+        elif line.needs_attention and not line.retired and failing is None:
+            output.line("A relay is at work, and has not reached the oldest record yet.")
         if line.needs_attention:
             raise typer.Exit(ExitCode.ATTENTION)
 
@@ -80,6 +85,7 @@ def show_status(
 def show_retired(
     id: Annotated[str | None, typer.Argument(help="Id of one record, or the beginning of it.")] = None,
     limit: Annotated[int, typer.Option(help="Number of records, the oldest first: 1 to 1,000.")] = 20,
+    failing: Annotated[bool, typer.Option("--failing", help="Show the failed records that are tried again.")] = False,
     most: OldLimit = None,
     database: DatabaseUrl = None,
     table: Table = TABLE,
@@ -89,7 +95,7 @@ def show_retired(
     as_json: Json = False,
     wide: Wide = False,
 ) -> None:
-    """Show retired records with their errors. With an id: one record, with its headers and body."""
+    """Show retired records with their errors. With an id: one retired or failing record, with headers and body."""
     output = Output(as_json=as_json, wide=wide)
     with report_errors(output):
         limit = check_limit(limit if most is None else most)
@@ -99,10 +105,11 @@ def show_retired(
             output.json_items("outbox.record", [found])
             _show_record(found, output)
             return
-        records = location.run(lambda store: outboxes.list_retired(store, limit=limit))
+        read = outboxes.list_failing if failing else outboxes.list_retired
+        records = location.run(lambda store: read(store, limit=limit))
         output.json_items("outbox.retired", records)
         if not records:
-            output.line(f"No record of {table} is retired.")
+            output.line(f"No record of {table} is {'failing' if failing else 'retired'}.")
             return
         output.table(
             ("ID", "TO", "KEY", "ATTEMPTS", "WRITTEN AT", "ERROR"),
@@ -160,7 +167,7 @@ def release_records(
     timeout: Timeout = TEN_SECONDS,
     as_json: Json = False,
 ) -> None:
-    """Publish retired records again, from attempt 1. Correct the cause first, or they will be retired again."""
+    """Publish retired or failing records again, from attempt 1. Correct the cause first, or they will fail again."""
     output = Output(as_json=as_json)
     with report_errors(output):
         if bool(ids) is everything:
@@ -191,7 +198,7 @@ def discard_records(
     timeout: Timeout = TEN_SECONDS,
     as_json: Json = False,
 ) -> None:
-    """Give up retired records. They are never published, and the records that wait behind them are."""
+    """Give up retired or failing records. They are never published, and the records that wait behind them are."""
     output = Output(as_json=as_json)
     with report_errors(output):
         if not reason.strip():
@@ -245,7 +252,7 @@ def _act(
             raise
         output.error("Interrupted", "interrupted; the other records are unchanged")
     output.json_result(result.affected, skipped=result.skipped, took=result.took, outbox=location.table)
-    left = f"; {result.not_retired:,} were no longer retired" if result.not_retired else ""
+    left = f"; {result.not_retired:,} were no longer retired, or a relay was trying them" if result.not_retired else ""
     output.line(f"{result.affected:,} of {result.asked:,} {done}{left}")
     if not result.is_whole:
         raise typer.Exit(ExitCode.PARTLY)

@@ -76,7 +76,8 @@ def publish_on_commit(
 def add_to_outbox(store: DbOutboxStore, record: OutboxRecord, *, using: str = DEFAULT_DB_ALIAS) -> bool:
     """Write a message to the outbox, in the current transaction of Django. Returns False if its id exists already.
 
-    A relay publishes it after the commit. Raises `ConfigurationError` outside of `transaction.atomic()`.
+    A relay publishes it after the commit. Raises `ConfigurationError` outside of `transaction.atomic()`, and if the
+    id exists with another exchange or routing key.
     """
     database = connections[using]
     if not database.in_atomic_block:

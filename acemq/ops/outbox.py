@@ -13,11 +13,21 @@ from datetime import datetime, timedelta
 import msgspec
 
 from acemq import headers as h
+from acemq._inspection import implements
 from acemq.errors import ConfigurationError
 from acemq.headers import HeaderValue
 from acemq.ops.dead_letters import MAX_MESSAGES, check_limit
 from acemq.patterns.relay import OLD_RECORD_AGE
-from acemq.stores import OutboxKeeper, OutboxRecord
+from acemq.stores import OutboxDiagnosing, OutboxKeeper, OutboxRecord
+
+
+class FailingRecord(msgspec.Struct, frozen=True):
+    """Target and last error of a record that a relay tries again."""
+
+    id: str
+    target: str
+    attempts: int
+    error: str
 
 
 class OutboxSummary(msgspec.Struct, frozen=True):
@@ -29,15 +39,19 @@ class OutboxSummary(msgspec.Struct, frozen=True):
     retired: int
     oldest: timedelta | None
     """Age of the oldest record that is pending and not retired. `None`: no such record."""
+    failing: FailingRecord | None = None
+    """The oldest record that has failed and is tried again."""
+    is_unattended: bool = False
+    """A record has been due for over a minute, and no relay is at work."""
 
     @property
     def needs_attention(self) -> bool:
-        """True if records are retired or one has waited for over a minute: no relay runs, or it cannot publish."""
+        """True if records are retired or one has waited for over a minute."""
         return self.retired > 0 or (self.oldest is not None and self.oldest > OLD_RECORD_AGE)
 
 
 class RetiredRecord(msgspec.Struct, frozen=True):
-    """One record that failed as often as its store allows. The relay does not try it again."""
+    """One record that has failed. After as many attempts as its store allows, the relay does not try it again."""
 
     id: str
     type: str
@@ -65,7 +79,7 @@ class OutboxActionResult(msgspec.Struct, frozen=True):
     asked: int
     affected: int = 0
     not_retired: int = 0
-    """Records that another program released, discarded or published meanwhile. They stay as they are."""
+    """Records that another program released, discarded or published meanwhile, or that a relay is trying now."""
     took: timedelta = timedelta()
 
     @property
@@ -82,9 +96,15 @@ Progress = Callable[[OutboxActionResult], None]
 
 
 async def summarize(store: OutboxKeeper) -> OutboxSummary:
-    """Return how many records are pending and how many are retired."""
+    """Return how many records are pending and how many are retired, and why they wait."""
     status = await store.status()
-    return OutboxSummary(store.name, status.pending, status.retired, status.oldest)
+    is_unattended = status.oldest is not None and status.oldest > OLD_RECORD_AGE
+    if is_unattended and implements(store, OutboxDiagnosing):
+        is_unattended = await store.is_unattended(OLD_RECORD_AGE)
+    found = (
+        FailingRecord(each.id, each.target, each.attempts, each.error) for each in await list_failing(store, limit=1)
+    )
+    return OutboxSummary(store.name, status.pending, status.retired, status.oldest, next(found, None), is_unattended)
 
 
 async def list_retired(store: OutboxKeeper, *, limit: int = 20) -> list[RetiredRecord]:
@@ -92,14 +112,20 @@ async def list_retired(store: OutboxKeeper, *, limit: int = 20) -> list[RetiredR
     return [_retired_record(record) for record in await store.retired(check_limit(limit))]
 
 
+async def list_failing(store: OutboxKeeper, *, limit: int = 20) -> list[RetiredRecord]:
+    """Return records that have failed and are tried again, the oldest first."""
+    return [_retired_record(record) for record in await _failing(store, check_limit(limit))]
+
+
 async def find(store: OutboxKeeper, id: str) -> RetiredRecord:
-    """Return the retired record with this id among the oldest 1,000. A unique beginning of an id is enough."""
-    return _retired_record(_matching(await store.retired(MAX_MESSAGES), id, store.name))
+    """Return the retired or failing record with this id, among the oldest 1,000 of each kind. A unique beginning of an
+    id is enough."""
+    return _retired_record(_matching(await _failed(store), id, store.name))
 
 
 async def whole_ids(store: OutboxKeeper, ids: Sequence[str]) -> list[str]:
-    """Return the complete ids, each once. Raises `ConfigurationError` if one of the records is not retired."""
-    there = await store.retired(MAX_MESSAGES)
+    """Return the complete ids, each once. Raises `ConfigurationError` if one of the records has not failed."""
+    there = await _failed(store)
     return list(dict.fromkeys(_matching(there, id, store.name).id for id in ids))
 
 
@@ -136,19 +162,25 @@ async def _for_each(
     return result
 
 
+async def _failing(store: OutboxKeeper, most: int) -> list[OutboxRecord]:
+    return await store.failing(most) if implements(store, OutboxDiagnosing) else []
+
+
+async def _failed(store: OutboxKeeper) -> list[OutboxRecord]:
+    # Retired ones last, so that a record that is retired meanwhile is not missed.
+    records = [*await _failing(store, MAX_MESSAGES), *await store.retired(MAX_MESSAGES)]
+    return list({record.id: record for record in records}.values())
+
+
 def _matching(there: Sequence[OutboxRecord], id: str, outbox: str) -> OutboxRecord:
     found = [record for record in there if record.id == id] or [each for each in there if each.id.startswith(id)]
     if len(found) == 1:
         return found[0]
     if found:
-        raise ConfigurationError(f"{len(found)} retired records of {outbox} begin with {id!r}; give more of the id")
-    among = (
-        f"the oldest {MAX_MESSAGES:,} retired records"
-        if len(there) == MAX_MESSAGES
-        else f"the {len(there):,} retired records"
-    )
+        raise ConfigurationError(f"{len(found)} failed records of {outbox} begin with {id!r}; give more of the id")
+    among = f"the {'oldest ' if len(there) >= MAX_MESSAGES else ''}{len(there):,} failed records"
     raise ConfigurationError(
-        f"no record {id!r} is among {among} of {outbox}: it is not retired, was published or discarded, "
+        f"no record {id!r} is among {among} of {outbox}: it has not failed, was published or discarded, "
         "or is in another outbox"
     )
 

@@ -62,7 +62,10 @@ class Outbox:
         )
 
     async def sweep(self, most: int = 100) -> RelaySweep:
-        """Fetch up to `most` records once, publish them and mark them. Raises what the store raises for the fetch."""
+        """Publish up to `most` due records, those of one key in their order, and mark them. Each is tried once.
+
+        Raises what the store raises for a fetch.
+        """
         return await OutboxPublisher(runtime_of(self.connection), self.store).sweep(_check_batch_size("most", most))
 
     def _writer(self) -> OutboxWriter:
@@ -91,6 +94,9 @@ class BoundOutbox:
         Records with the same `key` are published in the order of their commits. Options that a record does not keep are
         refused: `delay`, `timeout`, `persistent`, `priority`, `expires_in`, `reply_to`, `ordering_key`. Use
         `mandatory=False` for an event that no queue has to receive.
+
+        A message whose id the outbox has already is not written again. Raises `ConfigurationError` if that id has
+        another exchange or routing key.
         """
         draft = _build_draft(self._runtime, exchange, routing_key, payload, key, options)
         chain = self._runtime.producer.chain

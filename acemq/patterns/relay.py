@@ -13,6 +13,7 @@ from functools import partial
 from typing import Any, Self, TypeVar
 
 import msgspec
+from msgspec.structs import replace
 from opentelemetry.trace import Span
 
 from acemq import headers as h
@@ -26,8 +27,18 @@ from acemq.consuming.settler import is_transient
 from acemq.consuming.shutdown import DrainResult, ShutdownOnce
 from acemq.errors import AcemqError, PublishRefusedError
 from acemq.publishing.public_errors import publish_error
-from acemq.stores import OutboxBatch, OutboxKeeper, OutboxListening, OutboxRecord, OutboxRetiring, OutboxStore
-from acemq.telemetry import OUTBOX_FAILED, OUTBOX_RETIRED, Diagnostic
+from acemq.stores import (
+    OutboxBatch,
+    OutboxDiagnosing,
+    OutboxFailingMany,
+    OutboxKeeper,
+    OutboxListening,
+    OutboxRecord,
+    OutboxRetiring,
+    OutboxStore,
+)
+from acemq.stores.outbox import describe_target
+from acemq.telemetry import OUTBOX_FAILED, OUTBOX_RETIRED, OUTBOX_RETRYING, Diagnostic
 from acemq.transport import MessageRefused, Outgoing, Phase, Published, PublishResult
 
 log = logging.getLogger("acemq")
@@ -50,7 +61,7 @@ OLD_RECORD_AGE = timedelta(seconds=60)
 
 
 class RelaySweep(msgspec.Struct, frozen=True):
-    """Result of one pass."""
+    """Result of one pass, or of `Outbox.sweep`."""
 
     published: int = 0
     failed: int = 0
@@ -59,6 +70,14 @@ class RelaySweep(msgspec.Struct, frozen=True):
     """Records that were not tried or not written. They used no attempt."""
     errors: tuple[BaseException, ...] = ()
     """Errors of the failed records, and of the store while it marked records."""
+
+    def __add__(self, other: RelaySweep) -> RelaySweep:
+        return RelaySweep(
+            self.published + other.published,
+            self.failed + other.failed,
+            self.given_back + other.given_back,
+            self.errors + other.errors,
+        )
 
 
 class RelayState(StrEnum):
@@ -92,7 +111,20 @@ class OutboxPublisher:
         self.counters = RelayCounters()
 
     async def sweep(self, most: int) -> RelaySweep:
-        return await self.publish_and_mark(*await self.fetch(most))
+        """Make passes until one publishes nothing, since each has one record of a key. No record is tried twice."""
+        total, seen = RelaySweep(), set[str]()
+        while (room := most - len(seen)) > 0:
+            # A store without backoff offers the failed records again.
+            batch, lease_until = await self.fetch(room + total.failed)
+            new = [record for record in batch.records if record.id not in seen][:room]
+            if others := {record.id for record in batch.records}.difference(record.id for record in new):
+                await _answer_of(self._store.give_back(sorted(others), batch.token))
+            seen.update(record.id for record in (*new, *batch.unreadable))
+            done = await self.publish_and_mark(replace(batch, records=new), lease_until)
+            total += done
+            if not done.published:
+                break
+        return total
 
     async def fetch(self, most: int) -> tuple[OutboxBatch, float]:
         """Fetch a batch. Return it with the end of its lease."""
@@ -161,6 +193,7 @@ class OutboxPublisher:
         if out:
             self.counters.published += len(out)
             await mark(lambda: store.published(out, token), len(out))
+        to_retry: list[tuple[OutboxRecord, BaseException]] = []
         for record, result in failures:
             error = publish_error(result, _outgoing(record))
             errors.append(error)
@@ -168,10 +201,18 @@ class OutboxPublisher:
             if retiring is not None and isinstance(result.error, MessageRefused):
                 if await mark(partial(retiring.retire, record.id, str(error), token), 1):
                     self._report_retired(record, "cannot be published", error)
-                continue
-            counted = await mark(partial(store.failed, record.id, str(error), token), 1)
-            if counted and keeper is not None and record.attempts + 1 >= keeper.max_attempts:
-                self._report_retired(record, f"failed {keeper.max_attempts} times", error)
+            elif keeper is not None and record.attempts + 1 >= keeper.max_attempts:
+                if await mark(partial(store.failed, record.id, str(error), token), 1):
+                    self._report_retired(record, f"failed {keeper.max_attempts} times", error)
+            else:
+                to_retry.append((record, error))
+        self._report_first_failures(to_retry)
+        texts = {record.id: str(error) for record, error in to_retry}
+        if len(texts) > 1 and implements(store, OutboxFailingMany):
+            await mark(partial(store.failed_many, texts, token), len(texts))
+        else:
+            for id, text in texts.items():
+                await mark(partial(store.failed, id, text, token), 1)
         if back:
             self.counters.given_back += await mark(lambda: store.give_back(back, token), len(back))
         for record in batch.unreadable:
@@ -200,6 +241,19 @@ class OutboxPublisher:
                     return None
             await sleep(self._clock, wait)
             wait = min(2 * wait, 1.0)
+
+    def _report_first_failures(self, failures: Sequence[tuple[OutboxRecord, BaseException]]) -> None:
+        """Report once for each destination: one missing queue may fail thousands of records."""
+        by_destination: dict[str, list[tuple[OutboxRecord, BaseException]]] = {}
+        for record, error in failures:
+            if not record.attempts:
+                by_destination.setdefault(record.exchange or record.routing_key, []).append((record, error))
+        for where, ((record, error), *others) in by_destination.items():
+            more = f", as are {len(others)} more" if others else ""
+            text = f"record {record.id} to {where!r} failed and is tried again{more}: {error}"
+            self._runtime.report(
+                Diagnostic(OUTBOX_RETRYING, "warning", text, destination=where, message_id=record.id, failure=error)
+            )
 
     def _report_retired(self, record: OutboxRecord, why: str, error: BaseException) -> None:
         where = record.exchange or record.routing_key
@@ -342,9 +396,9 @@ class OutboxRelay(Closable):
     def _start_pass(self, batch: OutboxBatch, lease_until: float) -> None:
         task = asyncio.create_task(self._publisher.publish_and_mark(batch, lease_until))
         self._passes.add(task)
-        task.add_done_callback(self._pass_ended)
+        task.add_done_callback(partial(self._pass_ended, batch.records))
 
-    def _pass_ended(self, task: asyncio.Task[RelaySweep]) -> None:
+    def _pass_ended(self, records: Sequence[OutboxRecord], task: asyncio.Task[RelaySweep]) -> None:
         self._passes.discard(task)
         if task.cancelled():
             return
@@ -353,7 +407,9 @@ class OutboxRelay(Closable):
                 "a pass of %s failed inside the library; its records are published again", self.name, exc_info=error
             )
         elif task.result().published:
-            # The next record of a key may go now. After a pass without success there is no hurry.
+            self._wake.set()  # the next record of a key may go now
+        elif task.result().failed and len(records) == self._batch and not all(record.attempts for record in records):
+            # Good records may wait behind these. Mere retries do not hurry: a store without backoff would repeat them.
             self._wake.set()
 
     def _can_publish(self) -> bool:
@@ -423,5 +479,8 @@ class OutboxRelay(Closable):
             if status.retired:
                 return HealthPart("", "degraded", f"{status.retired} records are retired; see retired()")
             if status.oldest is not None and status.oldest > OLD_RECORD_AGE:
-                return HealthPart("", "degraded", f"the oldest record waits for {status.oldest.total_seconds():.0f} s")
+                detail = f"the oldest record waits for {status.oldest.total_seconds():.0f} s"
+                for record in await self._store.failing(1) if implements(self._store, OutboxDiagnosing) else ():
+                    detail += f"; record {record.id} to {describe_target(record.exchange, record.routing_key)} fails"
+                return HealthPart("", "degraded", detail)
         return HealthPart("", "up", "nothing is relayed now" if self.state is RelayState.HELD_UP else "")

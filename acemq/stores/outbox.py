@@ -117,6 +117,19 @@ def check_target(exchange: str, routing_key: str) -> None:
         check_name("queue", routing_key)
 
 
+def id_taken_error(record: OutboxRecord) -> ConfigurationError:
+    """Return the error for a record whose id the store has with another exchange or routing key."""
+    target = describe_target(record.exchange, record.routing_key)
+    return ConfigurationError(
+        f"message {record.id} to {target} is not written: the outbox has this id with another destination, and keeps "
+        "each id once. Give each message an id of its own, or publish one message to an exchange"
+    )
+
+
+def describe_target(exchange: str, routing_key: str) -> str:
+    return f"exchange {exchange!r} with key {routing_key!r}" if exchange else f"queue {routing_key!r}"
+
+
 def check_max_attempts(attempts: int) -> int:
     if attempts < 1:
         raise ConfigurationError(f"max_attempts={attempts} must be 1 or more")
@@ -173,7 +186,10 @@ class OutboxWriter(Protocol):
     """A store that an application writes to within its own transaction."""
 
     async def add(self, record: OutboxRecord, within: Any, /) -> bool:
-        """Add a record. Returns False and changes nothing if the store has that id already."""
+        """Add a record. Returns False and changes nothing if the store has that id already.
+
+        The stores of acemq raise `ConfigurationError` if they have it with another exchange or routing key.
+        """
         ...
 
     def add_sync(self, record: OutboxRecord, within: Any, /) -> bool: ...
@@ -216,7 +232,7 @@ class OutboxKeeper(Protocol):
 
     async def discard(self, id: str, reason: str, /) -> bool:
         """Give up a retired record: keep it like a published one, with the reason. Returns False if it is not
-        retired."""
+        retired. An `OutboxDiagnosing` store also gives up a failing record, unless a relay has leased it."""
         ...
 
     async def purge(self, *, before: datetime | None = ..., batch: int = ...) -> int:
@@ -230,6 +246,28 @@ class OutboxRetiring(Protocol):
 
     async def retire(self, id: str, error: str, token: int, /) -> bool:
         """Retire a record that the broker will never accept. Returns False and changes nothing if the token is old."""
+        ...
+
+
+@runtime_checkable
+class OutboxFailingMany(Protocol):
+    """A store that counts the failures of a whole batch in one call."""
+
+    async def failed_many(self, errors: Mapping[str, str], token: int, /) -> int:
+        """Like `failed`, for errors by the ids of their records. Returns the number of changed rows."""
+        ...
+
+
+@runtime_checkable
+class OutboxDiagnosing(Protocol):
+    """A store that tells an operator why its records wait."""
+
+    async def failing(self, most: int = ..., /) -> list[OutboxRecord]:
+        """Return records that have failed and are tried again, oldest first."""
+        ...
+
+    async def is_unattended(self, since: timedelta, /) -> bool:
+        """Whether a record has been due for this long, while none is leased and none was published in that time."""
         ...
 
 

@@ -112,7 +112,29 @@ async def test_retired_of_one_record_has_its_headers_and_body(run: Run, shop: Sh
     assert '{\n  "order": "o-2"\n}' in shown.out
     assert re.search(r"^x-acemq-id +o-2$", shown.out, re.MULTILINE)
     refused = await run("outbox", "retired", "o-3")
-    assert (refused.code, "it is not retired" in refused.err) == (ExitCode.USAGE, True)
+    assert (refused.code, "it has not failed" in refused.err) == (ExitCode.USAGE, True)
+
+
+async def test_a_failing_record_is_shown_and_can_be_discarded_before_it_is_retired(run: Run, shop: Shop) -> None:
+    store = DbOutboxStore(shop.place.engine, "young", backoff=timedelta(minutes=5))
+    await store.create()
+    await shop.place.add(store, record("o-8", "ordrs", key="k"), record("o-9", "shipping", key="k"))
+    await shop.place.execute("UPDATE young SET created_at = created_at - 120000")
+    assert "No relay publishes" in (await run("outbox", "status", "--table", "young")).out
+
+    await shop.mq.outbox(store).sweep()
+    shown = await run("outbox", "status", "--table", "young")
+    assert (shown.code, "No relay" in shown.out) == (ExitCode.ATTENTION, False)
+    assert "Record o-8 failed at attempt 1: message o-8 to queue 'ordrs'" in shown.out
+    told = (await run("outbox", "retired", "--failing", "--table", "young", "--json")).json
+    assert [each["id"] for each in told["items"]] == ["o-8"]
+
+    await shop.place.execute("UPDATE young SET leased_until = not_before")
+    assert not await store.discard("o-8", "while a relay tries it")
+    await shop.place.execute("UPDATE young SET leased_until = NULL")
+    ended = await run("outbox", "discard", "o-8", "--reason", "misspelt", "--yes", "--table", "young")
+    assert ended.out == "1 of 1 discarded\n"
+    assert [each.id for each in (await store.claim(5)).records] == ["o-9"]
 
 
 # Acting
@@ -164,7 +186,10 @@ async def test_what_another_has_dealt_with_meanwhile_is_left_and_said(
 
     monkeypatch.setattr(outbox, "discard", too_late)
     ended = await run("outbox", "discard", "o-1", "o-2", "--reason", "test", "--yes")
-    assert (ended.code, ended.out) == (ExitCode.PARTLY, "1 of 2 discarded; 1 were no longer retired\n")
+    assert (ended.code, ended.out) == (
+        ExitCode.PARTLY,
+        "1 of 2 discarded; 1 were no longer retired, or a relay was trying them\n",
+    )
 
 
 @SQLITE
@@ -227,7 +252,7 @@ async def test_an_unknown_id_among_several_leaves_all_as_they_are(run: Run, shop
         refused = await run("outbox", *words, "--yes")
         assert (refused.code, "no record 'o-9'" in refused.err) == (ExitCode.USAGE, True)
     several = await run("outbox", "release", "o-", "--yes")
-    assert (several.code, "2 retired records of acemq_outbox begin with 'o-'" in several.err) == (ExitCode.USAGE, True)
+    assert (several.code, "2 failed records of acemq_outbox begin with 'o-'" in several.err) == (ExitCode.USAGE, True)
     assert await shop.retired() == ["o-1", "o-2"]
 
 

@@ -65,9 +65,9 @@ async def test_what_is_retired_is_shown_with_its_error(store: MemoryOutboxStore)
 async def test_a_record_is_found_by_the_beginning_of_its_id(store: MemoryOutboxStore) -> None:
     assert (await outbox.find(store, "o-1")).id == "o-1", "the whole id comes first"
     assert (await outbox.find(store, "o-10")).id == "o-10"
-    with pytest.raises(ConfigurationError, match="2 retired records of memory begin with 'o'"):
+    with pytest.raises(ConfigurationError, match="2 failed records of memory begin with 'o'"):
         await outbox.find(store, "o")
-    with pytest.raises(ConfigurationError, match="'o-2' is among the 2 retired records of memory: it is not retired"):
+    with pytest.raises(ConfigurationError, match="'o-2' is among the 2 failed records of memory: it has not failed"):
         await outbox.find(store, "o-2")
 
 
@@ -116,3 +116,19 @@ async def test_an_act_that_is_cut_short_has_said_how_far_it_came(store: MemoryOu
         await outbox.release(store, ["o-1", "o-10"], interrupted)
     assert [(each.affected, each.is_whole) for each in told] == [(1, False)]
     assert (await store.status()).retired == 1
+
+
+async def test_a_failing_record_is_named_and_only_one_that_is_not_tried_blames_the_relay(clock: MovableClock) -> None:
+    with warnings.catch_warnings(action="ignore"):
+        store = MemoryOutboxStore(clock=clock)
+    await store.add(record("o-1", key="k"))
+    await store.add(record("o-2", key="k"))
+    await clock.advance(timedelta(minutes=2))
+    assert (await outbox.summarize(store)).is_unattended
+    assert await store.failed("o-1", "no such exchange", (await store.claim(1)).token)
+    line = await outbox.summarize(store)
+    assert (line.is_unattended, line.needs_attention, line.failing.error) == (False, True, "no such exchange")
+    batch = await store.claim(1)
+    assert not await store.discard("o-1", "while a relay tries it")
+    await store.give_back(["o-1"], batch.token)
+    assert await store.discard("o-1", "misspelt")

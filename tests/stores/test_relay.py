@@ -531,7 +531,7 @@ async def test_an_idle_relay_asks_at_most_once_a_second(place: Sql, mq: AceMQ) -
         await until(lambda: relay.counters.sweeps >= sweeps + 2)  # the look that listening asks for is among them
         began, before, sweeps = time.monotonic(), len(statements), relay.counters.sweeps
         await until(lambda: relay.counters.sweeps >= sweeps + 4, within=15)
-        asked = [statement for statement in statements[before:] if statement != "BEGIN"]
+        asked = [statement for statement in statements[before:] if not statement.startswith("BEGIN")]
         assert len(asked) <= time.monotonic() - began + 1
 
 
@@ -609,7 +609,8 @@ async def test_a_record_that_no_broker_takes_is_retired_at_its_first_attempt(
         (retired,) = await store.retired()
         assert retired.id == "large"
         assert "at most 10000" in str(retired.last_error)
-        (told,) = diagnostics
+        told, first_failure = diagnostics
+        assert (first_failure.name, first_failure.message_id) == ("acemq.outbox.retrying", "early")
         assert (told.name, told.message_id) == ("acemq.outbox.retired", "large")
         assert "cannot be published" in told.message
         assert await store.release("large")

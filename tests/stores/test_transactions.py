@@ -9,8 +9,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from sqlalchemy import NullPool, create_engine, text
-from sqlalchemy.exc import DBAPIError, IntegrityError
+from msgspec.structs import replace
+from sqlalchemy import NullPool, create_engine, select, text
+from sqlalchemy.exc import DBAPIError, IntegrityError, OperationalError
 from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
@@ -28,7 +29,7 @@ from acemq import (
 from acemq.patterns.outbox import Outbox
 from acemq.stores.sql.store_engine import StoreEngine
 from tests.proxy import Proxy
-from tests.stores.places import Sql, begins_itself, engine_for
+from tests.stores.places import Place, Sql, begins_itself, engine_for
 from tests.waiting import until_async
 
 
@@ -199,6 +200,38 @@ async def test_an_id_is_taken_once(place: Sql) -> None:
     assert await store.pending_count() == 1
 
 
+async def test_an_id_with_another_destination_is_refused_and_the_transaction_goes_on(place: Sql, mq: AceMQ) -> None:
+    async with outbox_at(place, mq) as outbox, place.session() as session:
+        bound = outbox.bind(session)
+        await bound.send("announced", 1, message_id="m")
+        for exchange, routing_key in (("", "Announced"), ("events", "announced")):
+            with pytest.raises(ConfigurationError, match="has this id with another destination"):
+                await bound.publish(exchange, routing_key, 2, message_id="m")
+        await bound.send("announced", 3, message_id="m")
+        await session.commit()
+        assert await published(mq, outbox) == [1]
+
+
+@pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
+async def test_another_destination_is_noticed_in_a_record_that_is_younger_than_the_transaction(place: Sql) -> None:
+    store = await place.outbox()
+    async with place.session() as session:
+        if place.engine.dialect.name == "mariadb":  # with it, the server itself refuses such a transaction
+            await session.execute(text("SET SESSION innodb_snapshot_isolation = OFF"))
+        await session.execute(text("SELECT count(*) FROM acemq_outbox"))
+        await place.add(store, record(1))
+        assert not await store.add(record(1), session)
+        with pytest.raises(ConfigurationError, match="another destination"):
+            await store.add(replace(record(1), routing_key="other"), session)
+
+
+async def test_an_id_with_another_destination_is_refused_in_memory() -> None:
+    store = await Place().outbox()
+    assert await Place().add(store, record(1), record(1)) == [True, False]
+    with pytest.raises(ConfigurationError, match="to queue 'other' is not written"):
+        await Place().add(store, replace(record(1), routing_key="other"))
+
+
 @pytest.mark.parametrize("place", ["sqlite", "postgresql", "mariadb"], indirect=True)
 async def test_what_has_no_transaction_is_refused(place: Sql) -> None:
     store = await place.outbox()
@@ -361,3 +394,79 @@ def test_with_savepoints_a_connection_that_commits_by_itself_still_does(tmp_path
     with create_engine(url, poolclass=NullPool).connect() as other:
         assert other.execute(text("SELECT id FROM orders")).all() == [(1,)]
     engine.dispose()
+
+
+@pytest.fixture
+def file(tmp_path):
+    """An engine as the manual makes it, which does not wait for locks."""
+    url = f"sqlite:///{tmp_path / 'shop.db'}"
+    engine = with_savepoints(create_engine(url, poolclass=NullPool, connect_args={"timeout": 0}))
+    with engine.begin() as connection:
+        connection.execute(text("CREATE TABLE orders (id INTEGER)"))
+    return engine
+
+
+@pytest.mark.parametrize("read", ["SELECT * FROM orders", "/* all */ WITH o AS (SELECT * FROM orders) SELECT * FROM o"])
+def test_on_sqlite_a_transaction_reads_beside_the_writer_and_writes_after_it(file, read):
+    with file.connect() as request, file.connect() as relay:
+        relay.execute(text("INSERT INTO orders VALUES (1)"))
+        assert request.execute(text(read)).all() == []
+        relay.commit()
+        request.execute(text("INSERT INTO orders VALUES (2)"))
+        request.commit()
+        assert relay.execute(text(read)).all() == [(1,), (2,)]
+
+
+@pytest.mark.parametrize(
+    "first",
+    [
+        text("-- SELECT\nWITH one AS (SELECT 1) INSERT INTO orders SELECT * FROM one"),
+        text("DROP TABLE orders"),
+        select(text("id")).select_from(text("orders")).with_for_update(),
+    ],
+    ids=["with", "drop", "for update"],
+)
+def test_on_sqlite_what_the_driver_takes_for_no_write_begins_the_transaction(file, first):
+    with file.connect() as one, file.connect() as other:
+        one.execute(first).close()
+        with pytest.raises(OperationalError, match="locked"):
+            other.execute(text("INSERT INTO orders VALUES (2)"))
+        one.rollback()
+        assert other.execute(text("SELECT id FROM orders")).all() == []
+
+
+@pytest.mark.parametrize("place", ["postgresql"], indirect=True)
+async def test_a_transaction_with_very_many_keys_takes_no_more_locks_and_keeps_their_order(place: Sql) -> None:
+    store = await place.outbox()
+    locks = (
+        "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND granted = {} "
+        "AND database = (SELECT oid FROM pg_database WHERE datname = current_database())"
+    )
+    async with place.session() as importing:
+        await store.add(record(0, key="k-0"), importing)
+        # As if it had added a million records; the count is all that the next one sees of them.
+        assert await importing.scalar(text("SHOW acemq.keyed_records")) == "1"
+        await importing.execute(text("SET LOCAL acemq.keyed_records = 1000000"))
+        for n in range(1, 200):
+            await store.add(record(n, key=f"k-{n}"), importing)
+        assert await importing.scalar(text(locks.format(True))) <= 2 + 64
+        later = asyncio.ensure_future(place.add(store, record(200, key="k-199")))
+
+        async def is_waiting() -> bool:
+            return await place.execute(locks.format(False)) == [(1,)]
+
+        await until_async(is_waiting)
+        await importing.commit()
+    assert await later == [True]
+
+
+@pytest.mark.parametrize("place", ["postgresql"], indirect=True)
+async def test_two_transactions_with_very_many_keys_do_not_wait_for_each_other_s_groups(place: Sql) -> None:
+    store = await place.outbox()
+    async with place.session() as one, place.session() as other:
+        for n in range(100):
+            await store.add(record(n, key=f"k-{n}"), other)
+        await one.execute(text("SET LOCAL acemq.keyed_records = 1000000"))
+        await one.execute(text("SET LOCAL lock_timeout = '1s'"))
+        for n in range(100, 130):
+            assert await store.add(record(n, key=f"k-{n}"), one)

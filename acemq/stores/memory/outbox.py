@@ -19,7 +19,7 @@ from acemq.stores import (
     OutboxRecord,
     OutboxStatus,
 )
-from acemq.stores.outbox import check_max_attempts
+from acemq.stores.outbox import check_max_attempts, id_taken_error
 
 
 class _OutboxRow(msgspec.Struct):
@@ -28,6 +28,7 @@ class _OutboxRow(msgspec.Struct):
     token: int = 0
     leased_until: datetime | None = None
     published_at: datetime | None = None
+    failed_at: datetime | None = None
 
 
 class MemoryOutboxStore:
@@ -55,7 +56,9 @@ class MemoryOutboxStore:
         return self.add_sync(record, within)
 
     def add_sync(self, record: OutboxRecord, within: object = None, /) -> bool:
-        if record.id in self._rows:
+        if (known := self._rows.get(record.id)) is not None:
+            if (known.record.exchange, known.record.routing_key) != (record.exchange, record.routing_key):
+                raise id_taken_error(record)
             return False
         self._rows[record.id] = _OutboxRow(record, next(self._sequence))
         for wake in self._listeners:
@@ -75,19 +78,8 @@ class MemoryOutboxStore:
 
     async def claim(self, most: int, /) -> OutboxBatch:
         now = self._clock.now()
-        heads: dict[str, int] = {}
-        for row in self._pending():
-            if row.record.key is not None:
-                heads[row.record.key] = min(heads.get(row.record.key, row.seq), row.seq)
-        free = [
-            row
-            for row in self._pending()
-            if not self._is_retired(row)
-            and (row.leased_until is None or row.leased_until <= now)
-            and (row.record.key is None or heads[row.record.key] == row.seq)
-        ]
-        free.sort(key=_by_age)
-        taken = free[:most]
+        first_attempts_first = sorted(self._due(), key=lambda row: (row.record.attempts > 0, _by_age(row)))
+        taken = sorted(first_attempts_first[:most], key=_by_age)
         token = max((row.token for row in taken), default=0) + 1
         for row in taken:
             row.token, row.leased_until = token, now + self._lease
@@ -107,7 +99,7 @@ class MemoryOutboxStore:
 
     def _record_error(self, id: str, error: str, token: int, *, attempts: int | None = None) -> bool:
         for row in self._leased_rows([id], token):
-            row.leased_until = None
+            row.leased_until, row.failed_at = None, self._clock.now()
             count = row.record.attempts + 1 if attempts is None else attempts
             row.record = replace(row.record, attempts=count, last_error=error[:ERROR_LIMIT])
             return True
@@ -136,6 +128,16 @@ class MemoryOutboxStore:
     async def retired(self, most: int = 100, /) -> list[OutboxRecord]:
         return [row.record for row in sorted(self._pending(), key=_by_age) if self._is_retired(row)][:most]
 
+    async def failing(self, most: int = 100, /) -> list[OutboxRecord]:
+        rows = sorted(self._pending(), key=_by_age)
+        return [row.record for row in rows if row.record.attempts and not self._is_retired(row)][:most]
+
+    async def is_unattended(self, since: timedelta, /) -> bool:
+        start = self._clock.now() - since
+        return any((row.failed_at or row.record.created_at) < start for row in self._due()) and not any(
+            self._is_leased(row) or (row.published_at or start) > start for row in self._rows.values()
+        )
+
     async def release(self, id: str, /) -> bool:
         row = self._rows.get(id)
         if row is None or row.published_at is not None:
@@ -147,7 +149,7 @@ class MemoryOutboxStore:
 
     async def discard(self, id: str, reason: str, /) -> bool:
         row = self._rows.get(id)
-        if row is None or row.published_at is not None or not self._is_retired(row):
+        if row is None or row.published_at is not None or not row.record.attempts or self._is_leased(row):
             return False
         row.published_at = self._clock.now()
         row.record = replace(row.record, last_error=f"discarded: {reason}"[:ERROR_LIMIT])
@@ -162,6 +164,20 @@ class MemoryOutboxStore:
 
     def _pending(self) -> list[_OutboxRow]:
         return [row for row in self._rows.values() if row.published_at is None]
+
+    def _due(self) -> list[_OutboxRow]:
+        pending = self._pending()
+        heads = {row.record.key: row.seq for row in reversed(pending)}
+        return [
+            row
+            for row in pending
+            if not self._is_retired(row)
+            and not self._is_leased(row)
+            and (row.record.key is None or heads[row.record.key] == row.seq)
+        ]
+
+    def _is_leased(self, row: _OutboxRow) -> bool:
+        return row.leased_until is not None and row.leased_until > self._clock.now()
 
     def _is_retired(self, row: _OutboxRow) -> bool:
         return row.record.attempts >= self.max_attempts

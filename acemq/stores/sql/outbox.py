@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any, TypeVar
 
@@ -19,6 +19,7 @@ from acemq._sql.errors import is_duplicate_key
 from acemq._sql.install_lock import stable_hash
 from acemq._sql.joining import AsyncTransaction, SyncTransaction
 from acemq._sql.notifications import PostgresListener, connect_outside_pool
+from acemq._sql.plans import TableSize
 from acemq.clock import check_duration
 from acemq.envelope import from_millis, to_millis
 from acemq.errors import ConfigurationError, TopologyError
@@ -32,10 +33,10 @@ from acemq.stores import (
     check_id,
     check_target,
 )
-from acemq.stores.outbox import check_max_attempts
+from acemq.stores.outbox import check_max_attempts, id_taken_error
 from acemq.stores.sql.commits import CommitNotifier
 from acemq.stores.sql.outbox_headers import decode_headers, encode_headers
-from acemq.stores.sql.outbox_statements import MAX_BACKOFF_MILLISECONDS, OutboxStatements
+from acemq.stores.sql.outbox_statements import KEY_GROUPS, MAX_BACKOFF_MILLISECONDS, OutboxStatements
 from acemq.stores.sql.store_engine import (
     StoreEngine,
     check_identifier,
@@ -49,6 +50,8 @@ _FIRST_BACKOFF = timedelta(seconds=1)
 _MILLISECOND = timedelta(milliseconds=1)
 _FEW = 2_000
 """Up to this number of pending records, MySQL and MariaDB read them all, in some 20 ms."""
+_FETCHES_BETWEEN_RETRIES = 9
+"""Fetches that leave out failed records, after a full batch had some. They are the oldest, and would fill each one."""
 _NO_TIME = from_millis(0)
 _COMMITS_BY_TABLE: dict[object, CommitNotifier] = {}
 
@@ -98,15 +101,20 @@ class DbOutboxStore:
         if notify and database.kind == "postgresql":
             channel = f"acemq_{stable_hash(schema or '', table):x}".replace("-", "_")
         self._channel = channel
-        self._statements = OutboxStatements(self._table, slots, database.dialect, database.kind, channel)
+        self._statements_for = functools.partial(
+            OutboxStatements, self._table, slots, database.dialect, database.kind, channel
+        )
+        self._statements = self._statements_for(TableSize())
         self._add_keyed = self._statements.add_keyed
+        self._first_group = stable_hash("groups", schema or "", table) // KEY_GROUPS * KEY_GROUPS
+        self._fetches_until_retries = 0
         self._commits = _COMMITS_BY_TABLE.setdefault((database.identity, self._table.fullname), CommitNotifier())
 
     # Adding records
 
     async def add(self, record: OutboxRecord, within: AsyncTransaction, /) -> bool:
         """Add the record in the caller's transaction, and begin that if necessary. Returns False if the id exists
-        already.
+        already, and raises `ConfigurationError` if it exists with another exchange or routing key.
 
         With a key, it waits until the transaction that added the same key before has ended.
         """
@@ -124,7 +132,7 @@ class DbOutboxStore:
     ) -> bool:
         """Like `add_sync`, for a transaction of a library other than SQLAlchemy. Its driver is of the style `pyformat`.
 
-        `execute` says whether the statement has added a row, or `None` if the id exists. `kind` is that of its
+        `execute` says whether the statement has added or found a row, or `None` if the id exists. `kind` is that of its
         database: postgresql, mysql or sqlite. Relays learn of the commit on PostgreSQL; otherwise they find it when
         they poll.
         """
@@ -154,7 +162,7 @@ class DbOutboxStore:
         return added
 
     def _insert(self, record: OutboxRecord, execute: Callable[[TextClause, dict[str, Any]], bool | None]) -> bool:
-        """`execute` says whether a row was added, or `None` if the id exists."""
+        """`execute` says whether a row was added or found, or `None` if the id exists."""
         given: dict[str, Any] = {
             "id": self._text_parameter(record.id),
             "key": None if record.key is None else self._text_parameter(record.key),
@@ -168,7 +176,7 @@ class DbOutboxStore:
         statement = self._statements.add
         if record.key is not None and self._engine.kind != "sqlite":
             statement, lock = self._add_keyed, stable_hash(self._table.fullname, record.key)
-            given["lock"] = lock
+            given["lock"], given["group"] = lock, self._first_group + lock % KEY_GROUPS
             if self._engine.kind == "mysql":
                 given["lock"] = LEGACY_SLOTS + lock % (SLOTS - LEGACY_SLOTS)
                 given["former_lock"] = lock % LEGACY_SLOTS
@@ -183,16 +191,26 @@ class DbOutboxStore:
             # from filling it.
             self._add_keyed = formerly
             return self._insert(record, execute)
+        sql = self._statements
+        if not added and not execute(sql.has_same_target, given) and execute(sql.has_other_target, given):
+            raise id_taken_error(record)
         return bool(added)
 
     # For the relay
 
     async def claim(self, most: int, /) -> OutboxBatch:
-        """Lease records by the clock of the database. Records that another relay is leasing now are skipped."""
-        due = {"most": most, "ceiling": self.max_attempts, "lease": self._lease // _MILLISECOND, "looked_at": 4 * most}
-        work = self._fetch_in_steps if self._engine.kind == "mysql" else self._fetch
-        with self._engine.translate_errors(self._table):
-            rows = await self._engine.run(lambda connection: work(connection, due))
+        """Lease records by the clock of the database. Records that another relay is leasing now are skipped.
+
+        While more records are due than a batch takes, those that have failed get one batch in ten.
+        """
+        rows: Sequence[Row[Any]] = ()
+        if self._fetches_until_retries:
+            rows = await self._lease_rows(most, below_attempts=1)
+            self._fetches_until_retries = max(self._fetches_until_retries - 1, 0) if len(rows) == most else 0
+        if not rows:
+            rows = await self._lease_rows(most, below_attempts=self.max_attempts)
+            if len(rows) == most and any(row.attempts for row in rows):
+                self._fetches_until_retries = _FETCHES_BETWEEN_RETRIES
         token = max((row.lease_token for row in rows), default=0)
         records, unreadable = list[OutboxRecord](), list[OutboxRecord]()
         for row in rows:
@@ -200,15 +218,32 @@ class DbOutboxStore:
             if faults:
                 error = f"{'; '.join(faults)}. Correct the row, then release it"
                 given = {"seq": row.seq, "token": token, "ceiling": self.max_attempts}
-                await self._record_error(error, self._statements.retire_unreadable, **given)
+                await self._record_errors({"error": error}, self._statements.retire_unreadable, **given)
                 unreadable.append(replace(record, attempts=self.max_attempts, last_error=error))
             else:
                 records.append(record)
         records.sort(key=lambda each: (each.created_at, each.id))
         return OutboxBatch(records, token, self._lease, unreadable)
 
+    async def _lease_rows(self, most: int, *, below_attempts: int) -> Sequence[Row[Any]]:
+        due = {"most": most, "ceiling": below_attempts, "lease": self._lease // _MILLISECOND, "looked_at": 4 * most}
+        work = {"postgresql": self._fetch_by_size, "sqlite": self._fetch, "mysql": self._fetch_in_steps}[
+            self._engine.kind
+        ]
+        with self._engine.translate_errors(self._table):
+            return await self._engine.run(lambda connection: work(connection, due))
+
     def _fetch(self, connection: Connection, due: dict[str, int]) -> Sequence[Row[Any]]:
         return connection.execute(self._statements.fetch, due).all()
+
+    def _fetch_by_size(self, connection: Connection, due: dict[str, int]) -> Sequence[Row[Any]]:
+        while True:
+            sql = self._statements
+            rows = connection.execute(sql.fetch_with(**due)).all()
+            if (size := sql.size.updated(rows[0].table_bytes)) is not sql.size:
+                self._statements = self._statements_for(size)
+            if size.max_bytes <= sql.size.max_bytes:
+                return [] if rows[0].seq is None else rows
 
     def _fetch_in_steps(self, connection: Connection, due: dict[str, int]) -> Sequence[Row[Any]]:
         sql, most = self._statements, due["most"]
@@ -245,12 +280,19 @@ class DbOutboxStore:
         return await self._execute(statement, ids=[self._text_parameter(id) for id in ids], token=token)
 
     async def failed(self, id: str, error: str, token: int, /) -> bool:
-        given = {"id": self._text_parameter(id), "token": token, **self._backoff}
-        return await self._record_error(error, self._statements.failed, **given) == 1
+        return await self.failed_many({id: error}, token) == 1
+
+    async def failed_many(self, errors: Mapping[str, str], token: int, /) -> int:
+        if not errors:
+            return 0
+        ids = {f"id{number}": self._text_parameter(id) for number, id in enumerate(errors)}
+        texts = {f"error{number}": error for number, error in enumerate(errors.values())}
+        given = {**ids, "ids": list(ids.values()), "token": token, **self._backoff}
+        return await self._record_errors(texts, self._statements.failed(len(errors)), **given)
 
     async def retire(self, id: str, error: str, token: int, /) -> bool:
         given = {"id": self._text_parameter(id), "token": token, "ceiling": self.max_attempts}
-        return await self._record_error(error, self._statements.retire, **given) == 1
+        return await self._record_errors({"error": error}, self._statements.retire, **given) == 1
 
     async def give_back(self, ids: Sequence[str], token: int, /) -> int:
         return await self._execute(
@@ -288,10 +330,25 @@ class DbOutboxStore:
     async def retired(self, most: int = 100, /) -> list[OutboxRecord]:
         """Return records that failed `max_attempts` times, oldest first. Relays leave them alone until they are
         released."""
+        return await self._list(self._statements.retired, most)
+
+    async def failing(self, most: int = 100, /) -> list[OutboxRecord]:
+        """Return records that have failed and are tried again, oldest first."""
+        return await self._list(self._statements.failing, most)
+
+    async def is_unattended(self, since: timedelta, /) -> bool:
+        """Whether a record has been due for this long, while none is leased and none was published in that time."""
+        statement, given = (
+            self._statements.is_unattended,
+            {"ceiling": self.max_attempts, "since": since // _MILLISECOND},
+        )
+        return bool(await self._engine.run(lambda connection: connection.execute(statement, given).scalar_one()))
+
+    async def _list(self, statement: TextClause, most: int) -> list[OutboxRecord]:
         if most < 1:
             raise ConfigurationError(f"most={most} must be 1 or more")
         given = {"ceiling": self.max_attempts, "most": most}
-        rows = await self._engine.run(lambda connection: connection.execute(self._statements.retired, given).all())
+        rows = await self._engine.run(lambda connection: connection.execute(statement, given).all())
         return [self._read(row)[0] for row in rows]
 
     async def release(self, id: str, /) -> bool:
@@ -303,12 +360,13 @@ class DbOutboxStore:
         return released == 1
 
     async def discard(self, id: str, reason: str, /) -> bool:
-        """Give up a retired record, so that records behind it can be published. Returns False if it is not retired.
+        """Give up a record that has failed, so that records behind it can be published.
 
-        It is kept like a published one, with the reason as its last error.
+        It is kept like a published one, with the reason as its last error. Returns False if it has not failed, or if a
+        relay is trying it now.
         """
-        given = {"id": self._text_parameter(id), "ceiling": self.max_attempts}
-        discarded = await self._record_error(f"discarded: {reason}", self._statements.discard, **given)
+        error = {"error": f"discarded: {reason}"}
+        discarded = await self._record_errors(error, self._statements.discard, id=self._text_parameter(id))
         if discarded:
             await self._wake_relays()
         return discarded == 1
@@ -386,16 +444,16 @@ class DbOutboxStore:
         with self._engine.translate_errors(self._table):
             return await self._engine.run(lambda connection: connection.execute(statement, given).rowcount)
 
-    async def _record_error(self, error: str, statement: Any, **given: object) -> int:
-        """Run the statement with the error text; characters that the database cannot store are escaped."""
-        kept = _storable_error(error)
+    async def _record_errors(self, errors: Mapping[str, str], statement: Any, **given: object) -> int:
+        """Run the statement with error texts, by parameter. Characters that the database cannot store are escaped."""
+        kept = {name: _storable_error(error) for name, error in errors.items()}
         try:
-            return await self._execute(statement, error=kept, **given)
+            return await self._execute(statement, **kept, **given)
         except (DataError, UnicodeEncodeError):
-            escaped = kept.encode("ascii", "backslashreplace").decode()
+            escaped = {name: _ascii_error(error) for name, error in kept.items()}
             if escaped == kept:
                 raise
-            return await self._execute(statement, error=escaped[:ERROR_LIMIT], **given)
+            return await self._execute(statement, **escaped, **given)
 
     async def _wake_relays(self) -> None:
         if self._statements.notify is not None:
@@ -450,6 +508,10 @@ def _text_or_none(stored: str | bytes | None) -> str | None:
 
 def _storable_error(error: str) -> str:
     return error.replace("\0", "").encode(errors="replace").decode()[:ERROR_LIMIT]
+
+
+def _ascii_error(error: str) -> str:
+    return error.encode("ascii", "backslashreplace").decode()[:ERROR_LIMIT]
 
 
 def _check_record(record: OutboxRecord) -> OutboxRecord:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+from functools import lru_cache
+from string import digits
 from typing import Any
 
 from sqlalchemy import BigInteger, LargeBinary, SmallInteger, String, Table, Text, TextClause, bindparam, text
@@ -10,26 +12,34 @@ from sqlalchemy.engine import Dialect
 from sqlalchemy.types import TypeEngine
 
 from acemq._sql.dialects import DatabaseKind
+from acemq._sql.plans import TableSize
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, quoted_name
 from acemq.stores.sql.tables import LEGACY_SLOTS
 
 MAX_BACKOFF_MILLISECONDS = 300_000
 """Longest pause after a failure."""
 
+KEY_GROUPS = 64
+"""On PostgreSQL, the number of locks that stand for all keys of a transaction with very many."""
+
 COLUMNS = (
     "seq, id, order_key, exchange_name, routing_key, body, content_type, headers, created_at, attempts, last_error"
 )
 _INSERTED_COLUMNS = "id, order_key, exchange_name, routing_key, body, content_type, headers, created_at"
 _INSERTED_VALUES = ":id, :key, :exchange, :routing_key, :body, :content_type, :headers, :created_at"
+_DUE_COLUMNS = "r.seq, r.lease_token, r.created_at, r.id"
 _INTEGERS = ("seq", "created_at", "attempts")
 _TEXT_PARAMETERS = {"exchange_name": "exchange", "routing_key": "routing_key", "content_type": "content_type"}
 
 
 class OutboxStatements:
-    """The statements for one table. Only the quoted names of tables and indexes are inserted into them; every value is
-    a parameter."""
+    """The statements for one table. Only the quoted names of tables and indexes are inserted into them; every value of
+    the application is a parameter."""
 
-    def __init__(self, table: Table, slots: Table, dialect: Dialect, kind: DatabaseKind, channel: str | None) -> None:
+    def __init__(
+        self, table: Table, slots: Table, dialect: Dialect, kind: DatabaseKind, channel: str | None, size: TableSize
+    ) -> None:
+        self.size = size
         t, now = quoted_name(table, dialect), NOW_MILLISECONDS[kind]
         types: dict[str, TypeEngine[Any]] = {
             **dict.fromkeys(("id", "ids"), table.c.id.type),
@@ -44,10 +54,10 @@ class OutboxStatements:
         def sql(statement: str) -> TextClause:
             names = dict.fromkeys(_PARAMETER.findall(statement))
             given = [
-                bindparam(each, type_=types.get(each, _DEFAULT_TYPE), expanding=each in _LIST_PARAMETERS)
+                bindparam(each, type_=types.get(each.rstrip(digits), _DEFAULT_TYPE), expanding=each in _LIST_PARAMETERS)
                 for each in names
             ]
-            return text(statement).bindparams(*given)
+            return text(statement + size.comment).bindparams(*given)
 
         # MySQL and MariaDB are told each index: by their statistics they would read the whole backlog.
         name = dialect.identifier_preparer.quote
@@ -82,13 +92,15 @@ class OutboxStatements:
                 self.add = sql(f"WITH added AS ({into} VALUES ({values}) {ending}")
                 # The lock comes before the number, so that the numbers of one key grow in the order of commits.
                 self.add_keyed = sql(
-                    f"WITH held AS MATERIALIZED (SELECT pg_advisory_xact_lock(:lock)), "
-                    f"added AS ({into} SELECT {values} FROM held {ending}"
+                    f"WITH held AS MATERIALIZED ({_LOCK_KEY}), added AS ({into} SELECT {values} FROM held {ending}"
                 )
+                # It returns one row at least, with the size of the table. If that has outgrown the plan, it takes none.
                 self.fetch = sql(
-                    f"WITH RECURSIVE {due.with_clauses('FOR UPDATE OF r SKIP LOCKED')} "
-                    f"UPDATE {t} AS o {taken} FROM due WHERE o.seq = due.seq "
-                    f"RETURNING {_qualified('o', columns)}, o.lease_token"
+                    f"WITH RECURSIVE {due.with_clauses('FOR UPDATE OF r SKIP LOCKED')}, "
+                    f"size AS MATERIALIZED (SELECT pg_relation_size('{t}') AS table_bytes), "
+                    f"leased AS (UPDATE {t} {taken} WHERE seq = ANY (ARRAY(SELECT seq FROM due)) "
+                    f"AND (SELECT table_bytes FROM size) <= {size.max_bytes} RETURNING {columns}, lease_token) "
+                    f"SELECT * FROM size LEFT JOIN leased ON true"
                 )
             case "sqlite":
                 # SQLite's single writer is the lock: no other transaction inserts before this one commits.
@@ -123,7 +135,8 @@ class OutboxStatements:
                         f"FROM {t} f{index} WHERE f.published_at IS NULL AND f.order_key > '' GROUP BY f.order_key) o "
                         f"STRAIGHT_JOIN {t} r ON r.seq = o.seq WHERE {due.is_available} UNION ALL "
                         f"(SELECT r.seq, r.created_at, r.id FROM {t} r{by_key} "
-                        f"WHERE r.order_key IS NULL AND {due.is_available} ORDER BY r.seq LIMIT :most)) o "
+                        f"WHERE r.order_key IS NULL AND r.published_at IS NULL AND {due.is_available} "
+                        f"ORDER BY r.seq LIMIT :most)) o "
                         f"ORDER BY created_at, id LIMIT :most"
                     )
                     for index in (by_key, by_age)
@@ -132,6 +145,22 @@ class OutboxStatements:
                 self.count_pending = sql(
                     f"SELECT count(*) FROM (SELECT 1 FROM {t} WHERE published_at IS NULL LIMIT :looked_at) o"
                 )
+
+        def fetch_with(**numbers: int) -> TextClause:
+            return text(_PARAMETER.sub(lambda found: f"{numbers[found[1]]:d}", self.fetch.text))
+
+        self.fetch_with = lru_cache(maxsize=16)(fetch_with)
+        """The fetch with its numbers in the text. With unknown limits, PostgreSQL would plan it at each call."""
+
+        exchange, routing_key = (
+            f"CAST({each} AS BINARY)" if kind == "mysql" else each for each in ("exchange_name", "routing_key")
+        )
+        is_same = f"{exchange} = :exchange AND {routing_key} = :routing_key"
+        self.has_same_target = sql(f"SELECT 1 FROM {t} WHERE id = :id AND {is_same}")
+        # Without a lock, MySQL misses a record that is younger than the caller's snapshot.
+        latest = " LOCK IN SHARE MODE" if kind == "mysql" else ""
+        self.has_other_target = sql(f"SELECT 1 FROM {t} WHERE id = :id AND NOT ({is_same}){latest}")
+
         # The rest of a fetch on MySQL. It reads locked rows as they are now, but keys as they were when the transaction
         # began.
         self.first_of_keys = sql(
@@ -141,21 +170,25 @@ class OutboxStatements:
         self.lease = sql(f"UPDATE {t} SET lease_token = :token, leased_until = {now} + :lease WHERE seq IN :seqs")
         self.read_leased = sql(f"SELECT {columns}, lease_token FROM {t} WHERE seq IN :seqs")
 
-        # Found by their ids, not by the index of pending records, which is long when relays are behind.
-        still = "lease_token = :token AND COALESCE(published_at, 0) = 0"
+        is_pending = _IS_PENDING_WITHOUT_INDEX.format("")
+        still = f"lease_token = :token AND {is_pending}"
         held = f"id IN :ids AND {still}"
         self.published = sql(f"UPDATE {t} SET published_at = {now}, leased_until = NULL WHERE {held}")
         self.delete_published = sql(f"DELETE FROM {t} WHERE {held}")
         self.give_back = sql(f"UPDATE {t} SET leased_until = NULL WHERE {held}")
         wait = ":backoff * (1 << (attempts * :doublings))"
         is_long = f"attempts * :doublings > 20 OR {wait} > {MAX_BACKOFF_MILLISECONDS}"
-        self.failed = sql(
-            f"UPDATE {t} SET last_error = :error, leased_until = NULL, "
-            f"not_before = CASE WHEN :backoff > 0 THEN {now} + "
-            f"CASE WHEN {is_long} THEN {MAX_BACKOFF_MILLISECONDS} ELSE {wait} END END, "
-            # Last, because MySQL assigns from left to right, and would use the new number above.
-            f"attempts = attempts + 1 WHERE id = :id AND {still}"
-        )
+
+        def failed(count: int) -> TextClause:
+            errors = " ".join(f"WHEN :id{number} THEN :error{number}" for number in range(count))
+            return sql(
+                f"UPDATE {t} SET last_error = CASE id {errors} END, leased_until = NULL, not_before = {now} + "
+                f"CASE WHEN :backoff = 0 THEN 0 WHEN {is_long} THEN {MAX_BACKOFF_MILLISECONDS} ELSE {wait} END, "
+                # Last, because MySQL assigns from left to right, and would use the new number above.
+                f"attempts = attempts + 1 WHERE {held}"
+            )
+
+        self.failed = lru_cache(maxsize=16)(failed)
         self.retire, self.retire_unreadable = (
             sql(f"UPDATE {t} SET last_error = :error, leased_until = NULL, attempts = :ceiling WHERE {it} AND {still}")
             for it in ("id = :id", "seq = :seq")
@@ -165,16 +198,23 @@ class OutboxStatements:
             f"SELECT count(*), count(CASE WHEN attempts >= :ceiling THEN 1 END), "
             f"min(CASE WHEN attempts < :ceiling THEN created_at END) FROM {t} WHERE published_at IS NULL"
         )
-        self.retired = sql(
-            f"SELECT {columns}, lease_token FROM {t} WHERE published_at IS NULL AND attempts >= :ceiling "
-            f"ORDER BY created_at, id LIMIT :most"
+        self.retired, self.failing = (
+            sql(
+                f"SELECT {columns}, lease_token FROM {t} WHERE published_at IS NULL AND {attempts} "
+                f"ORDER BY created_at, id LIMIT :most"
+            )
+            for attempts in ("attempts >= :ceiling", "attempts > 0 AND attempts < :ceiling")
         )
-        self.release = sql(
-            f"UPDATE {t} SET attempts = 0, not_before = NULL WHERE id = :id AND COALESCE(published_at, 0) = 0"
+        self.is_unattended = sql(
+            f"SELECT NOT EXISTS (SELECT 1 FROM {t} WHERE published_at > {now} - :since) "
+            f"AND NOT EXISTS (SELECT 1 FROM {t} WHERE published_at IS NULL AND leased_until > {now}) "
+            f"AND EXISTS (SELECT 1 FROM {t} r WHERE r.published_at IS NULL AND {due.is_available} "
+            f"AND COALESCE(r.not_before, r.created_at) < {now} - :since AND {due.is_first_of_key})"
         )
+        self.release = sql(f"UPDATE {t} SET attempts = 0, not_before = NULL WHERE id = :id AND {is_pending}")
         self.discard = sql(
             f"UPDATE {t} SET published_at = {now}, leased_until = NULL, last_error = :error "
-            f"WHERE id = :id AND COALESCE(published_at, 0) = 0 AND attempts >= :ceiling"
+            f"WHERE id = :id AND {is_pending} AND attempts > 0 AND COALESCE(leased_until, 0) <= {now}"
         )
         old = "published_at < :before ORDER BY published_at LIMIT :most"
         skipping = " FOR UPDATE SKIP LOCKED" if kind == "postgresql" else ""
@@ -193,42 +233,42 @@ class _DueRecords:
     """SQL that finds the records a relay may fetch. Of each key that is only the first pending record: while that is
     leased, retired or waiting after a failure, the records behind it wait.
 
-    The statements first search the `:looked_at` oldest records, which nearly always suffice. If most of those wait
-    behind others, they search from key to key, so that the number of records of a key does not matter.
+    The statements first search the `:looked_at` oldest available records, which nearly always suffice. If most of those
+    wait behind others, they search from key to key, so that the number of records of a key does not matter.
     """
 
     def __init__(self, table: str, kind: DatabaseKind, by_key: str) -> None:
         self._table, self._kind, self._by_key, now = table, kind, by_key, NOW_MILLISECONDS[kind]
         # Written as in the index of the order.
         self._is_pending = "{}.published_at IS NULL" if kind == "mysql" else "COALESCE({}.published_at, 0) = 0"
-        self._is_free = f"(r.leased_until IS NULL OR r.leased_until <= {now})"
-        self.is_available = (
-            f"r.published_at IS NULL AND r.attempts < :ceiling AND {self._is_free} "
+        self._is_due = (
+            f"r.attempts < :ceiling AND (r.leased_until IS NULL OR r.leased_until <= {now}) "
             f"AND (r.not_before IS NULL OR r.not_before <= {now})"
         )
+        self.is_available = f"{_IS_PENDING_WITHOUT_INDEX.format('r.')} AND {self._is_due}"
         self.is_first_of_key = f"(r.order_key IS NULL OR r.seq = {self._first_of_key('r.order_key')})"
 
     def oldest(self, index: str = "") -> str:
+        # Always true. An empty index has no statistics, and SQLite would sort the whole of a table that was small.
+        by_age = f" AND {self._unlikely('r.created_at > -9e999')}" if self._kind == "sqlite" else ""
         return (
-            f"(SELECT r.seq, r.created_at, r.id FROM {self._table} r{index} WHERE r.published_at IS NULL "
-            f"AND {self._is_free} ORDER BY r.created_at, r.id LIMIT :looked_at) o"
+            f"(SELECT r.seq, r.created_at, r.id FROM {self._table} r{index} WHERE r.published_at IS NULL{by_age} "
+            f"AND {self._is_due} ORDER BY r.created_at, r.id LIMIT :looked_at) o"
         )
 
     def with_clauses(self, lock: str = "") -> str:
         """Return the parts of a `WITH RECURSIVE` for PostgreSQL and SQLite. The last one is `due`."""
         t, is_pending = self._table, self._is_pending.format("f")
-        columns = "r.seq, r.lease_token, r.created_at, r.id"
+        columns = _DUE_COLUMNS
+        first_of_oldest = self._join("o.seq", f"{self.is_available} AND {self.is_first_of_key}", lock)
+        first_of_each_key = self._join(self._first_of_key("keys.order_key"), self.is_available, lock)
         return f"""
             oldest AS MATERIALIZED (
-                SELECT {columns} FROM {self.oldest()} JOIN {t} r ON r.seq = o.seq
-                WHERE {self.is_available} AND {self.is_first_of_key} ORDER BY o.created_at, o.id LIMIT :most {lock}
+                SELECT {columns} FROM {self.oldest()} {first_of_oldest} ORDER BY o.created_at, o.id LIMIT :most
             ),
             others AS MATERIALIZED (
-                SELECT 1 AS may_be WHERE (SELECT count(*) FROM oldest) < :most AND :looked_at = (
-                    SELECT count(*) FROM (
-                        SELECT 1 FROM {t} r WHERE r.published_at IS NULL ORDER BY r.created_at, r.id LIMIT :looked_at
-                    ) p
-                )
+                SELECT 1 AS may_be
+                WHERE (SELECT count(*) FROM oldest) < :most AND (SELECT count(*) FROM {self.oldest()}) = :looked_at
             ),
             keys (order_key) AS (
                 SELECT (SELECT min(f.order_key) FROM {t} f WHERE {is_pending}) FROM others
@@ -237,18 +277,26 @@ class _DueRecords:
                 FROM keys WHERE keys.order_key IS NOT NULL
             ),
             keyed AS MATERIALIZED (
-                SELECT {columns} FROM keys JOIN {t} r ON r.seq = {self._first_of_key("keys.order_key")}
-                WHERE {self._unlikely("keys.order_key IS NOT NULL")} AND {self.is_available} LIMIT :most {lock}
+                SELECT {columns} FROM keys {first_of_each_key}
+                WHERE {self._unlikely("keys.order_key IS NOT NULL")} LIMIT :most
             ),
             keyless AS MATERIALIZED (
                 SELECT {columns} FROM {t} r
                 WHERE {self._unlikely("r.order_key IS NULL")} AND {self._is_pending.format("r")}
-                AND EXISTS (SELECT 1 FROM others) AND {self.is_available} ORDER BY r.order_key, r.seq LIMIT :most {lock}
+                AND EXISTS (SELECT 1 FROM others) AND {self._is_due} ORDER BY r.order_key, r.seq LIMIT :most {lock}
             ),
             due AS MATERIALIZED (
                 SELECT * FROM oldest UNION SELECT * FROM keyed UNION SELECT * FROM keyless
                 ORDER BY created_at, id LIMIT :most
             )"""
+
+    def _join(self, seq: str, condition: str, lock: str) -> str:
+        """Return a join with the record `r` of this number, if it meets the condition."""
+        if self._kind == "sqlite":
+            return f"CROSS JOIN {self._table} r ON r.seq = {seq} AND {condition}"
+        # With a plain join and old statistics, PostgreSQL may read the whole table, even once for each record.
+        found = f"SELECT {_DUE_COLUMNS} FROM {self._table} r WHERE r.seq = {seq} AND {condition} {lock}"
+        return f"CROSS JOIN LATERAL ({found}) r"
 
     def _unlikely(self, condition: str) -> str:
         """Tell SQLite that the condition is rare. Without that, it reads the whole table once it has statistics."""
@@ -264,6 +312,23 @@ class _DueRecords:
         )
 
 
+_IS_PENDING_WITHOUT_INDEX = "{}published_at + 0 IS NULL"
+"""For rows that are found by `seq` or `id`. While its statistics say that nothing is pending, a planner would rather
+read a whole index of pending records for each of them. With `+ 0`, no such index fits."""
+
+_LOCK_KEY = """
+    SELECT CASE
+        WHEN CAST(set_config('acemq.keyed_records', CAST(1 + CAST(
+                '0' || COALESCE(current_setting('acemq.keyed_records', true), '') AS integer) AS text), true) AS integer
+            ) <= CAST(current_setting('max_locks_per_transaction') AS integer)
+                * CAST(current_setting('max_connections') AS integer) / 4 THEN false
+        ELSE pg_try_advisory_xact_lock(:group)
+    END OR concat(pg_advisory_xact_lock(:lock), pg_advisory_xact_lock_shared(:group)) = ''"""
+"""Locks a key on PostgreSQL, as the released versions do, and shares the lock of its group.
+
+All sessions of a server have one table of locks. A transaction that may have filled a quarter of it locks whole groups
+instead. It never waits for a group, since two such transactions would deadlock; it then locks the key as before."""
+
 _PARAMETER = re.compile(r":(\w+)")
 _LIST_PARAMETERS = ("ids", "keys", "seqs")
 _DEFAULT_TYPE = BigInteger()
@@ -273,15 +338,11 @@ def _fill_slots(slots: str) -> tuple[str, str]:
     """Return the statements that insert the legacy rows and the others. They are separate, because a transaction may
     lock legacy rows for long."""
     former = ", ".join(f"({number})" for number in range(LEGACY_SLOTS))
-    digits = " UNION ALL ".join(f"SELECT {digit} AS n" for digit in range(8))
+    octal = " UNION ALL ".join(f"SELECT {digit} AS n" for digit in range(8))
     number = "a.n + 8 * b.n + 64 * c.n + 512 * d.n + 4096 * e.n"
     unless_there = "ON DUPLICATE KEY UPDATE slot = slot"  # with INSERT IGNORE, a driver logs a warning for each row
     return (
         f"INSERT INTO {slots} (slot) VALUES {former} {unless_there}",
-        f"INSERT INTO {slots} (slot) WITH digits AS ({digits}) SELECT {number} "
+        f"INSERT INTO {slots} (slot) WITH digits AS ({octal}) SELECT {number} "
         f"FROM digits a, digits b, digits c, digits d, digits e WHERE {number} >= {LEGACY_SLOTS} {unless_there}",
     )
-
-
-def _qualified(table: str, columns: str) -> str:
-    return ", ".join(f"{table}.{column}" for column in columns.split(", "))

@@ -14,7 +14,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 from sqlalchemy.orm import Session
 from sqlalchemy.util import greenlet_spawn
 
-from acemq._sql.caller_transaction import begins_at_first_write, is_autocommit, is_outside_transaction
+from acemq._sql.caller_transaction import is_autocommit, is_outside_transaction, may_lose_savepoint
 from acemq._sql.dialects import DIALECTS, ErrorKind
 from acemq._sql.driver_connection import DriverConnection, find_driver
 from acemq._sql.errors import error_text
@@ -136,7 +136,7 @@ _BEGUN_BY_SAVEPOINT = "acemq.savepoint_stands_alone"
 def _savepoint(connection: sa.Connection, name: str) -> None:
     """Remember whether releasing this savepoint will commit. SQLite does not show later what began a transaction."""
     if not connection.in_nested_transaction():
-        connection.info[_BEGUN_BY_SAVEPOINT] = begins_at_first_write(connection)
+        connection.info[_BEGUN_BY_SAVEPOINT] = may_lose_savepoint(connection)
 
 
 def _may_be_written(error: Exception, operations: SqlOperations, batch: Sequence[PreparedMessage]) -> bool:
