@@ -17,12 +17,16 @@ RELAY = "relay from {}"
 ADD = "add a record on {}"
 ONCE = "a handler in once() on {}, time in the database"
 CLAIM = "fetch 100 records on {}"
+BURST = "a pass over a burst on {}"
+BEHIND = "a record behind 3,000 others on {}"
 IDLE = "an idle relay on {}"
 WAKE = f"from the commit to the confirm on {POSTGRESQL}"
 
 RAW = "aio-pika, publish only, 256 awaiting a confirm"
 INSERT, WITHOUT, BOTH = "INSERT alone", "without once()", "NOTIFY, then a publish"
 SMALL, FULL = "1,000 rows", "2,000,000 rows, half of them sent"
+STALE, FRESH = "analysed while idle", "analysed after the burst"
+FAILING, GOOD = "they fail", "they are published"
 _QUEUE = "bench"
 
 
@@ -37,6 +41,11 @@ def _targets() -> list[Target]:
             Target(name=f"{claim}, p50, {FULL}", measure=claim, ours=FULL, peer=SMALL, figure="p50_ms", at_most=2.0),
             Target(name=f"{claim}, p99, {FULL}", measure=claim, ours=FULL, peer=SMALL, figure="p99_ms", at_most=3.0),
             Target(name=f"{idle}, queries a second", measure=idle, ours="acemq", figure="queries", at_most=1.0),
+        ]
+        burst, behind = BURST.format(database), BEHIND.format(database)
+        found += [
+            Target(name=f"{burst}, {STALE}", measure=burst, ours=STALE, peer=FRESH, figure="p50_ms", at_most=1.5),
+            Target(name=f"{behind}, if {FAILING}", measure=behind, ours=FAILING, peer=GOOD, figure="ms", at_most=2.0),
         ]
     name = f"{WAKE}, of {BOTH}"
     return [*found, Target(name=name, measure=WAKE, ours="acemq", peer=BOTH, figure="p50_ms", at_most=5.0)]
@@ -76,6 +85,17 @@ def measures(broker: str, databases: Mapping[str, str], *, quick: bool = False) 
                     FULL: run("claim", count=claims, waiting=rows, sent=rows, patience=900),
                 },
                 most_rounds=1,  # filling takes long, and each run times many calls
+            ),
+            Measure(
+                name=BURST.format(name),
+                candidates={
+                    STALE: run("stale", count=40, sent=30_000, waiting=2_000, keys=20),
+                    FRESH: run("fresh", count=40, sent=30_000, waiting=2_000, keys=20),
+                },
+            ),
+            Measure(
+                name=BEHIND.format(name),
+                candidates={FAILING: run("behind_failing", count=3_000), GOOD: run("behind_good", count=3_000)},
             ),
             Measure(name=IDLE.format(name), candidates={"acemq": run("idle", limit=5 if quick else 25)}, most_rounds=1),
         ]

@@ -46,6 +46,8 @@ class Task(msgspec.Struct, frozen=True, kw_only=True):
     """SQLAlchemy URL of a database, for clients that need one beside the broker."""
     sent: int = 0
     """Published records that the outbox still has."""
+    keys: int = 0
+    """Keys over which outbox records are spread. 0: they have none."""
     promises: tuple[str, ...] = ()
     """Guarantees that are switched on, for `clients/costs.py`."""
     limit: float = 8.0

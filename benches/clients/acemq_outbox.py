@@ -16,6 +16,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, async_sessionmaker
 import acemq
 from acemq import DbIdempotencyStore, DbOutboxStore, Envelope, Message, OutboxRecord, Topology, UnitOfWork
 from acemq.connection import runtime_of
+from acemq.patterns.relay import OutboxPublisher
 from benches.order import new_order
 from benches.running import Figures, Meter, Task, serve
 
@@ -206,15 +207,69 @@ async def claim(task: Task) -> Figures:
     return {**_times(took), "messages": task.sent + task.waiting}
 
 
-def _filling(count: int, published_at: str, *, is_postgresql: bool) -> str:
-    columns = "id, exchange_name, routing_key, body, headers, created_at, published_at"
+def _filling(count: int, published_at: str, *, is_postgresql: bool, keys: int = 0) -> str:
+    columns = "id, order_key, exchange_name, routing_key, body, headers, created_at, published_at"
     if is_postgresql:
         numbers, body = f"generate_series(1, {count}) n", "CAST('' AS BYTEA)"
     else:
         counted = f"WITH RECURSIVE g (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM g WHERE n < {count})"
         numbers, body = f"({counted} SELECT n FROM g WHERE {count} > 0)", "x'00'"
-    values = f"'{published_at}-' || n, '', 'q', {body}, '{{}}', n, {published_at}"
+    key = f"'key-' || (n % {keys})" if keys else "NULL"
+    values = f"'{published_at}-' || n, {key}, '', 'q', {body}, '{{}}', n, {published_at}"
     return f"INSERT INTO acemq_outbox ({columns}) SELECT {values} FROM {numbers}"
+
+
+# A burst, and records that fail
+
+
+async def stale(task: Task) -> Figures:
+    return await _passes(task, is_analysed_again=False)
+
+
+async def fresh(task: Task) -> Figures:
+    return await _passes(task, is_analysed_again=True)
+
+
+async def _passes(task: Task, *, is_analysed_again: bool) -> Figures:
+    """Time passes over a burst in a table that was analysed while nothing was pending. Each takes one record a key."""
+    took: list[float] = []
+    async with place_at(task.database) as place, acemq.connect("memory://") as mq:
+        await mq.declare(Topology().queue("q"))
+        await place.execute(_filling(task.sent, "n", is_postgresql=place.is_postgresql, keys=task.keys))
+        await place.execute("ANALYZE acemq_outbox")
+        await place.execute(_filling(task.waiting, "NULL", is_postgresql=place.is_postgresql, keys=task.keys))
+        if is_analysed_again:
+            await place.execute("ANALYZE acemq_outbox")
+        publisher = OutboxPublisher(runtime_of(mq), place.outbox)
+        for _ in range(task.count):
+            began = time.perf_counter()
+            await publisher.publish_and_mark(*await publisher.fetch(100))
+            took.append(time.perf_counter() - began)
+        if not place.is_postgresql:
+            await place.execute("DELETE FROM sqlite_stat1")  # the other measures have none
+    return _times(took)
+
+
+async def behind_failing(task: Task) -> Figures:
+    return await _behind(task, "missing")
+
+
+async def behind_good(task: Task) -> Figures:
+    return await _behind(task, "others")
+
+
+async def _behind(task: Task, queue_of_others: str) -> Figures:
+    """Measure the time from the start of a relay until the last record has arrived. Each record has its own key."""
+    async with place_at(task.database) as place, acemq.connect("memory://") as mq:
+        await mq.declare(Topology().queue("others").queue("last"))
+        async with place.session() as session, session.begin():
+            for number, queue in enumerate([queue_of_others] * task.count + ["last"]):
+                await place.outbox.add(OutboxRecord.of("", queue, new_order(), key=f"key-{number}"), session)
+        await place.analyze()
+        began = time.perf_counter()
+        async with mq.outbox(place.outbox).relay():
+            await mq.pull("last", bytes, wait=timedelta(seconds=task.limit))
+            return {"ms": (time.perf_counter() - began) * 1_000}
 
 
 # Unit of work
@@ -291,4 +346,5 @@ def _times(took: list[float]) -> Figures:
 
 
 if __name__ == "__main__":
-    serve({job.__name__: job for job in (relay, wake, notify, idle, add, insert, claim, once, without)})
+    jobs = (relay, wake, notify, idle, add, insert, claim, stale, fresh, behind_failing, behind_good, once, without)
+    serve({job.__name__: job for job in jobs})
