@@ -73,6 +73,12 @@ _MODULES = (
 )
 """Modules that no longer exist. `acemq` itself stands in for them, because pickled objects refer to them."""
 
+JOB_VALUE_MODULES = (
+    *("breakers", "capabilities", "enqueueing", "operating", "outcomes", "rates", "reading", "results", "retention"),
+    *("running", "states"),
+)
+"""Former modules of `acemq.stores.job_values`. That package stands in for them, for the same reason."""
+
 
 def add_names() -> None:
     """Add the released names to each module below `acemq` that is loaded and has the current ones.

@@ -14,8 +14,8 @@ from acemq._inspection import signature_of
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError, JobRefusedError
 from acemq.retry import RetryPolicy
-from acemq.stores.job_rules import storable
 from acemq.stores.job_values import Actor, Breaker, Rate, Retention
+from acemq.stores.jobs.rules import storable
 
 E = TypeVar("E", bound=StrEnum)
 

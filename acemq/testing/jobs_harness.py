@@ -13,9 +13,9 @@ from acemq.errors import ClosedError, ConfigurationError
 from acemq.jobs import ConfiguredTask, JobHandle, Jobs
 from acemq.jobs.limits import check_kind, check_span
 from acemq.jobs.records import readable
-from acemq.stores.job_rules import PAGE_LIMIT
 from acemq.stores.job_values import JobRecord, Place
 from acemq.stores.jobs import JobStore
+from acemq.stores.jobs.rules import PAGE_LIMIT
 from acemq.testing.stepped_worker import HarnessStore, SteppedWorker
 
 MAX_JOBS_IN_ERROR = 10

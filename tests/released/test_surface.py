@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 from datetime import timedelta
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -116,6 +117,21 @@ def test_what_the_released_version_pickled_is_read(each_release):
     assert drift.plan.drifted
     assert (too_large.limit, too_large.exchange) == (1, "e")
     assert sweep == acemq.RelaySweep(given_back=5)
+
+
+def test_pickled_values_of_job_stores_are_read_by_a_process_that_has_imported_nothing(releases):
+    write = (
+        "import pickle, sys; from acemq.stores import job_values as v; "
+        "sys.stdout.buffer.write(pickle.dumps([c for n in v.__all__ if isinstance(c := getattr(v, n), type)]))"
+    )
+    read = "import pickle, sys; print(*(each.__name__ for each in pickle.load(sys.stdin.buffer)))"
+    run = partial(subprocess.run, capture_output=True, check=True, timeout=60)
+
+    pickled = run([sys.executable, "-c", write], cwd=releases["f29e087"]).stdout
+    names = run([sys.executable, "-c", read], cwd=ROOT, input=pickled).stdout.split()
+
+    assert b"job_values.outcomes" in pickled
+    assert {b"Retry", b"JobState", b"FetchedJob"} <= set(names)
 
 
 @pytest.mark.parametrize(("former", "name"), _released.NAMES.items())

@@ -22,7 +22,6 @@ from acemq.jobs.limits import (
 )
 from acemq.jobs.records import readable
 from acemq.jobs.runtime import JobRuntime
-from acemq.stores.job_rules import PAGE_LIMIT
 from acemq.stores.job_values import (
     Acted,
     Actor,
@@ -37,6 +36,7 @@ from acemq.stores.job_values import (
     Requeue,
 )
 from acemq.stores.jobs import JobStore
+from acemq.stores.jobs.rules import PAGE_LIMIT
 
 JOBS_PER_REQUEUE = 100
 SLOWEST_PER_SECOND = 0.001

@@ -22,7 +22,6 @@ from acemq.jobs.limits import (
 )
 from acemq.jobs.records import readable, revealed
 from acemq.jobs.runtime import JobRuntime
-from acemq.stores.job_rules import PAGE_LIMIT
 from acemq.stores.job_values import (
     Actor,
     AttemptRecord,
@@ -38,6 +37,7 @@ from acemq.stores.job_values import (
     Point,
     WorkerRecord,
 )
+from acemq.stores.jobs.rules import PAGE_LIMIT
 
 ALL = JobFilter()
 PAGE_SIZE = 50

@@ -31,9 +31,9 @@ from acemq.jobs.schedules.declaring import DeclaredSchedules, change_of, check_c
 from acemq.jobs.schedules.planning import check_readable, cron_of, plan_manual_run
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.task import REDACT_HEADER, Call
-from acemq.stores.job_rules import PAGE_LIMIT
 from acemq.stores.job_values import Actor, Cursor, Page
 from acemq.stores.job_values.schedules import Misfire, Occurrence, Overlap, ScheduleRecord, Scope
+from acemq.stores.jobs.rules import PAGE_LIMIT
 
 
 class Schedules:

@@ -16,8 +16,8 @@ from acemq.errors import ConfigurationError, DecodeError, NodeIdRequiredError, S
 from acemq.jobs.limits import check_all, check_choice, check_count, check_job_name, check_kind, check_span
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.task import Call
-from acemq.stores.job_rules import PAGE_LIMIT, check_new_jobs
 from acemq.stores.job_values.schedules import Misfire, Overlap, ScheduleChange, ScheduledCall, ScheduleRecord, Scope
+from acemq.stores.jobs.rules import PAGE_LIMIT, check_new_jobs
 
 log = logging.getLogger("acemq")
 

@@ -26,9 +26,9 @@ from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.dependency_results import DependencyResults
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned
 from acemq.jobs.worker.steps import RecordedSteps
-from acemq.stores.job_rules import storable
 from acemq.stores.job_values import Bury, CompletedKey, FetchedJob, JobClaim, KeptResult, Progress, Snooze, Succeed
 from acemq.stores.jobs import TransactionalJobWriter
+from acemq.stores.jobs.rules import storable
 from acemq.telemetry import within_span
 
 if TYPE_CHECKING:

@@ -1,51 +1,78 @@
 """The values that a job store and its users exchange."""
 
-from acemq.stores.job_values.breakers import Breaker, BreakerReport, BreakerState
-from acemq.stores.job_values.capabilities import JobStoreCapabilities
-from acemq.stores.job_values.enqueueing import DEDUPE_KEY_LIMIT, Dedupe, Inserted, NewJob, Until
-from acemq.stores.job_values.operating import Acted, Actor, AuditRecord, JobEdit, Requeue
-from acemq.stores.job_values.outcomes import (
-    Bury,
-    CompletedKey,
-    FailureText,
-    GiveBack,
-    JobClaim,
-    JobOutcome,
-    Recovered,
-    Retry,
-    Snooze,
-    Succeed,
+import sys
+
+from acemq._released import JOB_VALUE_MODULES
+from acemq.stores.job_values.job import (
+    DEDUPE_KEY_LIMIT,
+    CancelResult,
+    DeadReason,
+    Dedupe,
+    Inserted,
+    JobState,
+    JobView,
+    NewJob,
+    Until,
 )
-from acemq.stores.job_values.rates import Rate, RateLimit, queue_rate_key, task_rate_key
-from acemq.stores.job_values.reading import (
+from acemq.stores.job_values.limits import (
+    LONGEST_RETENTION,
+    Breaker,
+    BreakerReport,
+    BreakerState,
+    JobStoreCapabilities,
+    Purged,
+    Rate,
+    RateLimit,
+    Retention,
+    queue_rate_key,
+    task_rate_key,
+)
+from acemq.stores.job_values.records import (
+    Acted,
+    Actor,
     AttemptRecord,
+    AuditRecord,
     Count,
     Cursor,
     Fault,
+    JobEdit,
     JobFilter,
     JobRecord,
     Page,
     Place,
     Point,
     QueueView,
+    Requeue,
 )
-from acemq.stores.job_values.results import MAX_RESULT_BYTES, STEP_NAME_LIMIT, EncodedResult, KeptResult, TaskResult
-from acemq.stores.job_values.retention import LONGEST_RETENTION, Purged, Retention
-from acemq.stores.job_values.running import (
+from acemq.stores.job_values.runs import (
+    MAX_RESULT_BYTES,
+    STEP_NAME_LIMIT,
+    Bury,
+    CompletedKey,
+    EncodedResult,
+    FailureText,
     FencedId,
     Fetched,
     FetchedJob,
+    GiveBack,
     Heartbeat,
     HeartbeatResult,
+    JobClaim,
     JobFetchRequest,
+    JobOutcome,
+    KeptResult,
     Progress,
+    Recovered,
+    Retry,
+    Snooze,
     Start,
     StartPermit,
+    Succeed,
     TaskLimits,
+    TaskResult,
     Watched,
     WorkerRecord,
 )
-from acemq.stores.job_values.states import CancelResult, DeadReason, JobState, JobView
 
 __all__ = [
     "DEDUPE_KEY_LIMIT",
@@ -111,3 +138,5 @@ __all__ = [
     "queue_rate_key",
     "task_rate_key",
 ]
+
+sys.modules.update({f"{__name__}.{former}": sys.modules[__name__] for former in JOB_VALUE_MODULES})

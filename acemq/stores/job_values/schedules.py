@@ -9,8 +9,8 @@ from typing import Literal
 
 import msgspec
 
-from acemq.stores.job_values.enqueueing import NewJob
-from acemq.stores.job_values.operating import Actor
+from acemq.stores.job_values.job import NewJob
+from acemq.stores.job_values.records import Actor
 
 NODE_TIMEOUT = timedelta(days=1)
 """Time after which a due job that its node has not fetched is dead, unless its schedule has another."""

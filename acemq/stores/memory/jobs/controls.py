@@ -1,4 +1,4 @@
-"""What operators and the retention change in a job store in memory."""
+"""The controls of operators, and the retention, in a job store in memory."""
 
 from __future__ import annotations
 
@@ -10,20 +10,6 @@ from itertools import islice
 from typing import TypeVar, Unpack
 
 from acemq.errors import StaleRevisionError, UnknownQueueError
-from acemq.stores.job_rules import (
-    WORKER_KEPT,
-    AuditDetails,
-    audit_record,
-    audited,
-    check_cap,
-    check_edit_of_dead,
-    check_ended,
-    check_revision,
-    describe_edit,
-    describe_keep,
-    needs_inspection,
-    storable,
-)
 from acemq.stores.job_values import (
     Acted,
     Actor,
@@ -44,6 +30,21 @@ from acemq.stores.job_values import (
     queue_rate_key,
 )
 from acemq.stores.job_values.schedules import NODE_KEPT, Scope
+from acemq.stores.jobs.rules import (
+    WORKER_KEPT,
+    AuditDetails,
+    audit_record,
+    audited,
+    check_cap,
+    check_edit_of_dead,
+    check_ended,
+    check_revision,
+    describe_edit,
+    describe_keep,
+    needs_inspection,
+    storable,
+)
+from acemq.stores.jobs.transitions import StoredBreaker, breaker_forced
 from acemq.stores.memory.jobs.data import JobData
 from acemq.stores.memory.jobs.results import purge_results
 from acemq.stores.memory.jobs.rows import JobQueueRow, JobRow
@@ -103,19 +104,17 @@ class Controls:
 
     async def force_breaker(self, task: str, open_: bool, actor: Actor) -> BreakerState:
         now = self._data.now()
-        row = self._data.breakers.row(task)
-        if open_ and (not row.is_open or row.forced_by is None):
-            row.open(None, actor.by)
-            self._write_audit(actor, "force_breaker", task, now, detail="open")
-        elif not open_ and row.is_open:
-            row.close()
-            self._write_audit(actor, "force_breaker", task, now, detail="closed")
-            self._data.changes.notify(self._data.active.queues)
-        return row.state(now)
+        before = self._data.breakers.get(task) or StoredBreaker(task)
+        after = self._data.breakers[task] = breaker_forced(before, open_, actor.by)
+        if after is not before:
+            self._write_audit(actor, "force_breaker", task, now, detail="open" if open_ else "closed")
+            if not open_:
+                self._data.changes.notify(self._data.active.queues)
+        return after.state(now)
 
     async def breakers(self) -> list[BreakerState]:
         now = self._data.now()
-        return [row.state(now) for _, row in sorted(self._data.breakers.rows.items())]
+        return [row.state(now) for _, row in sorted(self._data.breakers.items())]
 
     # Jobs that have not ended
 
@@ -146,7 +145,7 @@ class Controls:
                 row.eligible_since, row.waiting = row.due_at, JobView.DELAYED
         data.active.put(row, JobState.PENDING)
         data.changes.notify((row.queue,))
-        return row.record(None, None)
+        return row.record()
 
     def _change(self, row: JobRow, edit: JobEdit, actor: Actor, now: datetime, action: str) -> None:
         before = row.payload
@@ -171,7 +170,7 @@ class Controls:
         if edit.payload is not None and row.original_payload is None:
             row.original_payload = row.payload
         self._change(row, edit, actor, now, "edit_dead")
-        return row.record(None, None)
+        return row.record()
 
     async def requeue(self, ids: Sequence[str], how: Requeue, actor: Actor) -> Acted:
         data, now = self._data, self._data.now()

@@ -1,18 +1,15 @@
-"""What a job store in memory keeps, and the steps that change it. No step awaits, so each call is atomic."""
+"""The data of a job store in memory, and its changes. No operation awaits, so each one is atomic."""
 
 from __future__ import annotations
 
 from collections import OrderedDict, defaultdict, deque
 from datetime import datetime, timedelta
 from itertools import count
-from typing import Literal, TypeAlias
 
 import msgspec
 
 from acemq.clock import Clock
 from acemq.errors import StoreFullError, StoreUnavailableError
-from acemq.stores.job_changes import Changes
-from acemq.stores.job_rules import storable
 from acemq.stores.job_values import (
     AttemptRecord,
     AuditRecord,
@@ -27,16 +24,14 @@ from acemq.stores.job_values import (
     WorkerRecord,
 )
 from acemq.stores.job_values.schedules import Occurrence, ScheduleRecord
-from acemq.stores.memory.jobs.breakers import BreakerRows
+from acemq.stores.jobs.changes import Changes
+from acemq.stores.jobs.rules import ATTEMPTS_KEPT, storable
+from acemq.stores.jobs.transitions import RunEnd, SeriesOutcome, StoredBreaker
 from acemq.stores.memory.jobs.order import JobOrder
 from acemq.stores.memory.jobs.rates import StartTimes
 from acemq.stores.memory.jobs.rows import ActiveJobs, JobRow
 
-ATTEMPTS_KEPT = 50
 AUDIT_KEPT = 100_000
-
-End: TypeAlias = Literal["succeeded", "duplicate", "retried", "given_back", "snoozed", "dead"]
-"""How a run ended, in the series."""
 
 
 class DedupeEntry(msgspec.Struct):
@@ -56,10 +51,10 @@ class SeriesEntry(msgspec.Struct):
     total: timedelta = timedelta()
     longest: timedelta = timedelta()
 
-    def add(self, count: int, total: timedelta, longest: timedelta) -> None:
-        self.count += count
-        self.total += total
-        self.longest = max(self.longest, longest)
+    def add(self, length: timedelta) -> None:
+        self.count += 1
+        self.total += length
+        self.longest = max(self.longest, length)
 
 
 class KnownWorker(msgspec.Struct):
@@ -79,9 +74,9 @@ class JobData:
         self.dead: dict[str, JobRow] = OrderedDict()
         self.dedupe_keys: dict[tuple[str, str], DedupeEntry] = {}
         self.claims: dict[tuple[str, str], ClaimEntry] = {}
-        self.breakers = BreakerRows()
+        self.breakers: dict[str, StoredBreaker] = {}
         self.starts = StartTimes()
-        self.series: defaultdict[tuple[datetime, str, str, End], SeriesEntry] = defaultdict(SeriesEntry)
+        self.series: defaultdict[tuple[datetime, str, str, SeriesOutcome], SeriesEntry] = defaultdict(SeriesEntry)
         self.workers: dict[str, KnownWorker] = {}
         self.schedules: dict[str, ScheduleRecord] = {}
         self.checked_until: dict[tuple[str, str], datetime] = {}
@@ -96,7 +91,7 @@ class JobData:
         self.changes = Changes(clock)
 
     def now(self) -> datetime:
-        """The time of a step. Every call begins with it."""
+        """Return the time of an operation. Each operation calls this first, and so fails on a closed store."""
         if self.is_closed:
             raise StoreUnavailableError("the job store is closed; open it again", transient=False)
         return self.clock.now()
@@ -110,40 +105,42 @@ class JobData:
 
     # Ends of runs
 
-    def end_run(
-        self,
-        row: JobRow,
-        end: End,
-        now: datetime,
-        *,
-        attempt: Literal["retried", "given_back", "snoozed", "dead", "lost"] | None,
-        reason: DeadReason | None = None,
-        failure: FailureText | None = None,
-        retry_at: datetime | None = None,
-    ) -> None:
-        """Record the end of a run that had started, and release its idempotency claim. The job's state stays."""
+    def count_run(self, row: JobRow, outcome: SeriesOutcome, now: datetime) -> None:
+        """Count a run in the series, and release its idempotency claim."""
         length = now - (row.started_at or now)
-        self.series[now.replace(second=0, microsecond=0), row.queue, row.task, end].add(1, length, length)
+        self.series[now.replace(second=0, microsecond=0), row.queue, row.task, outcome].add(length)
         self.release_claim(row)
-        if attempt is None:
-            return
+
+    def end_run(self, row: JobRow, end: RunEnd, now: datetime) -> None:
+        """Record a run that has not succeeded, and make its job pending or dead."""
+        due, failure = None if end.delay is None else now + end.delay, end.failure
+        self.count_run(row, end.in_series, now)
         row.attempts.append(
             AttemptRecord(
                 fence=row.fence,
                 attempt=row.attempt,
-                counted=attempt not in ("given_back", "snoozed"),
+                counted=end.is_counted,
                 worker=row.worker,
                 started_at=row.started_at,
                 ended_at=now,
-                outcome=attempt,
-                reason=reason,
+                outcome=end.outcome,
+                reason=end.reason,
                 error_type=None if failure is None else failure.error_type,
                 text=None if failure is None else failure.text,
                 traceback=None if failure is None else failure.traceback,
-                retry_at=retry_at,
+                retry_at=due,
             )
         )
         del row.attempts[:-ATTEMPTS_KEPT]
+        if due is None:
+            assert end.reason is not None
+            self.bury(row, end.reason, now, failure, abandoned=end.abandoned)
+            return
+        if end.reason is not None:
+            self.note_failure(row, end.reason, failure)
+        row.attempt -= not end.is_counted
+        row.interruptions += end.is_interruption
+        self.pend(row, due, end.view)
 
     def pend(self, row: JobRow, due: datetime, waiting: JobView | None) -> None:
         """Return a fetched or running job to its queue."""

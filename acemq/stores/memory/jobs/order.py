@@ -1,4 +1,4 @@
-"""Locks and dependencies in a job store in memory, by the rules of `acemq.stores.job_order`."""
+"""Locks and dependencies in a job store in memory, by the rules of `acemq.stores.jobs.order`."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from contextlib import contextmanager
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
-from acemq.stores.job_order import dependency_failure
 from acemq.stores.job_values import DeadReason, JobState, JobView, Until
+from acemq.stores.jobs.order import dependency_failure
 from acemq.stores.memory.jobs.rows import JobRow
 
 if TYPE_CHECKING:

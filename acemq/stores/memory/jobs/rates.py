@@ -6,7 +6,7 @@ from collections import Counter, defaultdict, deque
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 
-from acemq.stores.job_values import RateLimit, queue_rate_key, task_rate_key
+from acemq.stores.job_values import RateLimit, queue_rate_key
 from acemq.stores.memory.jobs.rows import JobQueueRow
 
 
@@ -15,7 +15,7 @@ class StartTimes:
 
     def __init__(self) -> None:
         self._times: defaultdict[str, deque[datetime]] = defaultdict(deque)
-        self._held_until: dict[str, datetime] = {}
+        self.held_until: dict[str, datetime] = {}
 
     def room(self, limit: RateLimit, now: datetime) -> int:
         """Return how many jobs may start now."""
@@ -35,22 +35,18 @@ class StartTimes:
         for limit in limits:
             self._times[limit.key].append(now)
             if until := self.next_start(limit, now):
-                self._held_until[limit.key] = until
+                self.held_until[limit.key] = until
         return True
 
     def limit_changed(self, queue: JobQueueRow, now: datetime) -> None:
         key = queue_rate_key(queue.name)
-        self._held_until.pop(key, None)
+        self.held_until.pop(key, None)
         if queue.limit is not None and (until := self.next_start(queue.limit, now)):
-            self._held_until[key] = until
-
-    def runnable_from(self, queue: str, task: str, due: datetime) -> datetime:
-        """Return the due time of a job, or the end of the last hold by a rate limit if that is later."""
-        return max(due, *(self._held_until.get(key, due) for key in (queue_rate_key(queue), task_rate_key(task))))
+            self.held_until[key] = until
 
 
 class FetchAllowance:
-    """What the rate limits leave for one fetch. Nothing is reserved: the start counts."""
+    """The starts that the rate limits leave for one fetch. Nothing is reserved: the start counts."""
 
     def __init__(self, starts: StartTimes, of_tasks: Mapping[str, RateLimit], now: datetime) -> None:
         self._starts, self._of_tasks, self._now = starts, of_tasks, now

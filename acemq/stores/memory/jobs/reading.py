@@ -1,20 +1,19 @@
-"""What can be read from a job store in memory."""
+"""Reads jobs, queues and their history from a job store in memory."""
 
 from __future__ import annotations
 
 import heapq
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from itertools import islice
 
-from acemq.stores.job_rules import check_page
+from msgspec.structs import asdict, replace
+
 from acemq.stores.job_values import (
     AttemptRecord,
     AuditRecord,
     Count,
     Cursor,
-    DeadReason,
     Fault,
     JobFilter,
     JobRecord,
@@ -26,10 +25,11 @@ from acemq.stores.job_values import (
     QueueView,
     WorkerRecord,
 )
-from acemq.stores.memory.jobs.data import JobData, SeriesEntry
+from acemq.stores.jobs.rules import check_page
+from acemq.stores.jobs.summaries import group_faults, sum_series
+from acemq.stores.jobs.transitions import Surroundings, runnable_from, view_of
+from acemq.stores.memory.jobs.data import JobData
 from acemq.stores.memory.jobs.rows import JobQueueRow, JobRow
-
-_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 class Reading:
@@ -66,44 +66,20 @@ class Reading:
 
     async def faults(self, match: JobFilter, newest: int) -> list[Fault]:
         self._data.now()
-        groups: defaultdict[tuple[str, DeadReason, str | None], list[JobRow]] = defaultdict(list)
-        for row in heapq.nlargest(newest, self._matching(Place.DEAD, match), key=_position):
-            if row.reason is not None:
-                groups[row.fault or "", row.reason, row.error_type].append(row)
-        faults = [
-            Fault(
-                fault=fault,
-                reason=reason,
-                error_type=error_type,
-                text=rows[0].last_error,
-                count=len(rows),
-                first=_position(rows[-1])[0],
-                last=_position(rows[0])[0],
-                sample=rows[0].id,
-            )
-            for (fault, reason, error_type), rows in groups.items()
-        ]
-        return sorted(faults, key=lambda fault: (-fault.count, fault.fault))
+        rows = heapq.nlargest(newest, self._matching(Place.DEAD, match), key=_position)
+        faults = group_faults(
+            ((row.fault or "", row.reason, row.error_type), Cursor(*_position(row))) for row in rows if row.reason
+        )
+        return [replace(fault, text=self._data.dead[fault.sample].last_error) for fault in faults]
 
     async def series(self, since: datetime, step: timedelta, queue: str | None) -> list[Point]:
         self._data.now()
-        points: defaultdict[tuple[datetime, str, str, str], SeriesEntry] = defaultdict(SeriesEntry)
-        for (minute, of_queue, task, end), entry in self._data.series.items():
-            if minute >= since and queue in (None, of_queue):
-                point = points[minute - (minute - _EPOCH) % step, of_queue, task, end]
-                point.add(entry.count, entry.total, entry.longest)
-        return [
-            Point(
-                at=at,
-                queue=of_queue,
-                task=task,
-                outcome=end,
-                count=point.count,
-                total=point.total,
-                longest=point.longest,
-            )
-            for (at, of_queue, task, end), point in sorted(points.items())
-        ]
+        minutes = (
+            Point(at=at, queue=of_queue, task=task, outcome=outcome, **asdict(entry))
+            for (at, of_queue, task, outcome), entry in self._data.series.items()
+            if at >= since and queue in (None, of_queue)
+        )
+        return sum_series(minutes, step)
 
     async def audit(self, after: Cursor | None, most: int, target: str | None = None) -> Page[AuditRecord]:
         check_page(most)
@@ -142,35 +118,29 @@ class Reading:
         )
 
     def _record(self, row: JobRow, now: datetime) -> JobRecord:
-        return row.record(*(self._view(row, now) if row.state is JobState.PENDING else (None, None)))
+        job = row.record()
+        if row.state is not JobState.PENDING:
+            return job
+        view, until = view_of(job, row.blocked or row.waiting, now, lambda: self._surroundings(now))
+        return replace(job, view=view, until=until)
 
-    def _view(self, row: JobRow, now: datetime) -> tuple[JobView, datetime | None]:
-        """Return why a pending job does not run yet, and until when. Of several reasons, the first counts."""
+    def _surroundings(self, now: datetime) -> Surroundings:
         data = self._data
-        if row.blocked is not None:
-            return row.blocked, None
-        if row.due_at > now:
-            return row.waiting or JobView.DELAYED, row.due_at
-        if data.breakers.most_in_flight(row.task, now) == 0:
-            return JobView.HELD, data.breakers.row(row.task).until
-        if (until := data.starts.runnable_from(row.queue, row.task, row.due_at)) > now:
-            return JobView.HELD, until
-        if data.active.queues[row.queue].paused_at is not None:
-            return JobView.PAUSED, None
-        is_served = any(
-            row.queue in worker.record.queues and row.task in worker.record.tasks and worker.alive_until > now
-            for worker in data.workers.values()
-            if row.node in ("", worker.record.node)
+        return Surroundings(
+            breakers=data.breakers,
+            held_until=data.starts.held_until,
+            paused={name for name, queue in data.active.queues.items() if queue.paused_at is not None},
+            live_workers=[worker.record for worker in data.workers.values() if worker.alive_until > now],
         )
-        return JobView.READY if is_served else JobView.UNSERVED, None
 
     def _queue_view(self, queue: JobQueueRow, now: datetime) -> QueueView:
         free: list[datetime] = []
         held: list[datetime] = []
         for subqueue, row in self._data.active.firsts(queue):
             if row.due_at <= now:
-                runnable = self._data.starts.runnable_from(row.queue, row.task, row.due_at)
-                if runnable > now or self._data.breakers.most_in_flight(subqueue.task, now) == 0:
+                runnable = runnable_from(self._data.starts.held_until, row.queue, row.task, row.due_at)
+                breaker = self._data.breakers.get(subqueue.task)
+                if runnable > now or (breaker is not None and breaker.holds_jobs(now)):
                     held.append(row.due_at)
                 else:
                     free.append(runnable)

@@ -24,6 +24,7 @@ from acemq.stores.job_values import (
     NewJob,
     RateLimit,
 )
+from acemq.stores.jobs.transitions import RunFacts
 
 _COMPACT_FROM = 64
 """Number of outdated entries from which a heap is made anew. Below it, that costs more than it frees."""
@@ -109,11 +110,22 @@ class JobRow(msgspec.Struct, kw_only=True):
     def has_expired_result(self, now: datetime) -> bool:
         return self.result is not None and self.finished_at is not None and self.finished_at + self.result.keep <= now
 
-    def record(self, view: JobView | None, until: datetime | None) -> JobRecord:
+    def facts(self, now: datetime) -> RunFacts:
+        return RunFacts(
+            attempt=self.attempt,
+            max_attempts=self.max_attempts,
+            age=now - self.eligible_since,
+            max_age=self.max_age,
+            interruptions=self.interruptions,
+            retry_after_crash=self.retry_after_crash,
+            is_cancelled=self.cancel_requested_by is not None,
+        )
+
+    def record(self) -> JobRecord:
         shared: dict[str, Any] = {name: getattr(self, name) for name in _SHARED}
         if self.state is not JobState.DEAD:  # as in a database, where its attempts have them
             shared.update(error_type=None, traceback=None, fault=None)
-        return JobRecord(view=view, until=until, dedupe_key=None if self.dedupe is None else self.dedupe.key, **shared)
+        return JobRecord(dedupe_key=self.dedupe_key, **shared)
 
 
 _SHARED = tuple(name for name in JobRecord.__struct_fields__ if name in JobRow.__struct_fields__)

@@ -8,7 +8,6 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from acemq.errors import ScheduleBusyError, UnknownScheduleError
-from acemq.stores.job_rules import check_page, decide_overlap
 from acemq.stores.job_values import Actor, Cursor, Page
 from acemq.stores.job_values.schedules import (
     NewOccurrence,
@@ -19,13 +18,14 @@ from acemq.stores.job_values.schedules import (
     Scope,
     Tick,
 )
+from acemq.stores.jobs.rules import check_page, decide_overlap
 from acemq.stores.memory.jobs.controls import Controls
-from acemq.stores.memory.jobs.steps import WorkerSteps
+from acemq.stores.memory.jobs.worker_operations import WorkerOperations
 
 OCCURRENCES_KEPT = 100_000
 
 
-class MemorySchedules(WorkerSteps, Controls):
+class MemorySchedules(WorkerOperations, Controls):
     async def schedule(self, name: str, node: str = "") -> ScheduleRecord | None:
         self._data.now()
         return self._seen_from(node, name) if name in self._data.schedules else None

@@ -13,10 +13,10 @@ from acemq.stores.memory.jobs.data import JobData
 from acemq.stores.memory.jobs.reading import Reading
 from acemq.stores.memory.jobs.results import MemoryResults
 from acemq.stores.memory.jobs.schedules import MemorySchedules
-from acemq.stores.memory.jobs.steps import WorkerSteps
+from acemq.stores.memory.jobs.worker_operations import WorkerOperations
 
 
-class MemoryJobStore(MemorySchedules, WorkerSteps, Reading, Controls, MemoryResults):
+class MemoryJobStore(MemorySchedules, WorkerOperations, Reading, Controls, MemoryResults):
     """A job store in memory, for tests and for jobs that may be lost when the process ends.
 
     It is used from one event loop at a time.

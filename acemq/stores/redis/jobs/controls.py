@@ -7,16 +7,6 @@ from collections.abc import Sequence
 from datetime import timedelta
 
 from acemq.errors import StaleRevisionError
-from acemq.stores.job_rules import (
-    SAMPLE_SIZE,
-    WORKER_KEPT,
-    check_cap,
-    check_edit_of_dead,
-    check_ended,
-    check_revision,
-    describe_edit,
-    describe_keep,
-)
 from acemq.stores.job_values import (
     Acted,
     Actor,
@@ -33,6 +23,16 @@ from acemq.stores.job_values import (
     Retention,
 )
 from acemq.stores.job_values.schedules import NODE_KEPT
+from acemq.stores.jobs.rules import (
+    SAMPLE_SIZE,
+    WORKER_KEPT,
+    check_cap,
+    check_edit_of_dead,
+    check_ended,
+    check_revision,
+    describe_edit,
+    describe_keep,
+)
 from acemq.stores.redis.jobs.encoding import from_lua
 from acemq.stores.redis.jobs.reading import RedisJobReading
 from acemq.stores.redis.jobs.rows import StoredCall, job_record, large_size

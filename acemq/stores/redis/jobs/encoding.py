@@ -10,7 +10,7 @@ from typing import Any, TypeVar, cast
 import msgspec
 from msgspec import inspect
 
-from acemq.stores.job_rules import storable
+from acemq.stores.jobs.rules import storable
 
 T = TypeVar("T")
 

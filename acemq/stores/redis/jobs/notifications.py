@@ -12,7 +12,7 @@ from acemq._aio import supervise
 from acemq._redis import RedisClient
 from acemq.clock import Clock
 from acemq.errors import AcemqError
-from acemq.stores.job_changes import ANY_QUEUE, Changes
+from acemq.stores.jobs.changes import ANY_QUEUE, Changes
 from acemq.transport import AccessDenied
 
 log = logging.getLogger("acemq")

@@ -1,22 +1,19 @@
-"""What can be read from a job store in Redis. Long reads are many short steps, as a script blocks the server."""
+"""Reads from a job store in Redis. A long read is many short calls, because a script blocks the server."""
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import AsyncIterator, Sequence
 from datetime import datetime, timedelta
 from typing import Any
 
 from msgspec.structs import replace
 
-from acemq.stores.job_rules import check_page
 from acemq.stores.job_values import (
     AttemptRecord,
     AuditRecord,
     BreakerState,
     Count,
     Cursor,
-    DeadReason,
     EncodedResult,
     Fault,
     JobFilter,
@@ -29,7 +26,9 @@ from acemq.stores.job_values import (
     TaskResult,
     WorkerRecord,
 )
-from acemq.stores.redis.jobs.encoding import EPOCH, from_lua, stamp, to_datetime
+from acemq.stores.jobs.rules import check_page
+from acemq.stores.jobs.summaries import group_faults, sum_series
+from acemq.stores.redis.jobs.encoding import from_lua, stamp, to_datetime
 from acemq.stores.redis.jobs.rows import job_record
 from acemq.stores.redis.jobs.runner import RedisJobRunner
 from acemq.stores.redis.jobs.searching import JobSearch, entry_of
@@ -72,25 +71,14 @@ class RedisJobReading:
 
     async def faults(self, match: JobFilter, newest: int) -> list[Fault]:
         found = await JobSearch(self._runner, Place.DEAD, match).newest(newest)
-        groups: defaultdict[tuple[str, ...], list[Cursor]] = defaultdict(list)
-        async for id, at, *cause in self._by_ids("causes", [each.id for each in found]):
-            groups[tuple(cause)].append(Cursor(to_datetime(at), id))
-        samples = self._by_ids("get", [jobs[0].id for jobs in groups.values()], JOBS_PER_READ)
+        causes = [each async for each in self._by_ids("causes", [each.id for each in found])]
+        faults = group_faults(
+            ((fault, reason, error_type or None), Cursor(to_datetime(at), id))
+            for id, at, fault, reason, error_type in causes
+        )
+        samples = self._by_ids("get", [fault.sample for fault in faults], JOBS_PER_READ)
         texts = {job["id"]: job.get("last_error") async for job in samples}
-        faults = [
-            Fault(
-                fault=fault,
-                reason=DeadReason(reason),
-                error_type=error_type or None,
-                text=texts.get(jobs[0].id),
-                count=len(jobs),
-                first=jobs[-1].at,
-                last=jobs[0].at,
-                sample=jobs[0].id,
-            )
-            for (fault, reason, error_type), jobs in groups.items()
-        ]
-        return sorted(faults, key=lambda fault: (-fault.count, fault.fault))
+        return [replace(fault, text=texts.get(fault.sample)) for fault in faults]
 
     async def queues(self) -> list[QueueView]:
         return [from_lua(QueueView, queue) async for _, queue in self._all("queues")]
@@ -103,14 +91,8 @@ class RedisJobReading:
         return [from_lua(WorkerRecord, workers[id]) for id in sorted(workers)]
 
     async def series(self, since: datetime, step: timedelta, queue: str | None) -> list[Point]:
-        points: dict[tuple[datetime, str, str, str], Point] = {}
-        async for _, fields in self._all("series", after=stamp(since)):
-            if queue in (None, fields["queue"]):
-                minute = from_lua(Point, fields)
-                at = minute.at - (minute.at - EPOCH) % step
-                key = at, minute.queue, minute.task, minute.outcome
-                points[key] = _sum(points[key], minute) if key in points else replace(minute, at=at)
-        return [points[key] for key in sorted(points)]
+        rows = self._all("series", after=stamp(since))
+        return sum_series([from_lua(Point, each) async for _, each in rows if queue in (None, each["queue"])], step)
 
     async def audit(self, after: Cursor | None, most: int, target: str | None = None) -> Page[AuditRecord]:
         check_page(most)
@@ -131,8 +113,3 @@ class RedisJobReading:
             if len(rows) < RECORDS_PER_READ:
                 return
             after = rows[-1][0]
-
-
-def _sum(one: Point, other: Point) -> Point:
-    longest = max(one.longest, other.longest)
-    return replace(one, count=one.count + other.count, total=one.total + other.total, longest=longest)

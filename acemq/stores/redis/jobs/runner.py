@@ -23,7 +23,7 @@ from acemq.errors import (
     UnknownQueueError,
     UnknownScheduleError,
 )
-from acemq.stores.job_order import unknown_dependency
+from acemq.stores.jobs.order import unknown_dependency
 from acemq.stores.redis.jobs.encoding import for_lua, to_microseconds
 from acemq.stores.redis.jobs.notifications import RedisJobNotifications
 from acemq.stores.redis.key_store import RedisKeyOptions, RedisKeyStore

@@ -7,9 +7,9 @@ from typing import Any
 import msgspec
 from msgspec.structs import asdict, replace
 
-from acemq.stores.job_rules import check_new_jobs, check_page, unreadable_schedule
 from acemq.stores.job_values import Actor, Cursor, JobStoreCapabilities, Page
 from acemq.stores.job_values.schedules import NewOccurrence, Occurrence, Overlap, ScheduleChange, ScheduleRecord, Tick
+from acemq.stores.jobs.rules import check_new_jobs, check_page, unreadable_schedule
 from acemq.stores.redis.jobs.encoding import from_lua, to_datetime
 from acemq.stores.redis.jobs.rows import new_job
 from acemq.stores.redis.jobs.runner import RedisJobRunner

@@ -14,8 +14,6 @@ from msgspec.structs import replace
 from acemq._redis import RedisAddress
 from acemq.clock import Clock
 from acemq.errors import ConfigurationError, JobRefusedError
-from acemq.stores.job_inserts import SharedInserts
-from acemq.stores.job_rules import check_new_jobs
 from acemq.stores.job_values import (
     BreakerReport,
     BreakerState,
@@ -36,6 +34,8 @@ from acemq.stores.job_values import (
     Watched,
 )
 from acemq.stores.job_values.schedules import NODE_TIMEOUT
+from acemq.stores.jobs.inserts import SharedInserts
+from acemq.stores.jobs.rules import check_new_jobs
 from acemq.stores.redis.jobs import rows
 from acemq.stores.redis.jobs.controls import RedisJobControls
 from acemq.stores.redis.jobs.encoding import for_lua, from_lua, to_datetime, to_microseconds

@@ -10,7 +10,8 @@ import sqlalchemy as sa
 from msgspec.structs import asdict
 
 from acemq.errors import StaleRevisionError, UnknownQueueError
-from acemq.stores.job_rules import (
+from acemq.stores.job_values import Actor, CancelResult, DeadReason, JobEdit, JobRecord, Place, Rate
+from acemq.stores.jobs.rules import (
     AuditDetails,
     audit_record,
     check_cap,
@@ -18,7 +19,6 @@ from acemq.stores.job_rules import (
     describe_edit,
     storable,
 )
-from acemq.stores.job_values import Actor, CancelResult, DeadReason, JobEdit, JobRecord, Place, Rate
 from acemq.stores.sql.jobs.ending import DECIDING, Ends
 from acemq.stores.sql.jobs.fetching import to_pending
 from acemq.stores.sql.jobs.inserting import ensure_subqueues, stored_ids

@@ -9,13 +9,13 @@ from functools import partial
 import sqlalchemy as sa
 
 from acemq.errors import StaleRevisionError
-from acemq.stores.job_rules import (
+from acemq.stores.job_values import Acted, Actor, JobEdit, JobRecord, Place, Requeue
+from acemq.stores.jobs.rules import (
     audited,
     check_edit_of_dead,
     check_ended,
     needs_inspection,
 )
-from acemq.stores.job_values import Acted, Actor, JobEdit, JobRecord, Place, Requeue
 from acemq.stores.sql.jobs import waits
 from acemq.stores.sql.jobs.controls import edit_row, write_audit
 from acemq.stores.sql.jobs.inserting import ensure_subqueues, retake_key

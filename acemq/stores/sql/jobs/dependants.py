@@ -11,8 +11,8 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from acemq.stores.job_order import dependency_failure
 from acemq.stores.job_values import DeadReason
+from acemq.stores.jobs.order import dependency_failure
 from acemq.stores.sql.jobs.ending import Ends
 from acemq.stores.sql.jobs.inserting import ensure_subqueues, retake_key
 from acemq.stores.sql.jobs.locks import due_from_now, make_due

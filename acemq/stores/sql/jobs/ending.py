@@ -5,32 +5,30 @@ from __future__ import annotations
 import random
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 from zlib import crc32
 
 import sqlalchemy as sa
 from msgspec.structs import asdict
 
-from acemq.stores.job_rules import storable
-from acemq.stores.job_values import DeadReason, FailureText, KeptResult
+from acemq.stores.job_values import DeadReason, FailureText, JobView, KeptResult
+from acemq.stores.jobs.rules import ATTEMPTS_KEPT, storable
+from acemq.stores.jobs.transitions import RunEnd, SeriesOutcome
 from acemq.stores.sql.jobs.leases import free_keys
-from acemq.stores.sql.jobs.rows import PENDING, Row, Values, to_microseconds
+from acemq.stores.sql.jobs.rows import DELAY_VIEWS, PENDING, Row, Values, to_microseconds
 from acemq.stores.sql.jobs.tables import KEPT, MYSQL
 from acemq.stores.sql.jobs.transaction import JobTransaction, chunks
 
-ATTEMPTS_KEPT = 50
 STRIPES = 16
 """Rows of the series for one minute, so that workers do not wait for each other."""
 MINUTE = 60_000_000
-
-End: TypeAlias = Literal["succeeded", "duplicate", "retried", "given_back", "snoozed", "dead"]
-"""How a run ended, in the series."""
 
 DECIDING = (
     *("id", "queue", "task", "fence", "state", "attempt", "interruptions", "worker", "started_at", "eligible_since"),
     *("max_attempts", "max_age", "retry_after_crash", "cancel_at", "due_at", "dedupe_key", "lock_key", "awaited"),
 )
 """Columns on which the end of a run depends."""
+_WAITING_OF: dict[JobView | None, int] = {None: 0} | {view: number for number, view in DELAY_VIEWS.items()}
 
 
 class Ends:
@@ -46,43 +44,51 @@ class Ends:
         self._results: list[Values] = []
         self._unclaimed: list[str] = []
 
-    def end_run(
-        self,
-        row: Row,
-        end: End,
-        attempt: Literal["retried", "given_back", "snoozed", "dead", "lost"] | None = None,
-        *,
-        reason: DeadReason | None = None,
-        failure: FailureText | None = None,
-        retry_at: int | None = None,
-    ) -> None:
-        """Count a run that had started."""
+    def count_run(self, row: Row, outcome: SeriesOutcome) -> None:
+        """Count a run in the series."""
         now = self._tx.now
         length = max(0, now - (row["started_at"] or now))
         stripe = crc32((row["worker"] or "").encode()) % STRIPES if self._stripe is None else self._stripe
-        entry = self._series[row["queue"], row["task"], end, stripe]
+        entry = self._series[row["queue"], row["task"], outcome, stripe]
         entry[0] += 1
         entry[1] += length
         entry[2] = max(entry[2], length)
-        if attempt is None:
-            return
+
+    def end_run(self, row: Row, end: RunEnd) -> None:
+        """Record a run that has not succeeded, and make its job pending or dead."""
+        now, failure = self._tx.now, end.failure
+        due = None if end.delay is None else now + to_microseconds(end.delay)
+        self.count_run(row, end.in_series)
         self._unclaimed.append(row["id"])
         self._attempts.append(
             {
                 "job_id": row["id"],
                 "fence": row["fence"],
                 "attempt": row["attempt"],
-                "counted": int(attempt not in ("given_back", "snoozed")),
+                "counted": int(end.is_counted),
                 "worker": row["worker"],
                 "started_at": row["started_at"],
                 "ended_at": now,
-                "outcome": attempt,
-                "reason": reason,
+                "outcome": end.outcome,
+                "reason": end.reason,
                 "error_type": failure and storable(failure.error_type),
                 "error": failure and storable(failure.text),
                 "traceback": failure and storable(failure.traceback),
-                "retry_at": retry_at,
+                "retry_at": due,
             }
+        )
+        if due is None:
+            assert end.reason is not None
+            self.bury(row, end.reason, failure, abandoned=end.abandoned)
+            return
+        self.pend(
+            row,
+            due,
+            _WAITING_OF[end.view],
+            attempt=row["attempt"] - (not end.is_counted),
+            interruptions=row["interruptions"] + end.is_interruption,
+            reason=end.reason and str(end.reason),
+            error=failure and storable(failure.text),
         )
 
     def archive(self, row: Row, outcome: Literal["succeeded", "duplicate"], note: str | None) -> None:

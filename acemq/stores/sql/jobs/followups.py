@@ -17,7 +17,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from acemq.stores.job_changes import ANY_QUEUE
+from acemq.stores.jobs.changes import ANY_QUEUE
 from acemq.stores.sql.jobs import dependants, locks
 from acemq.stores.sql.jobs.transaction import ROWS_PER_STATEMENT, Followup, JobTransaction
 

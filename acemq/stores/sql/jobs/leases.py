@@ -8,8 +8,8 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from acemq.stores.job_rules import storable
 from acemq.stores.job_values import FencedId, Heartbeat, HeartbeatResult, Start, Watched, WorkerRecord
+from acemq.stores.jobs.rules import storable
 from acemq.stores.sql.jobs.rates import admit, queue_limit
 from acemq.stores.sql.jobs.rows import (
     FETCHED,

@@ -8,13 +8,12 @@ from datetime import datetime, timedelta
 from typing import Any
 
 import sqlalchemy as sa
+from msgspec.structs import replace
 
-from acemq.stores.job_rules import check_page, storable
 from acemq.stores.job_values import (
     AuditRecord,
     Count,
     Cursor,
-    DeadReason,
     Fault,
     JobFilter,
     JobRecord,
@@ -23,12 +22,14 @@ from acemq.stores.job_values import (
     Place,
     Point,
     QueueView,
-    WorkerRecord,
 )
+from acemq.stores.jobs.rules import check_page, storable
+from acemq.stores.jobs.summaries import group_faults, sum_series
+from acemq.stores.jobs.transitions import runnable_from
 from acemq.stores.sql.jobs.ending import MINUTE
-from acemq.stores.sql.jobs.fetching import CLOSED, SUBQUEUES_PER_STATEMENT
-from acemq.stores.sql.jobs.rates import RateHolds, queue_rate
-from acemq.stores.sql.jobs.reading import records
+from acemq.stores.sql.jobs.fetching import SUBQUEUES_PER_STATEMENT
+from acemq.stores.sql.jobs.rates import queue_rate, rate_holds
+from acemq.stores.sql.jobs.reading import open_breakers, records
 from acemq.stores.sql.jobs.rows import (
     FETCHED,
     LOCKED,
@@ -75,27 +76,14 @@ def faults(tx: JobTransaction, match: JobFilter, newest: int) -> list[Fault]:
     d = tx.tables.dead
     columns = (d.c.fault, d.c.reason, d.c.error_type, d.c.dead_at, d.c.id)
     found = sa.select(*columns).where(*_matching(tx, Place.DEAD, match)).order_by(d.c.dead_at.desc(), d.c.id.desc())
-    groups: defaultdict[tuple[str, str, str | None], list[Row]] = defaultdict(list)
-    for row in tx.all(found.limit(newest)):
-        groups[row["fault"] or "", row["reason"], row["error_type"]].append(row)
-    samples = [rows[0]["id"] for rows in groups.values()]
+    grouped = group_faults(
+        ((row["fault"] or "", row["reason"], row["error_type"]), Cursor(to_time(row["dead_at"]), row["id"]))
+        for row in tx.all(found.limit(newest))
+    )
     texts: dict[str, str | None] = {}
-    for chunk in chunks(samples):
+    for chunk in chunks([fault.sample for fault in grouped]):
         texts |= {row["id"]: row["error"] for row in tx.all(sa.select(d.c.id, d.c.error).where(d.c.id.in_(chunk)))}
-    made = [
-        Fault(
-            fault=fault,
-            reason=DeadReason(reason),
-            error_type=error_type,
-            text=texts.get(rows[0]["id"]),
-            count=len(rows),
-            first=to_time(rows[-1]["dead_at"]),
-            last=to_time(rows[0]["dead_at"]),
-            sample=rows[0]["id"],
-        )
-        for (fault, reason, error_type), rows in groups.items()
-    ]
-    return sorted(made, key=lambda each: (-each.count, each.fault))
+    return [replace(fault, text=texts.get(fault.sample)) for fault in grouped]
 
 
 def _place(tx: JobTransaction, place: Place) -> tuple[sa.Table, sa.Column[Any]]:
@@ -213,10 +201,9 @@ def _oldest(tx: JobTransaction) -> tuple[dict[str, datetime], dict[str, datetime
 
     It reads the first job of each sub-queue.
     """
-    j, s, b = tx.tables.jobs, tx.tables.subqueues, tx.tables.breakers
-    is_open = (b.c.state != CLOSED) & (b.c.until.is_(None) | (b.c.until > tx.now))
-    open_tasks = set(tx.connection.scalars(sa.select(b.c.task).where(is_open)))
-    holds = RateHolds(tx)
+    j, s, now = tx.tables.jobs, tx.tables.subqueues, to_time(tx.now)
+    open_tasks = {task for task, breaker in open_breakers(tx).items() if breaker.holds_jobs(now)}
+    holds = rate_holds(tx)
     free: dict[str, datetime] = {}
     held: dict[str, datetime] = {}
     for chunk in chunks(tx.all(sa.select(s)), SUBQUEUES_PER_STATEMENT):
@@ -231,54 +218,32 @@ def _oldest(tx: JobTransaction) -> tuple[dict[str, datetime], dict[str, datetime
         for row in tx.all(sa.union_all(*(sa.select(each) for each in first))):
             if row["due_at"] is not None and row["due_at"] <= tx.now:
                 subqueue = chunk[int(row["number"])]
-                runnable = holds.runnable_from(subqueue["queue"], subqueue["task"], row["due_at"])
-                is_held = runnable > tx.now or subqueue["task"] in open_tasks
-                place, due = (held, to_time(row["due_at"])) if is_held else (free, to_time(runnable))
+                due_at = to_time(row["due_at"])
+                runnable = runnable_from(holds, subqueue["queue"], subqueue["task"], due_at)
+                place, due = (held, due_at) if runnable > now or subqueue["task"] in open_tasks else (free, runnable)
                 place[subqueue["queue"]] = min(due, place.get(subqueue["queue"], due))
     return free, held
 
 
 def series(tx: JobTransaction, since: datetime, step: timedelta, queue: str | None) -> list[Point]:
-    t, width = tx.tables.series, to_microseconds(step)
+    t = tx.tables.series
     found = sa.select(t).where(t.c.minute >= -(-to_microseconds(since) // MINUTE))
-    points: defaultdict[tuple[int, str, str, str], list[int]] = defaultdict(lambda: [0, 0, 0])
-    for row in tx.all(found if queue is None else found.where(t.c.queue == queue)):
-        minute = row["minute"] * MINUTE
-        point = points[minute - minute % width, row["queue"], row["task"], row["outcome"]]
-        point[0] += row["n"]
-        point[1] += row["total_us"]
-        point[2] = max(point[2], row["max_us"])
-    return [
+    minutes = (
         Point(
-            at=to_time(at),
-            queue=of_queue,
-            task=task,
-            outcome=outcome,
-            count=n,
-            total=timedelta(microseconds=total),
-            longest=timedelta(microseconds=longest),
+            at=to_time(row["minute"] * MINUTE),
+            queue=row["queue"],
+            task=row["task"],
+            outcome=row["outcome"],
+            count=row["n"],
+            total=timedelta(microseconds=row["total_us"]),
+            longest=timedelta(microseconds=row["max_us"]),
         )
-        for (at, of_queue, task, outcome), (n, total, longest) in sorted(points.items())
-    ]
+        for row in tx.all(found if queue is None else found.where(t.c.queue == queue))
+    )
+    return sum_series(minutes, step)
 
 
-# Workers and audit
-
-
-def workers(tx: JobTransaction) -> list[WorkerRecord]:
-    w = tx.tables.workers
-    same = ("id", "node", "host", "pid", "version", "concurrency", "in_flight", "state")
-    return [
-        WorkerRecord(
-            **{name: row[name] for name in same},
-            queues=tuple(row["queues"].split("\n")) if row["queues"] else (),
-            tasks=tuple(row["tasks"].split("\n")) if row["tasks"] else (),
-            started_at=to_time(row["started_at"]),
-            heartbeat_at=to_time(row["heartbeat_at"]),
-            longest_block=timedelta(microseconds=row["longest_block"]),
-        )
-        for row in tx.all(sa.select(w).order_by(w.c.id))
-    ]
+# Audit
 
 
 def audit(tx: JobTransaction, after: Cursor | None, most: int, target: str | None) -> Page[AuditRecord]:

@@ -14,7 +14,7 @@ from acemq._sql.install_lock import stable_hash
 from acemq._sql.notifications import PostgresListener, connect_outside_pool
 from acemq._sql.sqlite_file import SqliteFile
 from acemq.clock import SYSTEM, Clock
-from acemq.stores.job_changes import ANY_QUEUE, Changes
+from acemq.stores.jobs.changes import ANY_QUEUE, Changes
 from acemq.stores.sql.commits import CommitNotifier
 from acemq.stores.sql.jobs.database import FileJobDatabase, JobDatabase
 from acemq.stores.sql.jobs.tables import JobTables

@@ -8,15 +8,15 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import lru_cache
 
 import msgspec
 import sqlalchemy as sa
 
 from acemq.clock import Clock
-from acemq.stores.job_values import Fetched, JobFetchRequest, Rate, RateLimit, queue_rate_key, task_rate_key
-from acemq.stores.sql.jobs.rows import Row, to_microseconds
+from acemq.stores.job_values import Fetched, JobFetchRequest, Rate, RateLimit, queue_rate_key
+from acemq.stores.sql.jobs.rows import Row, to_microseconds, to_time
 from acemq.stores.sql.jobs.tables import JobTables
 from acemq.stores.sql.jobs.transaction import JobTransaction
 
@@ -135,14 +135,6 @@ class UsedUpLimits:
         return msgspec.structs.replace(request, queues=queues, tasks=request.tasks - held)
 
 
-class RateHolds:
-    """Until when each limit was last used up. It is for readers, who may not know the rates of tasks."""
-
-    def __init__(self, tx: JobTransaction) -> None:
-        self._until: dict[str, int] = {
-            row["rate_key"]: row["held_until"] or 0 for row in tx.all(sa.select(tx.tables.rates))
-        }
-
-    def runnable_from(self, queue: str, task: str, due: int) -> int:
-        """Return the due time of a job, or the end of the last hold if that is later."""
-        return max(due, *(self._until.get(key, due) for key in (queue_rate_key(queue), task_rate_key(task))))
+def rate_holds(tx: JobTransaction) -> dict[str, datetime]:
+    """Return until when each limit was last used up. It is for readers, who may not know the rates of tasks."""
+    return {row["rate_key"]: to_time(row["held_until"] or 0) for row in tx.all(sa.select(tx.tables.rates))}

@@ -1,22 +1,25 @@
-"""What can be read from the tables."""
+"""Reads the records of jobs, attempts, workers and circuit breakers."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from datetime import datetime
-from functools import cached_property
-from typing import Any
+from datetime import timedelta
+from functools import cache
 
 import sqlalchemy as sa
+from msgspec.structs import replace
 
-from acemq.stores.job_values import AttemptRecord, DeadReason, JobRecord, JobView, Place
-from acemq.stores.sql.jobs.ending import ATTEMPTS_KEPT
+from acemq.stores.job_values import AttemptRecord, DeadReason, JobRecord, JobView, Place, WorkerRecord
+from acemq.stores.jobs.rules import ATTEMPTS_KEPT
+from acemq.stores.jobs.transitions import StoredBreaker, Surroundings, view_of
 from acemq.stores.sql.jobs.fetching import CLOSED
-from acemq.stores.sql.jobs.rates import RateHolds
-from acemq.stores.sql.jobs.rows import BUSY, LOCKED, PENDING, RETRYING, Row, maybe_time, to_record, to_time
+from acemq.stores.sql.jobs.rates import rate_holds
+from acemq.stores.sql.jobs.rows import DELAY_VIEWS, LOCKED, PENDING, WAITING, Row, maybe_time, to_record, to_time
 from acemq.stores.sql.jobs.transaction import JobTransaction
 
-_WAITING = {BUSY: JobView.BUSY, RETRYING: JobView.RETRYING}
+BREAKER_COLUMNS = ("generation", "probes", "forced_by", "failures", "ended", "good")
+"""Columns that `StoredBreaker` has with the same name and type."""
+_BLOCKED_VIEWS = {LOCKED: JobView.LOCKED, WAITING: JobView.WAITING}
 
 
 def get(tx: JobTransaction, job_id: str) -> JobRecord | None:
@@ -58,47 +61,56 @@ def attempts(tx: JobTransaction, job_id: str) -> list[AttemptRecord]:
 def records(tx: JobTransaction, place: Place, rows: Sequence[Row]) -> list[JobRecord]:
     if place is not Place.ACTIVE:
         return [to_record(place, row) for row in rows]
-    views = _Views(tx)
-    return [to_record(place, row, *(views.of(row) if row["state"] <= PENDING else (None, None))) for row in rows]
+    surroundings = cache(lambda: _surroundings(tx))
+
+    def record(row: Row) -> JobRecord:
+        job = to_record(place, row)
+        if row["state"] > PENDING:
+            return job
+        stored = _BLOCKED_VIEWS.get(row["state"]) or DELAY_VIEWS.get(row["waiting"])
+        view, until = view_of(job, stored, to_time(tx.now), surroundings)
+        return replace(job, view=view, until=until)
+
+    return [record(row) for row in rows]
 
 
-class _Views:
-    """Tells why pending jobs do not run yet. Reads what surrounds them once, if a job needs it."""
+def _surroundings(tx: JobTransaction) -> Surroundings:
+    q = tx.tables.queues
+    return Surroundings(
+        breakers=open_breakers(tx),
+        held_until=rate_holds(tx),
+        paused=set(tx.connection.scalars(sa.select(q.c.name).where(q.c.paused_at.is_not(None)))),
+        live_workers=workers(tx, tx.tables.workers.c.alive_until > tx.now),
+    )
 
-    def __init__(self, tx: JobTransaction) -> None:
-        self._tx = tx
-        self._surroundings: tuple[set[str], dict[str, int | None], Sequence[Any]] | None = None
 
-    def of(self, row: Row) -> tuple[JobView, datetime | None]:
-        """Return why the job does not run, and until when. Of several reasons, the first counts."""
-        if row["state"] < PENDING:
-            return JobView.LOCKED if row["state"] == LOCKED else JobView.WAITING, None
-        if row["due_at"] > self._tx.now:
-            return _WAITING.get(row["waiting"], JobView.DELAYED), to_time(row["due_at"])
-        paused, held, workers = self._read()
-        if row["task"] in held:
-            return JobView.HELD, maybe_time(held[row["task"]])
-        if (until := self._holds.runnable_from(row["queue"], row["task"], row["due_at"])) > self._tx.now:
-            return JobView.HELD, to_time(until)
-        if row["queue"] in paused:
-            return JobView.PAUSED, None
-        is_served = any(
-            row["queue"] in worker["queues"].split("\n") and row["task"] in worker["tasks"].split("\n")
-            for worker in workers
-            if row["node"] in ("", worker["node"])
+def workers(tx: JobTransaction, *conditions: sa.ColumnElement[bool]) -> list[WorkerRecord]:
+    w = tx.tables.workers
+    same = ("id", "node", "host", "pid", "version", "concurrency", "in_flight", "state")
+    return [
+        WorkerRecord(
+            **{name: row[name] for name in same},
+            queues=tuple(row["queues"].split("\n")) if row["queues"] else (),
+            tasks=tuple(row["tasks"].split("\n")) if row["tasks"] else (),
+            started_at=to_time(row["started_at"]),
+            heartbeat_at=to_time(row["heartbeat_at"]),
+            longest_block=timedelta(microseconds=row["longest_block"]),
         )
-        return JobView.READY if is_served else JobView.UNSERVED, None
+        for row in tx.all(sa.select(w).where(*conditions).order_by(w.c.id))
+    ]
 
-    @cached_property
-    def _holds(self) -> RateHolds:
-        return RateHolds(self._tx)
 
-    def _read(self) -> tuple[set[str], dict[str, int | None], Sequence[Any]]:
-        if self._surroundings is None:
-            tx, q, b, w = self._tx, self._tx.tables.queues, self._tx.tables.breakers, self._tx.tables.workers
-            paused = set(tx.connection.scalars(sa.select(q.c.name).where(q.c.paused_at.is_not(None))))
-            is_open = (b.c.state != CLOSED) & (b.c.until.is_(None) | (b.c.until > tx.now))
-            held = {row["task"]: row["until"] for row in tx.all(sa.select(b).where(is_open))}
-            workers = tx.all(sa.select(w.c.node, w.c.queues, w.c.tasks).where(w.c.alive_until > tx.now))
-            self._surroundings = paused, held, workers
-        return self._surroundings
+def open_breakers(tx: JobTransaction) -> dict[str, StoredBreaker]:
+    """Return the breakers that are open or half-open, by task."""
+    b = tx.tables.breakers
+    return {row["task"]: to_breaker(row) for row in tx.all(sa.select(b).where(b.c.state != CLOSED))}
+
+
+def to_breaker(row: Row) -> StoredBreaker:
+    return StoredBreaker(
+        task=row["task"],
+        is_open=row["state"] != CLOSED,
+        until=maybe_time(row["until"]),
+        window_since=to_time(row["window_at"]),
+        **{name: row[name] for name in BREAKER_COLUMNS},
+    )

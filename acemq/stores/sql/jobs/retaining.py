@@ -8,9 +8,9 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from acemq.stores.job_rules import WORKER_KEPT, describe_keep
 from acemq.stores.job_values import Actor, Purged, Retention
 from acemq.stores.job_values.schedules import NODE_KEPT, Scope
+from acemq.stores.jobs.rules import WORKER_KEPT, describe_keep
 from acemq.stores.sql.jobs.controls import lock_queue, write_audit
 from acemq.stores.sql.jobs.dead import delete_ended
 from acemq.stores.sql.jobs.ending import MINUTE

@@ -29,6 +29,7 @@ LOCKED, WAITING = -1, -2
 """States of a pending job that is blocked: behind a lock, or by a dependency."""
 DELAYED, RETRYING, BUSY = 1, 2, 3
 """Why a pending job is due later: the column `waiting`. 0: for no reason of its own."""
+DELAY_VIEWS = {RETRYING: JobView.RETRYING, BUSY: JobView.BUSY}
 UNTIL_DONE, UNTIL_STARTED, FOR_A_TIME = 0, 1, 2
 """How long a dedupe key is held: `dedupe_until`."""
 
@@ -146,7 +147,7 @@ def to_fetched(row: Row, breaker: int | None, is_started: bool = False) -> Fetch
     )
 
 
-def to_record(place: Place, row: Row, view: JobView | None = None, until: datetime | None = None) -> JobRecord:
+def to_record(place: Place, row: Row) -> JobRecord:
     values: Values = {
         name: row[name]
         for name in (
@@ -172,8 +173,6 @@ def to_record(place: Place, row: Row, view: JobView | None = None, until: dateti
         **values,
         priority=-row["rank_key"],
         state=state,
-        view=view,
-        until=until,
         reason=None if reason is None else DeadReason(reason),
         finished_at=maybe_time(finished_at),
         max_age=None if row["max_age"] is None else timedelta(microseconds=row["max_age"]),

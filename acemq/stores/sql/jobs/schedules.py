@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import timedelta
-from functools import partial
 
 import msgspec
 import sqlalchemy as sa
 
 from acemq.errors import ScheduleBusyError, UnknownScheduleError
-from acemq.stores.job_rules import check_page, decide_overlap, unreadable_schedule
 from acemq.stores.job_values import Actor, Cursor, Page
 from acemq.stores.job_values.schedules import (
     NewOccurrence,
@@ -21,10 +19,10 @@ from acemq.stores.job_values.schedules import (
     Scope,
     Tick,
 )
+from acemq.stores.jobs.rules import decide_overlap, unreadable_schedule
 from acemq.stores.sql.jobs import inserting
 from acemq.stores.sql.jobs.controls import write_audit
 from acemq.stores.sql.jobs.rows import Row, Values, maybe_microseconds, maybe_time, to_microseconds, to_text, to_time
-from acemq.stores.sql.jobs.step_runner import Runner
 from acemq.stores.sql.jobs.tables import MYSQL
 from acemq.stores.sql.jobs.transaction import JobTransaction
 
@@ -33,36 +31,15 @@ _CALL_COLUMNS = ("task", "queue", "payload", "content_type")
 _OCCURRENCE_TIMES = ("due_at", "made_at")
 
 
-class DbSchedules:
-    _runner: Runner
-
-    async def schedule(self, name: str, node: str = "") -> ScheduleRecord | None:
-        is_it = self._runner.tables.schedules.c.name == name
-        return next(iter(await self._runner.read(partial(_read, where=is_it, most=1, node=node))), None)
-
-    async def schedules(self, after: str | None, most: int, node: str = "") -> list[ScheduleRecord]:
-        check_page(most)
-        follows = self._runner.tables.schedules.c.name > (after or "")
-        return await self._runner.read(partial(_read, where=follows, most=most, node=node))
-
-    async def save_schedule(self, change: ScheduleChange) -> bool:
-        return await self._runner.run(partial(_save, change=change))
-
-    async def remove_schedule(self, name: str, revision: int, actor: Actor) -> bool:
-        return await self._runner.run(partial(_remove, name=name, revision=revision, actor=actor))
-
-    async def tick(self, tick: Tick) -> list[Occurrence] | None:
-        return await self._runner.run(partial(_tick, tick=tick))
-
-    async def trigger(self, run: NewOccurrence, overlap: Overlap, actor: Actor) -> None:
-        await self._runner.run(partial(_trigger, run=run, overlap=overlap, actor=actor))
-
-    async def occurrences(self, name: str, after: Cursor | None, most: int) -> Page[Occurrence]:
-        check_page(most)
-        return await self._runner.read(partial(_occurrences, name=name, after=after, most=most))
-
-
 # Schedules
+
+
+def get(tx: JobTransaction, name: str, node: str) -> ScheduleRecord | None:
+    return next(iter(_read(tx, tx.tables.schedules.c.name == name, 1, node)), None)
+
+
+def page(tx: JobTransaction, after: str | None, most: int, node: str) -> list[ScheduleRecord]:
+    return _read(tx, tx.tables.schedules.c.name > (after or ""), most, node)
 
 
 def _read(tx: JobTransaction, where: sa.ColumnElement[bool], most: int, node: str) -> list[ScheduleRecord]:
@@ -72,7 +49,7 @@ def _read(tx: JobTransaction, where: sa.ColumnElement[bool], most: int, node: st
     return [_to_record(row) for row in tx.all(joined.where(where).order_by(s.c.name).limit(most))]
 
 
-def _save(tx: JobTransaction, change: ScheduleChange) -> bool:
+def save(tx: JobTransaction, change: ScheduleChange) -> bool:
     s, t, record = tx.tables.schedules, tx.tables.ticks, change.record
     if record.revision == 1:
         insert = tx.dialect_insert(s).execution_options(preserve_rowcount=True)
@@ -89,7 +66,7 @@ def _save(tx: JobTransaction, change: ScheduleChange) -> bool:
     return True
 
 
-def _remove(tx: JobTransaction, name: str, revision: int, actor: Actor) -> bool:
+def remove(tx: JobTransaction, name: str, revision: int, actor: Actor) -> bool:
     s, t = tx.tables.schedules, tx.tables.ticks
     if not tx.change(sa.delete(s).where(s.c.name == name, s.c.revision == revision)):
         return False
@@ -129,7 +106,7 @@ def _decode(row: Row) -> ScheduleRecord:
 # Occurrences
 
 
-def _tick(tx: JobTransaction, tick: Tick) -> list[Occurrence] | None:
+def tick(tx: JobTransaction, tick: Tick) -> list[Occurrence] | None:
     t, stored, until = tx.tables.ticks, _lock(tx, tick.name), to_microseconds(tick.until)
     if stored is None or not stored["enabled"] or stored["revision"] != tick.revision:
         return None
@@ -142,7 +119,7 @@ def _tick(tx: JobTransaction, tick: Tick) -> list[Occurrence] | None:
     return [each.occurrence for each in due]
 
 
-def _trigger(tx: JobTransaction, run: NewOccurrence, overlap: Overlap, actor: Actor) -> None:
+def trigger(tx: JobTransaction, run: NewOccurrence, overlap: Overlap, actor: Actor) -> None:
     name = run.occurrence.name
     stored = _lock(tx, name)
     if _known(tx, [run]):
@@ -183,7 +160,7 @@ def _add_occurrences(tx: JobTransaction, due: Sequence[NewOccurrence]) -> None:
         tx.wakes.update(job.queue for job in jobs)
 
 
-def _occurrences(tx: JobTransaction, name: str, after: Cursor | None, most: int) -> Page[Occurrence]:
+def occurrences(tx: JobTransaction, name: str, after: Cursor | None, most: int) -> Page[Occurrence]:
     o = tx.tables.occurrences
     newest = sa.select(o).where(o.c.name == name).order_by(o.c.due_at.desc(), o.c.id.desc()).limit(most + 1)
     if after is not None:

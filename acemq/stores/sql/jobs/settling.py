@@ -1,4 +1,4 @@
-"""Decides what becomes of a job whose run has ended, or whose worker was lost."""
+"""Settles runs, recovers the jobs of lost workers, and keeps idempotency claims."""
 
 from __future__ import annotations
 
@@ -9,26 +9,22 @@ from typing import Literal
 import sqlalchemy as sa
 
 from acemq._sql.caught_errors import refuse_commit_after_rollback
-from acemq.stores.job_rules import storable
 from acemq.stores.job_values import (
     Bury,
     CompletedKey,
     DeadReason,
     FencedId,
-    GiveBack,
     JobClaim,
     JobOutcome,
     Recovered,
-    Retry,
-    Snooze,
     Succeed,
 )
 from acemq.stores.job_values.schedules import NODE_TIMEOUT
+from acemq.stores.jobs.rules import storable
+from acemq.stores.jobs.transitions import REASONS_BEFORE_START, RunFacts, after_lost_lease, after_run
 from acemq.stores.sql.jobs.ending import DECIDING, Ends, lock_runs
-from acemq.stores.sql.jobs.rows import BUSY, FETCHED, PENDING, RETRYING, RUNNING, Row, to_microseconds
+from acemq.stores.sql.jobs.rows import FETCHED, MICROSECOND, PENDING, RUNNING, Row, to_microseconds
 from acemq.stores.sql.jobs.transaction import JobTransaction
-
-SECOND = 1_000_000
 
 
 def settle(tx: JobTransaction, outcomes: Sequence[JobOutcome]) -> list[bool]:
@@ -54,29 +50,13 @@ def finish(tx: JobTransaction, done: Succeed) -> bool:
 
 def _settle(tx: JobTransaction, ends: Ends, row: Row, outcome: JobOutcome) -> bool:
     if row["state"] != RUNNING:
-        # Only these two reasons show before a job starts.
-        unstarted = isinstance(outcome, Bury) and outcome.reason in (DeadReason.UNREADABLE, DeadReason.EXHAUSTED)
-        if unstarted and row["state"] == FETCHED:
-            assert isinstance(outcome, Bury)
-            ends.bury(row, outcome.reason, outcome.failure)
-            return True
-        return False
-    match outcome:
-        case Succeed():
-            _succeed(tx, ends, row, outcome)
-        case Bury():
-            ends.end_run(row, "dead", "dead", reason=outcome.reason, failure=outcome.failure)
-            ends.bury(row, outcome.reason, outcome.failure, abandoned=outcome.abandoned)
-        case _ if row["cancel_at"] is not None:
-            _bury(ends, row, DeadReason.CANCELLED, outcome)
-        case Retry() | Snooze():
-            _run_later(tx, ends, row, outcome)
-        case GiveBack():
-            if row["interruptions"] >= outcome.most:
-                _bury(ends, row, DeadReason.INTERRUPTED, outcome)
-            else:
-                ends.end_run(row, "given_back", "given_back", retry_at=tx.now)
-                ends.pend(row, tx.now, 0, attempt=row["attempt"] - 1, interruptions=row["interruptions"] + 1)
+        if row["state"] != FETCHED or not isinstance(outcome, Bury) or outcome.reason not in REASONS_BEFORE_START:
+            return False
+        ends.bury(row, outcome.reason, outcome.failure)
+    elif isinstance(outcome, Succeed):
+        _succeed(tx, ends, row, outcome)
+    else:
+        ends.end_run(row, after_run(_facts_of(row, tx.now), outcome))
     return True
 
 
@@ -86,32 +66,20 @@ def _succeed(tx: JobTransaction, ends: Ends, row: Row, done: Succeed) -> None:
     if done.completed is not None:
         _complete(tx, row, done.completed)
     outcome: Literal["succeeded", "duplicate"] = "succeeded" if done.duplicate_of is None else "duplicate"
-    ends.end_run(row, outcome)
+    ends.count_run(row, outcome)
     ends.archive(row, outcome, storable(done.note) or (f"done by {done.duplicate_of}" if done.duplicate_of else None))
 
 
-def _run_later(tx: JobTransaction, ends: Ends, row: Row, outcome: Retry | Snooze) -> None:
-    due = tx.now + to_microseconds(outcome.delay)
-    if isinstance(outcome, Retry) and row["max_attempts"] is not None and row["attempt"] >= row["max_attempts"]:
-        _bury(ends, row, outcome.reason, outcome)
-    elif _is_too_late(row, due):
-        _bury(ends, row, DeadReason.EXPIRED, outcome)
-    elif isinstance(outcome, Retry):
-        ends.end_run(row, "retried", "retried", reason=outcome.reason, failure=outcome.failure, retry_at=due)
-        ends.pend(row, due, RETRYING, reason=str(outcome.reason), error=storable(outcome.failure.text))
-    else:
-        ends.end_run(row, "snoozed", "snoozed", retry_at=due)
-        ends.pend(row, due, BUSY, attempt=row["attempt"] - 1)
-
-
-def _bury(ends: Ends, row: Row, reason: DeadReason, outcome: Retry | Snooze | GiveBack) -> None:
-    failure = outcome.failure if isinstance(outcome, Retry) else None
-    ends.end_run(row, "dead", "dead", reason=reason, failure=failure)
-    ends.bury(row, reason, failure)
-
-
-def _is_too_late(row: Row, due: int) -> bool:
-    return row["max_age"] is not None and due > row["eligible_since"] + row["max_age"]
+def _facts_of(row: Row, now: int) -> RunFacts:
+    return RunFacts(
+        attempt=row["attempt"],
+        max_attempts=row["max_attempts"],
+        age=(now - row["eligible_since"]) * MICROSECOND,
+        max_age=None if row["max_age"] is None else row["max_age"] * MICROSECOND,
+        interruptions=row["interruptions"],
+        retry_after_crash=bool(row["retry_after_crash"]),
+        is_cancelled=row["cancel_at"] is not None,
+    )
 
 
 # Recovery
@@ -137,22 +105,9 @@ def _recover(tx: JobTransaction, ends: Ends, row: Row) -> str:
     if row["state"] == FETCHED:
         ends.pend(row, row["due_at"], 0)
         return "released"
-    due = tx.now + min(10 * row["attempt"], 300) * SECOND
-    if not row["retry_after_crash"]:
-        reason = DeadReason.ZOMBIE
-    elif row["cancel_at"] is not None:
-        reason = DeadReason.CANCELLED
-    elif row["max_attempts"] is not None and row["attempt"] >= row["max_attempts"]:
-        reason = DeadReason.EXHAUSTED
-    elif _is_too_late(row, due):
-        reason = DeadReason.EXPIRED
-    else:
-        ends.end_run(row, "retried", "lost", retry_at=due)
-        ends.pend(row, due, RETRYING)
-        return "retried"
-    ends.end_run(row, "dead", "lost", reason=reason)
-    ends.bury(row, reason)
-    return reason.value
+    end = after_lost_lease(_facts_of(row, tx.now))
+    ends.end_run(row, end)
+    return "retried" if end.reason is None else end.reason.value
 
 
 def _of_missing_nodes(tx: JobTransaction, most: int) -> Sequence[Row]:

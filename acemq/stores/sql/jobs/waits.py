@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import sqlalchemy as sa
 
-from acemq.stores.job_order import stored_dependencies, unknown_dependency
 from acemq.stores.job_values import NewJob, Place
+from acemq.stores.jobs.order import stored_dependencies, unknown_dependency
 from acemq.stores.sql.jobs.rows import LOCKED, PENDING, WAITING, Row, Values, to_text
 from acemq.stores.sql.jobs.transaction import JobTransaction, chunks
 

@@ -1,4 +1,4 @@
--- The circuit breakers of tasks.
+-- The circuit breakers of tasks. Follows `breaker_after` and `breaker_forced` of `acemq.stores.jobs.transitions`.
 
 local function state_of_breaker(breaker)
   if not (breaker and breaker.is_open) then

@@ -1,4 +1,4 @@
--- Locks and dependencies, by the rules of `acemq.stores.job_order`.
+-- Locks and dependencies, by the rules of `acemq.stores.jobs.order`.
 --
 -- Until its wait ends, a job has the indexes `unmet` (dependencies that have not succeeded) and `failed` (those of
 -- them that are dead), and their sizes in fields of the same names.

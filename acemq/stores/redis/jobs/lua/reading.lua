@@ -28,7 +28,7 @@ local function is_served(job)
   return false
 end
 
--- Return why a pending job does not run yet, and until when. Of several reasons, the first counts.
+-- Return why a pending job does not run yet, and until when. Follows `view_of` of `acemq.stores.jobs.transitions`.
 local function view_of(job)
   local breaker, runnable_at = Breakers:get(job.task), runnable_from(job.queue, job.task, job.due_at)
   if job.blocked then

@@ -1,5 +1,6 @@
 -- Recovers the jobs of lost workers, and ends those of missing nodes.
 
+-- Follows `after_lost_lease` of `acemq.stores.jobs.transitions`.
 -- Returns the field of `Recovered` that counts the job.
 local function recover_job(job)
   if job.state == 'fetched' then

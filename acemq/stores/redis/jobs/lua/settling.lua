@@ -1,4 +1,4 @@
--- Records how runs have ended.
+-- Records how runs have ended. Follows `after_run` of `acemq.stores.jobs.transitions`.
 
 local ATTEMPTS_KEPT = 50
 

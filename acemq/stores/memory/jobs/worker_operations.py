@@ -1,18 +1,16 @@
-"""The steps of workers on a job store in memory: fetch, start, heartbeat, settle, recover."""
+"""The operations of workers on a job store in memory: fetch, start, heartbeat, settle, recover."""
 
 from __future__ import annotations
 
 import heapq
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 from itertools import islice
 from typing import TypeAlias
 
 from msgspec.structs import replace
 
-from acemq.stores.job_order import stored_dependencies, unknown_dependency
-from acemq.stores.job_rules import check_new_jobs, storable
 from acemq.stores.job_values import (
     BreakerReport,
     BreakerState,
@@ -21,7 +19,6 @@ from acemq.stores.job_values import (
     FencedId,
     Fetched,
     FetchedJob,
-    GiveBack,
     Heartbeat,
     HeartbeatResult,
     Inserted,
@@ -30,17 +27,23 @@ from acemq.stores.job_values import (
     JobOutcome,
     JobState,
     JobStoreCapabilities,
-    JobView,
     NewJob,
     Recovered,
-    Retry,
-    Snooze,
     Start,
     Succeed,
     Until,
     Watched,
 )
 from acemq.stores.job_values.schedules import NODE_TIMEOUT
+from acemq.stores.jobs.order import stored_dependencies, unknown_dependency
+from acemq.stores.jobs.rules import check_new_jobs, storable
+from acemq.stores.jobs.transitions import (
+    REASONS_BEFORE_START,
+    StoredBreaker,
+    after_lost_lease,
+    after_run,
+    breaker_after,
+)
 from acemq.stores.memory.jobs.data import JobData, KnownWorker
 from acemq.stores.memory.jobs.rates import FetchAllowance, limits_of
 from acemq.stores.memory.jobs.rows import JobQueueRow, JobRow, Subqueue, new_row
@@ -51,7 +54,7 @@ _Ready: TypeAlias = dict[str, list[_Entry]]
 """By queue, a heap of the sub-queues of one priority that have a due job."""
 
 
-class WorkerSteps:
+class WorkerOperations:
     capabilities: JobStoreCapabilities
 
     _data: JobData
@@ -116,8 +119,10 @@ class WorkerSteps:
         return subqueue.task in request.tasks and subqueue.node in ("", request.node)
 
     def _may_take(self, queue: JobQueueRow, task: str, now: datetime) -> bool:
-        most = self._data.breakers.most_in_flight(task, now)
-        return queue.has_room and (most is None or self._data.active.of_task.get(task, 0) < most)
+        breaker = self._data.breakers.get(task)
+        if breaker is None or not breaker.is_open:
+            return queue.has_room
+        return queue.has_room and breaker.is_half_open(now) and self._data.active.of_task.get(task, 0) < breaker.probes
 
     def _in_turn(self, ready: _Ready, rates: FetchAllowance, now: datetime, *, most: int) -> Iterator[JobRow]:
         """Take one job from each queue in turn, so that the backlog of one delays no other.
@@ -154,7 +159,8 @@ class WorkerSteps:
         row.fence += 1
         row.waiting, row.progress, row.progress_note = None, None, None
         row.worker, row.fetch_id, row.lease_until = request.worker, request.fetch_id, now + request.lease
-        row.breaker = self._data.breakers.generation(row.task)
+        breaker = self._data.breakers.get(row.task)
+        row.breaker = None if breaker is None else breaker.generation
         return _fetched_job(row)
 
     def _next_due(
@@ -258,27 +264,10 @@ class WorkerSteps:
         row = data.active.running(outcome.job)
         if row is None:
             return isinstance(outcome, Bury) and self._bury_unstarted(outcome, now)
-        match outcome:
-            case Succeed():
-                self._succeed(row, outcome, now)
-            case Bury():
-                failure = outcome.failure
-                data.end_run(row, "dead", now, attempt="dead", reason=outcome.reason, failure=failure)
-                data.bury(row, outcome.reason, now, failure, abandoned=outcome.abandoned)
-            case _ if row.cancel_requested_by is not None:
-                self._bury(row, DeadReason.CANCELLED, outcome, now)
-            case Retry():
-                self._retry(row, outcome, now)
-            case Snooze():
-                self._snooze(row, outcome, now)
-            case GiveBack():
-                if row.interruptions >= outcome.most:
-                    self._bury(row, DeadReason.INTERRUPTED, outcome, now)
-                else:
-                    data.end_run(row, "given_back", now, attempt="given_back", retry_at=now)
-                    row.attempt -= 1
-                    row.interruptions += 1
-                    data.pend(row, now, None)
+        if isinstance(outcome, Succeed):
+            self._succeed(row, outcome, now)
+        else:
+            data.end_run(row, after_run(row.facts(now), outcome), now)
         if (row.state is JobState.PENDING and row.due_at <= now) or data.active.queues[row.queue].cap is not None:
             data.changes.notify((row.queue,))
         return True
@@ -289,40 +278,12 @@ class WorkerSteps:
         row.result = done.result
         if done.completed is not None:
             self._data.complete_claim(row, done.completed, now)
-        self._data.end_run(row, row.outcome, now, attempt=None)
+        self._data.count_run(row, row.outcome, now)
         self._data.succeed(row, now)
 
-    def _retry(self, row: JobRow, retry: Retry, now: datetime) -> None:
-        data, due = self._data, now + retry.delay
-        if row.max_attempts is not None and row.attempt >= row.max_attempts:
-            self._bury(row, retry.reason, retry, now)
-        elif _is_too_late(row, due):
-            self._bury(row, DeadReason.EXPIRED, retry, now)
-        else:
-            data.end_run(
-                row, "retried", now, attempt="retried", reason=retry.reason, failure=retry.failure, retry_at=due
-            )
-            data.note_failure(row, retry.reason, retry.failure)
-            data.pend(row, due, JobView.RETRYING)
-
-    def _snooze(self, row: JobRow, snooze: Snooze, now: datetime) -> None:
-        due = now + snooze.delay
-        if _is_too_late(row, due):
-            self._bury(row, DeadReason.EXPIRED, snooze, now)
-            return
-        self._data.end_run(row, "snoozed", now, attempt="snoozed", retry_at=due)
-        row.attempt -= 1
-        self._data.pend(row, due, JobView.BUSY)
-
-    def _bury(self, row: JobRow, reason: DeadReason, outcome: Retry | Snooze | GiveBack, now: datetime) -> None:
-        failure = outcome.failure if isinstance(outcome, Retry) else None
-        self._data.end_run(row, "dead", now, attempt="dead", reason=reason, failure=failure)
-        self._data.bury(row, reason, now, failure)
-
     def _bury_unstarted(self, outcome: Bury, now: datetime) -> bool:
-        """Only these two reasons show before a job starts."""
         row = self._data.active.fenced(outcome.job, JobState.FETCHED)
-        if row is None or outcome.reason not in (DeadReason.UNREADABLE, DeadReason.EXHAUSTED):
+        if row is None or outcome.reason not in REASONS_BEFORE_START:
             return False
         self._data.bury(row, outcome.reason, now, outcome.failure)
         return True
@@ -333,8 +294,8 @@ class WorkerSteps:
     async def report(self, reports: Sequence[BreakerReport]) -> list[BreakerState]:
         now, breakers = self._data.now(), self._data.breakers
         for report in reports:
-            breakers.row(report.task).report(report, now)
-        return [breakers.row(report.task).state(now) for report in reports]
+            breakers[report.task] = breaker_after(breakers.get(report.task) or StoredBreaker(report.task), report, now)
+        return [breakers[report.task].state(now) for report in reports]
 
     # Recovery
 
@@ -356,22 +317,9 @@ class WorkerSteps:
         if row.state is JobState.FETCHED:
             data.pend(row, row.due_at, None)
             return "released"
-        due = now + min(timedelta(seconds=10) * row.attempt, timedelta(minutes=5))
-        if not row.retry_after_crash:
-            reason = DeadReason.ZOMBIE
-        elif row.cancel_requested_by is not None:
-            reason = DeadReason.CANCELLED
-        elif row.max_attempts is not None and row.attempt >= row.max_attempts:
-            reason = DeadReason.EXHAUSTED
-        elif _is_too_late(row, due):
-            reason = DeadReason.EXPIRED
-        else:
-            data.end_run(row, "retried", now, attempt="lost", retry_at=due)
-            data.pend(row, due, JobView.RETRYING)
-            return "retried"
-        data.end_run(row, "dead", now, attempt="lost", reason=reason)
-        data.bury(row, reason, now)
-        return reason.value
+        end = after_lost_lease(row.facts(now))
+        data.end_run(row, end, now)
+        return "retried" if end.reason is None else end.reason.value
 
     def _of_missing_nodes(self, now: datetime) -> Iterator[JobRow]:
         active = self._data.active
@@ -385,10 +333,6 @@ class WorkerSteps:
 
 def _entry(row: JobRow, subqueue: Subqueue) -> _Entry:
     return row.due_at, row.created_at, row.id, subqueue
-
-
-def _is_too_late(row: JobRow, due: datetime) -> bool:
-    return row.max_age is not None and due > row.eligible_since + row.max_age
 
 
 def _fetched_job(row: JobRow) -> FetchedJob:

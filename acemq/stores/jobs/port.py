@@ -1,8 +1,10 @@
 """The port to a job store.
 
-A store keeps each accepted job in exactly one place, and makes every step atomically. A step of a worker names the run
-by id and fencing token; if the job is not in the expected state under that token, the step changes nothing and returns
-`False`. All times come from the store's clock. `acemq.testing.conformance.JobStoreConformance` checks a store.
+A store keeps each accepted job in exactly one place, and each of its operations is atomic. An operation of a worker
+names the run by id and fencing token. If the job is not in the expected state under that token, the operation changes
+nothing and returns `False`. All times come from the store's clock.
+
+`acemq.testing.conformance.JobStoreConformance` checks a store.
 """
 
 from __future__ import annotations
@@ -11,7 +13,6 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
-from acemq.stores.job_schedules import JobSchedules
 from acemq.stores.job_values import (
     Acted,
     Actor,
@@ -53,6 +54,7 @@ from acemq.stores.job_values import (
     Watched,
     WorkerRecord,
 )
+from acemq.stores.job_values.schedules import NewOccurrence, Occurrence, Overlap, ScheduleChange, ScheduleRecord, Tick
 
 if TYPE_CHECKING:
     from sqlalchemy import Connection
@@ -60,7 +62,33 @@ if TYPE_CHECKING:
     from sqlalchemy.orm import Session
 
 
-class JobWriter(Protocol):
+class JobStore(Protocol):
+    """Keeps jobs until they have succeeded or are dead."""
+
+    @property
+    def name(self) -> str: ...
+    @property
+    def capabilities(self) -> JobStoreCapabilities: ...
+
+    # Setup
+
+    async def open(self) -> None: ...
+    async def close(self) -> None:
+        """Safe to repeat. A call after it raises `StoreUnavailableError`."""
+        ...
+
+    async def create(self) -> bool:
+        """Create the missing tables. Safe from many processes at once. `False`: no table was missing."""
+        ...
+
+    async def check(self) -> None:
+        """Raise `SchemaMissingError` if something is missing."""
+        ...
+
+    async def now(self) -> datetime: ...
+
+    # Enqueueing and fetching
+
     async def insert(self, jobs: Sequence[NewJob], *, repeated: bool = False) -> list[Inserted]:
         """Store the jobs, all or none. Returns after the commit, with results in the order of `jobs`.
 
@@ -69,23 +97,18 @@ class JobWriter(Protocol):
         """
         ...
 
-
-@runtime_checkable
-class TransactionalJobWriter(Protocol):
-    """Methods of stores with the capability `transactional`. They write in a transaction that the caller ends."""
-
-    async def insert_in(self, within: AsyncSession | AsyncConnection, jobs: Sequence[NewJob]) -> list[Inserted]: ...
-    def insert_in_sync(self, within: Session | Connection, jobs: Sequence[NewJob]) -> list[Inserted]: ...
-    async def finish_in(self, within: AsyncSession | AsyncConnection, done: Succeed) -> bool: ...
-    def finish_in_sync(self, within: Session | Connection, done: Succeed) -> bool: ...
-
-
-class JobFetching(Protocol):
     async def fetch(self, request: JobFetchRequest) -> Fetched:
         """Take due jobs for a worker: the higher priority first, then the earlier due, then the older.
 
         At equal priority the queues take turns. Queues that are paused or at their cap, tasks with an open breaker and
         tasks that the worker does not know are left out, and hide no other job.
+        """
+        ...
+
+    async def wait(self, queues: Sequence[str], timeout: timedelta, *, since: int | None = None) -> bool:
+        """Return when there may be new work in these queues. `False`: nothing came within the timeout.
+
+        `since`: the `seen` of a fetch. Work that came after that fetch began ends the wait at once.
         """
         ...
 
@@ -105,19 +128,8 @@ class JobFetching(Protocol):
         """Return fetched jobs that were not started."""
         ...
 
+    # Heartbeats
 
-class StartingFetches(Protocol):
-    """The method of stores with the capability `starts_at_fetch`."""
-
-    async def undo_starts(self, worker: str, fetch_id: str) -> None:
-        """Make the jobs that a fetch has started merely fetched. The worker has begun none of them. Safe to repeat.
-
-        If the fetch reaches the store only later, it starts nothing. A job with a cancel request is dead.
-        """
-        ...
-
-
-class JobHeartbeats(Protocol):
     async def heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult: ...
 
     async def watch(self, worker: str, queues: Sequence[str]) -> Watched:
@@ -126,14 +138,14 @@ class JobHeartbeats(Protocol):
 
     async def unregister(self, worker: str) -> None: ...
 
+    # Ends of runs
 
-class JobSettling(Protocol):
     async def settle(self, outcomes: Sequence[JobOutcome]) -> list[bool]:
         """Record how runs ended, in one transaction."""
         ...
 
     async def recover(self, most: int) -> Recovered:
-        """Release, retry or dead-letter jobs whose lease has expired, at most so many."""
+        """Release, retry or dead-letter at most `most` jobs whose lease has expired."""
         ...
 
     async def claim(self, task: str, key: str, job: FencedId) -> JobClaim:
@@ -147,9 +159,7 @@ class JobSettling(Protocol):
         """Count how runs ended for the circuit breakers."""
         ...
 
-
-class JobResults(Protocol):
-    """Results and steps are deleted with their job. A retry and a requeue keep the steps."""
+    # Results and steps. They are deleted with their job. A retry and a requeue keep the steps.
 
     async def results(self, ids: Sequence[str]) -> dict[str, TaskResult]:
         """Return the results that `Succeed` has stored for these jobs, without those whose time is over."""
@@ -163,14 +173,8 @@ class JobResults(Protocol):
         """Return the recorded steps of a job, by name."""
         ...
 
+    # Reading
 
-class JobRates(Protocol):
-    async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
-        """Set or remove the rate limit of a queue, with the audit record `limit`. `False`: it had that rate already."""
-        ...
-
-
-class JobReading(Protocol):
     async def get(self, job_id: str) -> JobRecord | None: ...
     async def attempts(self, job_id: str) -> list[AttemptRecord]:
         """Return the runs that did not end in the archive, oldest first: the newest 50."""
@@ -185,9 +189,14 @@ class JobReading(Protocol):
     async def faults(self, match: JobFilter, newest: int) -> list[Fault]: ...
     async def series(self, since: datetime, step: timedelta, queue: str | None) -> list[Point]: ...
 
+    async def reveal(self, job_id: str, actor: Actor) -> JobRecord | None:
+        """Return a job as `get` does, and record in the audit that the actor reads its redacted arguments."""
+        ...
 
-class JobControls(Protocol):
-    """What operators change. Each call that takes effect leaves an audit record in the same transaction."""
+    async def audit(self, after: Cursor | None, most: int, target: str | None = None) -> Page[AuditRecord]: ...
+    async def workers(self) -> list[WorkerRecord]: ...
+
+    # Controls of operators. Each call that takes effect leaves an audit record in the same transaction.
 
     async def pause(self, queue: str, actor: Actor, note: str = "") -> bool:
         """Stop fetches and starts at once. `False`: the queue was paused already.
@@ -209,8 +218,10 @@ class JobControls(Protocol):
     async def force_breaker(self, task: str, open_: bool, actor: Actor) -> BreakerState: ...
     async def breakers(self) -> list[BreakerState]: ...
 
+    async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
+        """Set or remove the rate limit of a queue, with the audit record `limit`. `False`: it had that rate already."""
+        ...
 
-class DeadJobControl(Protocol):
     async def edit_dead(self, edit: JobEdit, actor: Actor) -> JobRecord: ...
     async def requeue(self, ids: Sequence[str], how: Requeue, actor: Actor) -> Acted:
         """Put dead jobs back, with all their attempts and a new age. They keep id, fencing token and history."""
@@ -220,24 +231,48 @@ class DeadJobControl(Protocol):
         """Delete ended jobs."""
         ...
 
+    # Schedules. The writes of one schedule exclude each other. A store reads no CRON expression.
 
-class JobMaintenance(Protocol):
-    async def wait(self, queues: Sequence[str], timeout: timedelta, *, since: int | None = None) -> bool:
-        """Return when there may be new work in these queues. `False`: nothing came within the timeout.
+    async def schedule(self, name: str, node: str = "") -> ScheduleRecord | None:
+        """Return a schedule, with the `checked_until` of `record.scope.on(node)` from the same moment."""
+        ...
 
-        `since`: the `seen` of a fetch. Work that came after that fetch began ends the wait at once.
+    async def schedules(self, after: str | None, most: int, node: str = "") -> list[ScheduleRecord]:
+        """Return schedules in the same form, in the order of their names."""
+        ...
+
+    async def save_schedule(self, change: ScheduleChange) -> bool:
+        """Store the record if the stored revision is the one before it. A missing schedule has revision 0."""
+        ...
+
+    async def remove_schedule(self, name: str, revision: int, actor: Actor) -> bool:
+        """Delete a schedule of this revision with its scopes, and audit that. Its jobs and occurrences stay."""
+        ...
+
+    async def tick(self, tick: Tick) -> list[Occurrence] | None:
+        """Move `checked_until`, and store the occurrences with their jobs, in order. Returns those it has stored.
+
+        `None`, and no change: the schedule is missing, disabled or of another revision, `checked_until` is not `seen`,
+        or `until` is later than the store's time.
+
+        An occurrence whose id is stored already is left out, with its job. With `Overlap.SKIP`, an occurrence with a
+        job is stored as skipped instead while a job of this schedule and scope is active, also one of this tick.
         """
         ...
 
-    async def reveal(self, job_id: str, actor: Actor) -> JobRecord | None:
-        """Return a job as `get` does, and record in the audit that the actor reads its redacted arguments."""
+    async def trigger(self, run: NewOccurrence, overlap: Overlap, actor: Actor) -> None:
+        """Store a manual run with its job, and audit that. Safe to repeat: a known occurrence changes nothing.
+
+        Raises `UnknownScheduleError`, and `ScheduleBusyError` where a tick would skip.
+        """
         ...
 
-    async def audit(self, after: Cursor | None, most: int, target: str | None = None) -> Page[AuditRecord]: ...
-    async def workers(self) -> list[WorkerRecord]: ...
+    async def occurrences(self, name: str, after: Cursor | None, most: int) -> Page[Occurrence]:
+        """Return occurrences of all scopes, descending by due time and id."""
+        ...
 
+    # Retention
 
-class JobRetention(Protocol):
     async def keep(self, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
         """Set how long the succeeded and the dead jobs of a queue are kept. `None`: as long as `Retention` says."""
         ...
@@ -254,42 +289,22 @@ class JobRetention(Protocol):
         ...
 
 
-class JobStoreSetup(Protocol):
-    async def open(self) -> None: ...
-    async def close(self) -> None:
-        """Safe to repeat. A call after it raises `StoreUnavailableError`."""
+@runtime_checkable
+class TransactionalJobWriter(Protocol):
+    """Methods of stores with the capability `transactional`. They write in a transaction that the caller ends."""
+
+    async def insert_in(self, within: AsyncSession | AsyncConnection, jobs: Sequence[NewJob]) -> list[Inserted]: ...
+    def insert_in_sync(self, within: Session | Connection, jobs: Sequence[NewJob]) -> list[Inserted]: ...
+    async def finish_in(self, within: AsyncSession | AsyncConnection, done: Succeed) -> bool: ...
+    def finish_in_sync(self, within: Session | Connection, done: Succeed) -> bool: ...
+
+
+class StartingFetches(Protocol):
+    """The method of stores with the capability `starts_at_fetch`."""
+
+    async def undo_starts(self, worker: str, fetch_id: str) -> None:
+        """Make the jobs that a fetch has started merely fetched. The worker has begun none of them. Safe to repeat.
+
+        If the fetch reaches the store only later, it starts nothing. A job with a cancel request is dead.
+        """
         ...
-
-    async def create(self) -> bool:
-        """Make the tables that are missing. Safe from many processes at once. `False`: there were none."""
-        ...
-
-    async def check(self) -> None:
-        """Raise `SchemaMissingError` if something is missing."""
-        ...
-
-    async def now(self) -> datetime: ...
-
-
-class JobStore(
-    JobWriter,
-    JobFetching,
-    JobHeartbeats,
-    JobSettling,
-    JobResults,
-    JobRates,
-    JobReading,
-    JobControls,
-    JobSchedules,
-    DeadJobControl,
-    JobMaintenance,
-    JobRetention,
-    JobStoreSetup,
-    Protocol,
-):
-    """Keeps jobs until they have succeeded or are dead."""
-
-    @property
-    def name(self) -> str: ...
-    @property
-    def capabilities(self) -> JobStoreCapabilities: ...

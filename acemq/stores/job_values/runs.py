@@ -1,14 +1,19 @@
-"""What a worker and a store exchange to fetch, start and keep jobs."""
+"""The values with which a worker fetches, starts and settles jobs."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime, timedelta
-from typing import Literal
+from typing import Literal, TypeAlias
 
 import msgspec
 
-from acemq.stores.job_values.rates import RateLimit
+from acemq.stores.job_values.job import DeadReason
+from acemq.stores.job_values.limits import RateLimit
+
+MAX_RESULT_BYTES = 65_536
+"""Before base64, which makes a payload that is not text a third longer."""
+STEP_NAME_LIMIT = 128
 
 
 class FencedId(msgspec.Struct, frozen=True, order=True, gc=False):
@@ -149,7 +154,114 @@ class HeartbeatResult(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Watched(msgspec.Struct, frozen=True, kw_only=True):
-    """What a worker must react to at once."""
+    """Cancel requests and pauses, to which a worker must react at once."""
 
     cancels: Mapping[FencedId, str] = {}
     paused: frozenset[str] = frozenset()
+
+
+class EncodedResult(msgspec.Struct, frozen=True):
+    payload: str
+    content_type: str
+
+
+class KeptResult(msgspec.Struct, frozen=True):
+    """The result of a job that succeeds, and how long the store is to keep it."""
+
+    value: EncodedResult
+    keep: timedelta
+
+
+class TaskResult(msgspec.Struct, frozen=True):
+    """The result of an archived job, and the task whose annotation decodes it."""
+
+    task: str
+    value: EncodedResult
+
+
+class FailureText(msgspec.Struct, frozen=True, kw_only=True):
+    """A failure as text, cut to the limits."""
+
+    error_type: str
+    text: str
+    traceback: str = ""
+    fault: str = ""
+    """Hash of reason, error type and place in the user's code. Failures with one cause have the same."""
+
+
+class CompletedKey(msgspec.Struct, frozen=True):
+    """An idempotency key whose work is done, and how long that is remembered."""
+
+    key: str
+    retention: timedelta
+
+
+class Succeed(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    job: FencedId
+    completed: CompletedKey | None = None
+    duplicate_of: str | None = None
+    """The job that had completed the idempotency key. This one did not run."""
+    note: str = ""
+    result: KeptResult | None = None
+
+
+class Retry(msgspec.Struct, frozen=True, kw_only=True):
+    """Run the job again after `delay`. Beyond its limit of attempts or its maximum age, the store makes it dead."""
+
+    job: FencedId
+    delay: timedelta
+    reason: DeadReason
+    """Why the job is dead if this was its last attempt."""
+    failure: FailureText
+
+
+class GiveBack(msgspec.Struct, frozen=True, kw_only=True):
+    """Return a job that a shutdown has interrupted. The attempt does not count."""
+
+    job: FencedId
+    most: int = 20
+    """After this many interruptions the job is dead."""
+
+
+class Snooze(msgspec.Struct, frozen=True, kw_only=True):
+    """Run the job later. The attempt does not count."""
+
+    job: FencedId
+    delay: timedelta
+
+
+class Bury(msgspec.Struct, frozen=True, kw_only=True):
+    """Make the job dead."""
+
+    job: FencedId
+    reason: DeadReason
+    failure: FailureText | None = None
+    abandoned: bool = False
+    """The handler ignored its cancellation, and may still run."""
+
+
+JobOutcome: TypeAlias = Succeed | Retry | GiveBack | Snooze | Bury
+
+
+class Recovered(msgspec.Struct, frozen=True, kw_only=True):
+    """How many jobs of lost workers one call has recovered, by what happened to them."""
+
+    released: int = 0
+    retried: int = 0
+    zombie: int = 0
+    exhausted: int = 0
+    expired: int = 0
+    cancelled: int = 0
+    node_missing: int = 0
+
+    @property
+    def total(self) -> int:
+        return sum(msgspec.structs.astuple(self))
+
+
+class JobClaim(msgspec.Struct, frozen=True):
+    """Answer to a claim of an idempotency key."""
+
+    answer: Literal["claimed", "duplicate", "in_progress"]
+    job_id: str | None = None
+    """The job that has completed the key, or is working on it."""

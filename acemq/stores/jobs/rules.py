@@ -1,4 +1,4 @@
-"""Rules that every job store follows, so that what one accepts the others accept too."""
+"""Limits, checks and audit records that all job stores share, so that they accept the same calls."""
 
 from __future__ import annotations
 
@@ -18,6 +18,8 @@ PAGE_LIMIT = 200
 """Most rows of a page."""
 WORKER_KEPT = timedelta(days=1)
 """How long a worker is listed after its last heartbeat."""
+ATTEMPTS_KEPT = 50
+"""Most attempt records of a job. The newest are kept."""
 SAMPLE_SIZE = 10
 """Most ids in the sample of an audit record."""
 
@@ -62,7 +64,7 @@ def storable(text: str) -> str:
 
 
 def decide_overlap(tick: Tick, known: Container[str], active: str | None) -> list[NewOccurrence]:
-    """Return what a tick stores. `known` has the ids of stored occurrences, and `active` is a job of its scope."""
+    """Return the occurrences that a tick stores. `known`: the ids of stored ones. `active`: a job of its scope."""
     due: list[NewOccurrence] = []
     for each in (each for each in tick.due if each.occurrence.id not in known):
         if each.job is not None and active is not None and tick.overlap is Overlap.SKIP:

@@ -10,11 +10,11 @@ from functools import partial
 from acemq.clock import Clock
 
 ANY_QUEUE = ""
-"""Stands for the queue of a change that may concern every one."""
+"""Stands for the queue of a change that may concern all queues."""
 
 
 class Changes:
-    """Wakes those who wait for work. It counts the changes of each queue, so that none between two waits is missed."""
+    """Wakes waiting workers. It counts the changes of each queue, so that none between two waits is missed."""
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
