@@ -11,7 +11,6 @@ from typing import Any, Generic, TypeAlias, TypeVar
 import msgspec
 
 from acemq import headers as h
-from acemq._inspection import check_plain_function
 from acemq.ack import Ack
 from acemq.clock import SYSTEM, Clock
 from acemq.envelope import MAX_EPOCH_MS, Envelope, from_millis, message_id_in
@@ -194,7 +193,6 @@ class Message(Generic[T_co]):
 
         It is not called if a shutdown interrupts the handler. Its exceptions are reported and change nothing.
         """
-        check_plain_function("listener", listener, "takes the SettlementResult")
         if self.listeners is None:
             self.listeners = []
         self.listeners.append(listener)

@@ -182,6 +182,8 @@ def call_listeners(message: Message[Any], handled: SettlementResult, report: Rep
     """Call each listener registered with `when_settled` once. What one raises is reported."""
     for listener in message.listeners or ():
         try:
+            # Checked only now: in the handler, the error would fail a message whose work is done.
+            check_plain_function("listener", listener, "takes the SettlementResult")
             listener(handled)
         except BaseException as error:
             if isinstance(error, KeyboardInterrupt):

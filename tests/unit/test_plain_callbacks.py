@@ -14,17 +14,20 @@ from acemq import (
     Jobs,
     MemoryIdempotencyStore,
     MemoryJobStore,
-    Message,
     Routes,
 )
+from acemq.testing import MessageHarness
 from acemq.transports import memory
-from tests.wire.broker import arrived
 
 
 async def handle(message): ...
 
 
 async def handle_once(message, unit): ...
+
+
+async def handle_with_listener(message):
+    message.when_settled(handle)
 
 
 def interceptor_with(hook):
@@ -39,7 +42,6 @@ CALLS = {
     "Jobs on_diagnostic": lambda mq, f: Jobs(MemoryJobStore(), on_diagnostic=f),
     "transport on_change": lambda mq, f: memory.transport("memory://", on_change=f),
     "consume retry_for": lambda mq, f: mq.consume("orders", int, handle, retry_for=f),
-    "Message listener": lambda mq, f: Message(b"", arrived({})).when_settled(f),
     "interceptor when_settled": lambda mq, f: mq.intercept(interceptor_with(f)),
     "Idempotency key": lambda mq, f: Idempotency(store=MemoryIdempotencyStore(), key=f),
     "Idempotency fingerprint": lambda mq, f: Idempotency(store=MemoryIdempotencyStore(), fingerprint=f),
@@ -65,3 +67,13 @@ async def test_only_a_plain_function_is_accepted(call):
                 CALLS[call](mq, function)
         with pytest.raises(ConfigurationError, match=f"{option}=5 must be a function"):
             CALLS[call](mq, 5)
+
+
+async def test_an_async_listener_is_reported_and_fails_no_message(caplog):
+    async with MessageHarness() as h:
+        await h.mq.declare(acemq.Topology().queue("orders"))
+        consumer = await h.mq.consume("orders", int, handle_with_listener)
+        await h.mq.send("orders", 1)
+        await h.run_until_idle()
+    assert (consumer.counters.acked, consumer.counters.retried) == (1, 0)
+    assert "would never run" in caplog.text
