@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from datetime import timedelta
-from typing import Annotated, TypeVar
+from typing import Annotated
 
 import typer
 
 from acemq import __version__
 from acemq.cli import asyncapi
-from acemq.cli.exit_codes import ExitCode, PartlyDone, confirm, report_errors
+from acemq.cli.brokers import BrokerAccess
+from acemq.cli.command import command
+from acemq.cli.exit_codes import ExitCode, PartlyDone, confirm
 from acemq.cli.jobs import jobs
 from acemq.cli.logs import printable
-from acemq.cli.options import TEN_SECONDS, Json, Names, OldLimit, Timeout, TopologyName, Url, Wide, Yes, duration
+from acemq.cli.options import Names, OldLimit, TopologyName, Yes, duration
 from acemq.cli.outbox import outbox
 from acemq.cli.output import Output, counted, format_body, progress_bar
 from acemq.cli.run import EPILOG, run_app
@@ -22,7 +24,6 @@ from acemq.cli.schedules import schedules
 from acemq.cli.settings import broker_url, find_topology, require_topology
 from acemq.connection.health import without_secrets
 from acemq.errors import AcemqError, ConnectionFailedError, ReplayError
-from acemq.mq import AceMQ, connect
 from acemq.ops import dead_letters, queues, replays
 from acemq.ops import doctor as doctors
 from acemq.ops.apply_outcome import outcome_between
@@ -31,8 +32,6 @@ from acemq.ops.replays import ReplayRequest
 from acemq.patterns.replay import ReplayResult, ReplayStopReason, name_counts, name_targets
 from acemq.topology import Declaration, Plan, Topology
 from acemq.transport import SchemaMissing
-
-T = TypeVar("T")
 
 app = typer.Typer(
     name="acemq",
@@ -53,16 +52,6 @@ app.add_typer(jobs, name="jobs")
 app.add_typer(schedules, name="schedules")
 app.add_typer(outbox, name="outbox")
 app.add_typer(topology_app, name="topology")
-
-
-def with_connection(url: str, timeout: timedelta, work: Callable[[AceMQ], Awaitable[T]], *, interop: bool = False) -> T:
-    """Run `work` with an open connection and return its result. Ctrl-C and SIGTERM cancel it, so that it cleans up."""
-
-    async def run() -> T:
-        async with connect(url, name="acemq-cli", connect_timeout=timeout, interop=interop) as mq:
-            return await work(mq)
-
-    return asyncio.run(run())
 
 
 def _version(asked: bool) -> None:
@@ -87,103 +76,81 @@ app.command("asyncapi", epilog=asyncapi.EPILOG)(asyncapi.print_asyncapi)
 # Reading
 
 
-@app.command("queues", epilog="Example: acemq queues orders shipping.  Exit codes: 0, 2, 4.")
-def show_queues(
-    names: Names = None,
-    url: Url = None,
-    topology: TopologyName = None,
-    timeout: Timeout = TEN_SECONDS,
-    as_json: Json = False,
-    wide: Wide = False,
-) -> None:
+@command(app, "queues", example="acemq queues orders shipping", codes="0, 2, 4")
+def show_queues(broker: BrokerAccess, names: Names = None) -> None:
     """Count ready, dead-lettered and parked messages."""
-    output = Output(as_json=as_json, wide=wide)
-    with report_errors(output):
-        known = find_topology(topology)
-        lines = with_connection(broker_url(url), timeout, lambda mq: queues.list_queues(mq, names or (), known))
-        output.json_items("queues", lines)
-        output.table(
-            ("QUEUE", "READY", "DEAD", "PARKED"),
-            [(line.queue, line.ready, line.dead, line.parked) for line in lines],
-            right=("READY", "DEAD", "PARKED"),
-        )
+    output, known = broker.output, find_topology(broker.topology)
+    lines = broker.run(lambda mq: queues.list_queues(mq, names or (), known))
+    output.json_items("queues", lines)
+    output.table(
+        ("QUEUE", "READY", "DEAD", "PARKED"),
+        [(line.queue, line.ready, line.dead, line.parked) for line in lines],
+        right=("READY", "DEAD", "PARKED"),
+    )
 
 
-@dlq.command("ls", epilog="Example: acemq dlq ls orders.  Exit codes: 0, 2, 4.")
-def list_dead_letters(
-    names: Names = None,
-    url: Url = None,
-    topology: TopologyName = None,
-    timeout: Timeout = TEN_SECONDS,
-    as_json: Json = False,
-    wide: Wide = False,
-) -> None:
+@command(dlq, "ls", example="acemq dlq ls orders", codes="0, 2, 4")
+def list_dead_letters(broker: BrokerAccess, names: Names = None) -> None:
     """List dead-letter and parked queues."""
-    output = Output(as_json=as_json, wide=wide)
-    with report_errors(output):
-        known = find_topology(topology)
-        lines = with_connection(
-            broker_url(url), timeout, lambda mq: queues.list_dead_letter_queues(mq, names or (), known)
+    output, known = broker.output, find_topology(broker.topology)
+    lines = broker.run(lambda mq: queues.list_dead_letter_queues(mq, names or (), known))
+    output.json_items("dlq", lines)
+    if lines:
+        output.table(
+            ("SOURCE", "WAITING", "OF"),
+            [(line.source, line.waiting, line.of) for line in lines],
+            right=("WAITING",),
         )
-        output.json_items("dlq", lines)
-        if lines:
-            output.table(
-                ("SOURCE", "WAITING", "OF"),
-                [(line.source, line.waiting, line.of) for line in lines],
-                right=("WAITING",),
-            )
-        else:
-            output.line("None of these queues has a .dlq or a .parked.")
+    else:
+        output.line("None of these queues has a .dlq or a .parked.")
 
 
-@dlq.command(
+@command(
+    dlq,
     "show",
-    epilog="Example: acemq dlq show orders.dlq.  Exit codes: 0, 2, 4. "
-    "It fetches the messages and requeues them to their places; "
+    example="acemq dlq show orders.dlq",
+    codes="0, 2, 4",
+    note="It fetches the messages and requeues them to their places; "
     "the broker marks them as redelivered, and may count the delivery.",
+    without=["topology"],
 )
 def show_dead_letters(
+    broker: BrokerAccess,
     source: Annotated[str, typer.Argument(help="The queue, such as orders.dlq.")],
     id: Annotated[str | None, typer.Argument(help="Id of one message, or the beginning of it.")] = None,
     limit: Annotated[int, typer.Option(help="Number of messages, from the head of the queue: 1 to 1,000.")] = 20,
     most: OldLimit = None,
-    url: Url = None,
-    timeout: Timeout = TEN_SECONDS,
-    as_json: Json = False,
-    wide: Wide = False,
 ) -> None:
     """Show messages with their reasons. With an id: one message, with its headers and body."""
-    output = Output(as_json=as_json, wide=wide)
-    with report_errors(output):
-        limit = dead_letters.check_limit(limit if most is None else most)
-        if id is not None:
-            found = with_connection(broker_url(url), timeout, lambda mq: dead_letters.find(mq, source, id))
-            output.json_items("dlq.message", [found])
-            _show_dead_letter(found, output)
-            return
-        messages = with_connection(broker_url(url), timeout, lambda mq: dead_letters.peek(mq, source, limit=limit))
-        output.json_items("dlq.messages", messages)
-        if not messages:
-            output.line(f"{source} is empty.")
-            return
-        output.table(
-            ("#", "ID", "TYPE", "ATTEMPT", "REPLAYS", "FAILED AT", "HOW", "ERROR"),
-            [
-                (
-                    message.place,
-                    message.id if wide else message.id[:12],
-                    message.type,
-                    message.attempt,
-                    message.replays,
-                    message.failed_at,
-                    message.how,
-                    message.error if wide else _short_error(message),
-                )
-                for message in messages
-            ],
-            right=("#", "ATTEMPT", "REPLAYS"),
-            one_line_each=True,
-        )
+    output, limit = broker.output, dead_letters.check_limit(limit if most is None else most)
+    if id is not None:
+        found = broker.run(lambda mq: dead_letters.find(mq, source, id))
+        output.json_items("dlq.message", [found])
+        _show_dead_letter(found, output)
+        return
+    messages = broker.run(lambda mq: dead_letters.peek(mq, source, limit=limit))
+    output.json_items("dlq.messages", messages)
+    if not messages:
+        output.line(f"{source} is empty.")
+        return
+    output.table(
+        ("#", "ID", "TYPE", "ATTEMPT", "REPLAYS", "FAILED AT", "HOW", "ERROR"),
+        [
+            (
+                message.place,
+                message.id if output.wide else message.id[:12],
+                message.type,
+                message.attempt,
+                message.replays,
+                message.failed_at,
+                message.how,
+                message.error if output.wide else _short_error(message),
+            )
+            for message in messages
+        ],
+        right=("#", "ATTEMPT", "REPLAYS"),
+        one_line_each=True,
+    )
 
 
 def _short_error(message: dead_letters.DeadLetter) -> str:
@@ -219,11 +186,16 @@ def _show_dead_letter(message: dead_letters.DeadLetter, output: Output) -> None:
 # Replaying
 
 
-@app.command(
-    epilog="Example: acemq replay orders.dlq --where error~timeout --limit 100 --rate 50.  "
-    "Exit codes: 0, 2, 3, 4, 5. Ctrl-C finishes the current message, returns the others, and shows the numbers.",
+@command(
+    app,
+    "replay",
+    example="acemq replay orders.dlq --where error~timeout --limit 100 --rate 50",
+    codes="0, 2, 3, 4, 5",
+    note="Ctrl-C finishes the current message, returns the others, and shows the numbers.",
+    without=["topology", "wide"],
 )
 def replay(
+    broker: BrokerAccess,
     source: Annotated[str, typer.Argument(metavar="QUEUE", help="The queue, such as orders.dlq.")],
     into: Annotated[
         str | None,
@@ -257,56 +229,51 @@ def replay(
         bool, typer.Option("--interop", help="Write the copies as the sister libraries in other languages do.")
     ] = False,
     yes: Yes = False,
-    url: Url = None,
-    timeout: Timeout = TEN_SECONDS,
-    as_json: Json = False,
 ) -> None:
     """Put dead-lettered or parked messages back. They go to the queue that they came from, or to another."""
-    output = Output(as_json=as_json)
-    with report_errors(output):
-        request = ReplayRequest(
-            source=source,
-            into=into,
-            where=tuple(where or ()),
-            limit=limit,
-            rate=rate,
-            within=within,
-            keep_attempts=keep_attempts,
-            batch=batch,
-            dry_run=dry_run,
-        )
-        broker = broker_url(url)
-        # The preview has a connection of its own, so that none stays open while the operator decides.
-        before = with_connection(broker, timeout, lambda mq: replays.preview(mq, request))
-        if not dry_run and before.waiting:
-            confirm(_replay_question(request, before), yes=yes)
-        results: list[ReplayResult] = []
-        code = ExitCode.DONE
-        try:
-            with progress_bar(f"{source} → {request.target}", before.total, output) as update:
+    output = broker.output
+    request = ReplayRequest(
+        source=source,
+        into=into,
+        where=tuple(where or ()),
+        limit=limit,
+        rate=rate,
+        within=within,
+        keep_attempts=keep_attempts,
+        batch=batch,
+        dry_run=dry_run,
+    )
+    # The preview has a connection of its own, so that none stays open while the operator decides.
+    before = broker.run(lambda mq: replays.preview(mq, request))
+    if not dry_run and before.waiting:
+        confirm(_replay_question(request, before), yes=yes)
+    results: list[ReplayResult] = []
+    code = ExitCode.DONE
+    try:
+        with progress_bar(f"{source} → {request.target}", before.total, output) as update:
 
-                def progress(result: ReplayResult) -> None:
-                    results[:] = [result]
-                    update(result)
+            def progress(result: ReplayResult) -> None:
+                results[:] = [result]
+                update(result)
 
-                with_connection(broker, timeout, lambda mq: replays.run(mq, request, progress), interop=interop)
-        except KeyboardInterrupt:
-            if not results:
-                raise
-            code = ExitCode.PARTLY
-        except ReplayError as error:
-            output.error(type(error).__name__, str(error))
-            code = ExitCode.PARTLY
-        result = results[-1]
-        output.json_result(result.replayed, skipped=replays.skipped(result), took=result.took, replay=result)
-        output.line(_replay_summary(result))
-        if result.missing_targets:
-            output.line(f"These stay, as their queue is gone: {name_counts(result.missing_targets)}.")
-            output.line("To put them into another queue, add --where queue=NAME --into QUEUE.")
-        if dry_run and rate is not None:
-            output.line("A dry run puts nothing back, so --rate did not slow it down.")
-        if code or result.missing_targets or result.stopped is ReplayStopReason.HELD:
-            raise typer.Exit(ExitCode.PARTLY)
+            broker.run(lambda mq: replays.run(mq, request, progress), interop=interop)
+    except KeyboardInterrupt:
+        if not results:
+            raise
+        code = ExitCode.PARTLY
+    except ReplayError as error:
+        output.error(type(error).__name__, str(error))
+        code = ExitCode.PARTLY
+    result = results[-1]
+    output.json_result(result.replayed, skipped=replays.skipped(result), took=result.took, replay=result)
+    output.line(_replay_summary(result))
+    if result.missing_targets:
+        output.line(f"These stay, as their queue is gone: {name_counts(result.missing_targets)}.")
+        output.line("To put them into another queue, add --where queue=NAME --into QUEUE.")
+    if dry_run and rate is not None:
+        output.line("A dry run puts nothing back, so --rate did not slow it down.")
+    if code or result.missing_targets or result.stopped is ReplayStopReason.HELD:
+        raise typer.Exit(ExitCode.PARTLY)
 
 
 def _replay_question(request: ReplayRequest, before: replays.ReplayPreview) -> str:
@@ -334,16 +301,20 @@ def _replay_summary(result: ReplayResult) -> str:
 # Topology
 
 
-@topology_app.command("show", epilog="Example: acemq topology show --topology shop:topology.  Exit codes: 0, 2.")
-def show_topology(topology: TopologyName = None, as_json: Json = False, wide: Wide = False) -> None:
+@command(
+    topology_app,
+    "show",
+    example="acemq topology show --topology shop:topology",
+    codes="0, 2",
+    without=["url", "timeout"],
+)
+def show_topology(broker: BrokerAccess) -> None:
     """List the objects that your topology describes. No broker is needed."""
-    output = Output(as_json=as_json, wide=wide)
-    with report_errors(output):
-        described = require_topology(topology)
-        described.validate()
-        objects = described.describe()
-        output.json_items("topology", objects)
-        output.table(("KIND", "NAME", "IS"), [(each.kind, each.name, _description(each)) for each in objects])
+    output, described = broker.output, require_topology(broker.topology)
+    described.validate()
+    objects = described.describe()
+    output.json_items("topology", objects)
+    output.table(("KIND", "NAME", "IS"), [(each.kind, each.name, _description(each)) for each in objects])
 
 
 def _description(declared: Declaration) -> str:
@@ -353,66 +324,49 @@ def _description(declared: Declaration) -> str:
     return " ".join((declared.type, *given))
 
 
-@topology_app.command("plan", epilog="Example: acemq topology plan --topology shop:topology.  Exit codes: 0, 1, 2, 4.")
-def plan_topology(
-    topology: TopologyName = None,
-    url: Url = None,
-    timeout: Timeout = TEN_SECONDS,
-    as_json: Json = False,
-    wide: Wide = False,
-) -> None:
+@command(topology_app, "plan", example="acemq topology plan --topology shop:topology", without=["topology"])
+def plan_topology(broker: BrokerAccess, topology: TopologyName = None) -> None:
     """Show objects that are missing on the broker or differ from your topology. Nothing is changed."""
-    output = Output(as_json=as_json, wide=wide)
-    with report_errors(output):
-        described = require_topology(topology)
-        plan = with_connection(broker_url(url), timeout, lambda mq: mq.plan(described))
-        _show_plan("topology.plan", plan, output)
-        if plan.drifted or plan.missing:
-            raise typer.Exit(ExitCode.ATTENTION)
+    described = require_topology(topology)
+    plan = broker.run(lambda mq: mq.plan(described))
+    _show_plan("topology.plan", plan, broker.output)
+    if plan.drifted or plan.missing:
+        raise typer.Exit(ExitCode.ATTENTION)
 
 
-@topology_app.command(
+@command(
+    topology_app,
     "apply",
-    epilog="Example: acemq topology apply --topology shop:topology.  Exit codes: 0, 2, 3, 4, 5. "
-    "After Ctrl-C or a failure it says what it has created.",
+    example="acemq topology apply --topology shop:topology",
+    codes="0, 2, 3, 4, 5",
+    note="After Ctrl-C or a failure it says what it has created.",
+    without=["topology"],
 )
-def apply_topology(
-    topology: TopologyName = None,
-    yes: Yes = False,
-    url: Url = None,
-    timeout: Timeout = TEN_SECONDS,
-    as_json: Json = False,
-    wide: Wide = False,
-) -> None:
+def apply_topology(broker: BrokerAccess, topology: TopologyName = None, yes: Yes = False) -> None:
     """Declare what is missing. If an object differs from your topology, nothing is declared."""
-    output = Output(as_json=as_json, wide=wide)
-    with report_errors(output):
-        described = require_topology(topology)
-        plan = _plan_to_apply(url, timeout, described, yes)
-        broker = broker_url(url, creates_tables=True)
-        missing = sum(finding.verdict == "missing" for finding in plan.findings)
+    output, described = broker.output, require_topology(topology)
+    plan = _plan_to_apply(broker, described, yes)
+    missing = sum(finding.verdict == "missing" for finding in plan.findings)
+    if missing and not plan.drifted:
+        confirm(f"Create {counted(missing, 'missing object')}?", yes=yes)
+    try:
+        made = broker.run(lambda mq: mq.declare(described), creates_tables=True)
+    except (KeyboardInterrupt, AcemqError) as error:
         if missing and not plan.drifted:
-            confirm(f"Create {counted(missing, 'missing object')}?", yes=yes)
-        try:
-            made = with_connection(broker, timeout, lambda mq: mq.declare(described))
-        except (KeyboardInterrupt, AcemqError) as error:
-            if missing and not plan.drifted:
-                _report_partly_applied(
-                    error, plan, lambda: with_connection(broker, timeout, lambda mq: mq.plan(described))
-                )
-            raise
-        _show_plan("topology.applied", made, output)
+            _report_partly_applied(error, plan, lambda: broker.run(lambda mq: mq.plan(described), creates_tables=True))
+        raise
+    _show_plan("topology.applied", made, output)
 
 
-def _plan_to_apply(url: str | None, timeout: timedelta, described: Topology, yes: bool) -> Plan:
+def _plan_to_apply(broker: BrokerAccess, described: Topology, yes: bool) -> Plan:
     """Return the plan. A database without the tables of acemq gets them first, if the operator agrees."""
     try:
-        return with_connection(broker_url(url), timeout, lambda mq: mq.plan(described))
+        return broker.run(lambda mq: mq.plan(described))
     except ConnectionFailedError as error:
         if not isinstance(error.__cause__, SchemaMissing):
             raise
         confirm("The tables of acemq are missing. Create them?", yes=yes)
-        return with_connection(broker_url(url, creates_tables=True), timeout, lambda mq: mq.plan(described))
+        return broker.run(lambda mq: mq.plan(described), creates_tables=True)
 
 
 def _report_partly_applied(error: BaseException, before: Plan, look_again: Callable[[], Plan]) -> None:
@@ -450,25 +404,20 @@ def _show_plan(kind: str, plan: Plan, output: Output) -> None:
 # Health
 
 
-@app.command(epilog="Example: acemq health.  Exit codes: 0, 1, 2, 4.")
-def health(url: Url = None, timeout: Timeout = TEN_SECONDS, as_json: Json = False, wide: Wide = False) -> None:
+@command(app, "health", example="acemq health", without=["topology"])
+def health(broker: BrokerAccess) -> None:
     """Check whether the broker answers and accepts messages."""
-    output = Output(as_json=as_json, wide=wide)
-    with report_errors(output):
-        found = with_connection(broker_url(url), timeout, lambda mq: mq.health())
-        output.json_items("health", found.parts, status=found.status)
-        output.table(("PART", "STATUS", "DETAIL"), [(part.name, part.status, part.detail) for part in found.parts])
-        if found.status != "up":
-            raise typer.Exit(ExitCode.ATTENTION)
+    output, found = broker.output, broker.run(lambda mq: mq.health())
+    output.json_items("health", found.parts, status=found.status)
+    output.table(("PART", "STATUS", "DETAIL"), [(part.name, part.status, part.detail) for part in found.parts])
+    if found.status != "up":
+        raise typer.Exit(ExitCode.ATTENTION)
 
 
-@app.command(epilog="Example: acemq doctor --topology shop:topology.  Exit codes: 0, 1, 2, 4.")
+@command(app, "doctor", example="acemq doctor --topology shop:topology")
 def doctor(
-    url: Url = None,
-    topology: TopologyName = None,
-    timeout: Timeout = TEN_SECONDS,
-    as_json: Json = False,
-    wide: Wide = False,
+    broker: BrokerAccess,
+    *,
     workers: Annotated[
         list[str] | None,
         typer.Option(
@@ -479,19 +428,17 @@ def doctor(
     ] = None,
 ) -> None:
     """Check connection, topology and dead letters. Also shows what the transport can do. Nothing is changed."""
-    output = Output(as_json=as_json, wide=wide)
-    with report_errors(output):
-        described = find_topology(topology)
-        found = asyncio.run(doctors.run_checks(broker_url(url), described, within=timeout, workers=workers or ()))
-        output.json_items(
-            "doctor", found.checks, answered=found.answered, abilities=found.capabilities, notes=found.notes
-        )
-        output.table(("CHECK", "VERDICT", "DETAIL"), [(each.what, each.verdict, each.detail) for each in found.checks])
-        if found.capabilities:
-            output.line()
-            rows = [(TABLE_LABELS.get(key, key), value) for key, value in found.capabilities.items()]
-            output.table(("THIS TRANSPORT", "CAN"), rows)
-            for note in found.notes:
-                output.line(f"Note: {note}")
-        if not found.is_healthy:
-            raise typer.Exit(ExitCode.ATTENTION if found.answered else ExitCode.UNREACHABLE)
+    output, described = broker.output, find_topology(broker.topology)
+    found = asyncio.run(
+        doctors.run_checks(broker_url(broker.url), described, within=broker.timeout, workers=workers or ())
+    )
+    output.json_items("doctor", found.checks, answered=found.answered, abilities=found.capabilities, notes=found.notes)
+    output.table(("CHECK", "VERDICT", "DETAIL"), [(each.what, each.verdict, each.detail) for each in found.checks])
+    if found.capabilities:
+        output.line()
+        rows = [(TABLE_LABELS.get(key, key), value) for key, value in found.capabilities.items()]
+        output.table(("THIS TRANSPORT", "CAN"), rows)
+        for note in found.notes:
+            output.line(f"Note: {note}")
+    if not found.is_healthy:
+        raise typer.Exit(ExitCode.ATTENTION if found.answered else ExitCode.UNREACHABLE)

@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from datetime import timedelta
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Annotated, TypeVar
 
-import msgspec
+import typer
 
 from acemq._urls import read_scheme
+from acemq.cli.options import TEN_SECONDS, Json, Timeout, Wide
+from acemq.cli.output import Output
+from acemq.cli.settings import database_url
 from acemq.connection.health import without_secrets
 from acemq.errors import ConfigurationError, ConnectionFailedError, MissingExtraError
 from acemq.security import redact_user
+from acemq.stores import MAX_ATTEMPTS
 
 if TYPE_CHECKING:
     from sqlalchemy import URL, Engine
@@ -32,16 +35,40 @@ _DRIVERS = {
 """Default driver of a URL, and the extra that installs it."""
 _KNOWN_SCHEMES = "postgresql://, mariadb://, mysql:// or sqlite:///"
 
+DatabaseUrl = Annotated[
+    str | None,
+    typer.Option(
+        "--database",
+        metavar="URL",
+        help="URL of the database. Default: ACEMQ_DATABASE_URL, which is not shown in a list of processes.",
+    ),
+]
+Table = Annotated[str, typer.Option("--table", metavar="NAME", help="Table of the outbox.")]
+Schema = Annotated[str | None, typer.Option("--schema", metavar="NAME", help="Schema of that table, on PostgreSQL.")]
+Ceiling = Annotated[
+    int,
+    typer.Option(
+        "--max-attempts", help="Failures after which a record is retired. Give the max_attempts of your DbOutboxStore."
+    ),
+]
 
-class OutboxLocation(msgspec.Struct, frozen=True, kw_only=True):
-    """Where an outbox is, and the options that the application gives its `DbOutboxStore`."""
 
-    url: str
-    table: str
-    schema: str | None
-    max_attempts: int
-    within: timedelta
-    """Time limit for connecting."""
+class OutboxAccess:
+    """The outbox and the output of one command. The parameters are options of the command line."""
+
+    def __init__(
+        self,
+        database: DatabaseUrl = None,
+        table: Table = "acemq_outbox",
+        schema: Schema = None,
+        max_attempts: Ceiling = MAX_ATTEMPTS,
+        timeout: Timeout = TEN_SECONDS,
+        as_json: Json = False,
+        wide: Wide = False,
+    ) -> None:
+        self._database, self.table, self._schema, self._max_attempts = database, table, schema, max_attempts
+        self._seconds = timeout.total_seconds()
+        self.output = Output(as_json=as_json, wide=wide)
 
     def run(self, work: Callable[[DbOutboxStore], Awaitable[T]]) -> T:
         """Run `work` with the store and return its result. Ctrl-C cancels it. The table must exist and fit.
@@ -51,7 +78,7 @@ class OutboxLocation(msgspec.Struct, frozen=True, kw_only=True):
         return asyncio.run(self._run(work))
 
     async def _run(self, work: Callable[[DbOutboxStore], Awaitable[T]]) -> T:
-        url = _url(self.url)
+        url = _url(database_url(self._database))
         from sqlalchemy.exc import DBAPIError
         from sqlalchemy.ext.asyncio import AsyncEngine
 
@@ -61,12 +88,12 @@ class OutboxLocation(msgspec.Struct, frozen=True, kw_only=True):
         engine = _engine(url)
         where = f"{url.get_backend_name()} {url.host or ''}/{url.database or ''}"
         try:
-            store = DbOutboxStore(engine, self.table, schema=self.schema, max_attempts=self.max_attempts)
-            async with asyncio.timeout(self.within.total_seconds()):
+            store = DbOutboxStore(engine, self.table, schema=self._schema, max_attempts=self._max_attempts)
+            async with asyncio.timeout(self._seconds):
                 await store.check()
             return await work(store)
         except TimeoutError:
-            said = f"{where} did not answer within {self.within.total_seconds():g} s"
+            said = f"{where} did not answer within {self._seconds:g} s"
             raise ConnectionFailedError(said, hosts=(where,)) from None
         except (DBAPIError, OSError) as error:
             said = redact_user(without_secrets(str(error.orig if isinstance(error, DBAPIError) else error)))

@@ -3,22 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from datetime import timedelta
 from typing import Annotated
 
 import typer
 
-from acemq.cli.databases import OutboxLocation
-from acemq.cli.exit_codes import ExitCode, confirm, report_errors
+from acemq.cli.command import command
+from acemq.cli.databases import OutboxAccess
+from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.logs import printable
-from acemq.cli.options import TEN_SECONDS, Json, OldLimit, Timeout, Wide, Yes
+from acemq.cli.options import OldLimit, Yes
 from acemq.cli.output import Output, format_body
-from acemq.cli.settings import database_url
 from acemq.errors import ConfigurationError, ConnectionFailedError
 from acemq.ops import outbox as outboxes
 from acemq.ops.dead_letters import check_limit
 from acemq.ops.outbox import OutboxActionResult, Progress
-from acemq.stores import MAX_ATTEMPTS, OutboxKeeper
+from acemq.stores import OutboxKeeper
 
 outbox = typer.Typer(
     help="Look at an outbox and its failed records.",
@@ -26,106 +25,68 @@ outbox = typer.Typer(
     rich_markup_mode=None,
 )
 
-DatabaseUrl = Annotated[
-    str | None,
-    typer.Option(
-        "--database",
-        metavar="URL",
-        help="URL of the database. Default: ACEMQ_DATABASE_URL, which is not shown in a list of processes.",
-    ),
-]
-Table = Annotated[str, typer.Option("--table", metavar="NAME", help="Table of the outbox.")]
-Schema = Annotated[str | None, typer.Option("--schema", metavar="NAME", help="Schema of that table, on PostgreSQL.")]
-Ceiling = Annotated[
-    int,
-    typer.Option(
-        "--max-attempts", help="Failures after which a record is retired. Give the max_attempts of your DbOutboxStore."
-    ),
-]
 Ids = Annotated[list[str] | None, typer.Argument(metavar="[ID]...", help="Ids of records, or the beginnings of them.")]
 
-TABLE = "acemq_outbox"
 
-
-@outbox.command("status", epilog="Example: acemq outbox status --table shop_outbox.  Exit codes: 0, 1, 2, 4.")
-def show_status(
-    database: DatabaseUrl = None,
-    table: Table = TABLE,
-    schema: Schema = None,
-    max_attempts: Ceiling = MAX_ATTEMPTS,
-    timeout: Timeout = TEN_SECONDS,
-    as_json: Json = False,
-    wide: Wide = False,
-) -> None:
+@command(outbox, "status", example="acemq outbox status --table shop_outbox")
+def show_status(access: OutboxAccess) -> None:
     """Count pending and retired records. Also shows the age of the oldest, and why it waits."""
-    output = Output(as_json=as_json, wide=wide)
-    with report_errors(output):
-        location = _location(database, table, schema, max_attempts, timeout)
-        line = location.run(outboxes.summarize)
-        output.json_items("outbox", [line])
-        output.table(
-            ("OUTBOX", "PENDING", "RETIRED", "OLDEST THAT IS TRIED"),
-            [(line.outbox, line.pending, line.retired, line.oldest)],
-            right=("PENDING", "RETIRED"),
-        )
-        if line.retired:
-            output.line("Retired records are not tried again; `acemq outbox retired` shows them with their errors.")
-        if (failing := line.failing) is not None:
-            output.line(printable(f"Record {failing.id} failed at attempt {failing.attempts}: {failing.error}"))
-            output.line("It is tried again; `acemq outbox retired --failing` shows all such records.")
-        if line.is_unattended:
-            output.line("No relay publishes from it: none runs, or it has no connection to its broker.")
-        elif line.needs_attention and not line.retired and failing is None:
-            output.line("A relay is at work, and has not reached the oldest record yet.")
-        if line.needs_attention:
-            raise typer.Exit(ExitCode.ATTENTION)
+    output, line = access.output, access.run(outboxes.summarize)
+    output.json_items("outbox", [line])
+    output.table(
+        ("OUTBOX", "PENDING", "RETIRED", "OLDEST THAT IS TRIED"),
+        [(line.outbox, line.pending, line.retired, line.oldest)],
+        right=("PENDING", "RETIRED"),
+    )
+    if line.retired:
+        output.line("Retired records are not tried again; `acemq outbox retired` shows them with their errors.")
+    if (failing := line.failing) is not None:
+        output.line(printable(f"Record {failing.id} failed at attempt {failing.attempts}: {failing.error}"))
+        output.line("It is tried again; `acemq outbox retired --failing` shows all such records.")
+    if line.is_unattended:
+        output.line("No relay publishes from it: none runs, or it has no connection to its broker.")
+    elif line.needs_attention and not line.retired and failing is None:
+        output.line("A relay is at work, and has not reached the oldest record yet.")
+    if line.needs_attention:
+        raise typer.Exit(ExitCode.ATTENTION)
 
 
-@outbox.command("retired", epilog="Example: acemq outbox retired o-1001.  Exit codes: 0, 2, 4.")
+@command(outbox, "retired", example="acemq outbox retired o-1001", codes="0, 2, 4")
 def show_retired(
+    access: OutboxAccess,
     id: Annotated[str | None, typer.Argument(help="Id of one record, or the beginning of it.")] = None,
     limit: Annotated[int, typer.Option(help="Number of records, the oldest first: 1 to 1,000.")] = 20,
     failing: Annotated[bool, typer.Option("--failing", help="Show the failed records that are tried again.")] = False,
     most: OldLimit = None,
-    database: DatabaseUrl = None,
-    table: Table = TABLE,
-    schema: Schema = None,
-    max_attempts: Ceiling = MAX_ATTEMPTS,
-    timeout: Timeout = TEN_SECONDS,
-    as_json: Json = False,
-    wide: Wide = False,
 ) -> None:
     """Show retired records with their errors. With an id: one retired or failing record, with headers and body."""
-    output = Output(as_json=as_json, wide=wide)
-    with report_errors(output):
-        limit = check_limit(limit if most is None else most)
-        location = _location(database, table, schema, max_attempts, timeout)
-        if id is not None:
-            found = location.run(lambda store: outboxes.find(store, id))
-            output.json_items("outbox.record", [found])
-            _show_record(found, output)
-            return
-        read = outboxes.list_failing if failing else outboxes.list_retired
-        records = location.run(lambda store: read(store, limit=limit))
-        output.json_items("outbox.retired", records)
-        if not records:
-            output.line(f"No record of {table} is {'failing' if failing else 'retired'}.")
-            return
-        output.table(
-            ("ID", "TO", "KEY", "ATTEMPTS", "WRITTEN AT", "ERROR"),
-            [
-                (
-                    record.id if wide else record.id[:12],
-                    record.target,
-                    record.key,
-                    record.attempts,
-                    record.written_at,
-                    record.error if wide else _short_error(record),
-                )
-                for record in records
-            ],
-            right=("ATTEMPTS",),
-        )
+    output, limit = access.output, check_limit(limit if most is None else most)
+    if id is not None:
+        found = access.run(lambda store: outboxes.find(store, id))
+        output.json_items("outbox.record", [found])
+        _show_record(found, output)
+        return
+    read = outboxes.list_failing if failing else outboxes.list_retired
+    records = access.run(lambda store: read(store, limit=limit))
+    output.json_items("outbox.retired", records)
+    if not records:
+        output.line(f"No record of {access.table} is {'failing' if failing else 'retired'}.")
+        return
+    output.table(
+        ("ID", "TO", "KEY", "ATTEMPTS", "WRITTEN AT", "ERROR"),
+        [
+            (
+                record.id if output.wide else record.id[:12],
+                record.target,
+                record.key,
+                record.attempts,
+                record.written_at,
+                record.error if output.wide else _short_error(record),
+            )
+            for record in records
+        ],
+        right=("ATTEMPTS",),
+    )
 
 
 def _short_error(record: outboxes.RetiredRecord) -> str:
@@ -153,74 +114,48 @@ def _show_record(record: outboxes.RetiredRecord, output: Output) -> None:
     output.line(format_body(record.body))
 
 
-@outbox.command(
-    "release", epilog="Example: acemq outbox release o-1001 o-1004.  Exit codes: 0, 2, 3, 4, 5, and 130 by Ctrl-C."
+@command(
+    outbox,
+    "release",
+    example="acemq outbox release o-1001 o-1004",
+    codes="0, 2, 3, 4, 5, and 130 by Ctrl-C",
+    without=["wide"],
 )
 def release_records(
+    access: OutboxAccess,
     ids: Ids = None,
     everything: Annotated[bool, typer.Option("--all", help="All retired records, at most the 1,000 oldest.")] = False,
     yes: Yes = False,
-    database: DatabaseUrl = None,
-    table: Table = TABLE,
-    schema: Schema = None,
-    max_attempts: Ceiling = MAX_ATTEMPTS,
-    timeout: Timeout = TEN_SECONDS,
-    as_json: Json = False,
 ) -> None:
     """Publish retired or failing records again, from attempt 1. Correct the cause first, or they will fail again."""
-    output = Output(as_json=as_json)
-    with report_errors(output):
-        if bool(ids) is everything:
-            raise ConfigurationError("name the records to release, or give --all; not both")
-        location = _location(database, table, schema, max_attempts, timeout)
-        # This connection is closed before the question, so that none stays open while the operator decides.
-        named = location.run(
-            outboxes.all_retired_ids if everything else lambda store: outboxes.whole_ids(store, ids or ())
-        )
-        if named:
-            confirm(f"Release {_count_of(named)} of {table}?", yes=yes)
-        _act(output, location, "released", named, lambda store, progress: outboxes.release(store, named, progress))
+    if bool(ids) is everything:
+        raise ConfigurationError("name the records to release, or give --all; not both")
+    # This connection is closed before the question, so that none stays open while the operator decides.
+    named = access.run(outboxes.all_retired_ids if everything else lambda store: outboxes.whole_ids(store, ids or ()))
+    if named:
+        confirm(f"Release {_count_of(named)} of {access.table}?", yes=yes)
+    _act(access, "released", named, lambda store, progress: outboxes.release(store, named, progress))
 
 
-@outbox.command(
+@command(
+    outbox,
     "discard",
-    epilog='Example: acemq outbox discard o-1001 --reason "made by mistake".  '
-    "Exit codes: 0, 2, 3, 4, 5, and 130 by Ctrl-C.",
+    example='acemq outbox discard o-1001 --reason "made by mistake"',
+    codes="0, 2, 3, 4, 5, and 130 by Ctrl-C",
+    without=["wide"],
 )
 def discard_records(
+    access: OutboxAccess,
     ids: Annotated[list[str], typer.Argument(metavar="ID...", help="Ids of records, or the beginnings of them.")],
     reason: Annotated[str, typer.Option(metavar="TEXT", help="The reason, which is kept with the record.")],
     yes: Yes = False,
-    database: DatabaseUrl = None,
-    table: Table = TABLE,
-    schema: Schema = None,
-    max_attempts: Ceiling = MAX_ATTEMPTS,
-    timeout: Timeout = TEN_SECONDS,
-    as_json: Json = False,
 ) -> None:
     """Give up retired or failing records. They are never published, and the records that wait behind them are."""
-    output = Output(as_json=as_json)
-    with report_errors(output):
-        if not reason.strip():
-            raise ConfigurationError("--reason is empty; say why, as it is kept with the record")
-        location = _location(database, table, schema, max_attempts, timeout)
-        named = location.run(lambda store: outboxes.whole_ids(store, ids))
-        confirm(f"Discard {_count_of(named)} of {table}, never to be published?", yes=yes)
-        _act(
-            output,
-            location,
-            "discarded",
-            named,
-            lambda store, progress: outboxes.discard(store, named, reason, progress),
-        )
-
-
-def _location(
-    database: str | None, table: str, schema: str | None, max_attempts: int, timeout: timedelta
-) -> OutboxLocation:
-    return OutboxLocation(
-        url=database_url(database), table=table, schema=schema, max_attempts=max_attempts, within=timeout
-    )
+    if not reason.strip():
+        raise ConfigurationError("--reason is empty; say why, as it is kept with the record")
+    named = access.run(lambda store: outboxes.whole_ids(store, ids))
+    confirm(f"Discard {_count_of(named)} of {access.table}, never to be published?", yes=yes)
+    _act(access, "discarded", named, lambda store, progress: outboxes.discard(store, named, reason, progress))
 
 
 def _count_of(ids: list[str]) -> str:
@@ -228,21 +163,20 @@ def _count_of(ids: list[str]) -> str:
 
 
 def _act(
-    output: Output,
-    location: OutboxLocation,
+    access: OutboxAccess,
     done: str,
     ids: list[str],
     act: Callable[[OutboxKeeper, Progress], Awaitable[OutboxActionResult]],
 ) -> None:
     """Release or discard the records, and report how many, also after an error."""
-    result = OutboxActionResult(len(ids))
+    output, result = access.output, OutboxActionResult(len(ids))
 
     def progress(so_far: OutboxActionResult) -> None:
         nonlocal result
         result = so_far
 
     try:
-        location.run(lambda store: act(store, progress))
+        access.run(lambda store: act(store, progress))
     except ConnectionFailedError as error:
         if not result.affected:
             raise
@@ -251,7 +185,7 @@ def _act(
         if not result.affected:
             raise
         output.error("Interrupted", "interrupted; the other records are unchanged")
-    output.json_result(result.affected, skipped=result.skipped, took=result.took, outbox=location.table)
+    output.json_result(result.affected, skipped=result.skipped, took=result.took, outbox=access.table)
     left = f"; {result.not_retired:,} were no longer retired, or a relay was trying them" if result.not_retired else ""
     output.line(f"{result.affected:,} of {result.asked:,} {done}{left}")
     if not result.is_whole:

@@ -41,7 +41,7 @@ class Output:
     def __init__(self, *, as_json: bool, wide: bool = False) -> None:
         self.as_json = as_json
         self._console = _Console(highlight=False)
-        self._wide = wide
+        self.wide = wide
 
     def json_items(self, kind: str, items: Sequence[Any], **more: Any) -> None:
         """With `--json`, write a list of items."""
@@ -90,7 +90,7 @@ class Output:
         widths = [max(map(cell_len, column)) for column in zip(columns, *cells, strict=True)]
         before = sum(widths[:-1]) + len(_COLUMN_GAP) * (len(widths) - 1)
         is_below = False
-        if self._console.is_terminal and not self._wide:
+        if self._console.is_terminal and not self.wide:
             room = min(self._console.width, MAX_TABLE_WIDTH)
             least = before + widths[-1] if columns[-1] in right else before - len(_COLUMN_GAP)
             if least > room and len(columns) > 2:

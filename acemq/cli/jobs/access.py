@@ -4,17 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import getpass
-import inspect
 import os
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
 from pathlib import Path
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, TypeVar
 
 import typer
 
-from acemq.cli.exit_codes import report_errors
 from acemq.cli.options import TEN_SECONDS, Json, Timeout, Wide
 from acemq.cli.output import Output
 from acemq.cli.programs import ImportFailed, load_object
@@ -26,7 +24,7 @@ from acemq.errors import (
     UnknownQueueError,
 )
 from acemq.jobs import Jobs
-from acemq.stores.job_values import Actor, JobRecord
+from acemq.stores.job_values import Actor
 from acemq.stores.jobs import JobStore
 from acemq.stores.registry import backend_of, job_store_at, needing_sql
 
@@ -111,29 +109,6 @@ class StoreAccess:
             raise ConfigurationError(str(failure)) from failure
 
 
-def store_command(
-    group: typer.Typer, name: str, *, example: str, codes: str = "0, 1, 2, 4"
-) -> Callable[[Callable[..., None]], Callable[..., None]]:
-    """Register a function whose first parameter is a `StoreAccess`. The command gets the options of both."""
-
-    def register(function: Callable[..., None]) -> Callable[..., None]:
-        _, *own = inspect.signature(function, eval_str=True).parameters.values()  # noqa: TID251
-
-        def command(**given: Any) -> None:
-            store = StoreAccess(**{each.name: given.pop(each.name) for each in _SHARED})
-            with report_errors(store.output):
-                function(store, **given)
-
-        vars(command)["__signature__"] = inspect.Signature([*own, *_SHARED])  # typer reads the options from it
-        group.command(name, help=function.__doc__, epilog=f"Example: {example}.  Exit codes: {codes}.")(command)
-        return function
-
-    return register
-
-
-_SHARED = tuple(inspect.signature(StoreAccess, eval_str=True).parameters.values())  # noqa: TID251
-
-
 def _store(url: str, prefix: str, schema: str | None, may_be_new: bool) -> JobStore:
     if backend_of(url) != "sql":
         if schema is not None:
@@ -154,10 +129,3 @@ def operator(by: str | None) -> Actor:
         return Actor(by=by or os.environ.get("ACEMQ_OPERATOR") or getpass.getuser(), via="cli")
     except (KeyError, OSError):  # a container without users
         return Actor(by="unknown", via="cli")
-
-
-async def find_job(jobs: Jobs, job_id: str) -> JobRecord:
-    job = await jobs.get(job_id)
-    if job is None:
-        raise ConfigurationError(f"there is no job {job_id!r}; ended jobs are deleted after a time")
-    return job

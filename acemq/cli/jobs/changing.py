@@ -8,14 +8,14 @@ from typing import Annotated
 import msgspec
 import typer
 
+from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode, confirm
-from acemq.cli.jobs.access import By, JobId, Note, StoreAccess, find_job, operator, store_command
+from acemq.cli.jobs.access import By, JobId, Note, StoreAccess, operator
 from acemq.cli.options import Yes, duration
 from acemq.cli.output import counted
 from acemq.errors import ConfigurationError, UnknownTaskError
-from acemq.jobs import Jobs
-from acemq.jobs.limits import check_span
-from acemq.stores.job_values import Acted, CancelResult, JobRecord, JobState
+from acemq.ops import jobs as ops
+from acemq.stores.job_values import Acted, CancelResult, JobState
 
 commands = typer.Typer()
 
@@ -25,22 +25,11 @@ Delay = Annotated[
     timedelta | None, typer.Option("--delay", parser=duration, metavar="TIME", help="Time until the job is due.")
 ]
 
-_SKIPPED = {
-    "gone": "not dead, or not in this store",
-    "dependency": "a job that it waits for is dead; requeue that one",
-    "key_held": "another job holds the dedupe key",
-    "needs_inspection": "the work may be half done; check its effects, then add --inspected",
-}
 
-
-@store_command(commands, "cancel", example="acemq jobs cancel ID --note 'wrong month'", codes="0, 1, 2, 3, 4")
+@command(commands, "cancel", example="acemq jobs cancel ID --note 'wrong month'", codes="0, 1, 2, 3, 4")
 def cancel_job(store: StoreAccess, id: JobId, note: Note = "", by: By = None) -> None:
     """Cancel a job. A running one is asked to stop, wherever it runs."""
-
-    async def cancel(jobs: Jobs) -> CancelResult:
-        return await jobs.cancel((await find_job(jobs, id)).id, by=operator(by), note=note)
-
-    match result := store.run(cancel):
+    match result := store.run(lambda jobs: ops.cancel(jobs, id, by=operator(by), note=note)):
         case CancelResult.DONE:
             store.acted("The job is cancelled.", result=result)
         case CancelResult.REQUESTED:
@@ -50,7 +39,7 @@ def cancel_job(store: StoreAccess, id: JobId, note: Note = "", by: By = None) ->
             raise typer.Exit(ExitCode.REFUSED)
 
 
-@store_command(commands, "edit", example="acemq jobs edit ID --app shop.jobs:jobs --set month=2026-07")
+@command(commands, "edit", example="acemq jobs edit ID --app shop.jobs:jobs --set month=2026-07")
 def edit_job(
     store: StoreAccess,
     id: JobId,
@@ -67,23 +56,12 @@ def edit_job(
     changes, actor = dict(map(_assignment, assignments or ())), operator(by)
     if not (changes or unset or delay) and priority is None:
         raise ConfigurationError("this edit changes nothing; give --set, --unset, --priority or --delay")
-
-    async def edit(jobs: Jobs) -> JobRecord:
-        job = await find_job(jobs, id)
-        arguments = _changed_arguments(job, changes, unset or []) if changes or unset else None
-        if job.state is JobState.PENDING:
-            run_at = None if delay is None else await jobs.store.now() + check_span("--delay", delay)
-            return await jobs.edit(
-                id, revision=job.revision, by=actor, arguments=arguments, priority=priority, run_at=run_at
-            )
-        if job.state is not JobState.DEAD:
-            raise ConfigurationError(f"the state of job {id} is {job.state}; only pending and dead jobs can be edited")
-        if arguments is None or delay or priority is not None:
-            raise ConfigurationError(f"job {id} is dead; give --priority and --delay to `acemq jobs requeue`")
-        return await jobs.dead.edit(id, revision=job.revision, by=actor, arguments=arguments)
-
     try:
-        job = store.run(edit)
+        job = store.run(
+            lambda jobs: ops.edit(
+                jobs, id, by=actor, changes=changes, unset=unset or (), priority=priority, delay=delay
+            )
+        )
     except UnknownTaskError as error:
         text = "the arguments cannot be checked without the task of this job; name its Jobs with --app MODULE:NAME"
         raise ConfigurationError(text) from error
@@ -101,20 +79,7 @@ def _assignment(text: str) -> tuple[str, object]:
         return name, value
 
 
-def _changed_arguments(job: JobRecord, changes: dict[str, object], unset: list[str]) -> dict[str, object]:
-    before = job.arguments
-    if before is None:  # they do not fit the task, which is the usual reason for an edit
-        try:
-            before = msgspec.json.decode(job.payload, type=dict[str, object])
-        except (msgspec.DecodeError, RecursionError):
-            text = f"the arguments of job {job.id} are redacted or not JSON; replace them all with jobs.dead.edit()"
-            raise ConfigurationError(text) from None
-    if missing := [name for name in unset if name not in before]:
-        raise ConfigurationError(f"job {job.id} has no argument {missing[0]!r}; it has: {', '.join(before) or 'none'}")
-    return {name: value for name, value in before.items() if name not in unset} | changes
-
-
-@store_command(commands, "requeue", example="acemq jobs requeue ID --delay 10m", codes="0, 1, 2, 3, 4, 5")
+@command(commands, "requeue", example="acemq jobs requeue ID --delay 10m", codes="0, 1, 2, 3, 4, 5")
 def requeue_jobs(
     store: StoreAccess,
     ids: JobIds,
@@ -132,7 +97,7 @@ def requeue_jobs(
     _report(store, acted, "requeued")
 
 
-@store_command(commands, "purge", example="acemq jobs purge ID --yes", codes="0, 1, 2, 3, 4, 5")
+@command(commands, "purge", example="acemq jobs purge ID --yes", codes="0, 1, 2, 3, 4, 5")
 def purge_jobs(store: StoreAccess, ids: JobIds, yes: Yes = False, by: By = None) -> None:
     """Delete dead jobs, with their history."""
     confirm(f"Delete {counted(len(ids), 'dead job')} for good?", yes=yes)
@@ -142,6 +107,6 @@ def purge_jobs(store: StoreAccess, ids: JobIds, yes: Yes = False, by: By = None)
 def _report(store: StoreAccess, acted: Acted, verb: str) -> None:
     store.acted(f"{counted(acted.affected, 'job')} {verb}.", acted.affected, acted.skipped, sample=acted.sample)
     for reason, count in acted.skipped.items():
-        store.output.line(f"{count:,} skipped: {_SKIPPED.get(reason, reason)}.")
+        store.output.line(f"{count:,} skipped: {ops.SKIP_REASONS.get(reason, reason)}.")
     if acted.skipped:
         raise typer.Exit(ExitCode.PARTLY if acted.affected else ExitCode.REFUSED)

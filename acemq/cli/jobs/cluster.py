@@ -1,4 +1,4 @@
-"""Commands for what all processes of a job store share: `workers`, `breakers` and `audit`."""
+"""Commands for the state that all processes of a job store share: `workers`, `breakers` and `audit`."""
 
 from __future__ import annotations
 
@@ -7,7 +7,8 @@ from typing import Annotated
 
 import typer
 
-from acemq.cli.jobs.access import By, Limit, StoreAccess, operator, store_command
+from acemq.cli.command import command
+from acemq.cli.jobs.access import By, Limit, StoreAccess, operator
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
 from acemq.stores.job_values import WorkerRecord
@@ -15,7 +16,7 @@ from acemq.stores.job_values import WorkerRecord
 commands = typer.Typer()
 
 
-@store_command(commands, "workers", example="acemq jobs workers")
+@command(commands, "workers", example="acemq jobs workers")
 def list_workers(store: StoreAccess) -> None:
     """List the workers as of their last heartbeat. A killed one stays in the list for a day."""
 
@@ -35,7 +36,7 @@ def list_workers(store: StoreAccess) -> None:
     output.table(("WORKER", "STATE", *numbers, "QUEUES"), [row(worker) for worker in workers], right=numbers)
 
 
-@store_command(commands, "breakers", example="acemq jobs breakers --close mail.send.v1")
+@command(commands, "breakers", example="acemq jobs breakers --close mail.send.v1")
 def breakers(
     store: StoreAccess,
     to_open: Annotated[str | None, typer.Option("--open", metavar="TASK", help="Hold the jobs of a task.")] = None,
@@ -58,7 +59,7 @@ def breakers(
     output.table(("TASK", "STATE", "UNTIL", "OPENED BY"), rows)
 
 
-@store_command(commands, "audit", example="acemq jobs audit --limit 50")
+@command(commands, "audit", example="acemq jobs audit --limit 50")
 def list_audit(store: StoreAccess, limit: Limit = 20) -> None:
     """List the actions of operators."""
     output, page = store.output, store.run(lambda jobs: jobs.audit.page(most=limit))

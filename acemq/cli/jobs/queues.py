@@ -3,83 +3,67 @@
 from __future__ import annotations
 
 from datetime import timedelta
-from typing import Annotated, NamedTuple
+from typing import Annotated
 
 import typer
 from msgspec.structs import asdict
 
-from acemq.cli.jobs.access import By, Note, StoreAccess, operator, store_command
+from acemq.cli.command import command
+from acemq.cli.jobs.access import By, Note, StoreAccess, operator
 from acemq.cli.options import duration
 from acemq.cli.output import counted, format_value
-from acemq.errors import ConfigurationError, UnknownQueueError
-from acemq.jobs import Jobs
-from acemq.jobs.lag import Lag, lag_of
-from acemq.stores.job_values import Count, JobFilter, Place, QueueView, Rate
+from acemq.errors import ConfigurationError
+from acemq.ops import jobs as ops
+from acemq.stores.job_values import Count, Rate
 
 commands = typer.Typer()
 
 QueueName = Annotated[str, typer.Argument(metavar="QUEUE", help="Name of a queue, such as default.")]
 
 
-class _QueueReport(NamedTuple):
-    queue: QueueView
-    lag: Lag
-    dead: Count
-
-    def row(self) -> tuple[object, ...]:
-        queue = self.queue
-        counts = Count(queue.pending, queue.is_exact), self.dead
-        pending, dead = (f"{count.value:,}{'' if count.exact else '+'}" for count in counts)
-        return queue.name, self.lag.runnable, pending, queue.fetched + queue.running, queue.cap, dead, self.state
-
-    @property
-    def state(self) -> str:
-        queue = self.queue
-        note = f": {queue.note}" if queue.note else ""
-        facts = (
-            (queue.paused_since, f"paused by {queue.paused_by} at {format_value(queue.paused_since)}{note}"),
-            (queue.rate, f"rate limit {queue.rate}"),
-            (queue.oldest_held, f"jobs are held for {format_value(self.lag.held)}"),
-            (queue.locked, f"{queue.locked:,} locked"),
-            (queue.waiting, f"{queue.waiting:,} waiting"),
-        )
-        return ", ".join(text for holds, text in facts if holds)
-
-
-@store_command(commands, "queues", example="acemq jobs queues")
+@command(commands, "queues", example="acemq jobs queues")
 def list_queues(store: StoreAccess) -> None:
     """List the queues with their lag, their counts and their pauses."""
-
-    async def read(jobs: Jobs) -> list[_QueueReport]:
-        queues, now = await jobs.queues.all(), await jobs.store.now()
-        since = now - timedelta(days=1)
-        dead = [await jobs.read.count(Place.DEAD, JobFilter(queue=queue.name, since=since)) for queue in queues]
-        return [_QueueReport(queue, lag_of(queue, now), count) for queue, count in zip(queues, dead, strict=True)]
-
-    output, reports = store.output, store.run(read)
+    output, reports = store.output, store.run(ops.list_queues)
     output.json_items("jobs.queues", [{**asdict(queue), "lag": lag, "dead_24h": dead} for queue, lag, dead in reports])
     if not reports:
         output.line("There are no queues. The first job or worker creates one.")
         return
     numbers = ("LAG", "PENDING", "RUNNING", "CAP", "DEAD 24H")
-    output.table(("QUEUE", *numbers, "STATE"), [report.row() for report in reports], right=numbers)
+    output.table(("QUEUE", *numbers, "STATE"), [_row(report) for report in reports], right=numbers)
 
 
-@store_command(commands, "pause", example="acemq jobs pause mail --note 'provider is down'")
+def _row(report: ops.QueueReport) -> tuple[object, ...]:
+    queue, lag = report.queue, report.lag
+    counts = Count(queue.pending, queue.is_exact), report.dead
+    pending, dead = (f"{count.value:,}{'' if count.exact else '+'}" for count in counts)
+    note = f": {queue.note}" if queue.note else ""
+    facts = (
+        (queue.paused_since, f"paused by {queue.paused_by} at {format_value(queue.paused_since)}{note}"),
+        (queue.rate, f"rate limit {queue.rate}"),
+        (queue.oldest_held, f"jobs are held for {format_value(lag.held)}"),
+        (queue.locked, f"{queue.locked:,} locked"),
+        (queue.waiting, f"{queue.waiting:,} waiting"),
+    )
+    state = ", ".join(text for holds, text in facts if holds)
+    return queue.name, lag.runnable, pending, queue.fetched + queue.running, queue.cap, dead, state
+
+
+@command(commands, "pause", example="acemq jobs pause mail --note 'provider is down'")
 def pause_queue(store: StoreAccess, queue: QueueName, note: Note = "", by: By = None) -> None:
     """Start no more jobs of a queue, on any worker. Running jobs continue."""
     is_new = store.run(lambda jobs: jobs.queues.pause(queue, by=operator(by), note=note))
     store.acted(f"Queue {queue} {'is paused' if is_new else 'was paused already'}.", int(is_new))
 
 
-@store_command(commands, "resume", example="acemq jobs resume mail")
+@command(commands, "resume", example="acemq jobs resume mail")
 def resume_queue(store: StoreAccess, queue: QueueName, by: By = None) -> None:
     """End the pause of a queue."""
     was_paused = store.run(lambda jobs: jobs.queues.resume(queue, by=operator(by)))
     store.acted(f"Queue {queue} {'is resumed' if was_paused else 'was not paused'}.", int(was_paused))
 
 
-@store_command(commands, "cap", example="acemq jobs cap reports 4")
+@command(commands, "cap", example="acemq jobs cap reports 4")
 def cap_queue(
     store: StoreAccess,
     queue: QueueName,
@@ -88,15 +72,12 @@ def cap_queue(
 ) -> None:
     """Limit the running jobs of a queue over all workers. A lower cap cancels nothing."""
     most = _number_or_none(number)
-
-    async def cap(jobs: Jobs) -> int:
-        return await jobs.queues.cap(queue, most, revision=(await _find(jobs, queue)).revision, by=operator(by))
-
+    revision = store.run(lambda jobs: ops.cap_queue(jobs, queue, most, by=operator(by)))
     effect = "has no cap" if most is None else f"runs at most {counted(most, 'job')} at once"
-    store.acted(f"Queue {queue} {effect}.", revision=store.run(cap))
+    store.acted(f"Queue {queue} {effect}.", revision=revision)
 
 
-@store_command(commands, "limit", example="acemq jobs limit mail 100 --per 1m")
+@command(commands, "limit", example="acemq jobs limit mail 100 --per 1m")
 def limit_queue(
     store: StoreAccess,
     queue: QueueName,
@@ -113,7 +94,7 @@ def limit_queue(
     store.acted(f"The rate limit of queue {queue} is {rate or 'removed'}.", int(is_changed))
 
 
-@store_command(commands, "keep", example="acemq jobs keep mail --done 1d --dead 90d")
+@command(commands, "keep", example="acemq jobs keep mail --done 1d --dead 90d")
 def keep_queue(
     store: StoreAccess,
     queue: QueueName,
@@ -129,13 +110,7 @@ def keep_queue(
     """Set how long the ended jobs of a queue are kept. Workers delete older ones."""
     if reset == bool(done or dead):
         raise ConfigurationError("give --done, --dead or both, or else --reset alone")
-
-    async def keep(jobs: Jobs) -> None:
-        view = await _find(jobs, queue)
-        kept = (None, None) if reset else (done or view.keep_done, dead or view.keep_dead)
-        await jobs.queues.keep(queue, done=kept[0], dead=kept[1], by=operator(by))
-
-    store.run(keep)
+    store.run(lambda jobs: ops.set_retention(jobs, queue, done=done, dead=dead, by=operator(by)))
     store.acted(f"The retention of queue {queue} is {'that of the workers' if reset else 'set'}.")
 
 
@@ -144,10 +119,3 @@ def _number_or_none(text: str) -> int | None:
         return None if text == "none" else int(text)
     except ValueError:
         raise ConfigurationError(f"{text!r} must be a whole number, or none") from None
-
-
-async def _find(jobs: Jobs, name: str) -> QueueView:
-    for queue in await jobs.queues.all():
-        if queue.name == name:
-            return queue
-    raise UnknownQueueError(name)

@@ -7,11 +7,11 @@ from typing import Annotated
 import msgspec
 import typer
 
-from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, find_job, operator, store_command
-from acemq.codec import JsonCodec
-from acemq.errors import ConfigurationError, EncodeError
-from acemq.jobs import JobEvent, Jobs
-from acemq.stores.job_values import AttemptRecord, DeadReason, JobFilter, JobRecord, JobState, JobView, Place
+from acemq.cli.command import command
+from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, operator
+from acemq.errors import ConfigurationError
+from acemq.ops import jobs as ops
+from acemq.stores.job_values import DeadReason, JobFilter, JobRecord, JobState, JobView, Place
 
 commands = typer.Typer()
 
@@ -21,7 +21,7 @@ OfQueue = Annotated[str | None, typer.Option("--queue", metavar="NAME", help="On
 OfTask = Annotated[str | None, typer.Option("--task", metavar="NAME", help="Only jobs of this task.")]
 
 
-@store_command(commands, "ls", example="acemq jobs ls --dead --queue reports")
+@command(commands, "ls", example="acemq jobs ls --dead --queue reports")
 def list_jobs(
     store: StoreAccess,
     dead: Annotated[bool, typer.Option("--dead", help="Dead jobs, with their reasons.")] = False,
@@ -39,8 +39,8 @@ def list_jobs(
         raise ConfigurationError("--dead, --reason and --fault select dead jobs; leave out --done")
     place = Place.DEAD if dead else Place.ARCHIVE if done else Place.ACTIVE
     match = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault)
-    page = store.run(lambda jobs: jobs.read.page(place, match, most=limit))
-    output.json_items("jobs", [_with_plain_arguments(job) for job in page.rows], more=page.next is not None)
+    page = store.run(lambda jobs: ops.list_jobs(jobs, place, match, limit))
+    output.json_items("jobs", page.rows, more=page.next is not None)
     if not page.rows:
         output.line("There are no such jobs.")
         return
@@ -54,15 +54,6 @@ def list_jobs(
         output.line("There are older ones; raise --limit, or select with --queue and --task.")
 
 
-def _with_plain_arguments(job: JobRecord) -> JobRecord:
-    """With --app they have the program's own types, such as pydantic models."""
-    try:
-        plain = msgspec.json.decode(JsonCodec().encode(job.arguments))
-    except EncodeError:  # another codec can write more; the stored payload is shown then
-        plain = None
-    return msgspec.structs.replace(job, arguments=plain)
-
-
 def _dependencies(job: JobRecord) -> str:
     more = len(job.after) - MAX_SHOWN_DEPENDENCIES
     return ", ".join(job.after[:MAX_SHOWN_DEPENDENCIES]) + (f" and {more:,} more; see --json" if more > 0 else "")
@@ -72,7 +63,7 @@ def _state(job: JobRecord) -> str:
     return f"dead: {job.reason}" if job.state is JobState.DEAD else str(job.view or job.outcome or job.state)
 
 
-@store_command(commands, "faults", example="acemq jobs faults --queue reports")
+@command(commands, "faults", example="acemq jobs faults --queue reports")
 def list_faults(store: StoreAccess, queue: OfQueue = None, task: OfTask = None) -> None:
     """Group the newest 5,000 dead jobs by their cause."""
     output, faults = store.output, store.run(lambda jobs: jobs.dead.faults(JobFilter(queue=queue, task=task)))
@@ -90,7 +81,7 @@ def list_faults(store: StoreAccess, queue: OfQueue = None, task: OfTask = None) 
     output.table(("REASON", "NEXT STEP"), list({each.reason: each.reason.next_step for each in faults}.items()))
 
 
-@store_command(commands, "show", example="acemq jobs show 01a2a25e-c449-7186-932a-228ddae5f607")
+@command(commands, "show", example="acemq jobs show 01a2a25e-c449-7186-932a-228ddae5f607")
 def show_job(
     store: StoreAccess,
     id: JobId,
@@ -98,14 +89,8 @@ def show_job(
     by: By = None,
 ) -> None:
     """Show one job: its state, its arguments, its history, and the next step if it is dead."""
-
-    async def read(jobs: Jobs) -> tuple[JobRecord, list[JobEvent], list[str]]:
-        revealed = await jobs.read.reveal(id, by=operator(by)) if reveal else None
-        job = _with_plain_arguments(revealed or await find_job(jobs, id))
-        return job, await jobs.read.explain(id), sorted(await jobs.store.steps(id))
-
-    output, (job, history, steps) = store.output, store.run(read)
-    next_step = job.reason.next_step if job.reason and job.state is JobState.DEAD else None
+    output, revealed_by = store.output, operator(by) if reveal else None
+    job, history, steps, next_step = store.run(lambda jobs: ops.details(jobs, id, revealed_by=revealed_by))
     output.json_items("job", [job], history=history, next_step=next_step, steps=steps)
     facts: list[tuple[str, object]] = [
         ("task", job.task),
@@ -137,14 +122,10 @@ def show_job(
         output.line(job.traceback)
 
 
-@store_command(commands, "attempts", example="acemq jobs attempts ID")
+@command(commands, "attempts", example="acemq jobs attempts ID")
 def list_attempts(store: StoreAccess, id: JobId) -> None:
     """List the runs of a job that did not succeed: the newest 50."""
-
-    async def read(jobs: Jobs) -> list[AttemptRecord]:
-        return await jobs.read.attempts((await find_job(jobs, id)).id)
-
-    output, runs = store.output, store.run(read)
+    output, runs = store.output, store.run(lambda jobs: ops.attempts(jobs, id))
     output.json_items("jobs.attempts", runs)
     if not runs:
         output.line("No run of this job has failed.")

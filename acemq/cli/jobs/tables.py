@@ -6,8 +6,9 @@ from typing import Annotated
 
 import typer
 
+from acemq.cli.command import command
 from acemq.cli.exit_codes import report_errors
-from acemq.cli.jobs.access import PREFIX, Prefix, Schema, StoreAccess, store_command
+from acemq.cli.jobs.access import PREFIX, Prefix, Schema, StoreAccess
 from acemq.cli.output import Output
 from acemq.jobs import Jobs
 from acemq.stores.registry import needing_sql
@@ -28,7 +29,7 @@ def print_schema(
         print(job_tables_sql(database, prefix=prefix, schema=schema))
 
 
-@store_command(commands, "create", example="acemq jobs create --jobs postgresql://owner@db/shop")
+@command(commands, "create", example="acemq jobs create --jobs postgresql://owner@db/shop")
 def create_tables(store: StoreAccess) -> None:
     """Create the tables, or add what this version needs. Safe to repeat."""
 
@@ -42,7 +43,7 @@ def create_tables(store: StoreAccess) -> None:
     store.acted("The job store is set up." if is_changed else "The job store was set up already.", int(is_changed))
 
 
-@store_command(commands, "check", example="acemq jobs check")
+@command(commands, "check", example="acemq jobs check")
 def check_tables(store: StoreAccess) -> None:
     """Check that the job store responds and has all its tables."""
 
