@@ -1,7 +1,8 @@
 """Makes a commit raise if an error that the application has caught has ended the transaction.
 
 No database says so. PostgreSQL answers the commit with a rollback and no error. MySQL and SQLite go on in a new
-transaction, and commit only what came after the error. A transaction without errors costs no round trip here.
+transaction, and commit only what came after the error. A transaction without errors costs no round trip here,
+unless the engine has another listener for errors.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ _LOCK_TABLE_FULL = "1206"
 
 _WATCHED: WeakSet[RootTransaction] = WeakSet()
 _CAUGHT = "acemq.caught_error"
-"""Key in the `info` of a connection: a watched transaction, and the error that may have ended it."""
+"""Key in the `info` of a connection: a watched transaction, and the error that may have ended it, if one was seen."""
 
 
 def refuse_commit_after_rollback(connection: Connection) -> None:
@@ -34,16 +35,28 @@ def refuse_commit_after_rollback(connection: Connection) -> None:
         event.listen(connection.dialect, "handle_error", _note_error)
     if (transaction := connection.get_transaction()) is not None:
         _WATCHED.add(transaction)
+        # An earlier listener that raises an error of its own hides the database's from ours.
+        if connection.dialect.name == "postgresql" and len(connection.dialect.dispatch.handle_error) > 1:
+            _check_before_commit(connection, transaction, None)
+
+
+def _check_before_commit(connection: Connection, transaction: RootTransaction, error: DBAPIError | None) -> None:
+    connection.info[_CAUGHT] = transaction, error
+    event.listen(connection, "commit", _check_commit)
 
 
 def _note_error(context: ExceptionContext) -> None:
     connection, error = context.connection, context.sqlalchemy_exception
-    if connection is None or context.is_disconnect or connection.invalidated or not isinstance(error, DBAPIError):
+    if connection is None or context.is_disconnect or connection.invalidated:
         return  # after a disconnect, SQLAlchemy refuses the commit
     transaction = connection.get_transaction()
-    if transaction is not None and transaction in _WATCHED and _may_end_transaction(connection, error):
-        connection.info[_CAUGHT] = transaction, error
-        event.listen(connection, "commit", _check_commit)
+    if transaction is None or transaction not in _WATCHED:
+        return
+    if not isinstance(error, DBAPIError):
+        if connection.dialect.name == "postgresql":  # a cursor of asyncpg raises the driver's own errors
+            _check_before_commit(connection, transaction, None)
+    elif _may_end_transaction(connection, error):
+        _check_before_commit(connection, transaction, error)
         if not _is_in_doubt(connection, error):
             _WATCHED.discard(transaction)  # so that no later error takes the place of this one
 
@@ -82,12 +95,21 @@ def _check_commit(connection: Connection) -> None:
     transaction, error = connection.info.pop(_CAUGHT)
     if transaction is not connection.get_transaction():
         return
-    if _is_in_doubt(connection, error) and not _has_ended(connection):
+    try:
+        _raise_if_ended(connection, error)
+    except Exception:
+        if not connection.invalidated:  # SQLAlchemy sends no rollback after a commit that has raised
+            connection.dialect.do_rollback(connection.connection)
+        raise
+
+
+def _raise_if_ended(connection: Connection, error: DBAPIError | None) -> None:
+    if (error is None or _is_in_doubt(connection, error)) and not _has_ended(connection):
         return
-    connection.dialect.do_rollback(connection.connection)  # SQLAlchemy sends none after a commit that has raised
-    if is_rolled_back(error):
+    if error is not None and is_rolled_back(error):
         raise error
+    kind = "unknown kind" if error is None else type(error).__name__
     raise AcemqError(
-        f"nothing is committed: the database rolled back the transaction for an error ({type(error).__name__}) that "
+        f"nothing is committed: the database rolled back the transaction for an error ({kind}) that "
         "the handler caught. Let that error pass, or run its statement within begin_nested()"
     ) from error

@@ -202,6 +202,28 @@ async def test_a_caught_error_that_has_ended_the_transaction_fails_the_message(s
     assert "begin_nested()" in dead.failure.text
 
 
+@pytest.mark.parametrize("place", ["postgresql"], indirect=True)
+@pytest.mark.parametrize("hidden_by", ["listener", "cursor"])
+async def test_a_caught_error_that_sqlalchemy_does_not_show_fails_the_message(shop: Shop, hidden_by: str) -> None:
+    failing = text("SELECT 1 / (500 - n) FROM generate_series(1, 500) n")
+
+    def translate(_: object) -> None:
+        raise LookupError
+
+    if hidden_by == "listener":
+        event.listen(shop.place.engine.sync_engine, "handle_error", translate)
+
+    async def careless(message: Message[int], unit: UnitOfWork) -> None:
+        await bill(message, unit)
+        with suppress(Exception):
+            await (await unit.session.stream(failing)).all()
+
+    async with shop.mq.consume("orders", int, shop.once(careless), retry=RetryPolicy.none()) as consumer:
+        await shop.mq.send("orders", 7)
+        await until(lambda: consumer.counters.acked or consumer.counters.dead_lettered)
+    assert (consumer.counters.dead_lettered, await shop.found()) == (1, (0, 0))
+
+
 async def test_a_caught_error_that_leaves_the_transaction_open_is_the_handlers_own(shop: Shop) -> None:
     await shop.place.execute("CREATE TABLE customer (id INTEGER PRIMARY KEY)")
     needs_savepoint = shop.place.engine.dialect.name == "postgresql"
