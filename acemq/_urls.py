@@ -1,5 +1,4 @@
-"""What URLs of all brokers and databases have in common: the scheme, the host, and keys that are options of
-`connect()`."""
+"""Reads the parts that all URLs share: scheme, host, credentials, and keys that are options of `connect()`."""
 
 from __future__ import annotations
 
@@ -12,6 +11,7 @@ _SCHEME_ALIASES = {"postgres": "postgresql"}
 """Other names of schemes. Hosting providers write postgres://."""
 _HOST = re.compile(r"([\w-]{1,63}(\.|\Z))+")
 """Python cannot look up a name with an empty or longer part."""
+_USER_INFORMATION = re.compile(r"//[^/\s]*@")
 
 
 def read_scheme(url: object) -> tuple[str, str]:
@@ -40,6 +40,11 @@ def read_scheme(url: object) -> tuple[str, str]:
             "quotes of a .env file"
         )
     return _SCHEME_ALIASES.get(scheme, scheme), rest
+
+
+def without_secrets(text: str) -> str:
+    """Remove user and password from the URLs in a text."""
+    return _USER_INFORMATION.sub("//", text)
 
 
 def _shown(url: str | None) -> str:

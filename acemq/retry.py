@@ -14,6 +14,7 @@ from typing import Literal
 import msgspec
 from msgspec.structs import replace
 
+from acemq._checks import check_range
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError
 
@@ -61,8 +62,7 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
         check_duration("broker_from", self.broker_from, zero=True)
         if not self.factor >= 1 or math.isinf(self.factor):
             raise ConfigurationError(f"factor={self.factor} must be 1 or more: waits never get shorter")
-        if not 0 <= self.jitter <= 1:
-            raise ConfigurationError(f"jitter={self.jitter} must lie between 0 and 1")
+        check_range("jitter", self.jitter, 0, 1)
         if self.ceiling is not None:
             check_duration("ceiling", self.ceiling)
         if self.max_age is not None:

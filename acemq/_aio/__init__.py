@@ -6,8 +6,10 @@ from acemq._aio.eager import start_eagerly
 from acemq._aio.log_thread import LogThread, report
 from acemq._aio.opening import Closable, Opening, described
 from acemq._aio.own_loop import OwnLoop
+from acemq._aio.pauses import Pauses
 from acemq._aio.portal import LoopThread, Portal
 from acemq._aio.supervision import supervise
+from acemq._aio.task_set import TaskSet, mark_as_read
 from acemq._aio.threads import SingleThreadExecutor, ThreadPool, run_in_own_thread
 
 __all__ = [
@@ -17,11 +19,14 @@ __all__ = [
     "LoopThread",
     "Opening",
     "OwnLoop",
+    "Pauses",
     "Portal",
     "SingleThreadExecutor",
+    "TaskSet",
     "ThreadPool",
     "described",
     "is_cancelled",
+    "mark_as_read",
     "report",
     "run_in_own_thread",
     "run_to_end",

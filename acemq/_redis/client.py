@@ -14,7 +14,7 @@ from typing import Any
 
 from redis import exceptions
 
-from acemq._aio import supervise
+from acemq._aio import mark_as_read, supervise
 from acemq.security import CredentialsSource, Tls
 from acemq.transport import NotConnected
 
@@ -224,7 +224,7 @@ class RedisClient:
         task = self._tasks.get(name)
         if task is None or task.done():
             task = self._tasks[name] = asyncio.create_task(work(), name=f"acemq redis {name}", context=Context())
-            task.add_done_callback(lambda done: done.cancelled() or done.exception())  # all callers may have left
+            task.add_done_callback(mark_as_read)
         await asyncio.wait([task])
         if task.cancelled() or name not in self._tasks:
             raise closed

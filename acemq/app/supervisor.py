@@ -11,11 +11,11 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Any, cast
 
 from acemq._aio import Deadline, is_cancelled, wait_until_done
+from acemq._reasons import reason_text
+from acemq._urls import without_secrets
 from acemq.connection import opening, runtime_of
-from acemq.connection.health import without_secrets
 from acemq.connection.job_workers import drain_workers
 from acemq.consuming.consumer import Consumer
-from acemq.consuming.outcomes import reason_text
 from acemq.consuming.shutdown import DrainResult, Stage
 from acemq.errors import AcemqError, ConfigurationError
 from acemq.message import callable_name

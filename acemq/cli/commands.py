@@ -10,6 +10,7 @@ from typing import Annotated
 import typer
 
 from acemq import __version__
+from acemq._urls import without_secrets
 from acemq.cli import asyncapi
 from acemq.cli.brokers import BrokerAccess
 from acemq.cli.command import command
@@ -22,7 +23,6 @@ from acemq.cli.output import Output, counted, format_body, progress_bar
 from acemq.cli.run import EPILOG, run_app
 from acemq.cli.schedules import schedules
 from acemq.cli.settings import broker_url, find_topology, require_topology
-from acemq.connection.health import without_secrets
 from acemq.errors import AcemqError, ConnectionFailedError, ReplayError
 from acemq.ops import dead_letters, queues, replays
 from acemq.ops import doctor as doctors

@@ -9,11 +9,10 @@ from typing import TYPE_CHECKING, Annotated, TypeVar
 
 import typer
 
-from acemq._urls import read_scheme
+from acemq._urls import read_scheme, without_secrets
 from acemq.cli.options import TEN_SECONDS, Json, Timeout, Wide
 from acemq.cli.output import Output
 from acemq.cli.settings import database_url
-from acemq.connection.health import without_secrets
 from acemq.errors import ConfigurationError, ConnectionFailedError, MissingExtraError
 from acemq.security import redact_user
 from acemq.stores import MAX_ATTEMPTS

@@ -15,8 +15,8 @@ from typing import Protocol
 
 import typer
 
+from acemq._urls import without_secrets
 from acemq.cli.logs import PrintableFormatter, printable
-from acemq.connection.health import without_secrets
 from acemq.errors import (
     AcemqError,
     ConfigurationError,

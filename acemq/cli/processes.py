@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from concurrent.futures import TimeoutError as NoAnswer
 from contextlib import suppress
 
+from acemq._aio import Pauses
 from acemq.cli.child import NOT_STARTED, Child, reaping
 from acemq.cli.exit_codes import ExitCode
 from acemq.cli.probes import ANSWER_LIMIT, TURN_SECONDS, Answer, answer, standstill
@@ -61,13 +62,14 @@ class Processes:
 
     async def _keep(self, number: int) -> None:
         """Run one process after the other, until the command stops."""
-        pause = FIRST_PAUSE_SECONDS
+        pauses = Pauses(FIRST_PAUSE_SECONDS, MAX_PAUSE_SECONDS)
         while not self._stopping.is_set():
             try:
                 child = self._children[number] = await Child.start(self._commands[number])
             except NOT_STARTED as error:
+                pause = pauses.next()
                 log.warning("process %d cannot be started, and is tried again in %.0f s: %s", number, pause, error)
-                pause = await self._pause(pause)
+                await self._pause(pause)
                 continue
             if self._stopping.is_set():
                 child.stop(self._signals)
@@ -84,19 +86,19 @@ class Processes:
                     log.info("process %d (%d) was told to stop, and is replaced", number, child.pid)
                     continue
                 if time.monotonic() - child.ready_at > MAX_PAUSE_SECONDS:
-                    pause = FIRST_PAUSE_SECONDS
+                    pauses.reset()
             elif code and not self._was_ready and not any(each.ready_at for each in self._running):
                 self._failure = code
                 self._stop()
                 return
+            pause = pauses.next()
             log.error("process %d (%d) ended with code %d, and is replaced in %.0f s", number, child.pid, code, pause)
-            pause = await self._pause(pause)
+            await self._pause(pause)
 
-    async def _pause(self, seconds: float) -> float:
-        """Wait for this time, or until the command stops. Returns the length of the next pause."""
+    async def _pause(self, seconds: float) -> None:
+        """Wait for this time, or until the command stops."""
         with suppress(TimeoutError):
             await asyncio.wait_for(self._stopping.wait(), seconds)
-        return min(2 * seconds, MAX_PAUSE_SECONDS)
 
     # Each in a thread of its own
 

@@ -8,8 +8,8 @@ import traceback
 from importlib import import_module
 from typing import TypeVar
 
+from acemq._urls import without_secrets
 from acemq.app import App
-from acemq.connection.health import without_secrets
 from acemq.errors import ConfigurationError
 from acemq.telemetry import own_traceback, text_of
 

@@ -8,8 +8,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import cast
 
-from acemq._urls import read_scheme
-from acemq.connection.health import without_secrets
+from acemq._urls import read_scheme, without_secrets
 from acemq.errors import ConfigurationError
 from acemq.topology import Topology
 

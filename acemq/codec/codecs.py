@@ -6,8 +6,8 @@ import inspect
 from functools import lru_cache
 from typing import Any, TypeVar, cast
 
+from acemq._checks import check_object
 from acemq._inspection import implements
-from acemq._options import check_object
 from acemq.codec.formats import (
     ENCRYPTED,
     OCTET_STREAM,

@@ -10,6 +10,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Any, TypeVar, Unpack
 
 from acemq._aio import Closable, Opening
+from acemq._checks import check_range
 from acemq.clock import Clock, check_duration
 from acemq.codec import AnyCodec, Codecs, Payload, PayloadType, Reader
 from acemq.connection.health import Health, HealthPart
@@ -20,7 +21,7 @@ from acemq.connection.stats import QueueStats
 from acemq.consuming.annotations import check_handler
 from acemq.consuming.batching import Batch, BatchHandler, BatchProcessor, check_batch_size
 from acemq.consuming.consumer import Consumer
-from acemq.consuming.group import ConsumerGroup, check_size
+from acemq.consuming.group import ConsumerGroup
 from acemq.consuming.interceptors import ConsumeInterceptor
 from acemq.consuming.message_stream import MessageStream
 from acemq.consuming.options import ConsumeOptions, check_prefetch
@@ -214,7 +215,7 @@ class Connection(ReleasedMembers, Closable):
 
         If one of them cannot start, opening closes the others and raises its error.
         """
-        check_size(size)
+        check_range("size", size, 1)
         check_handler(handler, _class_of(payload))
         runtime = self._runtime
         base = options.get("name") or runtime.consumers.name(queue)

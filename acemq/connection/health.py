@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import re
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from datetime import timedelta
@@ -12,6 +11,7 @@ from typing import Any, Literal, TypeAlias
 
 import msgspec
 
+from acemq._urls import without_secrets
 from acemq.clock import Clock
 from acemq.connection.loop_watch import LoopWatch
 from acemq.connection.stats import DepthCache
@@ -255,14 +255,6 @@ def _part(name: str, task: asyncio.Future[Any], within: timedelta, *, hangs: boo
         return HealthPart(name, "down", f"the check returned {type(part).__name__}, expected HealthPart")
     detail = without_secrets(part.detail)
     return HealthPart(name, part.status, detail or ("" if part.status == "up" else "no detail given"))
-
-
-def without_secrets(text: str) -> str:
-    """Remove user and password from the URLs in a text."""
-    return _USER_INFORMATION.sub("//", text)
-
-
-_USER_INFORMATION = re.compile(r"//[^/\s]*@")
 
 
 def _seconds(length: timedelta) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Sequence
 from datetime import timedelta
 from typing import Any, TypedDict
 
-from acemq._options import check_option_kinds, check_option_names, check_option_types
+from acemq._checks import check_option_kinds, check_option_names, check_option_types, check_range
 from acemq.clock import Clock, check_duration
 from acemq.codec import AnyCodec
 from acemq.consuming.interceptors import ConsumeInterceptor
@@ -92,8 +92,8 @@ def check_connect(options: ConnectOptions) -> None:
     if "close_timeout" in options:
         check_duration("close_timeout", options["close_timeout"], zero=True)
     for option, most in (("prefetch", 65_535), ("max_outstanding", 1_000_000), ("threads", 1_000)):
-        if option in given and not 1 <= given[option] <= most:
-            raise ConfigurationError(f"{option}={given[option]} must lie between 1 and {most:,}")
+        if option in given:
+            check_range(option, given[option], 1, most)
     if not options.get("wait", True) and "connect_timeout" in options:
         raise ConfigurationError(
             "connect_timeout= has no effect with wait=False, which connects without a limit; leave one out"

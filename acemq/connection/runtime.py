@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from datetime import timedelta
 from typing import Any, TypeVar
 
-from acemq._aio import Opening, ThreadPool
+from acemq._aio import Opening, TaskSet, ThreadPool
 from acemq._aio.deadline import Deadline
 from acemq._inspection import implements
 from acemq.ack import Ack
@@ -136,7 +136,9 @@ class Runtime:
         self._lost = False
         self._counted_state = self.transport.state
         self._close_timeout = options.get("close_timeout", timedelta(seconds=20))
-        self._background: set[asyncio.Task[None]] = set()
+        self._background = TaskSet(
+            lambda name, error: log.critical("%s: ended by a bug in acemq", name, exc_info=error)
+        )
         self._attached: dict[object, Callable[[timedelta], Awaitable[object]]] = {}
         self._on_close: list[Callable[[], Awaitable[object]]] = [self.pulling.settler.wait_until_idle]
         self.workers: set[JobWorker] = set()
@@ -242,15 +244,7 @@ class Runtime:
 
     def run_background(self, work: Coroutine[Any, Any, None], what: str) -> asyncio.Task[None]:
         """Run a task until the connection closes. `what` completes its name."""
-        task = asyncio.create_task(work, name=f"{self.name} {what}")
-        self._background.add(task)
-        task.add_done_callback(self._background_ended)
-        return task
-
-    def _background_ended(self, task: asyncio.Task[None]) -> None:
-        self._background.discard(task)
-        if not task.cancelled() and (error := task.exception()) is not None:
-            log.critical("%s: ended by a bug in acemq", task.get_name(), exc_info=error)
+        return self._background.start(work, f"{self.name} {what}")
 
     # Consuming
 
@@ -483,8 +477,7 @@ class Runtime:
             for task in self._background:
                 if not task.cancelling():  # started while the connection closed
                     task.cancel()
-            if self._background:
-                await asyncio.wait(self._background)
+            await self._background.wait()
             if self._threads is not None:
                 self._threads.close()
             if self._leases is not None:

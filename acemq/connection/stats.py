@@ -8,7 +8,7 @@ from datetime import timedelta
 
 import msgspec
 
-from acemq._aio import shielded
+from acemq._aio import mark_as_read, shielded
 from acemq.clock import Clock
 from acemq.connection.topology import TransportCall
 from acemq.consuming.outcomes import ConsumerCounters
@@ -97,8 +97,7 @@ class DepthCache:
 
     def _answered(self, queue: str, done: asyncio.Task[Depth | None]) -> None:
         del self._asking[queue]
-        if not done.cancelled():
-            done.exception()  # marks it as retrieved, in case no caller waited
+        mark_as_read(done)
 
     async def refresh(self, queues: Iterable[str]) -> None:
         """Ask for the depths that are too old. After an error the old depth stays, and gets older."""

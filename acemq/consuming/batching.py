@@ -10,6 +10,7 @@ from typing import Any, Generic, TypeAlias, TypeVar, overload
 
 from opentelemetry.trace import Span
 
+from acemq._checks import check_range
 from acemq.ack import ACCEPT, Ack
 from acemq.clock import Timer
 from acemq.consuming.interceptors import ConsumeChain
@@ -242,8 +243,7 @@ async def _run_hooks(message: Message[Any], span: Span | None, hooks: Coroutine[
 
 def check_batch_size(most: int, concurrency: int) -> int:
     """Return the prefetch that fills the batches of all handlers. Refuse a size for which there is none."""
-    if most < 1:
-        raise ConfigurationError(f"most={most} must be 1 or more")
+    check_range("most", most, 1)
     if most * concurrency > 65_535:
         raise ConfigurationError(f"most={most} × concurrency={concurrency} must be 65,535 or less: it is the prefetch")
     return most * concurrency

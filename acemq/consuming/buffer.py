@@ -10,6 +10,7 @@ from contextlib import suppress
 from datetime import timedelta
 from typing import Any, Protocol
 
+from acemq._aio import TaskSet
 from acemq._inspection import implements
 from acemq.clock import Clock, Timer
 from acemq.transport import Delivery, GivesBack, Settled, Settlement, Subscription, SubscriptionPhase, Verb
@@ -56,7 +57,7 @@ class PrefetchBuffer:
         self._subscription: Subscription | None = None
         self._has_paused_subscription = False
         self._timer: Timer | None = None
-        self._requeuing: set[asyncio.Task[object]] = set()
+        self._requeuing = TaskSet()
         self._waiters: deque[asyncio.Future[None]] = deque()
 
     async def wait(self) -> None:
@@ -170,13 +171,10 @@ class PrefetchBuffer:
         self._start_return(self._settle_requeues([Settlement(delivery, Verb.REQUEUE) for delivery in batch]))
 
     def _start_return(self, returning: Coroutine[Any, Any, None]) -> None:
-        task = asyncio.create_task(returning, name=f"returns prefetched deliveries of {self._queue}")
-        self._requeuing.add(task)
-        task.add_done_callback(self._requeuing.discard)
+        self._requeuing.start(returning, f"returns prefetched deliveries of {self._queue}")
 
     async def wait_until_idle(self) -> None:
-        if self._requeuing:
-            await asyncio.wait(self._requeuing)
+        await self._requeuing.wait()
 
     async def _settle_requeues(self, batch: list[Settlement]) -> None:
         try:

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 
 from acemq import headers as h
+from acemq._aio import TaskSet
 from acemq.clock import Clock
 from acemq.consuming.outcomes import Case, give_up
 from acemq.consuming.settler import Interrupted, Settler
@@ -24,7 +25,7 @@ class EarlyDeliveries:
     def __init__(self, settler: Settler, max_requeue_delay: timedelta) -> None:
         """`max_requeue_delay`: longest delay of one requeue. A delivery that is due later is requeued again."""
         self._settler, self._max_requeue_delay = settler, max_requeue_delay
-        self._under_way: set[asyncio.Task[None]] = set()
+        self._under_way = TaskSet()
 
     @staticmethod
     def of(settler: Settler, queue: str) -> EarlyDeliveries | None:
@@ -43,14 +44,11 @@ class EarlyDeliveries:
         ]
         if not early:
             return batch
-        putting_back = asyncio.get_running_loop().create_task(self._put_back(early), name="requeues early deliveries")
-        self._under_way.add(putting_back)
-        putting_back.add_done_callback(self._under_way.discard)
+        self._under_way.start(self._put_back(early), "requeues early deliveries")
         return [delivery for delivery, wait in zip(batch, left, strict=True) if wait <= timedelta()]
 
     async def wait_until_idle(self) -> None:
-        if self._under_way:
-            await asyncio.wait(self._under_way)
+        await self._under_way.wait()
 
     async def _put_back(self, early: list[Settlement]) -> None:
         try:
@@ -77,16 +75,13 @@ class ExpiredDeliveries:
 
     def __init__(self, settler: Settler) -> None:
         self._settler = settler
-        self._moves: set[asyncio.Task[bool]] = set()
+        self._moves = TaskSet(lambda name, error: log.error("%s: failed inside the library", name, exc_info=error))
 
     def dead_letter(self, delivery: Delivery) -> asyncio.Task[bool] | None:
         """Start to dead-letter an expired delivery. The task returns whether that succeeded. `None`: not expired."""
         if not has_expired(delivery, self._settler.clock):
             return None
-        move = asyncio.create_task(self._move(delivery), name=f"dead-letters an expired message of {delivery.queue}")
-        self._moves.add(move)
-        move.add_done_callback(self._moved)
-        return move
+        return self._moves.start(self._move(delivery), f"dead-letters an expired message of {delivery.queue}")
 
     async def _move(self, delivery: Delivery) -> bool:
         try:
@@ -94,8 +89,3 @@ class ExpiredDeliveries:
         except Interrupted:
             return False
         return handled.landed
-
-    def _moved(self, move: asyncio.Task[bool]) -> None:
-        self._moves.discard(move)
-        if not move.cancelled() and (error := move.exception()) is not None:
-            log.error("%s: failed inside the library", move.get_name(), exc_info=error)

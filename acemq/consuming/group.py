@@ -7,11 +7,12 @@ from collections.abc import Callable, Sequence
 from datetime import timedelta
 
 from acemq._aio import Closable, Opening, wait_until_done
+from acemq._checks import check_range
 from acemq.consuming.consumer import Consumer
 from acemq.consuming.options import check_prefetch
 from acemq.consuming.outcomes import ConsumerCounters
 from acemq.consuming.shutdown import DrainResult
-from acemq.errors import ClosedError, ConfigurationError
+from acemq.errors import ClosedError
 
 OpenMember = Callable[[int, int | None], Opening[Consumer]]
 """Opens the consumer with this number, and with this prefetch if one was set."""
@@ -50,7 +51,7 @@ class ConsumerGroup(Closable):
         If a new consumer cannot start, all that this call has started are closed, and the error is raised. To shrink
         the group, the consumers with the highest numbers are drained, each within the connection's `close_timeout`.
         """
-        check_size(size)
+        check_range("size", size, 1)
         async with self._resizing:
             self._check_open()
             before = self.size
@@ -140,9 +141,3 @@ async def drain_all(consumers: Sequence[Consumer], timeout: timedelta | None) ->
     stops = asyncio.gather(*(consumer.drain(timeout) for consumer in consumers))
     await wait_until_done(stops, on_cancel=on_cancel)
     return sum(stops.result(), DrainResult())
-
-
-def check_size(size: int) -> int:
-    if size < 1:
-        raise ConfigurationError(f"size={size} must be 1 or more")
-    return size

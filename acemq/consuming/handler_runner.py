@@ -15,11 +15,11 @@ from typing import Any, TypeAlias, TypeVar
 from opentelemetry.trace import Span
 
 from acemq._aio import start_eagerly
+from acemq._reasons import contains_error
 from acemq.ack import Ack
 from acemq.clock import Clock
 from acemq.consuming.handler import HandlerCall, run_within
 from acemq.consuming.interceptors import ConsumeChain, ConsumerInterceptors
-from acemq.consuming.outcomes import contains_error
 from acemq.errors import ClosedError
 from acemq.message import CURRENT, IN_BATCH, Message
 from acemq.telemetry import HANDLER_STUCK, Diagnostic, Reporter, Telemetry, within_span

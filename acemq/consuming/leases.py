@@ -14,6 +14,7 @@ from math import ceil
 
 import msgspec
 
+from acemq._aio import TaskSet
 from acemq.clock import Clock, Timer
 from acemq.errors import AcemqError
 from acemq.telemetry import Telemetry
@@ -44,7 +45,9 @@ class LeaseKeeper:
         self._tracked: dict[int, _TrackedLease] = {}
         self._timer: Timer | None = None
         self._timer_at = 0.0
-        self._renewing: set[asyncio.Task[None]] = set()
+        self._renewing = TaskSet(
+            lambda _, error: log.error("renewing leases has failed inside the library", exc_info=error)
+        )
 
     def track(self, batch: Iterable[Delivery], lost: OnLost | None = None) -> None:
         """Renew the leases of these deliveries until `release`. `lost`: called with deliveries whose lease is lost."""
@@ -100,9 +103,7 @@ class LeaseKeeper:
                 tracked.renew_at = float("inf")  # until the answer is there
                 due[tracked.duration].append(tracked)
         for duration, group in due.items():
-            renewing = asyncio.create_task(self._renew(duration, group))
-            self._renewing.add(renewing)
-            renewing.add_done_callback(self._renewed)
+            self._renewing.start(self._renew(duration, group))
         self._schedule(min((tracked.renew_at for tracked in self._tracked.values()), default=float("inf")))
 
     async def _renew(self, duration: int, group: list[_TrackedLease]) -> None:
@@ -148,8 +149,3 @@ class LeaseKeeper:
             self.mark_lost(deliveries, LostBy.LEASE)
             if tell is not None:
                 tell(deliveries, LostBy.LEASE)
-
-    def _renewed(self, renewing: asyncio.Task[None]) -> None:
-        self._renewing.discard(renewing)
-        if not renewing.cancelled() and (error := renewing.exception()) is not None:
-            log.error("renewing leases has failed inside the library", exc_info=error)

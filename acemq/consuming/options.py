@@ -6,8 +6,8 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Literal, cast
 
+from acemq._checks import check_option_kinds, check_option_names, check_option_types, check_range
 from acemq._inspection import check_plain_function
-from acemq._options import check_option_kinds, check_option_names, check_option_types
 from acemq._released import CONSUME_OPTIONS as RELEASED_OPTIONS
 from acemq._released import ReleasedConsumeOptions
 from acemq.clock import check_duration
@@ -120,8 +120,7 @@ def check_options(options: ConsumeOptions, can: Capabilities, prefetch: int) -> 
     if "prefetch" in options:
         prefetch = check_prefetch(options["prefetch"])
     concurrency = concurrency_of(options)
-    if concurrency < 1:
-        raise ConfigurationError(f"concurrency={concurrency} must be 1 or more")
+    check_range("concurrency", concurrency, 1)
     if "prefetch" in options and prefetch < concurrency:
         raise ConfigurationError(
             f"prefetch={prefetch} keeps {concurrency} handlers from being busy; raise it to {concurrency}"

@@ -8,19 +8,18 @@ documentation is made from the same rows.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from datetime import timedelta
 from enum import StrEnum
-from typing import Literal, cast
+from typing import Literal
 
 import msgspec
 from msgspec.structs import replace
 
+from acemq._reasons import contains_error, flatten_errors, reason_text
 from acemq.ack import DUPLICATE, Ack, Verdict
-from acemq.envelope import ERROR_LIMIT
 from acemq.errors import FatalError
 from acemq.retry import RetryPolicy, waits_in_broker
-from acemq.telemetry import DEAD_LETTERED, PARKED, text_of, without_text
+from acemq.telemetry import DEAD_LETTERED, PARKED, without_text
 
 
 class Case(StrEnum):
@@ -322,33 +321,6 @@ def give_up(
     return Decision(
         outcome=outcome, reason=reason, error=why if isinstance(why, BaseException) else None, error_header=text
     )
-
-
-def flatten_errors(error: BaseException) -> Iterator[BaseException]:
-    """Yield the errors of a group, such as an `asyncio.TaskGroup` raises, or the error itself."""
-    if isinstance(error, BaseExceptionGroup):
-        for each in cast("BaseExceptionGroup[BaseException]", error).exceptions:
-            yield from flatten_errors(each)
-    else:
-        yield error
-
-
-def contains_error(error: BaseException, *kinds: type[BaseException]) -> bool:
-    """Whether the error, or one in its group, is of one of these classes."""
-    return isinstance(error, kinds) or any(isinstance(each, kinds) for each in flatten_errors(error))
-
-
-def reason_text(why: BaseException | str | None) -> str:
-    if isinstance(why, BaseExceptionGroup):
-        group = cast("BaseExceptionGroup[BaseException]", why)
-        raised = "; ".join(f"{type(each).__name__}: {text_of(each).strip()}" for each in flatten_errors(group))
-        text = f"{raised} ({group.message})"
-    else:
-        text = "" if why is None else text_of(why).strip()
-        if not text and isinstance(why, BaseException):  # a failed `assert` has no text
-            text = type(why).__name__
-    # A lone surrogate, as in a file name that is not UTF-8, cannot be written into a header.
-    return text[:ERROR_LIMIT].encode(errors="backslashreplace").decode()[:ERROR_LIMIT] or "no reason given"
 
 
 class ConsumerCounters(msgspec.Struct):

@@ -17,10 +17,11 @@ from acemq import headers as h
 from acemq import transport as port
 from acemq._aio import shielded
 from acemq._inspection import implements
+from acemq._reasons import flatten_errors
 from acemq.clock import Clock, InterruptibleSleep
 from acemq.consuming.extra_prefetch import ExtraPrefetch
 from acemq.consuming.leases import LeaseKeeper
-from acemq.consuming.outcomes import Case, ConsumerCounters, Decision, flatten_errors, give_up
+from acemq.consuming.outcomes import Case, ConsumerCounters, Decision, give_up
 from acemq.consuming.poison import Trials, message_key, unexplained_deliveries
 from acemq.consuming.retry_log import RetryLog
 from acemq.copies import copy_to, expiry_of

@@ -19,8 +19,8 @@ from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.db import DEFAULT_DB_ALIAS, IntegrityError, connections, transaction
 
+from acemq._checks import check_option_names
 from acemq._inspection import is_async
-from acemq._options import check_option_names
 from acemq._urls import read_scheme
 from acemq.app.program import URL_VARIABLE, connection_to
 from acemq.blocking import BlockingMQ

@@ -8,9 +8,9 @@ from datetime import timedelta
 from typing import ParamSpec, Self, TypeVar, overload
 
 from acemq._aio import LoopThread, Portal
+from acemq._checks import check_kind
 from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.jobs import Jobs
-from acemq.jobs.limits import check_kind
 from acemq.jobs.task import Call, ConfiguredTask
 from acemq.stores.job_values import CancelResult, JobRecord
 

@@ -14,10 +14,11 @@ from typing import TYPE_CHECKING, Any, ParamSpec, Protocol, TypeVar, overload
 
 from msgspec import UNSET
 
+from acemq._checks import check_kind
 from acemq._inspection import is_async
 from acemq.errors import ConfigurationError, FatalError, JobRefusedError, JobStoppedError
 from acemq.jobs.ids import new_job_id
-from acemq.jobs.limits import NOTE_LIMIT, check_kind, check_text, cut
+from acemq.jobs.limits import NOTE_LIMIT, check_text, cut
 from acemq.stores.job_values import STEP_NAME_LIMIT, FencedId, FetchedJob, Progress
 
 if TYPE_CHECKING:

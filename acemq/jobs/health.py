@@ -6,7 +6,8 @@ import asyncio
 from collections.abc import Collection
 from datetime import datetime, timedelta
 
-from acemq.connection.health import PROBE_LIMIT, Health, HealthPart, Status, without_secrets
+from acemq._urls import without_secrets
+from acemq.connection.health import PROBE_LIMIT, Health, HealthPart, Status
 from acemq.errors import ScheduleError, StoreError
 from acemq.jobs.lag import lag_of
 from acemq.jobs.limits import DEFAULT_LAG

@@ -13,8 +13,8 @@ from types import TracebackType
 from typing import Any, Self, TypedDict, Unpack, cast
 
 from acemq._aio import Opening
+from acemq._checks import check_count, check_kind, check_option_kinds, check_option_names
 from acemq._inspection import check_plain_function
-from acemq._options import check_option_kinds, check_option_names
 from acemq.clock import SYSTEM, Clock
 from acemq.codec import AnyCodec, Codecs
 from acemq.connection.health import Health, HealthPart
@@ -36,13 +36,11 @@ from acemq.jobs.limits import (
     actor_of,
     check_all,
     check_breaker,
-    check_count,
     check_due,
     check_function,
     check_id,
     check_job_name,
     check_keep_result,
-    check_kind,
     check_list,
     check_priority,
     check_rate,

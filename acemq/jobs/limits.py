@@ -10,6 +10,7 @@ from typing import TypeVar, cast
 
 import msgspec
 
+from acemq._checks import check_count, check_kind
 from acemq._inspection import signature_of
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError, JobRefusedError
@@ -107,24 +108,11 @@ def check_list(option: str, texts: Iterable[str]) -> tuple[str, ...]:
     return tuple(texts)
 
 
-def check_count(option: str, count: object, *, least: int = 1, most: int = 2**31 - 1) -> int:
-    if not isinstance(count, int) or isinstance(count, bool) or count < least:
-        raise ConfigurationError(f"{option}={count!r} must be a whole number, {least} or more")
-    if count > most:
-        raise ConfigurationError(f"{option}={count} must be at most {most:,}")
-    return count
-
-
 def check_choice(option: str, value: str, choices: type[E]) -> E:
     try:
         return choices(value)
     except ValueError:
         raise ConfigurationError(f"{option}={value!r} must be one of: {', '.join(choices)}") from None
-
-
-def check_kind(option: str, value: object, kind: type) -> None:
-    if not isinstance(value, kind):
-        raise ConfigurationError(f"{option}={value!r} must be a {kind.__name__}")
 
 
 def check_function(option: str, function: Callable[..., object], *parameters: str) -> None:

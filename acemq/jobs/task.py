@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol
 
 import msgspec
 
+from acemq._checks import check_kind
 from acemq._inspection import check_plain_function, is_async, signature_of
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError, JobRefusedError, TaskDefinitionError
 from acemq.jobs.arguments import Arguments
@@ -23,7 +24,6 @@ from acemq.jobs.limits import (
     check_due,
     check_id,
     check_job_name,
-    check_kind,
     check_list,
     check_priority,
     check_span,

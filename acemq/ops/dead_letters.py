@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 
 import msgspec
 
+from acemq._checks import check_range
 from acemq.connection import Connection, runtime_of
 from acemq.errors import ConfigurationError
 from acemq.headers import HeaderValue
@@ -47,8 +48,7 @@ class DeadLetter(msgspec.Struct, frozen=True):
 
 def check_limit(limit: int) -> int:
     """Return the limit, or raise `ConfigurationError` if one call cannot read so many."""
-    if not 1 <= limit <= MAX_MESSAGES:
-        raise ConfigurationError(f"limit={limit} must lie between 1 and {MAX_MESSAGES:,}")
+    check_range("limit", limit, 1, MAX_MESSAGES)
     return limit
 
 

@@ -11,7 +11,8 @@ from urllib.parse import urlsplit
 
 import msgspec
 
-from acemq.connection.health import Status, without_secrets
+from acemq._urls import without_secrets
+from acemq.connection.health import Status
 from acemq.errors import (
     AcemqError,
     AuthenticationError,

@@ -8,6 +8,7 @@ from datetime import timedelta
 
 import msgspec
 
+from acemq._checks import check_range
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.mq import AceMQ
 from acemq.ops import dead_letters, filters
@@ -33,12 +34,11 @@ class ReplayRequest(msgspec.Struct, frozen=True, kw_only=True):
     def __post_init__(self) -> None:
         if self.target == self.source:
             raise ConfigurationError(f"a replay of {self.source!r} into itself would never end; name another queue")
-        if self.limit is not None and self.limit < 0:
-            raise ConfigurationError(f"limit={self.limit} must be 0 or more")
+        if self.limit is not None:
+            check_range("limit", self.limit, 0)
         if self.rate is not None and not (math.isfinite(self.rate) and self.rate > 0):
             raise ConfigurationError(f"rate={self.rate:g} must be more than 0, for example 50 or 0.5")
-        if not 1 <= self.batch <= MAX_BATCH_SIZE:
-            raise ConfigurationError(f"batch={self.batch} must lie between 1 and {MAX_BATCH_SIZE:,}")
+        check_range("batch", self.batch, 1, MAX_BATCH_SIZE)
         for text in self.where:
             filters.parse(text)
 

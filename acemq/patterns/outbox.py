@@ -6,6 +6,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Unpack
 
 from acemq._aio import Opening
+from acemq._checks import check_range
 from acemq._inspection import implements
 from acemq.clock import check_duration
 from acemq.codec import Codecs
@@ -55,7 +56,7 @@ class Outbox:
         `TopologyError` if the table of the store does not fit. A running relay raises nothing.
         """
         check_duration("interval", interval)
-        _check_batch_size("batch", batch)
+        check_range("batch", batch, 1, MAX_BATCH_SIZE)
         relay = OutboxRelay(self.connection, self.store, interval=interval, batch=batch)
         return Opening(
             f"relay of {getattr(self.store, 'name', 'an outbox')}", relay.start, lambda opened: opened.close()
@@ -66,7 +67,8 @@ class Outbox:
 
         Raises what the store raises for a fetch.
         """
-        return await OutboxPublisher(runtime_of(self.connection), self.store).sweep(_check_batch_size("most", most))
+        check_range("most", most, 1, MAX_BATCH_SIZE)
+        return await OutboxPublisher(runtime_of(self.connection), self.store).sweep(most)
 
     def _writer(self) -> OutboxWriter:
         if implements(self.store, OutboxWriter):
@@ -184,9 +186,3 @@ def _build_record(
         now=runtime.clock.now(),
         mandatory=draft.mandatory,
     )
-
-
-def _check_batch_size(name: str, most: int) -> int:
-    if not 1 <= most <= MAX_BATCH_SIZE:
-        raise ConfigurationError(f"{name}={most} must lie between 1 and {MAX_BATCH_SIZE:,}")
-    return most

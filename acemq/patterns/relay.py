@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from opentelemetry.trace import Span
 
 from acemq import headers as h
-from acemq._aio import Closable, shielded
+from acemq._aio import Closable, Pauses, TaskSet, mark_as_read, shielded
 from acemq._aio.deadline import Deadline
 from acemq._inspection import implements
 from acemq.clock import sleep
@@ -266,7 +266,7 @@ class OutboxPublisher:
 async def _answer_of(call: Awaitable[T]) -> T:
     """Await a call to the store. It has a task of its own, as a driver that hangs may also ignore a cancellation."""
     asked = asyncio.ensure_future(call)
-    asked.add_done_callback(lambda _: asked.cancelled() or asked.exception())  # marks a late error as read
+    asked.add_done_callback(mark_as_read)
     try:
         await asyncio.wait({asked}, timeout=MAX_STORE_CALL_SECONDS)
     finally:
@@ -312,7 +312,7 @@ class OutboxRelay(Closable):
         self._wake = asyncio.Event()
         self._tasks: list[asyncio.Task[None]] = []
         self._passes: set[asyncio.Task[RelaySweep]] = set()
-        self._maintenance: set[asyncio.Task[Any]] = set()
+        self._maintenance = TaskSet()
         self._stop = ShutdownOnce()
 
     async def start(self) -> Self:
@@ -369,7 +369,7 @@ class OutboxRelay(Closable):
     # The loop
 
     async def _run(self) -> None:
-        pause = self._interval
+        pauses = Pauses(self._interval, max(self._interval, 30.0))
         while not self._stop.is_asked:
             if not self._can_publish():
                 self.state = RelayState.HELD_UP
@@ -382,10 +382,10 @@ class OutboxRelay(Closable):
                 batch, lease_until = await self._publisher.fetch(self._batch)
             except Exception as error:
                 self._report_store_failure(error)
-                await self._wait(pause)
-                pause = min(2 * pause, max(self._interval, 30.0))
+                await self._wait(pauses.next())
                 continue
-            self.state, self.last_error, pause = RelayState.RUNNING, None, self._interval
+            self.state, self.last_error = RelayState.RUNNING, None
+            pauses.reset()
             if batch.records or batch.unreadable:
                 self._start_pass(batch, lease_until)
             if len(batch.records) < self._batch:
@@ -464,9 +464,7 @@ class OutboxRelay(Closable):
 
     async def _maintained(self, call: Awaitable[T]) -> T:
         """Await a call of the store that a close lets end. Cancelled while it connects, aiosqlite leaks the file."""
-        task = asyncio.ensure_future(_answer_of(call))
-        self._maintenance.add(task)
-        task.add_done_callback(self._maintenance.discard)
+        task = self._maintenance.start(_answer_of(call))
         return await shielded(task, expected=Exception)
 
     async def _health(self) -> HealthPart:

@@ -15,8 +15,9 @@ from typing import Any, TypeAlias, TypedDict, TypeVar, cast
 import msgspec
 
 from acemq import headers as h
-from acemq._aio import Opening, shielded
-from acemq._options import check_option_names
+from acemq._aio import Opening, mark_as_read, shielded
+from acemq._checks import check_option_names
+from acemq._reasons import reason_text
 from acemq.ack import Ack
 from acemq.clock import check_duration, sleep
 from acemq.codec import OCTET_STREAM, AnyCodec, Codecs, Payload, PayloadType, Reader, media_type
@@ -25,7 +26,7 @@ from acemq.consuming.annotations import check_handler
 from acemq.consuming.consumer import Consumer
 from acemq.consuming.handler import HandlerCall
 from acemq.consuming.options import ConsumeOptions
-from acemq.consuming.outcomes import Decision, reason_text
+from acemq.consuming.outcomes import Decision
 from acemq.consuming.shutdown import Stage
 from acemq.consuming.subscriber import ConsumerState
 from acemq.envelope import new_id, to_millis, write
@@ -292,8 +293,7 @@ class Requester:
 
     def _opened(self, opening: asyncio.Task[None]) -> None:
         self._opening = None
-        if not opening.cancelled():
-            opening.exception()  # Python logs errors that no caller has read
+        mark_as_read(opening)
 
     async def _declare(self, queue: Queue) -> None:
         # Without `topology.ensure`, which is for queues that an operator could create beforehand.

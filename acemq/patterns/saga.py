@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from opentelemetry.trace import Span
 
 from acemq._aio import run_to_end, shield_from_anyio
+from acemq._checks import check_range
 from acemq._inspection import is_async, without_alias
 from acemq.clock import SYSTEM, Clock, check_duration, sleep
 from acemq.connection import Connection, Runtime, runtime_of
@@ -116,8 +117,7 @@ class SagaStep(Saga[S], Generic[S, R]):
                 f"step {last.name!r} of saga {self.name!r} is undone by {callable_name(last.undo)!r} already"
             )
         _check_async("undo of step", last.name, call)
-        if attempts < 1:
-            raise ConfigurationError(f"attempts={attempts} must be 1 or more")
+        check_range("attempts", attempts, 1)
         check_duration("delay", delay, zero=True)
         if timeout is not None:
             check_duration("timeout", timeout)

@@ -11,7 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._aio import Closable, Opening
-from acemq._options import check_option_names
+from acemq._checks import check_option_names
 from acemq.ack import Ack
 from acemq.clock import check_duration
 from acemq.codec import AnyCodec

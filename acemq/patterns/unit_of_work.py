@@ -7,10 +7,10 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, Unpack, runtime_checkable
 
 from acemq._inspection import check_plain_function, implements, is_async, signature_of
+from acemq._reasons import flatten_errors
 from acemq.ack import DUPLICATE, Ack, Verdict
 from acemq.clock import check_duration
 from acemq.consuming.annotations import resolve_annotations
-from acemq.consuming.outcomes import flatten_errors
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError
 from acemq.message import Message, callable_name
 from acemq.patterns.outbox import BoundOutbox, Outbox

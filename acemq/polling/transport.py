@@ -10,7 +10,7 @@ from datetime import timedelta
 from typing import Any, NoReturn, TypeVar
 from weakref import WeakSet
 
-from acemq._aio import shielded
+from acemq._aio import Pauses, TaskSet, shielded
 from acemq.clock import SYSTEM
 from acemq.errors import AcemqError, CapabilityError, ClosedError
 from acemq.polling.subscription import MAX_RETRY_SECONDS, PollingSubscription
@@ -78,7 +78,7 @@ class PollingTransport(ABC):
         """Unacknowledged deliveries, each with the set of its subscription or of the pulls."""
         self._pulled: set[Delivery] = set()
         self._logged_stale: WeakSet[Delivery] = WeakSet()
-        self._under_way: set[asyncio.Task[Any]] = set()
+        self._under_way = TaskSet(lambda name, error: None)  # the caller gets the error, unless it is gone
         self._closing: asyncio.Task[None] | None = None
 
     # The methods of a broker. Each happens completely or not at all
@@ -283,7 +283,7 @@ class PollingTransport(ABC):
         until = clock() + wait.total_seconds()
         while True:
             await self._find(queue)
-            taking = self._start(self.taken(queue, most, self._pulled))
+            taking = self._under_way.start(self.taken(queue, most, self._pulled))
             try:
                 taken = await self._wait_for(taking, ANSWER_TIMEOUT)
             except BaseException:
@@ -333,7 +333,7 @@ class PollingTransport(ABC):
                 self._release(each.delivery)
         # Everything begins now, so that a caller who stops waiting leaves no message unsettled.
         settling = {
-            returns: self._start(self._settled(self.put_back if returns else self.remove, deliveries))
+            returns: self._under_way.start(self._settled(self.put_back if returns else self.remove, deliveries))
             for returns, deliveries in orders.items()
         }
         if settling:
@@ -357,7 +357,7 @@ class PollingTransport(ABC):
                 len(deliveries),
                 _error_text(error),
             )
-            self._start(self._put_back(deliveries))
+            self._under_way.start(self._put_back(deliveries))
             return Settled.FAILED
         return Settled.DONE
 
@@ -373,10 +373,10 @@ class PollingTransport(ABC):
 
     def give_back(self, deliveries: Iterable[Delivery]) -> asyncio.Task[None]:
         """Requeue deliveries. This begins at once, and is tried until it succeeds or the transport is closed."""
-        return self._start(self._put_back([delivery for delivery in deliveries if self._release(delivery)]))
+        return self._under_way.start(self._put_back([delivery for delivery in deliveries if self._release(delivery)]))
 
     async def _put_back(self, deliveries: Sequence[Delivery]) -> None:
-        wait = self.poll.total_seconds()
+        pauses = Pauses(self.poll.total_seconds(), MAX_RETRY_SECONDS)
         while deliveries:
             try:
                 await self.put_back(deliveries)
@@ -388,8 +388,7 @@ class PollingTransport(ABC):
                     len(deliveries),
                     _error_text(error),
                 )
-            await asyncio.sleep(wait)
-            wait = min(2 * wait, MAX_RETRY_SECONDS)
+            await asyncio.sleep(pauses.next())
         self._poll_soon()
 
     def _release(self, delivery: Delivery) -> bool:
@@ -426,7 +425,7 @@ class PollingTransport(ABC):
         self._check()  # it may be closing by now
 
     async def _run(self, work: Coroutine[Any, Any, T], within: timedelta = ANSWER_TIMEOUT) -> T:
-        return await self._wait_for(self._start(work), within)
+        return await self._wait_for(self._under_way.start(work), within)
 
     async def _wait_for(self, task: asyncio.Task[T], within: timedelta) -> T:
         """Wait for a task without ever cancelling it. Raises an `AcemqError`."""
@@ -441,17 +440,6 @@ class PollingTransport(ABC):
             raise error
         kind = TimedOut if isinstance(error, TimeoutError) else NotConnected
         raise kind(f"{self.endpoint}: {_error_text(error)}") from error
-
-    def _start(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
-        task = asyncio.create_task(work)
-        self._under_way.add(task)
-        task.add_done_callback(self._done)
-        return task
-
-    def _done(self, task: asyncio.Task[Any]) -> None:
-        self._under_way.discard(task)
-        if not task.cancelled():
-            task.exception()  # mark it as read, in case its caller is gone
 
 
 def _error_text(error: BaseException) -> str:

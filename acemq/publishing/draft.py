@@ -6,7 +6,7 @@ from collections.abc import Callable
 from datetime import timedelta
 from typing import Any, Unpack, cast
 
-from acemq._options import check_option_names
+from acemq._checks import check_option_names
 from acemq.codec import AnyCodec
 from acemq.envelope import Envelope
 from acemq.errors import ConfigurationError

@@ -8,7 +8,7 @@ from datetime import timedelta
 from typing import Any, cast
 
 from acemq import headers as h
-from acemq._options import check_option_names
+from acemq._checks import check_option_names
 from acemq.clock import SYSTEM, Clock, check_duration
 from acemq.codec import Codecs
 from acemq.envelope import MAX_EPOCH_MS, Envelope, new_id, to_millis, write

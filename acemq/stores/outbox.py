@@ -9,6 +9,7 @@ from typing import Any, Protocol, runtime_checkable
 import msgspec
 
 from acemq import headers as h
+from acemq._checks import check_range
 from acemq.codec import Codec, Codecs
 from acemq.envelope import Envelope, from_millis, to_millis
 from acemq.errors import ConfigurationError
@@ -131,8 +132,7 @@ def describe_target(exchange: str, routing_key: str) -> str:
 
 
 def check_max_attempts(attempts: int) -> int:
-    if attempts < 1:
-        raise ConfigurationError(f"max_attempts={attempts} must be 1 or more")
+    check_range("max_attempts", attempts, 1)
     return attempts
 
 

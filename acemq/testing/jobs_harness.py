@@ -8,10 +8,11 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Self
 from weakref import WeakSet
 
+from acemq._checks import check_kind
 from acemq.clock import MovableClock
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.jobs import ConfiguredTask, JobHandle, Jobs
-from acemq.jobs.limits import check_kind, check_span
+from acemq.jobs.limits import check_span
 from acemq.jobs.records import readable
 from acemq.stores.job_values import JobRecord, Place
 from acemq.stores.jobs import JobStore

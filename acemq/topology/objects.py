@@ -13,7 +13,7 @@ from typing import Any, Literal, TypedDict, Unpack, get_args
 
 import msgspec
 
-from acemq._options import check_option_names, check_option_types
+from acemq._checks import check_option_names, check_option_types
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError
 from acemq.headers import HeaderValue

@@ -6,20 +6,11 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
 
+from acemq._checks import check_count, check_kind
 from acemq.errors import ConfigurationError
 from acemq.jobs.admin.queues import with_arguments
 from acemq.jobs.admin.readers import ALL, EXACT_COUNT, PAGE_SIZE, JobReader, check_filter
-from acemq.jobs.limits import (
-    actor_of,
-    check_count,
-    check_due,
-    check_id,
-    check_ids,
-    check_job_name,
-    check_kind,
-    check_note,
-    check_priority,
-)
+from acemq.jobs.limits import actor_of, check_due, check_id, check_ids, check_job_name, check_note, check_priority
 from acemq.jobs.records import readable
 from acemq.jobs.runtime import JobRuntime
 from acemq.stores.job_values import (

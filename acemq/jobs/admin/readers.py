@@ -6,20 +6,12 @@ from datetime import datetime, timedelta
 
 import msgspec
 
+from acemq._checks import check_count
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError, UnknownQueueError
 from acemq.jobs.admin.history import JobEvent, history_of
 from acemq.jobs.lag import Lag, lag_of
-from acemq.jobs.limits import (
-    NAME_LIMIT,
-    actor_of,
-    check_choice,
-    check_count,
-    check_id,
-    check_instant,
-    check_job_name,
-    check_text,
-)
+from acemq.jobs.limits import NAME_LIMIT, actor_of, check_choice, check_id, check_instant, check_job_name, check_text
 from acemq.jobs.records import readable, revealed
 from acemq.jobs.runtime import JobRuntime
 from acemq.stores.job_values import (

@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 
 from msgspec.structs import replace
 
+from acemq._checks import check_count, check_kind
 from acemq.errors import (
     ConfigurationError,
     NodeIdRequiredError,
@@ -15,16 +16,7 @@ from acemq.errors import (
     UnknownTaskError,
 )
 from acemq.jobs.enqueueing import JobHandle
-from acemq.jobs.limits import (
-    KEY_LIMIT,
-    NODE_LIMIT,
-    actor_of,
-    check_count,
-    check_instant,
-    check_job_name,
-    check_kind,
-    check_text,
-)
+from acemq.jobs.limits import KEY_LIMIT, NODE_LIMIT, actor_of, check_instant, check_job_name, check_text
 from acemq.jobs.records import REDACTED
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules, change_of, check_comes_due, check_schedule

@@ -10,10 +10,11 @@ from weakref import WeakSet
 import msgspec
 from msgspec.structs import replace
 
+from acemq._checks import check_count, check_kind
 from acemq.clock import InterruptibleSleep
 from acemq.cron import Cron
 from acemq.errors import ConfigurationError, DecodeError, NodeIdRequiredError, ScheduleConflictError, ScheduleError
-from acemq.jobs.limits import check_all, check_choice, check_count, check_job_name, check_kind, check_span
+from acemq.jobs.limits import check_all, check_choice, check_job_name, check_span
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.task import Call
 from acemq.stores.job_values.schedules import Misfire, Overlap, ScheduleChange, ScheduledCall, ScheduleRecord, Scope

@@ -11,9 +11,9 @@ from typing import ClassVar, Literal
 
 import msgspec
 
+from acemq._reasons import contains_error, flatten_errors, reason_text
 from acemq.ack import Ack, Verdict
 from acemq.clock import check_duration
-from acemq.consuming.outcomes import contains_error, flatten_errors, reason_text
 from acemq.errors import ConfigurationError, HandlerTimeoutError, UnreadableResultError
 from acemq.jobs.context import CancelReason
 from acemq.jobs.limits import ERROR_LIMIT, LONGEST_DELAY, TRACEBACK_LIMIT, cut

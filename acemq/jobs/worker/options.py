@@ -8,8 +8,9 @@ from typing import Literal, TypedDict
 
 import msgspec
 
+from acemq._checks import check_count, check_kind
 from acemq.errors import ConfigurationError
-from acemq.jobs.limits import check_all, check_count, check_kind, check_span
+from acemq.jobs.limits import check_all, check_span
 
 
 class WorkerOptions(TypedDict, total=False):

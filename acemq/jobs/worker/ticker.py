@@ -9,6 +9,7 @@ from math import inf
 
 from msgspec.structs import replace
 
+from acemq._aio import Pauses
 from acemq.clock import InterruptibleSleep
 from acemq.errors import ConfigurationError, ScheduleError, StoreError
 from acemq.jobs.schedules.declaring import DeclaredSchedules
@@ -147,12 +148,14 @@ class Ticker:
 
     async def run(self, heartbeats: Heartbeats, heartbeat: timedelta) -> None:
         """Tick until the stop. The heartbeats tell the store's time."""
-        refresh, back_off = HEARTBEATS_PER_REFRESH * heartbeat.total_seconds(), _FIRST_BACK_OFF_SECONDS
+        refresh = HEARTBEATS_PER_REFRESH * heartbeat.total_seconds()
+        pauses = Pauses(_FIRST_BACK_OFF_SECONDS, refresh)
         while not self._is_stopped:
             try:
-                pause, back_off = await self._turn(heartbeats, refresh), _FIRST_BACK_OFF_SECONDS
+                pause = await self._turn(heartbeats, refresh)
+                pauses.reset()
             except (StoreError, ConfigurationError) as error:
-                pause, back_off = back_off, min(2 * back_off, refresh)
+                pause = pauses.next()
                 # A long outage is in the log already.
                 if isinstance(error, ConfigurationError) or not heartbeats.problem:
                     log.warning("the worker could not tick its schedules, and goes on in %g s: %s", pause, error)

@@ -14,11 +14,12 @@ from typing import Any
 import msgspec
 
 from acemq._aio import Closable, shielded, supervise, wait_until_done
+from acemq._checks import check_count
+from acemq._urls import without_secrets
 from acemq.clock import InterruptibleSleep, check_duration
-from acemq.connection.health import HealthPart, without_secrets
+from acemq.connection.health import HealthPart
 from acemq.errors import LoopError, StoreError
 from acemq.jobs.context import CURRENT_JOB, Middleware
-from acemq.jobs.limits import check_count
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.telemetry import WorkerGauges

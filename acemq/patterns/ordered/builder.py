@@ -11,6 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._aio import Opening, described
+from acemq._checks import check_range
 from acemq._inspection import check_plain_function
 from acemq.clock import check_duration
 from acemq.codec import Payload
@@ -72,8 +73,7 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
 
         It offers the surplus to other processes again. Without sharing, the first process serves all partitions.
         """
-        if at_most < 1:
-            raise ConfigurationError(f"at_most={at_most} must be 1 or more")
+        check_range("at_most", at_most, 1)
         return replace(self, share=Sharing(at_most, check_duration("take_over_after", take_over_after)))
 
     def repartitioning(self) -> Ordered[T]:

@@ -16,7 +16,7 @@ from typing import cast
 from msgspec.structs import replace
 
 from acemq import delivery_limit
-from acemq._aio import Deadline
+from acemq._aio import Deadline, TaskSet
 from acemq.consuming.poison import unexplained_deliveries
 from acemq.consuming.settler import Settler
 from acemq.consuming.shutdown import CLOSING
@@ -76,7 +76,7 @@ class PartitionSubscription:
         self._from_head: list[Delivery] = []
         """Deliveries of the head queue that wait until all others are safe. Their handler may crash the process."""
         self._work: asyncio.Task[None] | None = None
-        self._closing: set[asyncio.Task[None]] = set()
+        self._closing = TaskSet()
         self._options: Mapping[str, object] = {}
         self._error: str | None = None
         """Why the partition waits for its head queue."""
@@ -180,8 +180,7 @@ class PartitionSubscription:
 
     async def _run(self) -> None:
         try:
-            if self._closing:
-                await asyncio.wait(self._closing)
+            await self._closing.wait()
             while self._waiting or not self._is_head_read:
                 try:
                     await self._step()
@@ -278,16 +277,13 @@ class PartitionSubscription:
             self._work = None
         if head is not None:
             unsettled = head.detach()
-            closing = asyncio.create_task(head.close(), name=f"leaves {self._name}")
-            self._closing.add(closing)
-            closing.add_done_callback(self._closing.discard)
+            self._closing.start(head.close(), f"leaves {self._name}")
             if unsettled and by is not None:
                 self._sink.lost(unsettled, by)
 
     async def _close_head(self) -> None:
         self._leave_head(None)
-        if self._closing:
-            await asyncio.wait(self._closing)
+        await self._closing.wait()
 
 
 class _HeadReader:

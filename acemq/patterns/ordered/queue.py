@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Generic, TypeVar, Unpack, cast
 from msgspec.structs import replace
 
 from acemq._aio import Opening
+from acemq._checks import check_option_names
 from acemq._inspection import implements
-from acemq._options import check_option_names
 from acemq.clock import check_duration
 from acemq.connection import Connection, runtime_of
 from acemq.consuming.annotations import check_handler

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Collection
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack, cast
 
 from acemq._aio import Opening, described
-from acemq._options import check_option_names
+from acemq._checks import check_option_names
 from acemq.ack import Ack
 from acemq.connection import Connection, runtime_of
 from acemq.consuming.annotations import is_assignable

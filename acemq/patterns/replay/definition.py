@@ -11,6 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._aio import described
+from acemq._checks import check_range
 from acemq._inspection import check_plain_function
 from acemq.clock import check_duration
 from acemq.connection import Connection
@@ -58,8 +59,7 @@ class Replay(msgspec.Struct, frozen=True):
         `accepts` is `async def`, or a plain function that does not block. Refused messages stay unacknowledged until
         the run ends. With `hold` of them, it stops as `HELD`.
         """
-        if hold < 1:
-            raise ConfigurationError(f"hold={hold} must be 1 or more")
+        check_range("hold", hold, 1)
         if not callable(accepts):
             raise ConfigurationError(f"where() takes a function, not {accepts!r}")
         return replace(self, filters=(*self.filters, accepts), hold=hold)
@@ -88,8 +88,7 @@ class Replay(msgspec.Struct, frozen=True):
 
         The last call has the final result, however the run ended. An error that an earlier call raises ends the run.
         """
-        if every < 1:
-            raise ConfigurationError(f"every={every} must be 1 or more")
+        check_range("every", every, 1)
         check_plain_function("progress", progress, "takes a ReplayResult")
         return replace(self, progress=progress, progress_every=every)
 
@@ -98,8 +97,7 @@ class Replay(msgspec.Struct, frozen=True):
 
         Order, confirms and counts are the same: no message is acknowledged before its own copy is confirmed.
         """
-        if not 1 <= most <= MAX_BATCH_SIZE:
-            raise ConfigurationError(f"most={most} must lie between 1 and {MAX_BATCH_SIZE:,}")
+        check_range("most", most, 1, MAX_BATCH_SIZE)
         return replace(self, together=most)
 
     async def pending(self) -> int:
@@ -123,8 +121,8 @@ class Replay(msgspec.Struct, frozen=True):
         return await self._run(limit, dry=True)
 
     async def _run(self, limit: int | None, *, dry: bool) -> ReplayResult:
-        if limit is not None and limit < 0:
-            raise ConfigurationError(f"limit={limit} must be 0 or more")
+        if limit is not None:
+            check_range("limit", limit, 0)
         target = self.target or target_of(self.queue)
         if target == self.queue:
             raise ConfigurationError(

@@ -7,8 +7,9 @@ from datetime import timedelta
 
 import msgspec
 
+from acemq._checks import check_range
 from acemq.clock import SYSTEM, Clock, check_duration
-from acemq.errors import ConfigurationError, IdempotencyConflictError
+from acemq.errors import IdempotencyConflictError
 from acemq.stores import IdempotencyClaim, check_claim_key
 
 
@@ -25,8 +26,7 @@ class MemoryIdempotencyStore:
     def __init__(self, most: int = 100_000, *, clock: Clock = SYSTEM) -> None:
         """`most`: number of remembered keys. Above it the key that was confirmed first is forgotten; active claims
         stay."""
-        if most < 1:
-            raise ConfigurationError(f"most={most} must be 1 or more")
+        check_range("most", most, 1)
         self._max_keys, self._clock = most, clock
         self._token = 0
         self._active: dict[str, _ClaimEntry] = {}

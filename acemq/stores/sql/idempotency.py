@@ -12,11 +12,12 @@ from sqlalchemy.exc import DBAPIError, IntegrityError, OperationalError
 from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.schema import MetaData
 
+from acemq._checks import check_range
 from acemq._sql.errors import is_duplicate_key, is_lock_timeout, is_rolled_back
 from acemq._sql.install_lock import stable_hash
 from acemq._sql.joining import AsyncTransaction, SyncTransaction
 from acemq.clock import check_duration
-from acemq.errors import ConfigurationError, IdempotencyConflictError
+from acemq.errors import IdempotencyConflictError
 from acemq.stores import RETENTION, Fingerprint, IdempotencyClaim, check_claim_key
 from acemq.stores.sql.idempotency_statements import (
     CLAIMED,
@@ -102,8 +103,7 @@ class DbIdempotencyStore:
     async def purge(self, *, batch: int = 1_000) -> int:
         """Delete at most `batch` expired claims and return their number. It only saves room: correctness does not
         depend on it."""
-        if batch < 1:
-            raise ConfigurationError(f"batch={batch} must be 1 or more")
+        check_range("batch", batch, 1)
         given = {"most": batch}
         return await self._engine.run(lambda connection: connection.execute(self._statements.purge, given).rowcount)
 

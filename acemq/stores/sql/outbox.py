@@ -14,6 +14,7 @@ from sqlalchemy.exc import DataError, IntegrityError
 from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.orm import Session
 
+from acemq._checks import check_range
 from acemq._sql.dialects import find_dialect
 from acemq._sql.errors import is_duplicate_key
 from acemq._sql.install_lock import stable_hash
@@ -345,8 +346,7 @@ class DbOutboxStore:
         return bool(await self._engine.run(lambda connection: connection.execute(statement, given).scalar_one()))
 
     async def _list(self, statement: TextClause, most: int) -> list[OutboxRecord]:
-        if most < 1:
-            raise ConfigurationError(f"most={most} must be 1 or more")
+        check_range("most", most, 1)
         given = {"ceiling": self.max_attempts, "most": most}
         rows = await self._engine.run(lambda connection: connection.execute(statement, given).all())
         return [self._read(row)[0] for row in rows]
@@ -374,8 +374,7 @@ class DbOutboxStore:
     async def purge(self, *, before: datetime | None = None, batch: int = 1_000) -> int:
         """Delete at most `batch` records that were published before `before` and return their number. Default: `keep`
         ago."""
-        if batch < 1:
-            raise ConfigurationError(f"batch={batch} must be 1 or more")
+        check_range("batch", batch, 1)
         if before is not None and before.utcoffset() is None:
             raise ConfigurationError(f"before={before.isoformat()} is naive; give it a time zone, for example UTC")
 

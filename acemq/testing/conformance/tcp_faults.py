@@ -16,6 +16,7 @@ from typing import Self, TypeVar
 from urllib.parse import urlsplit, urlunsplit
 from weakref import WeakKeyDictionary
 
+from acemq._aio import TaskSet
 from acemq.testing.conformance.hooks import NotSupplied
 from acemq.transport import Transport
 
@@ -167,7 +168,7 @@ class _Listener:
         self._flowing = asyncio.Event()
         self._flowing.set()
         self._writers: set[asyncio.StreamWriter] = set()
-        self._tasks: set[asyncio.Task[None]] = set()
+        self._tasks = TaskSet()
         self._socket = socket.socket()
         self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         self._socket.bind(("127.0.0.1", 0))
@@ -201,9 +202,7 @@ class _Listener:
             client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             client.close()
             return
-        task = asyncio.ensure_future(self._serve(client))
-        self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
+        task = self._tasks.start(self._serve(client))
         # A task that is cut before its first step never gets the socket.
         task.add_done_callback(lambda done: client.close() if done.cancelled() else None)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from acemq._checks import check_range
 from acemq.errors import CapabilityError, ConfigurationError
 from acemq.transport import ApplyMode
 
@@ -23,8 +24,7 @@ def check_mode(mode: object) -> None:
 
 def check_subscription(transport: str, prefetch: int, options: Mapping[str, object] | None) -> None:
     """Check the arguments of `subscribe` for a transport that supports only the option `name`."""
-    if prefetch < 1:
-        raise ConfigurationError(f"prefetch={prefetch} must be 1 or more")
+    check_range("prefetch", prefetch, 1)
     for option, value in (options or {}).items():
         if option not in _SUBSCRIBE_OPTIONS:
             raise ConfigurationError(f"unknown option {option}={value!r}; known: {', '.join(_SUBSCRIBE_OPTIONS)}")

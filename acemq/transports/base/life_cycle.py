@@ -9,7 +9,7 @@ from collections.abc import Callable
 from datetime import timedelta
 from typing import Generic, Protocol, TypeVar
 
-from acemq._aio import OwnLoop, run_to_end, shielded
+from acemq._aio import OwnLoop, mark_as_read, run_to_end, shielded
 from acemq._inspection import check_plain_function
 from acemq.clock import Clock, check_duration
 from acemq.errors import ClosedError
@@ -153,5 +153,4 @@ async def _abandon(parts: OpenParts, opening: asyncio.Task[None]) -> None:
 async def _cancel(opening: asyncio.Task[None]) -> None:
     opening.cancel()
     await asyncio.wait({opening})
-    if not opening.cancelled():
-        opening.exception()  # marks it as retrieved
+    mark_as_read(opening)

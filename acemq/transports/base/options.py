@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from datetime import timedelta
+from functools import partial
 from typing import TypeVar
 
 import msgspec
 
+from acemq._checks import check_kind
 from acemq._urls import option_hint
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError
@@ -87,9 +89,8 @@ def _check_name(option: str, value: object) -> None:
         raise ConfigurationError(f"{option}={value!r} must be text")
 
 
-def _check_reconnect(option: str, value: object) -> None:
-    if not isinstance(value, Backoff):
-        raise ConfigurationError(f"{option}={value!r} must be a Backoff")
-
-
-COMMON_CHECKS: dict[str, OptionCheck] = {"name": _check_name, "reconnect": _check_reconnect, "lease": check_lease}
+COMMON_CHECKS: dict[str, OptionCheck] = {
+    "name": _check_name,
+    "reconnect": partial(check_kind, kind=Backoff),
+    "lease": check_lease,
+}

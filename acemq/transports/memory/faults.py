@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, Literal, get_args
 
+from acemq._checks import check_range
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError
 
@@ -61,8 +62,7 @@ class PlannedFaults:
         check_verb(verb)
         if verb == "deliver":
             raise ConfigurationError("verb='deliver' can be stalled, not failed")
-        if times < 1:
-            raise ConfigurationError(f"times={times} must be 1 or more")
+        check_range("times", times, 1)
         self.planned.append(_PlannedFault(verb, effect, times, match))
 
     def take(self, verb: str, subject: object) -> Effect | None:

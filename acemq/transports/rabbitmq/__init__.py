@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, cast
 
+from acemq._checks import check_kind
 from acemq.clock import SYSTEM, Clock
 from acemq.errors import ConfigurationError, MissingExtraError, SecurityError
 from acemq.retry import Backoff
@@ -46,8 +47,7 @@ def transport(url: str, /, **options: Any) -> Transport:
     on_change, connections = options.get("on_change"), options.get("connections", 2)
     if not isinstance(name, str) or not name:
         raise ConfigurationError(f"name={name!r} must be text")
-    if not isinstance(reconnect, Backoff):
-        raise ConfigurationError(f"reconnect={reconnect!r} must be a Backoff")
+    check_kind("reconnect", reconnect, Backoff)
     if connections not in (1, 2):
         raise ConfigurationError(f"connections={connections!r} must be 2, or 1 to share one for everything")
     credentials, tls = options.get("credentials"), options.get("tls")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import ssl
 
-from acemq._aio import run_in_own_thread, shielded
+from acemq._aio import mark_as_read, run_in_own_thread, shielded
 from acemq._credentials import Source
 from acemq.clock import Clock
 from acemq.security import Credentials, CredentialsSource, Tls, check_presented
@@ -76,5 +76,4 @@ class Authenticator:
     def _finished(self, task: asyncio.Task[Credentials]) -> None:
         self._requests.discard(task)
         self._answered_at = self._clock.monotonic()
-        if not task.cancelled():
-            task.exception()  # marks it as retrieved
+        mark_as_read(task)

@@ -19,7 +19,7 @@ from urllib.parse import quote
 
 import aiormq
 
-from acemq._aio import run_in_own_thread
+from acemq._aio import mark_as_read, run_in_own_thread
 from acemq.errors import SecurityError
 from acemq.security import Credentials, redact_user, refused_certificate
 from acemq.transport import AccessDenied, LostBy, NotConnected, TransportError
@@ -265,7 +265,7 @@ async def _open_socket(host: Host) -> socket.socket:
 async def _handshake(driver: _AiormqConnection, protocol: AmqpProtocol, name: str) -> None:
     connect = cast("Any", driver).connect  # its type is unknown
     connecting = asyncio.ensure_future(call_aiormq(connect({"connection_name": name, "product": "acemq"})))
-    connecting.add_done_callback(_retrieve_exception)
+    connecting.add_done_callback(mark_as_read)
     try:
         await asyncio.wait({connecting})
         connecting.result()
@@ -392,14 +392,8 @@ async def close_channel(channel: aiormq.Channel, within: float = 2.0) -> None:
     if not channel.is_closed:
         # Never cancelled: aiormq would send a second close, for which the broker closes the connection.
         closing = asyncio.ensure_future(call_aiormq(channel.close()))
-        closing.add_done_callback(_retrieve_exception)
+        closing.add_done_callback(mark_as_read)
         await asyncio.wait({closing}, timeout=within)
-
-
-def _retrieve_exception(done: asyncio.Future[Any]) -> None:
-    """Mark the exception as retrieved: otherwise asyncio would log it."""
-    if not done.cancelled():
-        done.exception()
 
 
 def _error_text(error: BaseException) -> str:

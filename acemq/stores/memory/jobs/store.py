@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 
+from acemq._checks import check_range
 from acemq.clock import SYSTEM, Clock
-from acemq.errors import ConfigurationError
 from acemq.stores.job_values import Actor, JobRecord, JobStoreCapabilities
 from acemq.stores.memory.jobs.controls import Controls
 from acemq.stores.memory.jobs.data import JobData
@@ -30,8 +30,7 @@ class MemoryJobStore(MemorySchedules, WorkerOperations, Reading, Controls, Memor
         """`max_active`: most jobs that have not ended; beyond it `insert` raises `StoreFullError`. Of those that have
         succeeded and of the dead ones, the store keeps the newest `max_done` and `max_dead`."""
         for option, most in (("max_active", max_active), ("max_done", max_done), ("max_dead", max_dead)):
-            if most < 1:
-                raise ConfigurationError(f"{option}={most} must be 1 or more")
+            check_range(option, most, 1)
         self._data = JobData(clock, max_active=max_active, max_done=max_done, max_dead=max_dead)
         self.capabilities = JobStoreCapabilities(
             durable=False, shared=False, transactional=False, push=False, max_active=max_active

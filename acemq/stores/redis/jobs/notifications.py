@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 from functools import partial
 
-from acemq._aio import supervise
+from acemq._aio import Pauses, supervise
 from acemq._redis import RedisClient
 from acemq.clock import Clock
 from acemq.errors import AcemqError
@@ -43,7 +43,7 @@ class RedisJobNotifications:
             await asyncio.wait([listener])
 
     async def _listen(self, client: RedisClient) -> None:
-        pause, has_warned = FIRST_RECONNECT_SECONDS, False
+        pauses, has_warned = Pauses(FIRST_RECONNECT_SECONDS, LONGEST_RECONNECT_SECONDS), False
         while True:
             try:
                 await client.listen(self._channel, self._on_message, partial(self._set_listening, True))
@@ -52,10 +52,9 @@ class RedisJobNotifications:
                     has_warned = True
                     log.warning("workers get no notifications, and look for jobs once a second: %s", error)
             if self._is_listening:
-                pause = FIRST_RECONNECT_SECONDS
+                pauses.reset()
                 self._set_listening(False)
-            await asyncio.sleep(pause)
-            pause = min(2 * pause, LONGEST_RECONNECT_SECONDS)
+            await asyncio.sleep(pauses.next())
 
     def _on_message(self, queues: bytes) -> None:
         self.changes.notify(queues.decode(errors="replace").split(" "))

@@ -1,4 +1,4 @@
-"""Checks of keyword options: unknown names, and values of another kind."""
+"""Checks of arguments: the range of a number, the kind of a value, and the names of keyword options."""
 
 from __future__ import annotations
 
@@ -8,6 +8,29 @@ from typing import Any
 
 from acemq._inspection import check_plain_function
 from acemq.errors import ConfigurationError
+
+
+def check_range(option: str, number: float, least: int, most: int | None = None) -> None:
+    """Refuse a number outside the limits, which are inclusive."""
+    if most is None:
+        if number < least:
+            raise ConfigurationError(f"{option}={number} must be {least} or more")
+    elif not least <= number <= most:
+        raise ConfigurationError(f"{option}={number} must lie between {least:,} and {most:,}")
+
+
+def check_count(option: str, count: object, *, least: int = 1, most: int = 2**31 - 1) -> int:
+    """Refuse a value that is not a whole number within the limits. The default `most` fits an integer column."""
+    if not isinstance(count, int) or isinstance(count, bool) or count < least:
+        raise ConfigurationError(f"{option}={count!r} must be a whole number, {least} or more")
+    if count > most:
+        raise ConfigurationError(f"{option}={count} must be at most {most:,}")
+    return count
+
+
+def check_kind(option: str, value: object, kind: type) -> None:
+    if not isinstance(value, kind):
+        raise ConfigurationError(f"{option}={value!r} must be a {kind.__name__}")
 
 
 def check_option_names(call: str, given: Mapping[str, object], known: Collection[str]) -> None:
