@@ -19,16 +19,16 @@ if TYPE_CHECKING:
     from acemq.transport import Transport
 
 
-class Known(NamedTuple):
+class KnownStore(NamedTuple):
     class_name: str
     url_starts: tuple[str, ...] = ()
     """Beginnings of its URLs. Those of other clients count too, so that the store's error names the right scheme."""
 
 
 JOB_STORES = {
-    "memory": Known("MemoryJobStore"),
-    "redis": Known("RedisJobStore", ("redis", "valkey", "sentinel")),
-    "sql": Known("DbJobStore"),
+    "memory": KnownStore("MemoryJobStore"),
+    "redis": KnownStore("RedisJobStore", ("redis", "valkey", "sentinel")),
+    "sql": KnownStore("DbJobStore"),
 }
 """Job stores by backend. The folder and the transport on the same server have the name of the backend."""
 
