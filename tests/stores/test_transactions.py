@@ -402,6 +402,7 @@ def file(tmp_path):
     url = f"sqlite:///{tmp_path / 'shop.db'}"
     engine = with_savepoints(create_engine(url, poolclass=NullPool, connect_args={"timeout": 0}))
     with engine.begin() as connection:
+        connection.execute(text("PRAGMA journal_mode = WAL"))
         connection.execute(text("CREATE TABLE orders (id INTEGER)"))
     return engine
 
@@ -410,11 +411,51 @@ def file(tmp_path):
 def test_on_sqlite_a_transaction_reads_beside_the_writer_and_writes_after_it(file, read):
     with file.connect() as request, file.connect() as relay:
         relay.execute(text("INSERT INTO orders VALUES (1)"))
-        assert request.execute(text(read)).all() == []
+        assert request.execute(text(f"{read} WHERE id = :id"), {"id": 2}).all() == []
+        with pytest.raises(OperationalError, match="no such table"):
+            request.execute(text("SELECT * FROM invoices"))
+        with pytest.raises(OperationalError, match="locked"):  # this engine does not wait
+            request.execute(text("INSERT INTO orders VALUES (2)"))
         relay.commit()
         request.execute(text("INSERT INTO orders VALUES (2)"))
         request.commit()
         assert relay.execute(text(read)).all() == [(1,), (2,)]
+
+
+def test_on_sqlite_a_transaction_cannot_write_after_a_change_of_what_it_has_read(file):
+    count, insert = text("SELECT count(*) FROM orders"), text("INSERT INTO orders VALUES (1)")
+    with file.connect() as one, file.connect() as other:
+        assert one.scalar(count) == 0
+        other.execute(insert)
+        other.commit()
+        assert one.scalar(count) == 0
+        for _ in range(2):
+            with pytest.raises(OperationalError, match="has changed rows that this one has read"):
+                one.execute(insert)
+        one.rollback()
+        assert one.scalar(count) == 1
+        one.execute(insert)
+        one.commit()
+        assert other.scalar(count) == 2
+
+
+async def test_on_sqlite_no_update_is_lost_between_a_read_and_a_write(tmp_path):
+    engine = with_savepoints(create_async_engine(f"sqlite+aiosqlite:///{tmp_path / 'shop.db'}"))
+    async with engine.begin() as connection:
+        await connection.execute(text("CREATE TABLE accounts AS SELECT 0 AS cents"))
+
+    async def pay(read):
+        async with engine.begin() as connection:
+            cents = await connection.scalar(read)
+            await connection.execute(text("UPDATE accounts SET cents = :cents"), {"cents": cents + 1})
+
+    read = select(text("cents")).select_from(text("accounts"))
+    ended = await asyncio.gather(*(pay(read) for _ in range(5)), return_exceptions=True)
+    await asyncio.gather(*(pay(read.with_for_update()) for _ in range(5)))
+    async with engine.connect() as connection:
+        assert await connection.scalar(read) == ended.count(None) + 5
+    await engine.dispose()
+    assert all(each is None or isinstance(each, OperationalError) for each in ended)
 
 
 @pytest.mark.parametrize(
