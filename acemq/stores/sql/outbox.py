@@ -280,9 +280,14 @@ class DbOutboxStore:
         return await self._execute(statement, ids=[self._text_parameter(id) for id in ids], token=token)
 
     async def failed(self, id: str, error: str, token: int, /) -> bool:
-        return await self.failed_many({id: error}, token) == 1
+        return await self._count_failures({id: error}, token) == 1
 
     async def failed_many(self, errors: Mapping[str, str], token: int, /) -> int:
+        if type(self).failed is not DbOutboxStore.failed:  # a subclass wants to see each one
+            return sum([await self.failed(id, error, token) for id, error in errors.items()])
+        return await self._count_failures(errors, token)
+
+    async def _count_failures(self, errors: Mapping[str, str], token: int) -> int:
         if not errors:
             return 0
         ids = {f"id{number}": self._text_parameter(id) for number, id in enumerate(errors)}

@@ -321,12 +321,12 @@ _LOCK_KEY = """
         WHEN CAST(set_config('acemq.keyed_records', CAST(1 + CAST(
                 '0' || COALESCE(current_setting('acemq.keyed_records', true), '') AS integer) AS text), true) AS integer
             ) <= CAST(current_setting('max_locks_per_transaction') AS integer)
-                * CAST(current_setting('max_connections') AS integer) / 4 THEN false
+                * CAST(current_setting('max_connections') AS integer) THEN false
         ELSE pg_try_advisory_xact_lock(:group)
     END OR concat(pg_advisory_xact_lock(:lock), pg_advisory_xact_lock_shared(:group)) = ''"""
 """Locks a key on PostgreSQL, as the released versions do, and shares the lock of its group.
 
-All sessions of a server have one table of locks. A transaction that may have filled a quarter of it locks whole groups
+All sessions of a server have one table of locks. A transaction that may have used its nominal size locks whole groups
 instead. It never waits for a group, since two such transactions would deadlock; it then locks the key as before."""
 
 _PARAMETER = re.compile(r":(\w+)")
