@@ -72,7 +72,8 @@ def show_status(
             output.line("Retired records are not tried again; `acemq outbox retired` shows them with their errors.")
         if (failing := line.failing) is not None:
             output.line(printable(f"Record {failing.id} failed at attempt {failing.attempts}: {failing.error}"))
-            output.line("It is tried again; `acemq outbox retired --failing` shows all such records.")
+            output.line(f"It is tried again, up to attempt {max_attempts} (--max-attempts).")
+            output.line("`acemq outbox retired --failing` shows all such records.")
         if line.is_unattended:
             output.line("No relay publishes from it: none runs, or it has no connection to its broker.")
         elif line.needs_attention and not line.retired and failing is None:

@@ -98,6 +98,10 @@ class Once(Generic[T]):
                 f"{callable_name(handler)!r} must be `async def`, and take a message and a UnitOfWork"
             )
         check_plain_function("key", key, "returns the key of a message")
+        if not hasattr(inbox, "claim_within"):
+            raise ConfigurationError(
+                f"inbox={type(inbox).__name__} cannot claim in a transaction; pass a DbIdempotencyStore"
+            )
         takes = signature_of(handler)
         try:
             takes.bind(None, None)

@@ -164,6 +164,8 @@ class Idempotency(msgspec.Struct, frozen=True, kw_only=True):
     """
 
     def __post_init__(self) -> None:
+        if isinstance(self.store, type):
+            raise ConfigurationError(f"idempotency={self.store.__name__} is a class; pass an object of it")
         if not implements(self.store, IdempotencyStore):
             raise ConfigurationError(
                 f"idempotency={self.store!r} is not a store: it needs claim, renew, confirm and release"

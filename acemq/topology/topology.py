@@ -13,6 +13,7 @@ from typing import Literal, TypeVar, Unpack
 import msgspec
 from msgspec.structs import replace
 
+from acemq._options import check_option_types
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.topology.names import (
     check_key,
@@ -66,6 +67,7 @@ class Topology(msgspec.Struct, frozen=True):
         self, name: str, kind: ExchangeKind = "direct", *, durable: bool = True, ordered: bool = False
     ) -> Topology:
         check_name("exchange", name)
+        check_option_types({"durable": durable, "ordered": ordered}, QueueOptions)
         if kind not in ("direct", "topic", "fanout"):
             raise ConfigurationError(f"kind={kind!r} of exchange {name!r} must be direct, topic or fanout")
         return self | Topology(exchanges=(Exchange(name, kind, durable, ordered),))

@@ -406,8 +406,11 @@ async def test_via_is_refused_where_a_step_could_not_read_what_it_gets(at):
     ):
         with pytest.raises(PipelineTypeError, match=reason):
             await running.send(Order("o-1"), via=via)
+    for unordered in ("store", {"charge", "store"}):
+        with pytest.raises(ConfigurationError, match="must be a list"):
+            await running.send(Order("o-1"), via=unordered)
     with pytest.raises(ConfigurationError, match="must be a list"):
-        await running.send(Order("o-1"), via="store")
+        described.start(only="store")
     # A `Charged` has all that an `Order` needs.
     await running.send(Order("o-1"), via=["charge", "validate"])
     await running.send({"id": "o-1", "receipt": "r-1"}, via=["store"])

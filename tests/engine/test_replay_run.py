@@ -434,3 +434,11 @@ async def test_an_uncounted_message_is_left_if_it_was_replayed_since_the_run_beg
         uncounted = replace(await mq.depth("orders.dlq"), ready=0, exact=False)
         runtime_of(mq).transport.depth = AsyncMock(side_effect=[uncounted, replace(uncounted, ready=1)])
         assert (await mq.replay("orders.dlq").run()).replayed == is_taken
+
+
+async def test_a_filter_that_returns_an_ack_replays_nothing(mq):
+    await mq.declare(acemq.Topology().queue("q", dead_letter=True))
+    await mq.send("q.dlq", 1)
+    with pytest.raises(acemq.AcemqError, match="return True to replay"):
+        await mq.replay("q.dlq").where(lambda message: acemq.Ack.reject("no")).run()
+    assert [(await mq.depth(queue)).ready for queue in ("q", "q.dlq")] == [0, 1]

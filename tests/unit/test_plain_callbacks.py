@@ -77,3 +77,10 @@ async def test_an_async_listener_is_reported_and_fails_no_message(caplog):
         await h.run_until_idle()
     assert (consumer.counters.acked, consumer.counters.retried) == (1, 0)
     assert "would never run" in caplog.text
+
+
+def test_a_store_that_cannot_work_is_refused_at_the_call():
+    with pytest.raises(ConfigurationError, match="MemoryIdempotencyStore is a class"):
+        Idempotency(store=MemoryIdempotencyStore)
+    with pytest.raises(ConfigurationError, match="cannot claim in a transaction"):
+        acemq.AceMQ("memory://").once(handle_once, session=None, inbox=MemoryIdempotencyStore())

@@ -21,7 +21,7 @@ def fnv1a(key: str) -> int:
 def partition_of(key: str, count: int) -> int:
     """Return a number from 0 to `count` - 1. Libraries of all languages agree only if `count` is a power of two."""
     if not isinstance(key, str):  # pyright: ignore[reportUnnecessaryIsInstance]
-        raise ConfigurationError(f"key {key!r} must be text; a message without a key has no partition")
+        raise ConfigurationError(f"key {key!r} must be text, as it chooses the partition; str() makes it so")
     try:
         return fnv1a(key) % check_count(count)
     except UnicodeEncodeError:

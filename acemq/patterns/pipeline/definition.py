@@ -96,6 +96,8 @@ class Pipeline(Generic[In, Out]):
         """
         if not self.steps:
             raise ConfigurationError(f"pipeline {self.name!r} has no steps; add one with .step(name, function)")
+        if isinstance(only, str):
+            raise ConfigurationError(f"only={only!r} must be a list, also for one step: only=[…]")
         here = [step.name for step in self.steps if step.call is not None]
         unknown = [name for name in only or () if name not in here]
         if unknown:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import inspect
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping, Sequence, Set
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack
 
@@ -90,7 +90,7 @@ class RunningPipeline(Closable, Generic[In, Out]):
         """
         if "envelope" in options:
             raise ConfigurationError("envelope= cannot start a new run; use resume() for a message that has one")
-        if isinstance(via, str):
+        if isinstance(via, str | Set):
             raise ConfigurationError(f"via={via!r} must be a list, also for one step: via=[…]")
         if via is not None:
             check_route(payload, [self._step(name) for name in via])

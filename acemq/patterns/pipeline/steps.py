@@ -80,7 +80,7 @@ def result_of(before: PipelineStep, step: str) -> Any:
     """Return the class that `step` gets from the one before it. Refuses a step that would get nothing."""
     if before.gives is None:
         raise PipelineTypeError(
-            step, "something", "None", f"{step!r} never runs: {before.name!r} before it returns only None"
+            step, "something", "None", f"{step!r} never runs: {before.name!r} before it returns only None or an Ack"
         )
     return before.gives
 

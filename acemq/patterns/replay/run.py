@@ -12,10 +12,11 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, TypeVar
 
 from acemq._aio import wait_until_done
+from acemq.ack import Ack
 from acemq.clock import Clock, InterruptibleSleep
 from acemq.connection import runtime_of
 from acemq.consuming.count_resets import pull_with_low_counts
-from acemq.errors import AcemqError, ReplayError
+from acemq.errors import AcemqError, ConfigurationError, ReplayError
 from acemq.message import Message
 from acemq.patterns.replay.copies import build_replay_copy, has_moved_since
 from acemq.patterns.replay.result import ReplayResult, ReplayStopReason, name_counts, name_targets
@@ -240,6 +241,8 @@ class ReplayRun:
                 if self._is_interrupted:
                     self._filtering.cancel()
                 answer = await self._filtering
+            if isinstance(answer, Ack):  # each would count as true, also `Ack.reject()`
+                raise ConfigurationError(f"a filter has returned {answer!r}; return True to replay, False to leave")
             if not answer:
                 return False
         return True
