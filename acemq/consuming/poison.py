@@ -184,6 +184,15 @@ def unexplained_deliveries(delivery: Delivery, can: Capabilities) -> int:
     return (delivery.deliveries or 1) + h.count(headers, h.EARLIER_DELIVERIES) - explained
 
 
+def counts_to_keep(delivery: Delivery, can: Capabilities) -> dict[str, int]:
+    """Return the headers with which the copy of a postponed message keeps its earlier unexplained deliveries."""
+    unexplained = unexplained_deliveries(delivery, can) - 1
+    if unexplained <= 0:
+        return {}
+    earlier = h.cap_integer(h.count(delivery.headers, h.EARLIER_DELIVERIES) + (delivery.deliveries or 1))
+    return {h.EARLIER_DELIVERIES: earlier, h.POSTPONED: max(earlier - unexplained, 0)}
+
+
 def message_key(delivery: Delivery) -> str | int:
     """Return a key that every delivery of a message has. Without an id, messages with equal bodies share one."""
     return message_id_in(delivery.headers, delivery.message_id) or hash(delivery.body)

@@ -21,7 +21,7 @@ from acemq.clock import Clock, InterruptibleSleep
 from acemq.consuming.extra_prefetch import ExtraPrefetch
 from acemq.consuming.leases import LeaseKeeper
 from acemq.consuming.outcomes import Case, ConsumerCounters, Decision, flatten_errors, give_up
-from acemq.consuming.poison import Trials, message_key, unexplained_deliveries
+from acemq.consuming.poison import Trials, counts_to_keep, message_key, unexplained_deliveries
 from acemq.consuming.retry_log import RetryLog
 from acemq.copies import copy_to, expiry_of
 from acemq.delivery_limit import equal_copy, has_high_count, is_at_limit
@@ -329,6 +329,9 @@ class Settler:
             again = Settlement(delivery, Verb.REQUEUE, first, headers if can.requeue_rewrites else None)
             settled = await self._settle(again)
             return _settlement_result(decision, envelope, delivery.queue, delay), self._took_effect(settled, delivery)
+        if stays:
+            # The broker counts a copy from 1. But a message that crashes its process waits for its claim each time.
+            copy = replace(copy, headers={**copy.headers, **counts_to_keep(delivery, can)})
         if delay and can.publish_delay and (delay <= can.publish_delay or can.requeue_delay):
             headers, first = delays.first_delay(copy.headers, delay, can.publish_delay, now_ms)
             return await self._republish(decision, delivery, replace(copy, headers=headers, delay=first), delay)

@@ -313,6 +313,27 @@ async def test_a_crash_in_one_consumer_takes_no_message_of_another(url, mq):
     assert await left_in(mq, "slow.dlq") == []
 
 
+async def test_crashes_are_counted_although_the_message_waits_for_its_claim_after_each(url, mq):
+    await mq.declare(Topology().queue("q"))
+    await mq.send("q", 0)
+    crashes = []
+
+    async def start(process, crash_now):
+        waits = [Ack.in_progress(timedelta())]
+
+        async def handle(message):
+            if waits:
+                return waits.pop()
+            crashes.append(message.payload)
+            return await crash_now()
+
+        await process.consume("q", int, handle)
+        return lambda: count_in(url, "q.dlq")
+
+    await crash_often(url, start)
+    assert (len(crashes), await left_in(mq, "q.dlq")) == (15, [0])
+
+
 def count_in(url, queue):
     return sum(each.queue == queue for each in MemoryBroker.named(url.removeprefix("memory://")).snapshot())
 
