@@ -8,9 +8,10 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Collection, Coroutine, Generator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from datetime import timedelta
+from math import inf
 from typing import Any
 from weakref import WeakSet
 
@@ -153,7 +154,23 @@ class CountResets:
     def _must_wait_for_trial(self, poison: PoisonDetector) -> bool:
         since = time.monotonic() - MAX_OTHER_TRIAL_SECONDS
         is_settling = any(began > since for began in self._trials.settlements.values())
-        return poison.isolated is not None and (is_settling or self._trials.furthest_beside(poison) > self._progress())
+        own = 0 if self._settler.in_place else self._progress()
+        return poison.isolated is not None and (is_settling or self._trials.furthest_beside(poison) > own)
+
+    @contextmanager
+    def trial_in_place(self, delivery: Delivery) -> Generator[None]:
+        """While a partition tries a message that is on trial, put no message of another consumer on trial.
+
+        A partition cannot set a count back. So it waits for trials that have begun, and later ones give way to it.
+        """
+        poison = self._poison
+        assert poison is not None
+        if poison.progress(delivery):
+            self._trials.progress_of[poison] = lambda: inf
+        try:
+            yield
+        finally:
+            self._trials.progress_of.pop(poison, None)
 
     async def _wait_for(self, move: asyncio.Task[Any]) -> None:
         await asyncio.wait({move}, timeout=MAX_WAIT_SECONDS)

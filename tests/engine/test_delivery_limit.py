@@ -313,6 +313,33 @@ async def test_a_crash_in_one_consumer_takes_no_message_of_another(url, mq):
     assert await left_in(mq, "slow.dlq") == []
 
 
+@pytest.mark.parametrize("partition_first", [True, False])
+async def test_a_crash_in_a_partition_takes_no_message_of_another_consumer(url, mq, partition_first):
+    await mq.declare(Topology().queue("slow"))
+    await (await ledger_of(mq)).send(0, key="k")
+    await mq.send("slow", 1)
+    crashes, handled = [], []
+
+    async def start(process, crash_now):
+        async def slow(message):
+            await asyncio.sleep(0.05)
+            handled.append(message.payload)
+
+        async def fatal(message):
+            crashes.append(message.payload)
+            await asyncio.sleep(0.005)
+            await crash_now()
+
+        ledger = await ledger_of(process)
+        openings = [ledger.consume(fatal), process.consume("slow", int, slow)]
+        for opening in openings if partition_first else reversed(openings):
+            await opening
+        return lambda: ledger.halted_partitions and (handled or count_in(url, "slow.dlq"))
+
+    await crash_often(url, start)
+    assert (len(crashes), await left_in(mq, "slow.dlq")) == (15, [])
+
+
 async def test_crashes_are_counted_although_the_message_waits_for_its_claim_after_each(url, mq):
     await mq.declare(Topology().queue("q"))
     await mq.send("q", 0)

@@ -630,6 +630,19 @@ async def test_a_halted_partition_is_not_offered(
     await remove(mq, lonely)
 
 
+async def test_offers_do_not_let_the_attempts_of_a_message_begin_again() -> None:
+    async def fail(message: Message[str]) -> None:
+        raise LookupError("no such account")
+
+    async with MessageHarness() as h:
+        described = h.mq.ordered("ledger", str).partitions(2).keyed_by(str).sharing(at_most=1)
+        ledger = await described.on_failure(PartitionFailure.STOP, attempts=3, delay=timedelta(minutes=2)).declare()
+        await ledger.send_many(["a", "b"])
+        async with ledger.consume(fail):
+            await h.advance(timedelta(minutes=10))
+            assert sorted(ledger.halted_partitions) == [0, 1]
+
+
 async def test_an_offered_partition_waits_for_its_handler_unless_the_connection_closes(
     url: str, mq: AceMQ, described: Ordered[Entry], monkeypatch: pytest.MonkeyPatch
 ) -> None:

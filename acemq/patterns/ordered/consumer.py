@@ -266,8 +266,8 @@ class OrderedConsumer(Closable):
         is_offering = self._offering is not None and not self._offering.done()
         if len(self._own) <= sharing.at_most or now < self._next_offer or self._offered or is_offering:
             return []
-        # Only this process knows of a halt. Another one would start again, and halt again.
-        offerable = [(each.in_flight, partition) for partition, each in self._own.items() if each.halt is None]
+        # Only this process knows the attempts of a failed message. After each offer they would begin again.
+        offerable = [(each.in_flight, number) for number, each in self._own.items() if not each.head.has_failed]
         return [min(offerable)[1]] if offerable else []
 
     async def _offer(self, partition: int) -> None:

@@ -75,6 +75,11 @@ class PartitionProcessor(Processor):
         return blocked.halt if is_here else None
 
     @property
+    def has_failed(self) -> bool:
+        """Whether the first message has used attempts here, or has halted the partition."""
+        return self.owns and self._blocked is not None and (self._blocked.tries > 0 or self._blocked.halt is not None)
+
+    @property
     def blocked_by(self) -> str | None:
         """Why the partition waits for its first message. `None`: it does not, or it is halted."""
         blocked = self._blocked
@@ -145,7 +150,8 @@ class PartitionProcessor(Processor):
                 self._has_gap = False
                 await self._redeliver(delivery)
             elif await self._may_handle(delivery):
-                while await self._try_once(delivery, worker):
+                try_once = self._try_once if self._messages.poison.isolated is None else self._try_suspect
+                while await try_once(delivery, worker):
                     assert self._blocked is not None
                     if not await self._wait_until_due(self._blocked, delivery):
                         break
@@ -169,6 +175,11 @@ class PartitionProcessor(Processor):
             self._unblock()  # another process has settled the failed message
             return True
         return await self._wait_until_due(blocked, delivery)
+
+    async def _try_suspect(self, delivery: Delivery, worker: asyncio.Task[Any]) -> bool:
+        """Try a message that may crash the process, so that a crash takes no message of another consumer with it."""
+        with self._subscriber.count_resets.trial_in_place(delivery):
+            return await self._try_once(delivery, worker)
 
     async def _try_once(self, delivery: Delivery, worker: asyncio.Task[Any]) -> bool:
         """Try a message once. Return true if it has failed and no other may pass it."""
@@ -329,6 +340,8 @@ class PartitionProcessor(Processor):
                 self._hold_expired = False
                 await self._give_back(blocked)
                 return False
+        if blocked.is_due and self._messages.poison.isolated is not None:
+            await self._subscriber.count_resets.wait_until_safe(lambda: self._subscriber.state is ConsumerState.RUNNING)
         if self._subscriber.state is ConsumerState.DRAINING:
             self._return_at_stop(blocked, delivery)
             return False
