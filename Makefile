@@ -10,7 +10,7 @@ ARGS ?=
 # Tests and benchmarks start hundreds of programs. Without cached bytecode, each would compile acemq again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo demo-jobs test test-quick test-slow test-versions fuzz check bench bench-quick bench-peers docs docs-update screens clean
+.PHONY: demo demo-jobs test test-quick test-slow test-versions fuzz simulate check bench bench-quick bench-peers docs docs-update screens clean
 
 # The extra with the driver that ACEMQ_URL needs, if the demo does not install it anyway.
 DEMO_URL := $(value ACEMQ_URL)
@@ -42,6 +42,9 @@ test-slow: $(VENV)/dev.stamp
 
 fuzz: $(VENV)/fuzz.stamp
 	@$(BIN)/python -m tests.fuzz.run $(ARGS)
+
+simulate: $(VENV)/dev.stamp
+	@$(BIN)/python -m tests.simulation $(ARGS)
 
 # pyright would otherwise ask the registry at each run whether there is a newer one.
 check: export PYRIGHT_PYTHON_IGNORE_WARNINGS = 1

@@ -107,11 +107,13 @@ class MemoryBroker(Broker):
                 self.feed(queue)
         self._notify_clients()
 
-    def disconnect(self, reason: str) -> None:
-        """Disconnect all clients. Their unacknowledged deliveries are requeued, and the transports reconnect."""
+    def disconnect(self, reason: str, *, client: str | None = None) -> None:
+        """Disconnect all clients, or those that connected with `name=client`. Their unacknowledged deliveries are
+        requeued, and the transports reconnect."""
         for link in tuple(self.links):
-            self.unlink(link, LostBy.CONNECTION)
-            link.call(partial(link.lost, link, reason))
+            if client in (None, link.name.partition("@")[0]):  # a connection appends its host
+                self.unlink(link, LostBy.CONNECTION)
+                link.call(partial(link.lost, link, reason))
 
     def expire_leases(self, queue: str) -> None:
         """End all leases of this queue now."""

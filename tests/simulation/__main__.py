@@ -1,0 +1,54 @@
+"""`make simulate`: checks new seeds until one fails, the time is over, or Ctrl-C is pressed."""
+
+from __future__ import annotations
+
+import argparse
+import gc
+import itertools
+import secrets
+import sys
+import time
+from math import inf
+
+from tests.simulation.search import failure_of
+
+PROGRESS_SECONDS = 60
+
+
+def main():
+    parser = argparse.ArgumentParser(prog="python -m tests.simulation", description=__doc__)
+    parser.add_argument("--minutes", type=float, default=inf, help="stop after this time (default: never)")
+    which = parser.add_mutually_exclusive_group()
+    which.add_argument("--seed", type=int, help="check only this seed")
+    which.add_argument("--first", type=int, default=secrets.randbelow(10**12), help="begin here (default: at random)")
+    options = parser.parse_args()
+
+    gc.freeze()  # otherwise each full collection would look at all imported modules
+    seeds = itertools.count(options.first) if options.seed is None else [options.seed]
+    first = options.first if options.seed is None else options.seed
+    began = reported = time.monotonic()
+    passed = 0
+
+    def report():
+        print(f"{passed:,} seeds from {first} on passed in {time.monotonic() - began:,.0f} s", flush=True)
+
+    try:
+        for seed in seeds:
+            if failure := failure_of(seed):
+                print(failure, end="\n\n")
+                return 1
+            passed += 1
+            if time.monotonic() - began >= options.minutes * 60:
+                break
+            if time.monotonic() - reported >= PROGRESS_SECONDS:
+                reported = time.monotonic()
+                report()
+    except KeyboardInterrupt:
+        pass
+    finally:
+        report()
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

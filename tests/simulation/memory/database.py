@@ -1,0 +1,102 @@
+"""A SQLite file in virtual time. Its statements run at once on the event loop, not in aiosqlite's threads."""
+
+from __future__ import annotations
+
+import asyncio
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+
+import aiosqlite
+from sqlalchemy import create_engine
+from sqlalchemy.ext.asyncio import create_async_engine
+
+from acemq import DbIdempotencyStore, DbOutboxStore, with_savepoints
+
+BUSY_SECONDS = 30
+"""Longest wait for another writer."""
+BUSY_POLL_SECONDS = 0.25
+UNIX_EPOCH_AS_JULIAN_DAY = 2440587.5
+
+
+class Database:
+    def __init__(self, folder, clock, outage):
+        self._path, self._clock, self._outage = Path(folder, "simulation.db"), clock, outage
+        self._connections = {}
+        """Connections by the loop that has opened them."""
+        engine = create_engine(f"sqlite:///{self._path}")
+        tables = DbOutboxStore(engine).create_table_sql() + DbIdempotencyStore(engine).create_table_sql()
+        self._own = self._connect()
+        self._own.executescript(f"PRAGMA journal_mode = WAL; {tables} CREATE TABLE effects (label TEXT);")
+
+    def engine(self):
+        async def connect():
+            connection = self._connect()
+            self._connections.setdefault(asyncio.get_running_loop(), []).append(connection)
+            return _Connection(connection, self._outage)
+
+        return with_savepoints(create_async_engine(f"sqlite+aiosqlite:///{self._path}", async_creator=connect))
+
+    def _connect(self):
+        connection = sqlite3.connect(self._path, timeout=0)
+        connection.execute("PRAGMA synchronous = OFF")
+        connection.create_function("julianday", 1, self._julian_day)
+        return connection
+
+    def _julian_day(self, _):
+        return UNIX_EPOCH_AS_JULIAN_DAY + self._clock.now().timestamp() / 86_400
+
+    def disconnect(self, loop):
+        """Close the connections of a process, as its death does. Its transactions are rolled back."""
+        for connection in self._connections.pop(loop, ()):
+            connection.close()
+
+    def effects(self):
+        return self._column("SELECT label FROM effects")
+
+    def unpublished(self):
+        """Return the bodies of the outbox records that wait."""
+        return self._column("SELECT body FROM acemq_outbox WHERE published_at IS NULL")
+
+    def _column(self, query):
+        with closing(self._own.execute(query)) as rows:
+            return [value for (value,) in rows]
+
+    def close(self):
+        for loop in list(self._connections):
+            self.disconnect(loop)
+        self._own.close()
+
+
+class _Connection(aiosqlite.Connection):
+    __module__ = "aiosqlite"  # acemq tells drivers apart by their package
+
+    def __init__(self, connection, outage):
+        super().__init__(lambda: connection, iter_chunk_size=64)
+        self._connection, self._outage = connection, outage
+
+    async def _execute(self, function, *arguments, **options):
+        is_statement = function.__name__ in ("execute", "executemany", "commit")
+        if is_statement:
+            await asyncio.sleep(0)  # the process can be killed or cancelled here
+            if self._outage.is_on:
+                raise sqlite3.OperationalError("disk I/O error")
+        for _ in range(int(BUSY_SECONDS / BUSY_POLL_SECONDS)):
+            try:
+                return function(*arguments, **options)
+            except sqlite3.OperationalError as error:
+                if error.sqlite_errorcode != sqlite3.SQLITE_BUSY:
+                    raise
+            await asyncio.sleep(BUSY_POLL_SECONDS)
+        return function(*arguments, **options)
+
+    async def close(self):
+        self.stop()
+
+    def stop(self):
+        if self._connection is not None:
+            self._connection.close()
+            self._connection = None
+
+    def __del__(self):
+        """The database closes what a killed process has left open."""

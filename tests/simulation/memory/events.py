@@ -1,0 +1,155 @@
+"""Makes the events of a scenario happen. Each function here has the name of a kind of event."""
+
+from __future__ import annotations
+
+import asyncio
+from datetime import timedelta
+
+from acemq.transports.memory import delay
+from tests.simulation.memory import operating
+
+GAP_SECONDS = 0.5
+"""Time between the end of an event and its repetition."""
+FAULT_WINDOW_SECONDS = 15
+"""Time in which a planned fault can hit a call."""
+MAX_FAULT_SECONDS = 12
+"""Longest delay of a call: a little more than the time limit of a publish."""
+MAX_REPEATS_SECONDS = 200
+"""An event is not repeated after this time. Longer scenarios cost time and find nothing more."""
+
+
+class Events:
+    def __init__(self, world, fleet):
+        self._world, self._fleet, self._broker = world, fleet, world.broker
+
+    async def happen(self, event):
+        await asyncio.sleep(event.at)
+        if event.kind in _FAULTS:
+            await self._fail_calls(event)
+            return
+        # Long pauses must come often enough to reach a delivery limit. Only a relay makes idle time expensive.
+        is_limited = event.kind != "pause" or self._world.database
+        for _ in range(event.times):
+            await getattr(self, event.kind)(event)
+            if is_limited and self._world.clock.monotonic() > event.at + MAX_REPEATS_SECONDS:
+                return
+            await asyncio.sleep(GAP_SECONDS)
+
+    # The broker and the stores
+
+    async def _fail_calls(self, event):
+        if event.kind == "failed_ack" and self._world.scenario.broker != "leased":
+            return  # elsewhere an acknowledgement fails only with its connection
+        seconds = min(event.seconds, MAX_FAULT_SECONDS)
+        verb, effect = _FAULTS[event.kind]
+        until = self._world.clock.monotonic() + FAULT_WINDOW_SECONDS
+
+        def hits(call):
+            is_open = self._world.clock.monotonic() < until
+            return is_open and bool(self._world.note(event.kind, seconds=0 if effect else seconds))
+
+        self._broker.faults.next(verb, effect or delay(timedelta(seconds=seconds)), times=event.times, match=hits)
+        await asyncio.sleep(FAULT_WINDOW_SECONDS)
+
+    async def cut(self, event):
+        process = await self._fleet.any_serving(event.process)
+        self._world.note("cut", process.name)
+        self._broker.disconnect("the connection was cut", client=process.name)
+        await asyncio.sleep(min(event.seconds, 5))
+
+    async def block(self, event):
+        with self._world.during("block"), self._world.blocked:
+            await asyncio.sleep(event.seconds)
+
+    async def broker_restart(self, event):
+        with self._world.during("broker_restart"), self._world.broker_away:
+            self._broker.disconnect("the broker restarts")
+            await asyncio.sleep(event.seconds)
+
+    async def expire_leases(self, event):
+        if self._world.scenario.broker == "leased":
+            self._world.note("expire_leases")
+            for queue in sorted({message.queue for message in self._broker.snapshot()}):
+                self._broker.expire_leases(queue)
+
+    async def store_away(self, event):
+        with self._world.during("store_away"), self._world.store_away:
+            await asyncio.sleep(event.seconds)
+
+    # A process
+
+    async def pause(self, event):
+        process = await self._fleet.any_serving(event.process)
+
+        async def pause():
+            for consumer in (consumers := process.service.pausable):
+                consumer.pause()
+            await asyncio.sleep(event.seconds)
+            for consumer in consumers:
+                consumer.resume()
+
+        if process.service.pausable:
+            with self._world.during("pause", process.name):
+                await process.call(pause())
+
+    async def stop(self, event):
+        await (await self._next_down(event)).stop(event.limit, event.closes)
+
+    async def kill(self, event):
+        (await self._next_down(event)).kill()
+
+    async def deploy(self, event):
+        """Restart a process with the added steps. A repetition does that with the next process."""
+        supervisors = [self._fleet[event.process + offset] for offset in range(self._world.scenario.processes)]
+        if supervisor := next((each for each in supervisors if not each.is_deployed), None):
+            supervisor.is_deployed = True
+            self._world.note("deploy", (process := await _serving(supervisor)).name)
+            await process.stop(event.limit, event.closes)
+            await _serving(supervisor)
+
+    async def _next_down(self, event):
+        supervisor = self._fleet[event.process]
+        process = await _serving(supervisor)
+        supervisor.down_seconds = event.seconds if event.times == 1 else min(event.seconds, 5)
+        return process
+
+    # An operator
+
+    async def repair(self, event):
+        if not self._world.is_repaired:
+            self._world.note("repair")
+            self._world.is_repaired = True
+
+    async def resume(self, event):
+        for process in self._fleet.serving():
+            self._world.note("resume", process.name)
+            await process.call(operating.resume(self._world, process.service))
+
+    async def skip(self, event):
+        for process in self._fleet.serving():
+            await process.call(operating.skip(self._world, process.service))
+
+    async def replay(self, event):
+        process = await self._fleet.any_serving(event.process)
+        self._world.note("replay", process.name)
+        await process.call(operating.replay(self._world, process.service, event.selects, event.seconds))
+
+    async def rewind(self, event):
+        process = await self._fleet.any_serving(event.process)
+        await process.call(operating.rewind(self._world, process.service))
+
+
+async def _serving(supervisor):
+    while not (supervisor.process and supervisor.process.is_serving):
+        await asyncio.sleep(0.25)
+    return supervisor.process
+
+
+_FAULTS = {
+    "lost_confirm": ("publish", "lose_answer"),
+    "refused_confirm": ("publish", "refuse"),
+    "slow_confirm": ("publish", None),
+    "failed_ack": ("settle", "fail"),
+    "slow_ack": ("settle", None),
+}
+"""The operation that an event hits, and its effect. `None`: a delay."""

@@ -1,0 +1,129 @@
+"""Event loops in virtual time. Each process has its own, so that a kill can end all its tasks between two steps.
+
+One thread lets the loops take turns. When none has work, the time jumps to the next timer.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import heapq
+import itertools
+from datetime import UTC, datetime, timedelta
+from math import inf
+
+EPOCH = datetime(2100, 1, 1, tzinfo=UTC)
+"""Later than the real time, so that nothing looks old to code that reads the system's date."""
+TURN_SECONDS = 1e-4
+"""Time that one round of turns takes. Without it, a busy loop would stop the clock."""
+
+_numbers = itertools.count()
+
+
+class _Numbered:
+    """Has a hash that does not depend on its address, so that a set of futures has the same order in each run."""
+
+    def __new__(cls, *args, **options):
+        made = super().__new__(cls, *args, **options)
+        made.number = next(_numbers)
+        return made
+
+    def __hash__(self):
+        return self.number
+
+
+class Future(_Numbered, asyncio.Future):
+    pass
+
+
+class Task(_Numbered, asyncio.Task):
+    pass
+
+
+class NoRestError(Exception):
+    """The loops had work in each of very many turns."""
+
+
+class Scheduler:
+    """Gives turns to its loops, and is their `acemq.Clock`."""
+
+    def __init__(self, random):
+        global _numbers
+        _numbers = itertools.count()
+        self.loops = []
+        self._random, self._elapsed = random, 0.0
+
+    def monotonic(self):
+        return self._elapsed
+
+    def now(self):
+        return EPOCH + timedelta(seconds=self._elapsed)
+
+    def call_later(self, delay, call):
+        return asyncio.get_running_loop().call_later(delay, call)
+
+    def stamp(self):
+        """Return the time, which is later than that of each call before."""
+        self._elapsed += 1e-7
+        return self._elapsed
+
+    def run_until(self, is_done, *, max_rounds):
+        for _ in range(max_rounds):
+            if is_done():
+                return
+            due = [(loop.next_work(), loop) for loop in self.loops if not loop.is_frozen]
+            earliest = min([at for at, _ in due])
+            if earliest == inf:
+                return
+            self._elapsed = max(self._elapsed + TURN_SECONDS, earliest)
+            ready = [loop for at, loop in due if at <= self._elapsed]
+            self._random.shuffle(ready)
+            for loop in ready:
+                loop.take_turn()
+        raise NoRestError
+
+
+class Loop(asyncio.BaseEventLoop):
+    """An event loop without I/O and without threads, which runs only when it gets a turn."""
+
+    def __init__(self, scheduler):
+        self._has_turn = False
+        super().__init__()
+        self.is_frozen = False
+        """Nothing more runs on a frozen loop: no `finally`, and no callback."""
+        self.time = scheduler.monotonic
+        self.set_debug(False)
+        self.set_task_factory(lambda loop, work, **options: Task(work, loop=loop, **options))
+        scheduler.loops.append(self)
+
+    def create_future(self):
+        return Future(loop=self)
+
+    def is_running(self):
+        return self._has_turn
+
+    def _write_to_self(self):
+        """There is no selector to wake."""
+
+    def next_work(self):
+        """Return the time at which the loop has something to do."""
+        if self._ready:
+            return 0.0
+        while self._scheduled and self._scheduled[0].cancelled():
+            heapq.heappop(self._scheduled)
+        return self._scheduled[0].when() if self._scheduled else inf
+
+    def take_turn(self):
+        while self._scheduled and self._scheduled[0].when() <= self.time():
+            self._ready.append(heapq.heappop(self._scheduled))
+        asyncio._set_running_loop(self)
+        self._has_turn = True
+        try:
+            for _ in range(len(self._ready)):
+                if self.is_frozen:
+                    return
+                handle = self._ready.popleft()
+                if not handle.cancelled():
+                    handle._run()
+        finally:
+            self._has_turn = False
+            asyncio._set_running_loop(None)

@@ -1,0 +1,161 @@
+"""The course of a run: sends and events, then a calm time in which everything must finish, then an orderly stop."""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import tempfile
+import threading
+from contextlib import nullcontext, suppress
+from itertools import groupby
+from random import Random
+
+import acemq
+from tests.simulation.history import History
+from tests.simulation.memory import operating
+from tests.simulation.memory.events import Events
+from tests.simulation.memory.handlers import ANNOUNCEMENTS
+from tests.simulation.memory.isolation import isolated
+from tests.simulation.memory.loops import Loop, NoRestError, Scheduler
+from tests.simulation.memory.processes import Fleet
+from tests.simulation.memory.world import World
+from tests.simulation.scenario import HANG_SECONDS, Ordered
+
+EVENTS_SECONDS = 3_600
+"""Bound for the sends and events, which wait for a process that serves."""
+CALM_SECONDS = 7_200
+"""Bound for the work that is left then. Ten messages of one partition may hang in each of their attempts."""
+IDLE_SECONDS = 300
+"""Bound for the time in which no handler begins. It is longer than each lease, delay and pause of a scenario."""
+POLL_SECONDS = 2
+MAX_ROUNDS = 1_000_000
+
+
+def run(scenario):
+    """Run a scenario and return its history."""
+    scheduler = Scheduler(Random(scenario.seed))
+    errors = []
+    folder = tempfile.TemporaryDirectory() if scenario.has_database else nullcontext()
+    with folder as path, isolated(scheduler, scenario.seed, errors):
+        return _run(World(scenario, History(errors=errors), scheduler, path), scheduler)
+
+
+def _run(world, scheduler):
+    history, threads = world.history, set(threading.enumerate())
+    main = Loop(scheduler).create_task(_conduct(world))
+    try:
+        try:
+            scheduler.run_until(main.done, max_rounds=MAX_ROUNDS)
+            main.result()
+        except NoRestError:
+            history.errors.append(f"the processes are still busy after {MAX_ROUNDS:,} turns")
+        history.leftovers += [f"the thread {each.name} is left" for each in set(threading.enumerate()) - threads]
+        return _copy(history)  # what the tasks of killed processes do while they are ended must not count
+    finally:
+        _dispose(world, scheduler)
+
+
+def _copy(history):
+    return History(**{name: list(map(copy.copy, entries)) for name, entries in vars(history).items()})
+
+
+async def _conduct(world):
+    fleet = Fleet(world)
+    async with asyncio.TaskGroup() as group:
+        supervising = [group.create_task(supervisor.supervise()) for supervisor in fleet.supervisors]
+        await _disturb(world, fleet)
+        await _calm_down(world, fleet)
+        world.history.waiting = _waiting(world)
+        for task in supervising:
+            task.cancel()
+    await asyncio.gather(*(process.stop(HANG_SECONDS + 20) for process in fleet.serving()))
+    async with acemq.connect(world.url, clock=world.clock) as mq:
+        await _inspect(world, mq)
+
+
+async def _disturb(world, fleet):
+    events = Events(world, fleet)
+    try:
+        async with asyncio.timeout(EVENTS_SECONDS), asyncio.TaskGroup() as group:
+            for sends in _sequences(world.scenario):
+                group.create_task(_send(world, fleet, sends))
+            for event in world.scenario.events:
+                group.create_task(events.happen(event))
+    except TimeoutError:
+        world.history.errors.append("a sender or an operator still waits")
+
+
+def _sequences(scenario):
+    """Yield the messages that are sent one after the other."""
+    for _, sends in groupby(scenario.sends, lambda send: send.flow):
+        sends = list(sends)
+        yield from [sends] if isinstance(scenario.flow_of(sends[0].label), Ordered) else ([each] for each in sends)
+
+
+async def _send(world, fleet, sends):
+    for send in sends:
+        await asyncio.sleep(send.at - world.clock.monotonic())
+        while True:
+            process = await fleet.any_serving(send.process)
+            if await process.call(process.service.send(send)):
+                break
+            await asyncio.sleep(POLL_SECONDS)
+
+
+async def _calm_down(world, fleet):
+    """Wait until no message is left. An operator looks after halted partitions meanwhile."""
+    began = world.clock.monotonic()
+    while _waiting(world) or len(fleet.serving()) < len(fleet.supervisors):
+        now = world.clock.monotonic()
+        progress = [entries[-1].began for entries in (world.history.runs, world.history.incidents) if entries]
+        if now > min(began + CALM_SECONDS, max([began, *progress]) + IDLE_SECONDS):
+            return
+        await asyncio.sleep(POLL_SECONDS)
+        for process in fleet.serving():
+            if any(queue.halted_partitions for queue in process.service.ordered.values()):
+                await process.call(operating.skip(world, process.service, only_hopeless=True))
+
+
+def _waiting(world):
+    places = [
+        (message.body, f"{message.queue} ({message.state})")
+        for message in world.broker.snapshot()
+        if message.state == "held" or not message.queue.endswith((*operating.DEAD_LETTER_SUFFIXES, ANNOUNCEMENTS))
+    ]
+    places += [(body, "the outbox") for body in (world.database.unpublished() if world.database else ())]
+    return [(words[0], place) for body, place in places if (words := operating.payload_in(body))]
+
+
+async def _inspect(world, mq):
+    history = world.history
+    held = {message.queue for message in world.broker.snapshot() if message.state == "held"}
+    history.leftovers += [f"a message of {queue} is still unacknowledged" for queue in sorted(held)]
+    for queue in operating.dead_letter_queues(world):
+        for message in await mq.pull_many(queue, bytes, most=1_000):
+            operating.note_dead_letter(world, message, is_final=True)
+    if world.database:
+        history.committed = world.database.effects()
+        history.announced = [each.payload for each in await mq.pull_many(ANNOUNCEMENTS, str, most=1_000)]
+
+
+def _dispose(world, scheduler):
+    """End all tasks. Otherwise the garbage collector would run their `finally` blocks during another run."""
+    loops = list(scheduler.loops)
+    for loop in loops:
+        loop.is_frozen = False
+        loop.set_exception_handler(lambda loop, context: None)
+    while tasks := _unfinished(loops):
+        for task in tasks:
+            task.cancel()
+        until = scheduler.monotonic() + 1
+        with suppress(NoRestError):
+            scheduler.run_until(lambda until=until: scheduler.monotonic() > until, max_rounds=1_000)
+    for loop in loops:
+        loop.close()
+    scheduler.loops.clear()
+    if world.database:
+        world.database.close()
+
+
+def _unfinished(loops):
+    return [task for loop in loops for task in asyncio.all_tasks(loop)]

@@ -1,0 +1,197 @@
+"""The program that each process runs: it opens all flows of the scenario, as a user of acemq would."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from datetime import timedelta
+
+from sqlalchemy.exc import DBAPIError
+from sqlalchemy.ext.asyncio import async_sessionmaker
+
+import acemq
+from acemq import (
+    AcemqError,
+    DbIdempotencyStore,
+    DbOutboxStore,
+    Idempotency,
+    PartitionFailure,
+    PublishRefusedError,
+    RetryPolicy,
+    SlipForm,
+    Topology,
+)
+from tests.simulation.history import Sent
+from tests.simulation.memory.handlers import ANNOUNCEMENTS
+from tests.simulation.scenario import TIMEOUT_SECONDS, Ordered, Pipeline, Queue, is_pulled
+
+CLAIM_LEASE = timedelta(seconds=30)
+RELAY_INTERVAL = timedelta(seconds=5)
+HOLD = timedelta(seconds=45)
+
+
+class Service:
+    def __init__(self, world, name, handlers, *, is_deployed):
+        self._world, self._name, self._handlers, self._is_deployed = world, name, handlers, is_deployed
+        self.mq = self._engine = None
+        self.ordered, self.pipelines = {}, {}
+        self._consumers, self._streams, self._ordered_consumers = [], [], []
+        self._readers = []
+
+    @property
+    def pausable(self):
+        return [*self._consumers, *self._streams, *self._ordered_consumers]
+
+    @property
+    def _drains(self):
+        consumers = (*self._consumers, *self._ordered_consumers)
+        return [each.drain for each in consumers] + [each.close for each in self.pipelines.values()]
+
+    # Starting and stopping
+
+    async def open(self):
+        world, scenario = self._world, self._world.scenario
+        self.mq = await acemq.connect(world.url, name=self._name, clock=world.clock)
+        if world.database:
+            await self._open_outbox()
+        if scenario.is_rabbitmq and any(send.delay for send in scenario.sends):
+            await self.mq.scheduler()
+        for flow in scenario.flows:
+            await {Queue: self._open_queue, Ordered: self._open_ordered, Pipeline: self._open_pipeline}[type(flow)](
+                flow
+            )
+
+    async def close(self, limit, closes):
+        """Return whether all work has ended within the limit."""
+        for reader in self._readers:
+            reader.cancel()
+        drains = []
+        end = self._world.clock.monotonic() + limit
+        if closes == "flows":
+            drains += await asyncio.gather(*(drain(timedelta(seconds=limit)) for drain in self._drains))
+        if self.mq:
+            drains.append(await self.mq.close(timedelta(seconds=max(end - self._world.clock.monotonic(), 0))))
+        await asyncio.gather(*self._readers, return_exceptions=True)
+        if self._engine:
+            await self._engine.dispose()
+        return all(drain.finished for drain in drains) and not self._readers
+
+    async def _open_outbox(self):
+        self._engine = self._world.database.engine()
+        self._sessions, self._outbox = async_sessionmaker(self._engine), DbOutboxStore(self._engine)
+        await self.mq.declare(Topology().queue(ANNOUNCEMENTS))
+        await self.mq.outbox(self._outbox).relay(interval=RELAY_INTERVAL)
+
+    async def _open_queue(self, flow):
+        mq, handlers = self.mq, self._handlers
+        await mq.declare(Topology().queue(flow.name, dead_letter=is_pulled(flow)))
+        options = self._consumer_options(flow)
+        match flow.reader:
+            case "consume":
+                self._consumers.append(await mq.consume(flow.name, str, handlers.message, **options))
+            case "batches":
+                self._consumers.append(await mq.consume_batches(flow.name, str, handlers.batch, most=3, **options))
+            case "once":
+                inbox = DbIdempotencyStore(self._engine)
+                once = mq.once(handlers.unit_of_work, session=self._sessions, inbox=inbox, outbox=self._outbox)
+                self._consumers.append(await mq.consume(flow.name, str, once, **options))
+            case "receive":
+                self._streams.append(stream := await mq.receive(flow.name, str, prefetch=flow.prefetch))
+                self._readers.append(asyncio.create_task(self._receive(stream)))
+            case "pull":
+                self._readers.append(asyncio.create_task(self._pull(flow)))
+
+    async def _receive(self, stream):
+        async for message in stream:
+            with suppress(AcemqError):
+                await self._handlers.pulled(message)
+
+    async def _pull(self, flow):
+        while True:
+            try:
+                if message := await self.mq.pull(flow.name, str, wait=timedelta(seconds=20)):
+                    await self._handlers.pulled(message)
+            except AcemqError:
+                await asyncio.sleep(1)
+
+    async def _open_ordered(self, flow):
+        described = (
+            self.mq.ordered(flow.name, str)
+            .partitions(flow.partitions)
+            .on_failure(
+                PartitionFailure[flow.on_failure], attempts=flow.attempts, delay=timedelta(seconds=flow.retry_seconds)
+            )
+        )
+        queue = self.ordered[flow.name] = await (described.sharing(flow.share) if flow.share else described).declare()
+        options = {"prefetch": flow.prefetch, "hold": HOLD, **self._handler_options(flow)}
+        self._ordered_consumers.append(await queue.consume(self._handlers.message, **options))
+
+    async def _open_pipeline(self, flow):
+        described = self.mq.pipeline(flow.name, str).writing_slip_as(SlipForm(flow.slip))
+        for step in flow.steps:
+            if self._is_deployed or step != flow.added_step:
+                described = described.step(step, self._handlers.step(step), **self._consumer_options(flow))
+        self.pipelines[flow.name] = await described.start()
+
+    def _consumer_options(self, flow):
+        limits = {"concurrency": flow.concurrency, "prefetch": max(flow.prefetch, flow.concurrency)}
+        return {"retry": _policy(flow), **limits, **self._handler_options(flow)}
+
+    def _handler_options(self, flow):
+        options = {}
+        if flow.has_timeout:
+            options["handler_timeout"] = timedelta(seconds=TIMEOUT_SECONDS)
+        if flow.is_idempotent:
+            options["idempotency"] = Idempotency(store=self._world.claims, lease=CLAIM_LEASE)
+        return options
+
+    # Sending
+
+    async def send(self, send):
+        """Try once to send a message. Return whether the sender is done with it."""
+        flow = self._world.scenario.flow_of(send.label)
+        sent = Sent(send.label, self._world.clock.stamp())
+        self._world.history.sent.append(sent)
+        if isinstance(flow, Ordered):
+            sent.partition = self.ordered[flow.name].partition_of(send.key)
+        if isinstance(flow, Pipeline):
+            sent.route = send.via or self.pipelines[flow.name].steps
+        try:
+            await (self._write(flow, send, sent) if flow.has_outbox else self._publish(flow, send))
+        except PublishRefusedError:
+            sent.result = "refused"
+        except (acemq.PublishFailedError, acemq.ClosedError, DBAPIError):
+            pass
+        else:
+            sent.result = "refused" if send.is_rolled_back else "confirmed"
+            return True
+        return False
+
+    async def _publish(self, flow, send):
+        options = {"message_id": message_id_of(send)}
+        if isinstance(flow, Ordered):
+            await self.ordered[flow.name].send(send.label, key=send.key, **options)
+        elif isinstance(flow, Pipeline):
+            await self.pipelines[flow.name].send(send.label, via=send.via, **options)
+        elif send.delay:
+            options = {} if self._world.scenario.is_rabbitmq else options  # its delay queues keep no id
+            await self.mq.send(flow.name, send.label, delay=timedelta(seconds=send.delay), **options)
+        else:
+            await self.mq.send(flow.name, send.label, **options)
+
+    async def _write(self, flow, send, sent):
+        queue = flow.name if sent.partition is None else self.ordered[flow.name].queues[sent.partition]
+        if send.is_rolled_back:
+            sent.result = "refused"
+        async with self._sessions() as session:
+            outbox = self.mq.outbox(self._outbox).bind(session)
+            await outbox.send(queue, send.label, key=f"{flow.name} {send.key}", message_id=send.label)
+            await (session.rollback() if send.is_rolled_back else session.commit())
+
+
+def message_id_of(send):
+    return f"id-{send.number}"
+
+
+def _policy(flow):
+    return RetryPolicy.fixed(flow.attempts, timedelta(seconds=flow.retry_seconds))

@@ -1,0 +1,164 @@
+"""A scenario as plain data. Times are seconds since its start.
+
+Each default is the most ordinary choice. A scenario prints only what differs from it, as Python that makes it again.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields
+from typing import Literal
+
+Broker = Literal["memory", "leased", "rabbitmq3", "rabbitmq4"]
+
+Reader = Literal["consume", "batches", "receive", "pull", "once"]
+
+Trouble = Literal["fail", "fatal", "reject", "park", "release", "hang", "crash"]
+
+EventKind = Literal[
+    # Of the broker and the stores
+    "cut",
+    "lost_confirm",
+    "refused_confirm",
+    "slow_confirm",
+    "slow_ack",
+    "failed_ack",
+    "block",
+    "broker_restart",
+    "expire_leases",
+    "store_away",
+    # Of a process
+    "pause",
+    "stop",
+    "kill",
+    "deploy",
+    # Of an operator
+    "repair",
+    "resume",
+    "skip",
+    "replay",
+    "rewind",  # replays the dead letters of a pipeline into its first step
+]
+
+ALWAYS = 1_000_000
+HANG_SECONDS = 100
+TIMEOUT_SECONDS = 10
+"""The `handler_timeout` of a flow that has one."""
+
+
+class _Brief:
+    def __repr__(self):
+        changed = [each.name for each in fields(self) if getattr(self, each.name) != each.default]
+        return f"{type(self).__name__}({', '.join(f'{name}={getattr(self, name)!r}' for name in changed)})"
+
+
+@dataclass(frozen=True, repr=False)
+class Flow(_Brief):
+    """Queues and their handlers. Each process runs all flows."""
+
+    name: str
+    attempts: int = 3
+    retry_seconds: float = 1
+    prefetch: int = 1
+    has_timeout: bool = False
+    is_idempotent: bool = False
+    has_outbox: bool = False
+    """Its messages are written to an outbox, with their key."""
+
+
+@dataclass(frozen=True, repr=False)
+class Queue(Flow):
+    reader: Reader = "consume"
+    concurrency: int = 1
+
+
+@dataclass(frozen=True, repr=False)
+class Ordered(Flow):
+    partitions: int = 1
+    on_failure: Literal["STOP", "RETRY_IN_PLACE", "SKIP"] = "STOP"
+    share: int | None = None
+    """Partitions of one process. `None`: the first process takes all, and the others are on standby."""
+
+
+@dataclass(frozen=True, repr=False)
+class Pipeline(Flow):
+    steps: tuple[str, ...] = ("a", "b")
+    added_step: str | None = None
+    """One of `steps`, which a process knows only after its deploy."""
+    slip: Literal["declared", "itinerary"] = "declared"
+    concurrency: int = 1
+
+
+@dataclass(frozen=True, repr=False)
+class Send(_Brief):
+    """A message, and what its handler does with it."""
+
+    flow: str
+    number: int
+    """The id of the message is made of it, so that two flows can have the same id."""
+    at: float = 0
+    process: int = 0
+    key: str = "k"
+    delay: float = 0
+    via: tuple[str, ...] | None = None
+    is_rolled_back: bool = False
+    work_seconds: float = 0
+    trouble: Trouble | None = None
+    times: int = 1
+    """Runs that end in the trouble. Later ones succeed, as do all after the event `repair`."""
+    stage: int = 0
+    """Position in the route of the step that has the trouble."""
+
+    @property
+    def label(self):
+        """The payload, which names the message in the history."""
+        return f"{self.flow}/{self.number}"
+
+
+@dataclass(frozen=True, repr=False)
+class Event(_Brief):
+    kind: EventKind
+    at: float = 0
+    process: int = 0
+    seconds: float = 1
+    """How long it lasts, how long the process stays down, or how long a replay takes for a message."""
+    times: int = 1
+    """How often it happens in a row, or how many calls it hits."""
+    limit: float = 20
+    """Time limit of a stop."""
+    closes: Literal["connection", "flows"] = "connection"
+    """What a stop closes first."""
+    selects: Literal["all", "even", "none"] = "all"
+    """Numbers of the messages that the filter of a replay accepts."""
+
+
+@dataclass(frozen=True, repr=False)
+class Scenario(_Brief):
+    seed: int = 0
+    """For the choices of a run: jitter, and which process goes first."""
+    broker: Broker = "memory"
+    processes: int = 1
+    flows: tuple[Flow, ...] = ()
+    sends: tuple[Send, ...] = ()
+    events: tuple[Event, ...] = ()
+
+    @property
+    def is_rabbitmq(self):
+        return self.broker.startswith("rabbitmq")
+
+    @property
+    def has_database(self):
+        return any(flow.has_outbox or is_once(flow) for flow in self.flows)
+
+    def flow_of(self, label):
+        return next(flow for flow in self.flows if label.startswith(f"{flow.name}/"))
+
+    def send_of(self, label):
+        return next(send for send in self.sends if send.label == label)
+
+
+def is_once(flow):
+    return isinstance(flow, Queue) and flow.reader == "once"
+
+
+def is_pulled(flow):
+    return isinstance(flow, Queue) and flow.reader in ("pull", "receive")

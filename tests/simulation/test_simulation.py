@@ -1,0 +1,105 @@
+"""The fixed seeds keep all rules, and the simulation notices a product that does not."""
+
+import os
+import re
+import subprocess
+import sys
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from acemq import RoutingSlip
+from acemq.consuming.idempotency import IdempotencyGuard
+from acemq.consuming.outcomes import Case
+from acemq.consuming.poison import PoisonDetector
+from acemq.patterns.ordered import processor
+from acemq.publishing.producer import Producer
+from acemq.transport import ROUTED
+from tests.simulation import checker, search
+from tests.simulation.drawing import draw
+from tests.simulation.memory import run
+from tests.simulation.scenario import Event, Ordered, Pipeline, Queue, Scenario, Send
+
+ROOT = Path(__file__).parents[2]
+SEEDS = range(50)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_the_guarantees_hold(seed):
+    if failure := search.failure_of(seed):
+        pytest.fail(failure, pytrace=False)
+
+
+def test_the_rules_quote_the_manual():
+    quotes = re.findall(r'(\S+\.md): "(.+)"', Path(checker.__file__).read_text())
+    missing = [quote for page, quote in quotes if quote not in " ".join((ROOT / "docs" / page).read_text().split())]
+    assert missing == []
+    assert all('.md: "' in rule.__doc__ for rule in checker.RULES.values())
+
+
+def test_a_seed_has_the_same_history_in_another_process():
+    seeds = range(4)
+    program = f"from tests.simulation.search import draw, run; print([run(draw(seed)) for seed in {seeds}])"
+    environment = {**os.environ, "PYTHONHASHSEED": "1"}
+    there = subprocess.run([sys.executable, "-c", program], cwd=ROOT, env=environment, capture_output=True, text=True)
+    assert there.stdout == f"{[run(draw(seed)) for seed in seeds]}\n", there.stderr
+
+
+# Deliberate faults
+
+
+def drop_dead_letters(patch):
+    publish_copy = Producer.publish_copy
+
+    async def publish_others(producer, copy):
+        return ROUTED if copy.routing_key.endswith(".dlq") else await publish_copy(producer, copy)
+
+    patch.setattr(Producer, "publish_copy", publish_others)
+
+
+def forget_successes(patch):
+    patch.setattr(IdempotencyGuard, "_confirm", IdempotencyGuard._release)
+
+
+def retry_at_the_end_of_the_partition(patch):
+    patch.delitem(processor._KEEPS_PLACE, Case.RETRY)
+
+
+def skip_the_second_step(patch):
+    advance = RoutingSlip.advance
+    patch.setattr(RoutingSlip, "advance", lambda slip: advance(advance(slip)) if slip.position == 0 else advance(slip))
+
+
+def take_each_redelivery_for_a_crash(patch):
+    patch.setattr(PoisonDetector, "is_over_limit", lambda detector, delivery: delivery.redelivered)
+
+
+@pytest.mark.parametrize(
+    ("rule", "fault", "concerns"),
+    [
+        (1, drop_dead_letters, lambda flow: True),
+        (2, forget_successes, lambda flow: flow.is_idempotent),
+        (3, retry_at_the_end_of_the_partition, lambda flow: isinstance(flow, Ordered)),
+        (4, skip_the_second_step, lambda flow: isinstance(flow, Pipeline)),
+        (5, take_each_redelivery_for_a_crash, lambda flow: True),
+    ],
+    ids=["lost", "repeated", "out_of_order", "step_skipped", "dead_lettered"],
+)
+def test_the_fixed_seeds_find_a_deliberate_fault(monkeypatch, rule, fault, concerns):
+    fault(monkeypatch)
+    # To save time, scenarios are left out that need a database or lack the faulty feature.
+    scenarios = (each for each in map(draw, SEEDS) if any(map(concerns, each.flows)) and not each.has_database)
+    assert any(violation.rule == rule for each in scenarios for violation in search.violations_of(each))
+
+
+def test_a_failure_shows_its_seed_and_the_smallest_scenario(monkeypatch):
+    drop_dead_letters(monkeypatch)
+    flows = (Queue("orders", prefetch=3), Ordered("ledger"))
+    sends = (Send("orders", 0, at=1), Send("orders", 1, at=2, trouble="fatal"), Send("ledger", 0))
+    scenario = Scenario(0, "leased", 2, flows, sends, (Event("cut", at=1),))
+    monkeypatch.setattr(search, "draw", lambda seed: replace(scenario, seed=seed))
+    failure = search.failure_of(7)
+    assert failure.startswith("Seed 7 breaks rule 1: orders/1 was confirmed, and is neither handled nor in a queue\n")
+    source = re.search(r"^Scenario\(.*?^\)", failure, re.DOTALL | re.MULTILINE)[0]
+    assert eval(source) == Scenario(7, flows=(Queue("orders"),), sends=(Send("orders", 1, trouble="fatal"),))
