@@ -126,7 +126,9 @@ class PoisonDetector:
         for each in unknown:
             if each is first:
                 continue
-            if self._tries_in_order and self.progress(each) == self.progress(first) == 1:
+            # Duplicates share their fault. If they take turns at one idempotency claim, each would set the other back.
+            is_duplicate = first is not None and message_key(each) == message_key(first)
+            if is_duplicate or (self._tries_in_order and self.progress(each) == self.progress(first) == 1):
                 selected.append(each)
                 continue
             replaced[each] = int(self._trial_after) - 1

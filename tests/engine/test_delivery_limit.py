@@ -361,6 +361,21 @@ async def test_crashes_are_counted_although_the_message_waits_for_its_claim_afte
     assert (len(crashes), await left_in(mq, "q.dlq")) == (15, [0])
 
 
+async def test_duplicates_that_take_turns_at_a_claim_do_not_set_each_other_back(mq):
+    await mq.declare(Topology().queue("q"))
+    for _ in range(2):
+        await mq.send("q", 0, message_id="same")
+    await redeliver(mq, "q", 13, most=2)
+    counts = []
+
+    async def handle(message):
+        counts.append((message.deliveries, "x-acemq-postponed" in message.wire_headers))
+
+    async with mq.consume("q", int, handle):
+        await until(lambda: len(counts) == 2)
+    assert counts == [(14, False), (14, False)]
+
+
 def count_in(url, queue):
     return sum(each.queue == queue for each in MemoryBroker.named(url.removeprefix("memory://")).snapshot())
 
