@@ -65,7 +65,7 @@ class OutboxAccess:
         as_json: Json = False,
         wide: Wide = False,
     ) -> None:
-        self._database, self.table, self._schema, self._max_attempts = database, table, schema, max_attempts
+        self._database, self.table, self._schema, self.max_attempts = database, table, schema, max_attempts
         self._seconds = timeout.total_seconds()
         self.output = Output(as_json=as_json, wide=wide)
 
@@ -87,7 +87,7 @@ class OutboxAccess:
         engine = _engine(url)
         where = f"{url.get_backend_name()} {url.host or ''}/{url.database or ''}"
         try:
-            store = DbOutboxStore(engine, self.table, schema=self._schema, max_attempts=self._max_attempts)
+            store = DbOutboxStore(engine, self.table, schema=self._schema, max_attempts=self.max_attempts)
             async with asyncio.timeout(self._seconds):
                 await store.check()
             return await work(store)

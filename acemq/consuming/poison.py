@@ -126,7 +126,9 @@ class PoisonDetector:
         for each in unknown:
             if each is first:
                 continue
-            if self._tries_in_order and self.progress(each) == self.progress(first) == 1:
+            # Duplicates share their fault. If they take turns at one idempotency claim, each would set the other back.
+            is_duplicate = first is not None and message_key(each) == message_key(first)
+            if is_duplicate or (self._tries_in_order and self.progress(each) == self.progress(first) == 1):
                 selected.append(each)
                 continue
             replaced[each] = int(self._trial_after) - 1
@@ -182,6 +184,15 @@ def unexplained_deliveries(delivery: Delivery, can: Capabilities) -> int:
     if can.requeue_rewrites:  # on other brokers a retry is a copy, whose count begins anew
         explained += (h.count(headers, h.ATTEMPT) or 1) - 1
     return (delivery.deliveries or 1) + h.count(headers, h.EARLIER_DELIVERIES) - explained
+
+
+def counts_to_keep(delivery: Delivery, can: Capabilities) -> dict[str, int]:
+    """Return the headers with which the copy of a postponed message keeps its earlier unexplained deliveries."""
+    unexplained = unexplained_deliveries(delivery, can) - 1
+    if unexplained <= 0:
+        return {}
+    earlier = h.cap_integer(h.count(delivery.headers, h.EARLIER_DELIVERIES) + (delivery.deliveries or 1))
+    return {h.EARLIER_DELIVERIES: earlier, h.POSTPONED: max(earlier - unexplained, 0)}
 
 
 def message_key(delivery: Delivery) -> str | int:
