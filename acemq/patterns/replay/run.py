@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Awaitable, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, TypeVar, cast
 
 from acemq._aio import wait_until_done
 from acemq.ack import Ack
@@ -241,7 +241,7 @@ class ReplayRun:
                 if self._is_interrupted:
                     self._filtering.cancel()
                 answer = await self._filtering
-            if isinstance(answer, Ack):  # each would count as true, also `Ack.reject()`
+            if isinstance(cast("object", answer), Ack):  # each would count as true, also `Ack.reject()`
                 raise ConfigurationError(f"a filter has returned {answer!r}; return True to replay, False to leave")
             if not answer:
                 return False
