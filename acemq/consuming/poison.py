@@ -77,6 +77,9 @@ class PoisonDetector:
 
     # Counts
 
+    def unexplained(self, delivery: Delivery) -> int:
+        return unexplained_deliveries(delivery, self._can)
+
     def is_suspect(self, delivery: Delivery) -> bool:
         if (delivery.deliveries or 0) <= self._suspect_after and h.EARLIER_DELIVERIES not in delivery.headers:
             return False

@@ -229,7 +229,10 @@ class Settlements:
                 self._track(asyncio.create_task(resetting, name=f"{self._name} resets a delivery count"), delivery)
 
     async def _reset_count(self, delivery: Delivery) -> bool:
-        is_settled = await self._settler.set_back_count(delivery)
+        # A partition that is taken and offered again at once has learnt nothing about earlier crashes, so they count.
+        is_untried = self._settler.in_place and not self.settled
+        earlier = self._poison.unexplained(delivery) - 1 if is_untried else 0
+        is_settled = await self._settler.set_back_count(delivery, earlier)
         if not is_settled:
             self._unhandled.append(delivery)
         return is_settled

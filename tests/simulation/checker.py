@@ -96,9 +96,12 @@ def repeats_are_explained(scenario, history):
     for first, second in _pairs(history.runs, lambda run: (run.label, run.passed, run.step)):
         flow = scenario.flow_of(first.label)
         is_guarded = flow.is_idempotent and _keeps_its_id(scenario, first.label)
+        # patterns/pipeline.md: "it and the steps after it run again, also with `idempotency`"
+        if _operator_did("rewind", history, first.label, second.began):
+            continue
         if is_guarded and second.began < first.ended:
             yield f"{first.label} was in two handlers at once at {second.began:.3f}, in spite of idempotency"
-        elif first.result != "ok" or is_once(flow) or _operator_did("rewind", history, first.label, second.began):
+        elif first.result != "ok" or is_once(flow):
             continue
         elif is_guarded and not _record_may_be_missing(flow, history, first):
             yield f"{first.label} succeeded, and ran again at {second.began:.3f} in spite of idempotency"

@@ -31,6 +31,13 @@ def test_the_guarantees_hold(seed):
         pytest.fail(failure, pytrace=False)
 
 
+def test_offers_of_a_partition_do_not_hide_a_message_that_crashes_its_process():
+    crashing = Send(flow="ledger", number=4, key="m", trouble="crash", times=1_000_000)
+    ledger = Ordered(name="ledger", partitions=4, share=1)
+    scenario = Scenario(363049890483, "memory", processes=1, flows=(ledger,), sends=(crashing,), events=())
+    assert search.violations_of(scenario) == []
+
+
 def test_the_rules_quote_the_manual():
     quotes = re.findall(r'(\S+\.md): "(.+)"', Path(checker.__file__).read_text())
     missing = [quote for page, quote in quotes if quote not in " ".join((ROOT / "docs" / page).read_text().split())]
