@@ -225,6 +225,10 @@ def _never_ends(flow, history, results):
     # guide/retries.md: "a second one then crashes the process during its test, the good one can be dead-lettered."
     if results["killed"] and len({run.label for run in history.runs if run.result == "crash"}) > 1:
         return True
+    # guide/retries.md: "Crashes in that time count for good messages, too."
+    crashes, blocks = history.happened({"crash"}), history.happened({"block"})
+    if sum(any(block.touches(crash.began, crash.began) for block in blocks) for crash in crashes) >= 3:
+        return True
     # A stop without any time can end a delivery between the idempotency claim and the handler.
     cut_short = [each for each in history.incidents if each.kind == "kill" or each.limit == 0]
     return results["crash"] or len(cut_short) + results["cancelled"] + results["release"] >= 3

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import time
 from dataclasses import MISSING, fields, replace
+
+MAX_SECONDS = 60
+"""After this time the scenario is taken as it is. One that never ends takes long at each try."""
 
 
 def shrink(scenario, fails):
     """Return a scenario for which `fails` holds, and from which no single part can be removed or simplified."""
+    end = time.monotonic() + MAX_SECONDS
     while True:
         before, index = scenario, 0
         # After a success the search goes on at the same index, because the earlier candidates have just been tried.
-        while index < len(candidates := list(_simpler(scenario))):
+        while index < len(candidates := list(_simpler(scenario))) and time.monotonic() < end:
             if fails(candidates[index]):
                 scenario = candidates[index]
             else:
