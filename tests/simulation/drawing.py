@@ -100,6 +100,8 @@ def _sends(random, flow, processes, troubles):
             known = [step for step in flow.steps if step != flow.added_step]
             options["via"] = tuple(random.choices(known, k=random.randint(1, 3)))
         work_seconds = random.choice((0, 0, 0.3, 2, 6))
+        if flow.has_outbox and (options.get("trouble"), options.get("times")) == ("crash", ALWAYS):
+            work_seconds = work_seconds or 0.3  # otherwise the relay never marks it: see the limits of the outbox
         key = random.choice("kkmnp")
         yield Send(flow.name, number, at, random.randrange(processes), key, work_seconds=work_seconds, **options)
 
