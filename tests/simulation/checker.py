@@ -197,6 +197,8 @@ def good_messages_are_not_dead_lettered(scenario, history):
     for letter in history.dead_letters:
         if letter.how in ("rejected", "parked", "fatal"):
             continue  # the first rule checks these
+        if letter.how == "delivery_limit" and any(run.result == "crash" for run in history.runs_of(letter.label)):
+            continue  # its own fault, also at a step before: the crash can come before that one's acknowledgement
         runs = [run for run in history.runs_of(letter.label, letter.stage) if run.began < letter.seen]
         results = Counter(run.result for run in runs)
         is_deserved = {"exhausted": _has_failed, "delivery_limit": _never_ends}.get(letter.how)
@@ -231,7 +233,7 @@ def _never_ends(flow, history, results):
         return True
     # A stop without any time can end a delivery between the idempotency claim and the handler.
     cut_short = [each for each in history.incidents if each.kind == "kill" or each.limit == 0]
-    return results["crash"] or len(cut_short) + results["cancelled"] + results["release"] >= 3
+    return len(cut_short) + results["cancelled"] + results["release"] >= 3
 
 
 def everything_ends(scenario, history):
