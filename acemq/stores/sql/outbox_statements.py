@@ -108,7 +108,9 @@ class OutboxStatements:
                 self.add_keyed = self.add
                 self.fetch = sql(
                     f"WITH RECURSIVE {due.with_clauses()} "
-                    f"UPDATE {t} {taken} WHERE seq IN (SELECT seq FROM due) RETURNING {columns}, lease_token"
+                    # With `IN`, SQLite may read the whole table if that was small when it was analysed.
+                    f"UPDATE {t} {taken} FROM (SELECT seq AS due_seq FROM due) WHERE seq = due_seq "
+                    f"RETURNING {columns}, lease_token"
                 )
             case "mysql":
                 self.add = sql(f"INSERT INTO {t} ({_INSERTED_COLUMNS}) VALUES ({values})")
