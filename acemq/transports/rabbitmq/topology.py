@@ -53,6 +53,8 @@ BINDING_DECLARED_AGAIN = "AMQP cannot list bindings; it was declared again"
 BINDING_NOT_CHECKED = "AMQP cannot list bindings; not checked"
 
 NOT_FOUND, LOCKED, PRECONDITION_FAILED, ACCESS_REFUSED, INTERNAL_ERROR = 404, 405, 406, 403, 541
+_STARTING_PAUSES = (0.1, 0.2, 0.4, 0.8, 1.6)
+"""Seconds between the tries to declare a queue that is starting."""
 
 _Key = tuple[str, str, str, str]
 _Method = Callable[[Channel], Awaitable[T]]
@@ -392,12 +394,26 @@ async def _compare(broker: _BrokerCalls, declared: Declaration) -> CheckedObject
     return CheckedObject(declared, Finding(verdict="present", kind=kind, name=name))
 
 
+async def _declare(broker: _BrokerCalls, declared: Declaration) -> None:
+    """Declare an object. While a quorum queue that another client has declared starts, RabbitMQ 4 calls it missing."""
+    for pause in _STARTING_PAUSES if declared.kind == "queue" else ():
+        try:
+            await broker.call(partial(methods.declare, declared=declared))
+        except TransportError as error:
+            if error.code != NOT_FOUND:
+                raise
+            await asyncio.sleep(pause)
+        else:
+            return
+    await broker.call(partial(methods.declare, declared=declared))
+
+
 async def _create(broker: _BrokerCalls, seen: CheckedObject) -> CheckedObject:
     declared, finding = seen
     if finding.verdict == "present" and declared.kind != "binding":
         return seen
     try:
-        await broker.call(partial(methods.declare, declared=declared))
+        await _declare(broker, declared)
     except TransportError as error:
         if error.code == PRECONDITION_FAILED:
             # Another process has just created it, or it cannot be created like this.
