@@ -106,7 +106,7 @@ async def list_queues(jobs: Jobs) -> list[QueueReport]:
 
 
 async def cap_queue(jobs: Jobs, name: str, most: int | None, *, by: Actor) -> int:
-    """Set the cap, whatever it is now. Returns the new revision."""
+    """Set the cap without a check of its revision. Returns the new revision."""
     return await jobs.queues.cap(name, most, revision=(await _find_queue(jobs, name)).revision, by=by)
 
 

@@ -166,7 +166,7 @@ class RunningPipeline(Closable, Generic[In, Out]):
         )
 
     async def _run(self, step: PipelineStep, message: Message[Any]) -> _Outcome:
-        # Whatever could stop the run afterwards is checked before the work.
+        # Route and target are checked first, so that a bad one does not waste the work.
         arrival = self._course.arrival(message, step.name)
         addresses = self._allowed_addresses(arrival.slip.advance())
         assert step.call is not None
