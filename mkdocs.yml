@@ -41,19 +41,23 @@ nav:
       - Routing slip: patterns/routing-slip.md
       - Ordered queue: patterns/ordered.md
       - Replay: patterns/replay.md
-      - Scheduler: patterns/scheduler.md
+      - Delayed messages: patterns/delayed-messages.md
       - Request and reply: patterns/request-reply.md
       - Saga: patterns/saga.md
       - Large payloads: patterns/claim-check.md
       - Encryption: patterns/encryption.md
   - Jobs:
-      - Guide: patterns/jobs.md
-      - Schedules: patterns/schedules.md
-      - Locks and dependencies: patterns/job-order.md
-      - Job results and steps: patterns/job-results.md
-      - Job rate limits: patterns/job-rates.md
+      - Guide: jobs/guide.md
+      - Schedules: jobs/schedules.md
+      - Locks and dependencies: jobs/order.md
+      - Job results and steps: jobs/results.md
+      - Job rate limits: jobs/rates.md
       - Testing jobs: jobs/testing.md
       - Example: jobs/example.md
+      - Job stores: jobs/stores.md
+      - Jobs on Redis: jobs/redis.md
+      - Operating jobs: jobs/operating.md
+      - Jobs do not run: jobs/stuck.md
       - Moving from Celery: jobs/from-celery.md
       - Moving from Procrastinate: jobs/from-procrastinate.md
       - Moving from APScheduler: jobs/from-apscheduler.md
@@ -69,13 +73,8 @@ nav:
       - Redis: transports/redis.md
   - Operations:
       - Troubleshooting: operations/troubleshooting.md
-      - Error and log texts: operations/messages.md
       - Dead letters: operations/dead-letters.md
       - An outbox that does not empty: operations/outbox.md
-      - Jobs do not run: operations/stuck-jobs.md
-      - Operating jobs: operations/jobs.md
-      - Job stores: operations/job-stores.md
-      - Jobs on Redis: operations/jobs-on-redis.md
       - Monitoring: operations/monitoring.md
       - Command line: operations/command-line.md
       - Deployment: operations/deployment.md
@@ -93,6 +92,7 @@ nav:
           - Codecs: reference/codecs.md
           - Errors: reference/errors.md
           - Testing: reference/testing.md
+      - Error and log texts: reference/error-texts.md
       - Message format: reference/message-format.md
       - Tested versions: reference/versions.md
       - Benchmarks: reference/benchmarks.md

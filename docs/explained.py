@@ -9,12 +9,12 @@ ERRORS = {
     "CapabilityError": "The transport cannot do what was asked. Leave the option out, or use another transport: "
     "[Choosing a transport](../transports/index.md) compares them.",
     "SecurityError": "Credentials or a certificate are missing, unreadable or not trusted. `error.setting` "
-    "names the setting to correct. See [Security](security.md).",
+    "names the setting to correct. See [Security](../operations/security.md).",
     "TopologyError": "Queues, exchanges or tables do not fit together, or the broker does not have them. "
     "Declare what is missing: `acemq topology plan` shows it, `acemq topology apply` makes "
     "it.",
     "DriftError": "The broker has an object of this name with other arguments, and changes none of them. "
-    "See [406](troubleshooting.md#406).",
+    "See [406](../operations/troubleshooting.md#406).",
     "HandlerTypeError": "The handler or its payload class has the wrong form. Correct the signature as the text says.",
     "PipelineTypeError": "Two neighbouring steps do not fit: one takes another class than the step before it returns.",
     "PartitionCountError": "The ordered queue exists with another number of partitions. Use the existing number, or "
@@ -22,8 +22,8 @@ ERRORS = {
     "ConnectionFailedError": "The server could not be reached in time, or did not answer. `acemq doctor` shows at "
     "which point it fails. In a publish, the same reasons stand behind the colon of a "
     "`PublishError`.",
-    "AuthenticationError": "The server refused the credentials or a right. See [Security](security.md) for the "
-    "rights that acemq needs.",
+    "AuthenticationError": "The server refused the credentials or a right. "
+    "See [Security](../operations/security.md) for the rights that acemq needs.",
     "ClosedError": "The object is closed or not open yet, or a one-time operation was repeated. Use the "
     "object inside its `async with` block, and settle each message once.",
     "LoopError": "A connection works only in the event loop and the process that opened it. Open one for each.",
@@ -33,7 +33,7 @@ ERRORS = {
     "PublishRefusedError": "Nothing was written. Correct the reason in the text, then publish again: there will be "
     "no duplicate.",
     "BlockedError": "The broker is short of memory or disk and takes no publishes. See [a memory or disk "
-    "alarm](troubleshooting.md#memory-or-disk-alarm).",
+    "alarm](../operations/troubleshooting.md#memory-or-disk-alarm).",
     "PublishingPausedError": "The program called `pause_publishing()`. Publishing continues after "
     "`resume_publishing()`.",
     "MessageTooLargeError": "The message is larger than the broker accepts. Keep the payload in a store: [Large "
@@ -49,7 +49,7 @@ ERRORS = {
     "PayloadStoreError": "The store of large payloads did not answer. A publish was not sent; a received message "
     "is retried.",
     "DecodeError": "The body does not fit the payload class. The message was moved to `{queue}.parked` with "
-    "its body intact. Correct the class or the sender, then [replay](dead-letters.md) it.",
+    "its body intact. Correct the class or the sender, then [replay](../operations/dead-letters.md) it.",
     "DecryptError": "No key of the keyring opens the body. Add the key that the text names, then replay the message.",
     "FatalError": "A retry would not help. The message is in the dead-letter queue.",
     "RouteError": "The routing slip is missing, finished or malformed, or leads nowhere. Correct the "
@@ -89,7 +89,7 @@ ERRORS = {
 DIAGNOSTICS = {
     telemetry.JOB_DEAD: (
         "error",
-        "A job has ended without success. See [the next step for its reason](jobs.md#reasons).",
+        "A job has ended without success. See [the next step for its reason](../jobs/operating.md#reasons).",
     ),
     telemetry.JOB_ABANDONED: (
         "error",
@@ -118,7 +118,8 @@ DIAGNOSTICS = {
     ),
     telemetry.JOB_RECOVERED: (
         "warning",
-        "A worker was lost. Its jobs wait again, or are [dead with the reason](jobs.md#reasons) in the line.",
+        "A worker was lost. Its jobs wait again, or are [dead with the reason](../jobs/operating.md#reasons) in the "
+        "line.",
     ),
     telemetry.JOB_BREAKER: (
         "warning",
@@ -138,18 +139,21 @@ DIAGNOSTICS = {
     telemetry.MOVE_FAILED: (
         "error",
         "A copy was not confirmed, so the original stays in its queue and is tried again. See"
-        " [a copy to … did not land](troubleshooting.md#a-copy-to-ordersdlq-did-not-land).",
+        " [a copy to … did not land](../operations/troubleshooting.md#a-copy-to-ordersdlq-did-not-land).",
     ),
-    telemetry.DEAD_LETTERED: ("warning", "A message was moved to `{queue}.dlq`. See [Dead letters](dead-letters.md)."),
+    telemetry.DEAD_LETTERED: (
+        "warning",
+        "A message was moved to `{queue}.dlq`. See [Dead letters](../operations/dead-letters.md).",
+    ),
     telemetry.PARKED: (
         "warning",
         "A message was moved to `{queue}.parked`, because its body could not be read or the "
-        "handler parked it. See [Dead letters](dead-letters.md).",
+        "handler parked it. See [Dead letters](../operations/dead-letters.md).",
     ),
     telemetry.RETRIED: (
         "warning",
         "An attempt failed and another one follows. The exception stands in the same line. "
-        "See [attempt 1 of 5 failed](troubleshooting.md#attempt-1-of-5-failed).",
+        "See [attempt 1 of 5 failed](../operations/troubleshooting.md#attempt-1-of-5-failed).",
     ),
     telemetry.RUNG_MISSING: (
         "warning",
@@ -163,7 +167,7 @@ DIAGNOSTICS = {
     telemetry.CONNECTION_LOST: (
         "warning",
         "The connection was lost or cannot be opened. acemq reconnects by itself. See "
-        "[connection lost](troubleshooting.md#acemqconnectionlost).",
+        "[connection lost](../operations/troubleshooting.md#acemqconnectionlost).",
     ),
     telemetry.CONNECTION_RECOVERED: (
         "info",
@@ -174,12 +178,12 @@ DIAGNOSTICS = {
     telemetry.CONSUMER_LOST: (
         "warning",
         "The broker ended a subscription or refuses it. acemq subscribes again by itself. See"
-        " [consumer lost](troubleshooting.md#acemqconsumerlost).",
+        " [consumer lost](../operations/troubleshooting.md#acemqconsumerlost).",
     ),
     telemetry.SETTLE_STALE: (
         "warning",
         "The broker had already taken the message back and delivers it again. See [settled "
-        "too late](troubleshooting.md#settled-too-late).",
+        "too late](../operations/troubleshooting.md#settled-too-late).",
     ),
     telemetry.HANDLER_STUCK: (
         "error",
@@ -194,12 +198,12 @@ DIAGNOSTICS = {
     telemetry.CONSUMER_STALLED: (
         "error",
         "Messages are waiting and none was settled for 40 s. See [no message was "
-        "settled](troubleshooting.md#no-message-was-settled-for-40-s).",
+        "settled](../operations/troubleshooting.md#no-message-was-settled-for-40-s).",
     ),
     telemetry.LOOP_BLOCKED: (
         "error",
         "A call blocks the event loop. See [event loop has stood "
-        "still](troubleshooting.md#this-programs-event-loop-has-stood-still).",
+        "still](../operations/troubleshooting.md#this-programs-event-loop-has-stood-still).",
     ),
     telemetry.INTERCEPTOR_FAILED: (
         "warning",
@@ -217,12 +221,12 @@ DIAGNOSTICS = {
     ),
     telemetry.OUTBOX_RETIRED: (
         "error",
-        "An outbox record failed permanently. See [An outbox that does not empty](outbox.md).",
+        "An outbox record failed permanently. See [An outbox that does not empty](../operations/outbox.md).",
     ),
     telemetry.OUTBOX_RETRYING: (
         "warning",
         "An outbox record failed for the first time, and is tried again. See "
-        "[An outbox that does not empty](outbox.md).",
+        "[An outbox that does not empty](../operations/outbox.md).",
     ),
     telemetry.OUTBOX_FAILED: (
         "error",

@@ -1,7 +1,7 @@
 // Lets the search find the line of a log that is pasted into it. The theme would look for words that begin with "a",
 // "the" or "is", and prefers pages with one of them in their title.
 
-const TEXTS = "operations/messages/";
+const TEXTS = "reference/error-texts/";
 const MARK = "textofthecode";
 const LINE = 5; // words
 const FEWEST = 3; // words of a text that say enough to be recognized

@@ -119,7 +119,7 @@ def test_the_search_finds_each_error_and_log_text_under_its_explanation(site: Pa
 def test_a_pasted_line_finds_its_explanation(site: Path) -> None:
     lines = [each.text.replace("…", "'orders'") for each in said()]
     for each, place in zip(said(), _searched(site, *lines), strict=True):
-        assert place.startswith("operations/messages/#"), f"{each.text!r} finds {place}"
+        assert place.startswith("reference/error-texts/#"), f"{each.text!r} finds {place}"
         assert each.by == LOG or _anchor(each.by) in place or _is_said_by(each.text, place)
 
 
@@ -130,12 +130,12 @@ def _is_said_by(text: str, place: str) -> bool:
 
 LINES = {
     "PublishFailedError: message m-1 to queue 'orders' may or may not be there; send it again with the same message_id"
-    ": the connection was lost before the broker answered": "operations/messages/#publisherror",
+    ": the connection was lost before the broker answered": "reference/error-texts/#publisherror",
     "acemq.connection.lost: cannot connect to rabbit.example:5672: [Errno 111] Connection refused": (
-        "operations/messages/#acemqconnectionlost"
+        "reference/error-texts/#acemqconnectionlost"
     ),
     "settled too late: the broker no longer holds this delivery [queue=orders]": (
-        "operations/messages/#acemqsettlestale"
+        "reference/error-texts/#acemqsettlestale"
     ),
 }
 SUBJECTS_OF_PAGES = {

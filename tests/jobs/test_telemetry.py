@@ -15,7 +15,7 @@ from tests.engine.test_telemetry import named, points
 from tests.waiting import until
 
 reader, spans = test_telemetry.reader, test_telemetry.spans
-PAGE = Path(__file__).parents[2] / "docs" / "operations" / "jobs.md"
+PAGE = Path(__file__).parents[2] / "docs" / "jobs" / "operating.md"
 
 
 async def test_metrics_have_the_names_and_tags_of_the_manual(reader, sim):

@@ -46,7 +46,7 @@ def nothing_is_lost(scenario, history):
     patterns/outbox.md: "A message is published at least once if its transaction was committed"
     patterns/outbox.md: "Otherwise it is not published."
     patterns/replay.md: "A message leaves the source after the broker has confirmed its copy in the target."
-    patterns/scheduler.md: "The message is delivered at least once, at its time, while a scheduler is open."
+    patterns/delayed-messages.md: "The message is delivered at least once, at its time, while a scheduler is open."
     """
     kept = {label for label, _ in history.waiting} | {each.label for each in history.dead_letters if each.is_final}
     for sent in history.confirmed():
@@ -110,7 +110,7 @@ def repeats_are_explained(scenario, history):
 
 
 def _keeps_its_id(scenario, label):
-    # patterns/scheduler.md: "On RabbitMQ, the delivered message has a new id"
+    # patterns/delayed-messages.md: "On RabbitMQ, the delivered message has a new id"
     return not (scenario.is_rabbitmq and scenario.send_of(label).delay)
 
 
