@@ -1,8 +1,7 @@
 """The command `acemq`: results of the ops layer, as tables for people and as JSON for programs.
 
 commands.py    the commands, with outbox.py      options.py    options of several commands
-run.py         `acemq run`, with run_arguments, programs, signals, forced_end, logs, probes, health, metrics
-processes.py   its parent process for `--processes`, and reload.py for `--reload`; both use child.py and parent.py
+run/           the process of a worker           programs.py   imports `module:name`
 settings.py    broker, database and topology     databases.py  an outbox in a database, for one command
 exit_codes.py  how errors end a command          output.py     tables, JSON, the progress bar
 """
@@ -20,7 +19,7 @@ def main() -> None:
     try:
         if words[:1] == ["run"]:
             # Loaded alone, because workers are started often and need no tables.
-            from acemq.cli.run import run as app
+            from acemq.cli.run.command import run as app
 
             name = f"{name} {words.pop(0)}"
         else:
@@ -34,7 +33,7 @@ def main() -> None:
 
     prepare_process()
     if sys.argv[1:2] == ["run"]:
-        from acemq.cli.run import run_plainly
+        from acemq.cli.run.command import run_plainly
 
         run_plainly(words)
     app(words, prog_name=name)

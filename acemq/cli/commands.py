@@ -20,7 +20,7 @@ from acemq.cli.logs import printable
 from acemq.cli.options import Names, OldLimit, TopologyName, Yes, duration
 from acemq.cli.outbox import outbox
 from acemq.cli.output import Output, counted, format_body, progress_bar
-from acemq.cli.run import EPILOG, run_app
+from acemq.cli.run.command import EPILOG, run_app
 from acemq.cli.schedules import schedules
 from acemq.cli.settings import broker_url, find_topology, require_topology
 from acemq.errors import AcemqError, ConnectionFailedError, ReplayError

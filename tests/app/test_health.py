@@ -23,7 +23,7 @@ WORKER = """
 import os, time
 from pathlib import Path
 from acemq import App, Topology
-from acemq.cli import probes
+from acemq.cli.run import probes
 
 if "FIRST" in os.environ:
     probes.STANDSTILL_SECONDS = 1.5  # instead of 30

@@ -14,8 +14,8 @@ import typer
 
 from acemq import AceMQ, Message
 from acemq.cli.exit_codes import ExitCode
-from acemq.cli.run import run, run_app
-from acemq.cli.run_arguments import READERS, parse_run_arguments
+from acemq.cli.run.arguments import READERS, parse_run_arguments
+from acemq.cli.run.command import run, run_app
 from tests.app.conftest import GREETER, Start, shop, write
 from tests.services import free_ports
 from tests.waiting import until

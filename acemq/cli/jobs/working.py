@@ -10,10 +10,10 @@ from typing import Annotated
 import typer
 
 from acemq.cli.exit_codes import ExitCode, StandardError, exit_on_error
-from acemq.cli.forced_end import ForcedEnd
 from acemq.cli.logs import LogFormat, set_up_logging
 from acemq.cli.options import duration
 from acemq.cli.programs import ImportFailed, load_object
+from acemq.cli.run.forced_end import ForcedEnd
 from acemq.errors import ConfigurationError, ConnectionFailedError, StoreUnavailableError
 from acemq.jobs import Jobs, WorkerOptions
 from acemq.jobs.worker.options import WorkerSettings

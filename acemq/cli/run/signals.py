@@ -9,7 +9,7 @@ from contextlib import suppress
 from datetime import timedelta
 from types import FrameType
 
-from acemq.cli.forced_end import ForcedEnd
+from acemq.cli.run.forced_end import ForcedEnd
 
 IMPORT_LIMIT = timedelta(seconds=2)
 """Time in which the import of the program must end after the parent has stopped this process or has died."""

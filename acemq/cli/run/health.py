@@ -11,7 +11,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from socketserver import TCPServer
 from typing import Any
 
-from acemq.cli.probes import Probes
+from acemq.cli.run.probes import Probes
 
 REQUEST_SECONDS = 5.0
 """Longest wait for a request on an open connection."""

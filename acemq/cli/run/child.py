@@ -13,8 +13,8 @@ from collections.abc import AsyncGenerator, Sequence
 from contextlib import asynccontextmanager, suppress
 from typing import ClassVar
 
-from acemq.cli.parent import HEALTH, READY, STOP, STOPPING, TURNED
-from acemq.cli.probes import ANSWER_LIMIT, TURN_SECONDS, Answer, answer
+from acemq.cli.run.parent import HEALTH, READY, STOP, STOPPING, TURNED
+from acemq.cli.run.probes import ANSWER_LIMIT, TURN_SECONDS, Answer, answer
 
 MAX_LINE_BYTES = 2**20
 MAX_READ_SECONDS = 0.5

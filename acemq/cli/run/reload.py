@@ -9,9 +9,9 @@ from collections.abc import Iterable, Sequence
 from importlib import import_module
 from typing import Any
 
-from acemq.cli.child import NOT_STARTED, Child, reaping
 from acemq.cli.exit_codes import ExitCode
-from acemq.cli.signals import StopSignals
+from acemq.cli.run.child import NOT_STARTED, Child, reaping
+from acemq.cli.run.signals import StopSignals
 from acemq.errors import MissingExtraError
 
 log = logging.getLogger("acemq")

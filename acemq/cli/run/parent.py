@@ -8,8 +8,8 @@ import threading
 from contextlib import suppress
 from functools import partial
 
-from acemq.cli.probes import RunProbes
-from acemq.cli.signals import StopSignals
+from acemq.cli.run.probes import RunProbes
+from acemq.cli.run.signals import StopSignals
 
 READY, STOPPING, TURNED, HEALTH, STOP = "ready", "stopping", "turned", "health", "stop"
 """First words of the lines that parent and child send each other."""

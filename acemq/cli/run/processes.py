@@ -11,10 +11,10 @@ from concurrent.futures import TimeoutError as NoAnswer
 from contextlib import suppress
 
 from acemq._aio import Pauses
-from acemq.cli.child import NOT_STARTED, Child, reaping
 from acemq.cli.exit_codes import ExitCode
-from acemq.cli.probes import ANSWER_LIMIT, TURN_SECONDS, Answer, answer, standstill
-from acemq.cli.signals import StopSignals
+from acemq.cli.run.child import NOT_STARTED, Child, reaping
+from acemq.cli.run.probes import ANSWER_LIMIT, TURN_SECONDS, Answer, answer, standstill
+from acemq.cli.run.signals import StopSignals
 
 log = logging.getLogger("acemq")
 

@@ -20,12 +20,12 @@ from acemq.app import Program, Run, program_of
 from acemq.cli.exit_codes import ExitCode, StandardError, exit_on_error
 from acemq.cli.logs import LogFormat, set_up_logging
 from acemq.cli.options import Url, duration
-from acemq.cli.parent import READY, STOPPING, Parent
-from acemq.cli.probes import Probes, RunProbes
 from acemq.cli.programs import ImportFailed, load_app
-from acemq.cli.run_arguments import parse_run_arguments
+from acemq.cli.run.arguments import parse_run_arguments
+from acemq.cli.run.parent import READY, STOPPING, Parent
+from acemq.cli.run.probes import Probes, RunProbes
+from acemq.cli.run.signals import StopSignals
 from acemq.cli.settings import broker_url
-from acemq.cli.signals import StopSignals
 from acemq.errors import AcemqError, ConfigurationError, ConnectionFailedError
 from acemq.message import current_message
 from acemq.telemetry import own_traceback
@@ -93,7 +93,7 @@ def run_app(
                     _serve_health(health_port, probes)
                 declared = _load(program, log_format, is_first=number == 0)
                 if metrics_port is not None:
-                    from acemq.cli.metrics import serve_metrics  # which needs an extra
+                    from acemq.cli.run.metrics import serve_metrics  # which needs an extra
 
                     with _using_port("--metrics-port", metrics_port):
                         serve_metrics(metrics_port)
@@ -114,7 +114,7 @@ def _run_processes(
     metrics_port: int | None,
 ) -> int:
     """Each process has a metrics port of its own, and the parent answers the health checks."""
-    from acemq.cli.processes import Processes  # which a single process does not need
+    from acemq.cli.run.processes import Processes  # which a single process does not need
 
     ports = [None if metrics_port is None else metrics_port + number for number in range(count)]
     own = [{"--metrics-port": port, "--number": number} for number, port in enumerate(ports)]
@@ -136,7 +136,7 @@ def _run_reloading(
     health_port: int | None,
     metrics_port: int | None,
 ) -> int:
-    from acemq.cli.reload import Reloader  # which a single process does not need
+    from acemq.cli.run.reload import Reloader  # which a single process does not need
 
     ports = {"--health-port": health_port, "--metrics-port": metrics_port}
     return asyncio.run(Reloader(_words(program, {**options, **ports})).run(signals))
@@ -170,7 +170,7 @@ def _load(program: str, log_format: LogFormat | None, *, is_first: bool) -> Prog
 
 
 def _serve_health(port: int, probes: Probes) -> None:
-    from acemq.cli.health import HealthServer  # which needs HTTP
+    from acemq.cli.run.health import HealthServer  # which needs HTTP
 
     with _using_port("--health-port", port):
         HealthServer(port, probes)

@@ -1,0 +1,1 @@
+"""The process of a worker, for `acemq run` and `acemq jobs work`."""
