@@ -264,11 +264,11 @@ FORMER = re.compile(rf"\b({'|'.join(_released.NAMES)})\b|\b({'|'.join(_released.
 
 
 @pytest.mark.parametrize("path", [README, *PAGES], ids=called)
-def test_only_the_page_about_upgrading_has_former_names(path: Path) -> None:
+def test_only_one_page_has_former_names(path: Path) -> None:
     programs = [text for language, text in blocks(path) if language == "python"]
     spans = re.findall(r"`([^`\n]+)`", FENCE.sub("", path.read_text()))
     found = {found[0] for text in (*programs, *spans) for found in FORMER.finditer(text)}
-    if path == DOCS / "operations" / "upgrading.md":
+    if path == DOCS / "reference" / "index.md":
         assert len(found) == len(_released.NAMES) + len(_released.CONSUME_OPTIONS)
     else:
         assert found == set()
