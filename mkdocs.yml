@@ -92,6 +92,9 @@ nav:
           - Codecs: reference/codecs.md
           - Errors: reference/errors.md
           - Testing: reference/testing.md
+      - Options of calls: reference/options.md
+      - Outcomes and the drain: reference/outcomes.md
+      - The outbox in each database: reference/outbox-databases.md
       - Error and log texts: reference/error-texts.md
       - Message format: reference/message-format.md
       - Tested versions: reference/versions.md

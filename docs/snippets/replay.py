@@ -29,13 +29,7 @@ async def main() -> None:
 
             repaired = True
             result = await mq.replay("orders.dlq").run()
-            print(
-                result.replayed,
-                "replayed into",
-                result.target,
-                "until",
-                result.stopped,
-            )
+            print(result.replayed, "replayed into", result.target)
             print(sorted([await settled.get() for _ in range(3)]))
 
 

@@ -51,14 +51,6 @@ async def main() -> None:
                 )
             except ResponderError as error:
                 print(error.reason)
-        print(
-            mq.requests.answered,
-            "answered,",
-            mq.requests.failed,
-            "failed,",
-            mq.requests.waiting,
-            "waiting",
-        )
 
 
 asyncio.run(main())

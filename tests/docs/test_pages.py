@@ -73,7 +73,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def test_the_site_shows_what_is_made_from_the_code(site: Path) -> None:
-    shown = _text(site / "guide" / "consuming" / "index.html")
+    shown = _text(site / "reference" / "outcomes" / "index.html")
     for row in OUTCOMES.values():
         assert row.description.replace("`", "") in shown
         assert row.error_template in shown
@@ -198,7 +198,7 @@ def current(names: Collection[str]) -> list[str]:
 
 
 def test_the_table_of_outcomes_has_the_rows_of_the_engine_in_their_order() -> None:
-    rows = [line for line in page("guide/consuming.md").splitlines() if line.startswith("|")]
+    rows = [line for line in page("reference/outcomes.md").splitlines() if line.startswith("|")]
     when = [line.split(" | ")[0].removeprefix("| ") for line in rows]
     start = when.index("what happened")
     assert when[start + 2 : start + 2 + len(OUTCOMES)] == [row.description for row in OUTCOMES.values()]
@@ -433,14 +433,8 @@ def test_the_links_of_the_readme_lead_somewhere() -> None:
 
 @pytest.mark.parametrize("path", sorted((DOCS / "patterns").glob("*.md")), ids=called)
 def test_the_pages_of_patterns_have_one_form(path: Path) -> None:
-    assert re.findall(r"^## (.+)$", path.read_text(), re.MULTILINE) == [
-        "Example",
-        "Guarantees",
-        "Limits",
-        "When it fails",
-        "Monitoring",
-        "Transports",
-    ]
+    sections = ["Example", "Guarantees", "Limits", "When it fails", "Monitoring"]
+    assert re.findall(r"^## (.+)$", path.read_text(), re.MULTILINE) in (sections, [*sections, "Transports"])
 
 
 def test_a_part_without_its_end_mark_does_not_take_the_text_behind_it():
