@@ -92,7 +92,7 @@ def test_the_api_reference_shows_signatures_and_hides_internal_members(site: Pat
 
 
 def test_the_site_shows_union_types_without_a_backslash(site):
-    assert "timedelta | None" in _text(site / "operations" / "jobs" / "index.html")
+    assert "timedelta | None" in _text(site / "jobs" / "operating" / "index.html")
 
 
 def test_the_site_holds_no_sources_of_ours(site: Path) -> None:
@@ -103,7 +103,7 @@ def test_the_site_holds_no_sources_of_ours(site: Path) -> None:
 
 def test_the_search_finds_each_error_and_log_text_under_its_explanation(site: Path) -> None:
     index = json.loads((site / "search" / "search_index.json").read_text())["docs"]
-    sections = [(each["title"], _words(each["text"])) for each in index if "operations/messages" in each["location"]]
+    sections = [(each["title"], _words(each["text"])) for each in index if "reference/error-texts" in each["location"]]
     explained = {**ERRORS, **{name: text for name, (_, text) in DIAGNOSTICS.items()}}
     assert {each.by for each in said()} <= {*explained, LOG}
     for each in said():
@@ -143,7 +143,7 @@ SUBJECTS_OF_PAGES = {
     "retry policy": "guide/retries/",
     "dead letters": "guide/retries/",
     "RetryPolicy": "reference/messages/#acemq.RetryPolicy",
-    "delay a message": "operations/troubleshooting/#a-delayed-message",
+    "delay a message": "patterns/delayed-messages/",
     "how to connect to rabbitmq": "guide/connecting/",
     "rights of the rabbitmq user": "operations/security/#rights",
 }
