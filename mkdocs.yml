@@ -101,6 +101,7 @@ nav:
       - Benchmarks: reference/benchmarks.md
       - Contributing: reference/contributing.md
       - Writing a transport: reference/own-transport.md
+      - Writing a job store: reference/own-job-store.md
 
 theme:
   name: material

@@ -1,14 +1,7 @@
 from datetime import timedelta
 
-from acemq import (
-    BlockingJobs,
-    Failure,
-    JobContext,
-    Jobs,
-    MemoryJobStore,
-    Rate,
-    RetryPolicy,
-)
+from acemq import MemoryJobStore, RetryPolicy
+from acemq.jobs import BlockingJobs, Failure, JobContext, Jobs, Rate
 
 jobs = Jobs(MemoryJobStore())  # Celery(broker=…, backend=…)
 plain = BlockingJobs(jobs)
