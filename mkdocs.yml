@@ -95,10 +95,13 @@ nav:
       - Options of calls: reference/options.md
       - Outcomes and the drain: reference/outcomes.md
       - The outbox in each database: reference/outbox-databases.md
+      - Commands and options: reference/commands.md
       - Error and log texts: reference/error-texts.md
       - Message format: reference/message-format.md
       - Tested versions: reference/versions.md
       - Benchmarks: reference/benchmarks.md
+      - Benchmark report: reference/benchmark-report.md
+      - Conformance report: reference/conformance.md
       - Contributing: reference/contributing.md
       - Writing a transport: reference/own-transport.md
       - Writing a job store: reference/own-job-store.md

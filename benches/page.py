@@ -152,13 +152,19 @@ _HEADLINE = (
 
 def summary(folder: Path = PUBLISHED) -> str:
     """Return a table of the main figures of all transports."""
-    rows = []
+    rows: list[tuple[str, str, str]] = []
     for row, suite, measure, candidate, peer in _SUMMARY:
         measured = read(folder / f"{suite}.json").measures[measure]
         figure, unit = ("p50_ms", " ms") if "p50_ms" in measured[candidate] else ("rate", "/s")
         beside = f"{peer.partition(',')[0]}: {shown(measured[peer][figure].median)}{unit}" if peer else "–"
         rows.append((row, f"{shown(measured[candidate][figure].median)}{unit}", beside))
     return table(("", "acemq", "for comparison"), rows)
+
+
+def machines(folder: Path = PUBLISHED) -> str:
+    """Return a list that says where and when each suite of the summary was measured."""
+    suites = dict.fromkeys(suite for _, suite, *_ in _SUMMARY)
+    return "\n".join(f"- **{TITLES[suite]}:** {where(read(folder / f'{suite}.json'))}" for suite in suites)
 
 
 _SUMMARY = (
@@ -172,9 +178,9 @@ _SUMMARY = (
         "acemq",
         "aio-pika",
     ),
-    ("RabbitMQ: replay, 100 at a time", "rabbitmq", "replay of dead letters", "acemq, 100 at a time", None),
     ("Redis: publish, 64 at once", "redis", "publish, 64 at once", "acemq", "FastStream"),
     ("Redis: consume and acknowledge", "redis", "consume and acknowledge", "acemq", "FastStream"),
+    ("Redis: median latency at 200 messages/s", "redis", "latency at 200 messages/s", "acemq", "FastStream"),
     ("PostgreSQL: send in batches of 100", "databases", "send in batches of 100, PostgreSQL", "acemq", "procrastinate"),
     (
         "PostgreSQL: consume and acknowledge",
@@ -183,9 +189,19 @@ _SUMMARY = (
         "acemq",
         "procrastinate",
     ),
+    (
+        "PostgreSQL: median latency after a commit",
+        "databases",
+        "from the commit to the handler, PostgreSQL",
+        "acemq",
+        None,
+    ),
     ("SQLite: send in batches of 100", "databases", "send in batches of 100, SQLite", "acemq", None),
     ("SQLite: consume and acknowledge", "databases", "consume and acknowledge, SQLite", "acemq", None),
     ("Outbox: publish from PostgreSQL to RabbitMQ", "outbox", "relay from PostgreSQL", "acemq", None),
+    ("Jobs on PostgreSQL: run, 200 at once", "jobs", "work off a backlog, 200 at once", "acemq", "pgqueuer"),
+    ("Jobs on SQLite: run, 200 at once", "jobs", "work off a backlog, 200 at once", "acemq on SQLite", None),
+    ("Jobs on Redis: run, 200 at once", "redis", "work off jobs, 200 at once", "acemq", "arq"),
 )
 """Text of the row, suite, measure, candidate and what to compare it with."""
 

@@ -6,10 +6,10 @@ import ast
 import inspect
 import json
 import re
+from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from datetime import timedelta
 from functools import partial
-from itertools import takewhile
 from pathlib import Path
 from typing import Any
 
@@ -119,8 +119,26 @@ def released_names() -> str:
 
 def guarantees() -> str:
     """The table of the conformance suite, from the last reports."""
-    compared = {called: report for called, report in reports().items() if called != CLASSIC_QUEUES}
-    return proved.table([{**report, "transport": called} for called, report in compared.items()])
+    rows = [row for row in proved.ROWS if row.name != LATENCY]
+    return proved.table([{**report, "transport": called} for called, report in _compared().items()], rows)
+
+
+def differences() -> str:
+    """The guarantees in which the transports differ, without the results that depend on the settings of the test."""
+    values: dict[str, list[str]] = {}
+    for report in _compared().values():
+        for each in report["guarantees"]:
+            values.setdefault(each["row"], []).append(each["value"])
+    rows = ((row, *cells) for row, cells in values.items() if len(set(cells)) > 1 and row not in (LATENCY, LARGEST))
+    return table(("", *_compared()), rows)
+
+
+LATENCY = "delivery to an idle consumer, median"
+LARGEST = "largest message"
+
+
+def _compared() -> dict[str, dict[str, Any]]:
+    return {called: report for called, report in reports().items() if called != CLASSIC_QUEUES}
 
 
 def conformance_runs() -> str:
@@ -219,11 +237,6 @@ def text_of(statement: ast.stmt | None) -> str | None:
 
 
 # What it tells of itself. The names are the code's; a name without a sentence here ends the build.
-
-
-def diagnostics() -> str:
-    rows = ((f"`{name}`", *DIAGNOSTICS[name]) for name in diagnostic_names())
-    return table(("name", "level", "meaning, and what to do"), rows)
 
 
 def diagnostic_names() -> list[str]:
@@ -364,9 +377,34 @@ def filter_fields() -> str:
     return "The fields are " + ", ".join(f"`{field}`" for field in (*FIELDS, f"{HEADER}NAME")) + "."
 
 
+def command_list() -> str:
+    """One row for each command, with the first sentence of its help."""
+    rows = (
+        (
+            f"[`{words.removeprefix('acemq ')}`](../reference/commands.md#{words.replace(' ', '-')})",
+            paragraph_of(command.help).partition(". ")[0].removesuffix(".") + ".",
+        )
+        for words, command in command_tree()
+    )
+    return table(("command", "purpose"), rows)
+
+
+def common_options() -> str:
+    return table(("option", "meaning"), _common_options())
+
+
 def commands() -> str:
     """Every command with its arguments and options, as its `--help` has them."""
-    return "\n\n".join(_command(words, command) for words, command in command_tree())
+    common = _common_options()
+    return "\n\n".join(_command(words, command, common) for words, command in command_tree())
+
+
+def _common_options() -> list[tuple[str, str]]:
+    uses = Counter(row for _, command in command_tree() for row in _parameters(command))
+    return [row for row, count in uses.items() if count >= MIN_COMMON_USES and row[0].startswith("`--")]
+
+
+MIN_COMMON_USES = 4
 
 
 def command_tree() -> Iterator[tuple[str, Any]]:
@@ -382,30 +420,31 @@ def command_tree() -> Iterator[tuple[str, Any]]:
     yield from walk("acemq", get_command(cli))
 
 
-def _command(words: str, command: Any) -> str:
+def _command(words: str, command: Any, common: Collection[tuple[str, str]]) -> str:
     said = re.fullmatch(r"Example: (.+?)\.  (Exit codes: .*)", command.epilog, re.DOTALL)
     assert said is not None, f"{words} has no example and no codes in its epilog"
     example, codes = said.groups()
-    # These commands share their last options, from `--jobs` on. The first of them shows these for all.
-    own = list(takewhile(lambda each: "--jobs" not in each.opts or words == "acemq jobs ls", command.params))
-    shared = "It takes the options of [`acemq jobs ls`](#acemq-jobs-ls) from `--jobs` on."
-    rows = [
-        (
-            f"`{_called(parameter)}`",
-            " ".join(filter(None, (parameter.help, _default(parameter)))),
-        )
-        for parameter in own
-        if parameter.name != "help" and not getattr(parameter, "hidden", False)
-    ]
+    rows = _parameters(command)
+    own = [row for row in rows if row not in common]
+    shared = ", ".join(name for name, meaning in rows if (name, meaning) in common)
     return "\n\n".join(
         (
             f"### {words}",
             paragraph_of(command.help),
-            *([table(("argument", "meaning"), rows)] if rows else ()),
-            *([shared] if len(own) < len(command.params) else ()),
+            *([table(("argument", "meaning"), own)] if own else ()),
+            *([f"[Common options](../operations/command-line.md#common-options): {shared}."] if shared else ()),
             f"Example: `{example}`. {codes}",
         )
     )
+
+
+def _parameters(command: Any) -> list[tuple[str, str]]:
+    """The name and the meaning of each argument and option."""
+    return [
+        (f"`{_called(parameter)}`", " ".join(filter(None, (parameter.help, _default(parameter)))))
+        for parameter in command.params
+        if parameter.name != "help" and not getattr(parameter, "hidden", False)
+    ]
 
 
 def _called(parameter: Any) -> str:
@@ -430,7 +469,6 @@ TABLES: dict[str, Callable[[], str]] = {
     "queue-options": queue_options,
     "database-options": lambda: query_options(DatabaseOptions, ACEMQ_OPTIONS),
     "redis-options": lambda: query_options(RedisOptions, QUERY_PARSERS),
-    "diagnostics": diagnostics,
     "error-texts": error_texts,
     "log-texts": log_texts,
     "other-log-texts": other_log_texts,
@@ -439,6 +477,8 @@ TABLES: dict[str, Callable[[], str]] = {
     "job-reasons": job_reasons,
     "job-numbers": job_numbers,
     "commands": commands,
+    "command-list": command_list,
+    "common-options": common_options,
     "exit-codes": exit_codes,
     "filter-fields": filter_fields,
     "benchmarks": page.benchmarks,
@@ -446,8 +486,10 @@ TABLES: dict[str, Callable[[], str]] = {
     "beside-peers": page.beside_peers,
     "headline": page.headline,
     "benchmark-summary": page.summary,
+    "benchmark-machines": page.machines,
     "benchmark-versions": page.versions,
     "guarantees": guarantees,
+    "differences": differences,
     "guarantee-scenarios": proved.scenarios_table,
     "conformance-runs": conformance_runs,
     "tested-versions": versions_table,

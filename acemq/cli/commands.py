@@ -423,7 +423,7 @@ def doctor(
         typer.Option(
             "--worker",
             metavar="HOST:PORT",
-            help="Also ask a worker what its consumers wait for: its --health-port, or a URL. Can be repeated.",
+            help="Also ask a worker what it waits for: HOST:PORT of its --health-port, or a URL. Can be repeated.",
         ),
     ] = None,
 ) -> None:

@@ -151,7 +151,7 @@ def discard_records(
     reason: Annotated[str, typer.Option(metavar="TEXT", help="The reason, which is kept with the record.")],
     yes: Yes = False,
 ) -> None:
-    """Give up retired or failing records. They are never published, and the records that wait behind them are."""
+    """Give up retired or failing records. They are never published, and no longer hold back later records."""
     if not reason.strip():
         raise ConfigurationError("--reason is empty; say why, as it is kept with the record")
     named = access.run(lambda store: outboxes.whole_ids(store, ids))

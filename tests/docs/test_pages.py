@@ -290,10 +290,10 @@ def test_a_part_of_a_text_is_listed_only_within_that_text(part, whole):
 
 
 def test_every_diagnostic_is_explained_with_its_level() -> None:
-    shown = page("operations/monitoring.md")
+    shown = page("reference/error-texts.md")
     assert {telemetry.DEAD_LETTERED, telemetry.REPLAY_STOPPED} <= set(tables.diagnostic_names())
     for name in tables.diagnostic_names():
-        assert f"| `{name}` |" in shown
+        assert f"### {name}\n\nLevel: " in shown
 
 
 def test_the_files_that_contributors_are_shown_exist() -> None:
@@ -411,9 +411,13 @@ def _known(given: list[str]) -> set[str]:
 
 
 def test_every_command_is_described_with_an_example_and_its_codes() -> None:
-    shown = page("operations/command-line.md")
-    for words, _ in tables.command_tree():
-        assert re.search(rf"^### {words}$", shown, re.MULTILINE)
+    shown, reference = page("operations/command-line.md"), page("reference/commands.md")
+    for words, command in tables.command_tree():
+        assert f"| [`{words.removeprefix('acemq ')}`]" in shown
+        section = reference.partition(f"### {words}\n")[2].partition("### ")[0]
+        assert "Example: " in section
+        options = [name for each in command.params if not getattr(each, "hidden", False) for name in each.opts]
+        assert [name for name in options if name.startswith("-") and name not in section] == []
     assert all(f"| {code.value} | " in shown for code in ExitCode)
 
 

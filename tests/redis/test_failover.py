@@ -1,4 +1,4 @@
-"""Sentinels and clusters. The counts of the failover are those of docs/transports/redis.md."""
+"""Sentinels and clusters. docs/transports/redis.md says what a failover can lose."""
 
 import asyncio
 
