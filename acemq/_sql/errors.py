@@ -77,15 +77,15 @@ _ENDED_BY_SERVER = "another operation (2) is in progress"
 """asyncpg's error on an idle connection that the server ended with an error."""
 
 
-def is_rolled_back(error: exc.DBAPIError) -> bool:
+def is_rolled_back(error: BaseException) -> bool:
     """Whether the database rolled back the whole transaction, for a deadlock or a conflict. It may be tried again."""
-    return error_code(error.orig) in ("40001", "40P01", "1213", "1020")
+    return isinstance(error, exc.DBAPIError) and error_code(error.orig) in ("40001", "40P01", "1213", "1020")
 
 
-def is_lock_timeout(error: exc.DBAPIError) -> bool:
+def is_lock_timeout(error: BaseException) -> bool:
     """Whether a statement waited too long for a lock on MySQL or SQLite. It had no effect, and its transaction goes
     on."""
-    return error_code(error.orig) in ("1205", "5")
+    return isinstance(error, exc.DBAPIError) and error_code(error.orig) in ("1205", "5")
 
 
 def is_duplicate_key(error: exc.DBAPIError) -> bool:

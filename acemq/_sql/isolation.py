@@ -11,6 +11,13 @@ from sqlalchemy.engine.interfaces import IsolationLevel
 
 
 @contextmanager
+def begin_at(level: IsolationLevel | None, connection: sa.Connection) -> Generator[None]:
+    """Begin a transaction at this level, and commit it."""
+    with isolation_level(connection, level), connection.begin():
+        yield
+
+
+@contextmanager
 def isolation_level(connection: sa.Connection, level: IsolationLevel | None) -> Generator[None]:
     """Use it around all that is done with the connection. `None` keeps the level.
 

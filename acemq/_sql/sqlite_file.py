@@ -1,15 +1,19 @@
-"""A connection to a SQLite file that other processes use too."""
+"""A connection to a SQLite file that other processes use too, and the thread that keeps it open."""
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import sqlite3
+import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Literal, TypeAlias, TypeVar, cast
 
 import sqlalchemy as sa
+
+from acemq._aio import SingleThreadExecutor
 
 log = logging.getLogger("acemq.sql")
 
@@ -68,6 +72,43 @@ class SqliteFile:
 
     def _pragma(self, text: str) -> object:
         return self._driver.execute(f"PRAGMA {text}").fetchone()
+
+
+class FileThread:
+    """A thread that keeps a SQLite file open, from the first call until `close`.
+
+    One change of thread for each transaction is faster than one for each statement, as an asynchronous driver does it.
+    """
+
+    def __init__(self, name: str, open_file: Callable[[], SqliteFile]) -> None:
+        self._name, self._open_file = name, open_file
+        self._thread: SingleThreadExecutor | None = None
+        self._local = threading.local()
+        """Has the file. A thread that waits for a lock may outlast `close`, and meet its successor."""
+
+    async def call(self, work: Callable[[SqliteFile], T], *, reopen: bool = False) -> T:
+        if self._thread is None:
+            self._thread = SingleThreadExecutor(self._name)
+        return await asyncio.get_running_loop().run_in_executor(self._thread, self._call, work, reopen)
+
+    async def close(self, within: float) -> None:
+        thread, self._thread = self._thread, None
+        if thread is not None:
+            # The last process that closes the file moves the write-ahead log into it, so that it can be copied.
+            closed = asyncio.wrap_future(thread.submit(self._close_file))
+            thread.shutdown()
+            await asyncio.wait({closed}, timeout=within)
+
+    def _call(self, work: Callable[[SqliteFile], T], reopen: bool) -> T:
+        if reopen:
+            self._close_file()
+        if not hasattr(self._local, "file"):
+            self._local.file = self._open_file()
+        return work(self._local.file)
+
+    def _close_file(self) -> None:
+        if (file := vars(self._local).pop("file", None)) is not None:
+            file.close()
 
 
 def _retry_while_locked(call: Callable[[], T]) -> T:

@@ -172,19 +172,15 @@ class Once(Generic[T]):
 
 
 def _is_rolled_back(error: Exception) -> bool:
-    from sqlalchemy.exc import DBAPIError
-
     from acemq._sql.errors import is_rolled_back
 
-    return any(isinstance(each, DBAPIError) and is_rolled_back(each) for each in flatten_errors(error))
+    return any(is_rolled_back(each) for each in flatten_errors(error))
 
 
 def _is_lock_timeout(error: Exception) -> bool:
-    from sqlalchemy.exc import DBAPIError
-
     from acemq._sql.errors import is_lock_timeout
 
-    return isinstance(error, DBAPIError) and is_lock_timeout(error)
+    return is_lock_timeout(error)
 
 
 _ENDED_TEXT = "ended the transaction of its unit by itself; leave commit and rollback to once(), and return or raise"

@@ -224,7 +224,7 @@ async def test_a_session_used_for_long_keeps_one_listener(mq: AceMQ, engine: Asy
         for number in range(20):
             await mq.send("q", number, transaction=session)
             await (session.commit() if number % 2 else session.rollback())
-        assert len(list(session.sync_session.dispatch.after_commit)) == 1
+        assert len(list(session.sync_session.dispatch.after_transaction_end)) == 1
 
 
 async def test_transports_without_transactions_refuse_the_option() -> None:

@@ -18,10 +18,11 @@ from sqlalchemy import event, exc
 
 import acemq
 from acemq import AceMQ, Message
+from acemq._sql.database import Work
 from acemq.connection import runtime_of
 from acemq.transport import Phase
 from acemq.transports.sql import reconnector
-from acemq.transports.sql.database import Database, FileDatabase, ServerDatabase, Work
+from acemq.transports.sql.database import Database, FileDatabase, ServerDatabase
 from tests.sql.engines import database_of
 from tests.waiting import until
 

@@ -13,6 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.schema import MetaData
 
 from acemq._checks import check_range
+from acemq._sql.database import retry_transaction
 from acemq._sql.errors import is_duplicate_key, is_lock_timeout, is_rolled_back
 from acemq._sql.install_lock import stable_hash
 from acemq._sql.joining import AsyncTransaction, SyncTransaction
@@ -40,7 +41,7 @@ _CLAIMS_PER_PURGE = 500
 _MYSQL_FINGERPRINT_BYTES = 255
 """Width of the column. The other databases have no limit, and may hold longer fingerprints already."""
 _MAX_TRIES = 5
-"""How often a claim is tried when others lock the same row. After each try one of them has finished."""
+"""How often a claim is tried when the claim in its way is gone before it can be read."""
 
 
 class DbIdempotencyStore:
@@ -73,15 +74,10 @@ class DbIdempotencyStore:
                 keyed = {**given, "key": self._statements.key_parameter(connection, key)}
                 return self._try_claim(connection, keyed, key, self._legacy_claims.legacy_key(connection, key))
 
-        for left in reversed(range(_MAX_TRIES)):
-            try:
-                made = await self._engine.run(attempt)
-            except DBAPIError as error:
-                if not (left and (is_lock_timeout(error) or is_rolled_back(error))):
-                    raise
-            else:
-                if made is not None:
-                    return made
+        for _ in range(_MAX_TRIES):
+            made = await retry_transaction(lambda: self._engine.run(attempt), _is_blocked)
+            if made is not None:
+                return made
         return IdempotencyClaim("in_progress")
 
     async def renew(self, key: str, token: int, /, *, lease: timedelta) -> bool:
@@ -285,6 +281,11 @@ class DbIdempotencyStore:
 
         with self._engine.translate_errors(self._table):
             return await self._engine.run(work)
+
+
+def _is_blocked(error: Exception) -> bool:
+    """Whether other claims have locked the same row. After each try one of them has finished."""
+    return is_lock_timeout(error) or is_rolled_back(error)
 
 
 def _shortened(fingerprint: bytes) -> bytes:

@@ -15,6 +15,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.orm import Session
 
 from acemq._checks import check_range
+from acemq._sql.commits import CommitNotifier
 from acemq._sql.dialects import find_dialect
 from acemq._sql.errors import is_duplicate_key
 from acemq._sql.install_lock import stable_hash
@@ -35,7 +36,6 @@ from acemq.stores import (
     check_target,
 )
 from acemq.stores.outbox import check_max_attempts, id_taken_error
-from acemq.stores.sql.commits import CommitNotifier
 from acemq.stores.sql.outbox_headers import decode_headers, encode_headers
 from acemq.stores.sql.outbox_statements import KEY_GROUPS, MAX_BACKOFF_MILLISECONDS, OutboxStatements
 from acemq.stores.sql.store_engine import (
@@ -308,8 +308,7 @@ class DbOutboxStore:
     async def listen(self, wake: Callable[[], None], /) -> None:
         """Call `wake` after commits: on PostgreSQL those of all processes, through a connection of its own; elsewhere
         those of this process."""
-        if self._channel is not None and self._engine.is_async:
-            engine = self._engine.async_engine
+        if self._channel is not None and isinstance(engine := self._engine.engine, AsyncEngine):
             await PostgresListener(lambda: connect_outside_pool(engine), self._channel, lambda _: wake()).listen()
         else:
             await self._commits.listen(wake)

@@ -3,24 +3,25 @@ ends."""
 
 from __future__ import annotations
 
-import asyncio
 import re
-from collections.abc import AsyncGenerator, Callable, Collection, Generator
-from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
+from collections.abc import Callable, Collection, Generator
+from contextlib import contextmanager
+from functools import partial
 from typing import Any, TypeVar
 
 from sqlalchemy import Connection, Engine, MetaData, Table, inspect, make_url
 from sqlalchemy.engine.interfaces import IsolationLevel
 from sqlalchemy.exc import DBAPIError, NoSuchTableError
-from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
+from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.pool import SingletonThreadPool, StaticPool
 from sqlalchemy.schema import CreateIndex, ExecutableDDLElement
 
 from acemq._sql.caller_transaction import sqlite_connection
+from acemq._sql.database import Work, retry_transaction, run_transaction
 from acemq._sql.dialects import MYSQL, POSTGRESQL, SQLITE, DatabaseKind, ErrorKind, find_dialect
 from acemq._sql.errors import error_code, is_rolled_back
 from acemq._sql.install_lock import install_lock, lock_of
-from acemq._sql.isolation import isolation_level
+from acemq._sql.isolation import begin_at
 from acemq._sql.joining import CallerTransactions, check_same_database, database_identity
 from acemq._sql.storage_parameters import table_statements
 from acemq.errors import ConfigurationError, TopologyError
@@ -28,8 +29,6 @@ from acemq.errors import ConfigurationError, TopologyError
 R = TypeVar("R")
 _IDENTIFIER = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,47}")
 """PostgreSQL cuts names at 63 characters, and the names of indexes are longer than those of their table."""
-
-_OPEN_FILE_SECONDS = 0.5
 
 NOW_MILLISECONDS: dict[DatabaseKind, str] = {
     "postgresql": f"({POSTGRESQL.statement_now} / 1000)",
@@ -59,62 +58,25 @@ class StoreEngine:
             )
         self.identity = database_identity(self.sync_engine)
         self.callers = CallerTransactions(lambda engine: self.check_same(engine, "within= is on"))
-        self._engine = engine
+        self.engine = engine
 
-    @property
-    def is_async(self) -> bool:
-        return isinstance(self._engine, AsyncEngine)
+    async def run(self, work: Work[R], isolation: IsolationLevel | None = None) -> R:
+        """Run `work` in a short transaction of the store's own, and again after a deadlock or a conflict.
 
-    @property
-    def async_engine(self) -> AsyncEngine:
-        assert isinstance(self._engine, AsyncEngine)
-        return self._engine
-
-    async def run(self, work: Callable[[Connection], R]) -> R:
-        """Run `work` in a short transaction of the store's own. A synchronous engine runs it in a thread.
-
-        On PostgreSQL each statement is a transaction, which saves two round trips; `create_tables` asks for a whole
-        one. A transaction that the database rolled back for the sake of another is tried again.
+        By default each statement is a transaction on PostgreSQL, which saves two round trips.
         """
-        for _ in range(_MAX_TRIES - 1):
-            try:
-                return await self._run(work, _OWN_ISOLATION_LEVEL[self.kind])
-            except DBAPIError as error:
-                if not is_rolled_back(error):
-                    raise
-        return await self._run(work, _OWN_ISOLATION_LEVEL[self.kind])
-
-    async def _run(self, work: Callable[[Connection], R], isolation: IsolationLevel | None) -> R:
+        begin = partial(begin_at, isolation or _OWN_ISOLATION_LEVEL[self.kind])
         try:
-            return await self._run_once(work, isolation)
+            return await retry_transaction(
+                partial(run_transaction, self.engine, begin, work), is_rolled_back, self.engine
+            )
         except DBAPIError as error:
             if error_code(error.orig) == "1665":
                 raise ConfigurationError(
                     "the server writes its binary log with binlog_format=STATEMENT, under which SKIP LOCKED is unsafe; "
                     "set binlog_format=ROW or MIXED"
                 ) from error
-            if self._database.error_kind(error) is ErrorKind.READ_ONLY:
-                # After a failover, idle connections still lead to the old server, which is read-only now.
-                engine = self._engine
-                await (engine.dispose() if isinstance(engine, AsyncEngine) else asyncio.to_thread(engine.dispose))
             raise
-
-    async def _run_once(self, work: Callable[[Connection], R], isolation: IsolationLevel | None) -> R:
-        def transaction(connection: Connection) -> R:
-            # Set on the connection, because options of the engine would override those of a later call.
-            with isolation_level(connection, isolation), connection.begin():
-                return work(connection)
-
-        engine = self._engine
-        if isinstance(engine, AsyncEngine):
-            async with _open_file(engine) if self.kind == "sqlite" else engine.connect() as connected:
-                return await connected.run_sync(transaction)
-
-        def now() -> R:
-            with engine.connect() as connection:
-                return transaction(connection)
-
-        return await asyncio.to_thread(now)
 
     def check_same(self, engine: AsyncEngine | Engine, what: str) -> None:
         """Refuse an engine of another database: one transaction cannot be on both."""
@@ -168,7 +130,7 @@ class StoreEngine:
                         connection.exec_driver_sql(statement)
 
         # On PostgreSQL, too, one transaction: otherwise the lock would end with the statement that takes it.
-        await self._run(work, "READ COMMITTED" if self.kind == "postgresql" else _OWN_ISOLATION_LEVEL[self.kind])
+        await self.run(work, "READ COMMITTED" if self.kind == "postgresql" else None)
 
     async def check_table(self, table: Table) -> None:
         """Raise `TopologyError` if the table is missing or lacks columns; it names all of them."""
@@ -197,7 +159,6 @@ _OWN_ISOLATION_LEVEL: dict[DatabaseKind, IsolationLevel | None] = {
     "sqlite": None,
 }
 """Isolation level of the store's own transactions, whatever the application has chosen for its own."""
-_MAX_TRIES = 5
 _CREATE_ADVICE = "Create it: create_table_sql(), table(metadata) for Alembic, or await create()"
 
 
@@ -237,20 +198,3 @@ def _check_columns(table: Table, missing: list[str]) -> None:
 
 def _sqlalchemy_dialect(kind: str) -> Any:
     return make_url(f"{find_dialect(kind).name}://").get_dialect()()
-
-
-@asynccontextmanager
-async def _open_file(engine: AsyncEngine) -> AsyncGenerator[AsyncConnection]:
-    """Like `engine.connect()`, but a cancellation lets the file open first: aiosqlite would leave it open."""
-    async with AsyncExitStack() as stack:
-        opening = asyncio.create_task(stack.enter_async_context(engine.connect()))
-        try:
-            await asyncio.wait({opening})
-        except asyncio.CancelledError:
-            try:
-                await asyncio.wait({opening}, timeout=_OPEN_FILE_SECONDS)
-            finally:
-                opening.cancel()  # it waits for the pool
-            await asyncio.gather(opening, return_exceptions=True)
-            raise
-        yield opening.result()

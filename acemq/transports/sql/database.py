@@ -1,7 +1,6 @@
-"""Runs statements in the database: on a pool of connections to a server, or on the one thread that has a file open.
+"""The database of the transport: a pool of connections to a server, or the one thread that has a file open.
 
-A piece of work is a function of a SQLAlchemy `Connection`, the same for every database and for a caller's connection.
-It is never interrupted: a cancelled caller only stops waiting for it.
+A piece of work is never interrupted: a cancelled caller only stops waiting for it.
 """
 
 from __future__ import annotations
@@ -13,9 +12,8 @@ import sqlite3
 import ssl
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import Callable
-from contextlib import suppress
-from functools import partial
+from collections.abc import Generator
+from contextlib import AbstractContextManager, contextmanager, suppress
 from importlib import import_module
 from pathlib import Path
 from typing import Any, TypeVar
@@ -25,17 +23,18 @@ from sqlalchemy import event, exc
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 from sqlalchemy.util import await_only
 
-from acemq._aio import SingleThreadExecutor, shielded
+from acemq._aio import shielded
 from acemq._credentials import Source
 from acemq._sql.address import Address
+from acemq._sql.database import Work, drop_idle, run_transaction
 from acemq._sql.dialects import Dialect, ErrorKind
 from acemq._sql.driver_connection import is_closed, is_ended_by_server, terminate
-from acemq._sql.engines import connecting, connection_of, create_server_engine
+from acemq._sql.engines import connecting, create_server_engine
 from acemq._sql.errors import advice_for, error_text
 from acemq._sql.isolation import isolation_level
 from acemq._sql.notifications import connect_outside_pool
 from acemq._sql.server import ServerInfo, read_server_info
-from acemq._sql.sqlite_file import SqliteFile
+from acemq._sql.sqlite_file import FileThread, SqliteFile
 from acemq._sql.statements import Statements, TableNames
 from acemq._sql.tls import libpq_options
 from acemq.errors import AcemqError, ConfigurationError
@@ -49,7 +48,6 @@ from .options import DatabaseOptions
 log = logging.getLogger("acemq.sql")
 
 T = TypeVar("T")
-Work = Callable[[sa.Connection], T]
 
 CONNECT_TIMEOUT_SECONDS = 10.0
 """Time limit of one attempt to connect."""
@@ -191,33 +189,44 @@ class ServerDatabase(Database):
         if self._engine is None:
             self._make_engine()
         try:
-            async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS), connection_of(self._transactional) as connection:
-                await connection.run_sync(self._read_committed, self._check_server)
+            async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
+                await run_transaction(self._transactional, self._read_committed, self._check_server)
         except AcemqError:
             raise
         except Exception as error:
             translated = handshake_error(self.address.endpoint, error) or self.translate(error)
             if isinstance(translated, ReadOnlyServer) and self._engine is not None:
-                await self._engine.dispose()  # the idle connections lead to the same server
+                await drop_idle(self._engine)  # the idle connections lead to the same server
             raise translated from error
 
     async def run(self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> T:
         if autocommit and self.dialect.array_statements:
             if self.options.engine is None:
                 return await self._run_autocommit(work)
-            async with connection_of(self._autocommit) as connection:
-                return await self._do(connection, work)
+            return await run_transaction(self._autocommit, self._terminable, work)
         if self._idle:
             await self._idle.popleft().close()  # makes room in the pool for the next connection
-        async with connection_of(self._transactional) as connection:
-            return await self._do(connection, partial(self._read_committed, work=work, commits=True))
+        return await run_transaction(self._transactional, self._begin, work)
 
-    def _read_committed(self, connection: sa.Connection, work: Work[T], *, commits: bool = False) -> T:
-        with isolation_level(connection, None if self.options.engine is None else "READ COMMITTED"):
-            done = work(connection)
-            if commits:
-                connection.commit()
-            return done
+    @contextmanager
+    def _begin(self, connection: sa.Connection) -> Generator[None]:
+        with self._terminable(connection), self._read_committed(connection):
+            yield
+            connection.commit()
+
+    def _read_committed(self, connection: sa.Connection) -> AbstractContextManager[None]:
+        return isolation_level(connection, None if self.options.engine is None else "READ COMMITTED")
+
+    @contextmanager
+    def _terminable(self, connection: sa.Connection) -> Generator[None]:
+        """Let `abort` terminate a connection of the application, but only while it runs the transport's work."""
+        raw = connection.connection.driver_connection
+        self._driver_connections.add(raw)
+        try:
+            yield
+        finally:
+            if self.options.engine is not None:
+                self._driver_connections.discard(raw)
 
     async def _run_autocommit(self, work: Work[T]) -> T:
         connection = await self._next_idle()
@@ -243,17 +252,6 @@ class ServerDatabase(Database):
         while self._idle:
             with suppress(Exception):
                 await self._idle.popleft().close()
-
-    async def _do(self, connection: AsyncConnection, work: Work[T]) -> T:
-        if self.options.engine is None:
-            return await connection.run_sync(work)
-        # Of the application's connections, only those that run our work may be terminated.
-        raw = (await connection.get_raw_connection()).driver_connection
-        self._driver_connections.add(raw)
-        try:
-            return await connection.run_sync(work)
-        finally:
-            self._driver_connections.discard(raw)
 
     @property
     def can_listen(self) -> bool:
@@ -359,8 +357,7 @@ class FileDatabase(Database):
 
     def __init__(self, address: Address, options: DatabaseOptions) -> None:
         super().__init__(address, options)
-        self._thread: SingleThreadExecutor | None = None
-        self._file: SqliteFile | None = None
+        self._thread: FileThread | None = None
         self.version_connection: sqlite3.Connection | None = None
         """Reads `PRAGMA data_version`, which changes only by the commits of other connections."""
         self._file_id: tuple[int, int] | None = None
@@ -371,10 +368,10 @@ class FileDatabase(Database):
 
     async def connect(self) -> None:
         if self._thread is None:
-            self._thread = SingleThreadExecutor("acemq sqlite")
+            self._thread = FileThread("acemq sqlite", self._open)
         try:
             async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
-                await self._in_thread(self._open)
+                await self._thread.call(self._prepare, reopen=True)
         except AcemqError:
             raise
         except Exception as error:
@@ -383,7 +380,9 @@ class FileDatabase(Database):
             self.version_connection = sqlite3.connect(self.address.path, isolation_level=None)
 
     async def run(self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> T:
-        return await self._in_thread(self._do, work, read_only)
+        if self._thread is None:
+            raise sqlite3.InterfaceError("the file is closed")
+        return await self._thread.call(lambda file: file.run(work, read_only))
 
     def abort(self) -> None:
         """Do nothing: work on a file ends by itself, at the latest when its wait for the lock does."""
@@ -397,23 +396,13 @@ class FileDatabase(Database):
 
     async def close(self) -> None:
         thread, self._thread = self._thread, None
-        if self.version_connection is not None:
-            self.version_connection.close()
-            self.version_connection = None
+        await self.drop_idle()
         if thread is not None:
-            # The last process that closes the file moves the write-ahead log into it, so that it can be copied. The
-            # thread may wait for a lock.
-            await asyncio.wait({asyncio.wrap_future(thread.submit(self._close_file))}, timeout=CLOSE_TIMEOUT_SECONDS)
-            thread.shutdown()
-
-    async def _in_thread(self, call: Callable[..., T], *arguments: object) -> T:
-        assert self._thread is not None
-        return await asyncio.get_running_loop().run_in_executor(self._thread, call, *arguments)
+            await thread.close(CLOSE_TIMEOUT_SECONDS)
 
     # In the thread
 
-    def _open(self) -> None:
-        self._close_file()
+    def _open(self) -> SqliteFile:
         path = Path(self.address.path)
         if not path.parent.is_dir():
             raise SchemaMissing(f"{self.address.endpoint}: there is no folder {str(path.parent)!r}; make it first")
@@ -422,21 +411,13 @@ class FileDatabase(Database):
                 f"{self.address.endpoint}: there is no file {str(path)!r}. The program that uses it creates it, or "
                 "the output of: python -m acemq.transports.sql.schema sqlite"
             )
-        self._file = SqliteFile(self.address.url, self.options.durability)
-        self._file.run(self._check_server)
+        return SqliteFile(self.address.url, self.options.durability)
+
+    def _prepare(self, file: SqliteFile) -> None:
+        file.run(self._check_server)
         # After the check of the tables, because this changes the file, which may belong to another program.
-        self._file.use_write_ahead_log()
+        file.use_write_ahead_log()
         self._file_id = _file_id_of(self.address.path)
-
-    def _do(self, work: Work[T], read_only: bool) -> T:
-        if self._file is None:
-            raise sqlite3.InterfaceError("the file is closed")
-        return self._file.run(work, read_only)
-
-    def _close_file(self) -> None:
-        file, self._file = self._file, None
-        if file is not None:
-            file.close()
 
 
 def _file_id_of(path: str) -> tuple[int, int] | None:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import random
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from typing import Any, TypeVar
 
 from acemq._aio import shielded
+from acemq._sql.database import Work, retry_transaction
 from acemq._sql.dialects import ErrorKind
 from acemq._sql.errors import error_text, is_refused_login
 from acemq.clock import SYSTEM
@@ -17,7 +17,7 @@ from acemq.errors import AcemqError, SecurityError
 from acemq.transport import Phase, TransportError
 from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
 
-from .database import Database, Work
+from .database import Database
 
 T = TypeVar("T")
 
@@ -29,9 +29,8 @@ PROBE_TIMEOUT_SECONDS = 5.0
 """How long the answer to a probe may take. After that the connection counts as lost."""
 PREPARE_TIMEOUT_SECONDS = 30.0
 """Time limit for preparing a new connection. No probe notices a server that goes silent meanwhile."""
-MAX_TRIES = 5
-"""Attempts at work that fails by deadlocks or lock timeouts."""
 _LOG_AGAIN_SECONDS = 30.0
+_LOSSES = (ErrorKind.LOST, ErrorKind.READ_ONLY, ErrorKind.SCHEMA, ErrorKind.DATABASE)
 
 
 class Reconnector(BaseReconnector):
@@ -117,27 +116,23 @@ class Reconnector(BaseReconnector):
             self._on_change()
 
     async def _run_with_retries(self, work: Work[T], autocommit: bool, read_only: bool, room: asyncio.Semaphore) -> T:
-        for number in range(MAX_TRIES):
-            try:
-                async with room:
-                    done = await self.database.run(work, autocommit=autocommit, read_only=read_only)
-            except AcemqError:
-                raise
-            except Exception as error:
-                error_kind = self.database.dialect.error_kind(error)
-                if error_kind is ErrorKind.TRANSIENT and number < MAX_TRIES - 1:
-                    self._log_busy(error)
-                    await asyncio.sleep(0.02 * 2**number * random.uniform(0.5, 1))
-                    continue
-                if error_kind in (ErrorKind.LOST, ErrorKind.READ_ONLY, ErrorKind.SCHEMA, ErrorKind.DATABASE):
-                    self.report_loss(error_text(error))
-                translated = self.database.translate(error)
-                if is_refused_login(error):
-                    self._report_refused_login(str(translated))
-                raise translated from error
-            self.answered_at = self._loop.time()
-            return done
-        raise AssertionError
+        async def attempt() -> T:
+            async with room:
+                return await self.database.run(work, autocommit=autocommit, read_only=read_only)
+
+        try:
+            done = await retry_transaction(attempt, self._is_retried)
+        except AcemqError:
+            raise
+        except Exception as error:
+            if self.database.dialect.error_kind(error) in _LOSSES:
+                self.report_loss(error_text(error))
+            translated = self.database.translate(error)
+            if is_refused_login(error):
+                self._report_refused_login(str(translated))
+            raise translated from error
+        self.answered_at = self._loop.time()
+        return done
 
     async def _wait_for_loss(self) -> None:
         """Return when the connection is lost. A database that has been silent for a while is probed."""
@@ -182,7 +177,10 @@ class Reconnector(BaseReconnector):
             return False
         return True
 
-    def _log_busy(self, error: BaseException) -> None:
+    def _is_retried(self, error: Exception) -> bool:
+        if self.database.dialect.error_kind(error) is not ErrorKind.TRANSIENT:
+            return False
         if self._loop.time() - self._busy_logged_at >= _LOG_AGAIN_SECONDS:
             self._busy_logged_at = self._loop.time()
             log.info("%s: %s; tried again", self.database.address.endpoint, error_text(error))
+        return True

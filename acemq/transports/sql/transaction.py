@@ -6,7 +6,6 @@ import asyncio
 import warnings
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, TypeVar, cast
-from weakref import WeakKeyDictionary
 
 import sqlalchemy as sa
 from sqlalchemy import event, exc
@@ -15,6 +14,7 @@ from sqlalchemy.orm import Session
 from sqlalchemy.util import greenlet_spawn
 
 from acemq._sql.caller_transaction import is_autocommit, is_outside_transaction, may_lose_savepoint
+from acemq._sql.commits import Committer, wake_after_commit
 from acemq._sql.dialects import DIALECTS, ErrorKind
 from acemq._sql.driver_connection import DriverConnection, find_driver
 from acemq._sql.errors import error_text
@@ -66,8 +66,9 @@ async def publish_in_transaction(
     for written in everything:
         results.extend(written.results)
         queue_ids |= written.queue_ids
-    if queue_ids and operations.caller_notification() is None:
-        _wake_after_commit(transaction, operations, queue_ids)
+    if operations.caller_notification() is None:  # the consumers of other processes poll
+        for queue in queue_ids:
+            wake_after_commit(_committer(transaction), operations.loop, operations.wake_consumers, queue)
     return results
 
 
@@ -159,30 +160,6 @@ def _translate(error: Exception, operations: SqlOperations) -> TransportError:
     return translated
 
 
-_UNCOMMITTED: WeakKeyDictionary[Session | sa.Connection, dict[SqlOperations, set[int]]] = WeakKeyDictionary()
-"""Queues with new messages, by session or connection, until its transaction commits. Each has one listener."""
-
-
-def _wake_after_commit(transaction: object, operations: SqlOperations, queue_ids: set[int]) -> None:
-    """Wake the consumers of this process after the commit. Those of others poll."""
-    match transaction:
-        case AsyncSession():
-            within: object = transaction.sync_session
-        case AsyncConnection():
-            within = transaction.sync_connection
-        case _:
-            within = transaction
-    if not isinstance(within, Session | sa.Connection):
-        return  # a driver's own connection does not report its commit
-    if within not in _UNCOMMITTED:
-        _UNCOMMITTED[within] = {}
-        event.listen(within, "after_commit" if isinstance(within, Session) else "commit", _wake_consumers)
-    _UNCOMMITTED[within].setdefault(operations, set()).update(queue_ids)
-
-
-def _wake_consumers(within: Session | sa.Connection) -> None:
-    waiting, _UNCOMMITTED[within] = _UNCOMMITTED[within], {}
-    for operations, queues in waiting.items():
-        if not operations.loop.is_closed():
-            for queue in queues:
-                operations.loop.call_soon_threadsafe(operations.wake_consumers, queue)
+def _committer(transaction: object) -> Committer:
+    given = getattr(transaction, "sync_session", None) or getattr(transaction, "sync_connection", transaction)
+    return given if isinstance(given, Session | sa.Connection) else None

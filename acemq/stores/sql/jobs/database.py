@@ -1,46 +1,47 @@
-"""Runs transactions for a job store: on the pool of a server, or on a thread that has a file open.
+"""The database of a job store: a server's pool or a SQLite file, with the store's isolation level and time limit.
 
-A piece of work is a function of a SQLAlchemy `Connection`. It is never interrupted: a cancelled caller only stops
-waiting for it.
+A transaction is never interrupted: a cancelled caller only stops waiting for it.
 """
 
 from __future__ import annotations
 
 import asyncio
-import threading
-from abc import ABC, abstractmethod
-from collections.abc import Callable, Coroutine
-from contextlib import suppress
+from collections.abc import Coroutine, Generator
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeVar
 
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from acemq._aio import SingleThreadExecutor
+from acemq._aio import TaskSet
+from acemq._sql.database import CLOSE_SECONDS, Work, drop_idle, run_transaction
 from acemq._sql.dialects import SQLITE, find_dialect
-from acemq._sql.engines import connecting, connection_of
 from acemq._sql.isolation import isolation_level
-from acemq._sql.sqlite_file import Durability, SqliteFile
+from acemq._sql.sqlite_file import Durability, FileThread, SqliteFile
 from acemq.errors import ConfigurationError, StoreUnavailableError
 from acemq.stores.sql.jobs.connecting import check_file, engine_of
 from acemq.stores.sql.jobs.frozen import begin_with_idle_limit
 
 R = TypeVar("R")
-Work: TypeAlias = Callable[[sa.Connection], R]
 
 CALL_SECONDS = 30.0
 """Time limit of one transaction. A server that is cut off sends no error."""
-CLOSE_SECONDS = 2.0
 
 
-class JobDatabase(ABC):
-    def __init__(self, engine: AsyncEngine | sa.Engine) -> None:
+class JobDatabase:
+    def __init__(self, engine: AsyncEngine | sa.Engine, durability: Durability, *, is_own: bool) -> None:
         self.engine = engine
         self.sync_engine = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
         self.dialect = self.sync_engine.dialect.name
-        self._tasks: set[asyncio.Task[Any]] = set()
+        self._tasks = TaskSet(on_error=lambda name, error: None)  # the caller may be gone
+        self._is_own = is_own
+        open_file = partial(_open_file, engine.url.set(drivername=SQLITE.driver), durability)
+        self.writer = FileThread("acemq jobs", open_file) if self.dialect == "sqlite" else None
+        """The thread that writes to a SQLite file; `None` on a server."""
+        self._reader = self.writer and FileThread("acemq jobs", open_file)
+        """Reads have a thread of their own, so that they go on while a write waits for another process."""
 
     async def run(self, work: Work[R], *, read_only: bool = False) -> R:
         """Run `work` in a transaction and commit it."""
@@ -48,20 +49,13 @@ class JobDatabase(ABC):
 
     async def to_end(self, call: Coroutine[Any, Any, R]) -> R:
         """Run the call in a task of its own, which a cancelled caller leaves to end."""
-        task = asyncio.create_task(call)
-        self._tasks.add(task)
-        task.add_done_callback(self._forget)
+        task = self._tasks.start(call)
         await asyncio.wait((task,))
         if task.cancelled():
             raise StoreUnavailableError(
                 "the job store was closed during the call, whose outcome is unknown", transient=False
             )
         return task.result()
-
-    def _forget(self, task: asyncio.Task[Any]) -> None:
-        self._tasks.discard(task)
-        if not task.cancelled():
-            task.exception()  # marks it as read, in case its caller is gone
 
     async def close(self) -> None:
         if self._tasks:
@@ -70,56 +64,29 @@ class JobDatabase(ABC):
                 task.cancel()
             if late:
                 await asyncio.wait(late, timeout=CLOSE_SECONDS)
-        await self._close()
-
-    @abstractmethod
-    async def _run(self, work: Work[R], read_only: bool) -> R: ...
-
-    @abstractmethod
-    async def _close(self) -> None: ...
-
-
-class ServerJobDatabase(JobDatabase):
-    """PostgreSQL, MariaDB or MySQL."""
-
-    def __init__(self, engine: AsyncEngine | sa.Engine, *, is_own: bool) -> None:
-        super().__init__(engine)
-        self._is_own = is_own
+        if self._reader and self.writer:
+            await self._reader.close(CLOSE_SECONDS)
+            await self.writer.close(CLOSE_SECONDS)
+        elif self._is_own:
+            await drop_idle(self.engine)
 
     async def _run(self, work: Work[R], read_only: bool) -> R:
-        def transaction(connection: sa.Connection) -> R:
-            # A level for one transaction needs no round trips to undo it.
-            by_statement = not self._is_own and _is_mysql_with_transactions(connection)
-            with (
-                isolation_level(connection, None if self._is_own or by_statement else "READ COMMITTED"),
-                connection.begin() if read_only else begin_with_idle_limit(connection),
-            ):
-                if by_statement:
-                    connection.exec_driver_sql("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
-                return work(connection)
-
-        def in_thread() -> R:
-            with connecting():
-                connection = self.sync_engine.connect()
-            with connection:
-                return transaction(connection)
-
+        if thread := self._reader if read_only else self.writer:
+            return await thread.call(lambda file: file.run(work, read_only))
         async with asyncio.timeout(CALL_SECONDS):
-            if not isinstance(self.engine, AsyncEngine):
-                return await asyncio.to_thread(in_thread)
-            async with connection_of(self.engine) as connected:
-                return await connected.run_sync(transaction)
+            return await run_transaction(self.engine, partial(self._begin, read_only), work)
 
-    async def drop_idle(self) -> None:
-        """Close the idle connections of the pool."""
-        engine = self.engine
-        with suppress(Exception):
-            async with asyncio.timeout(CLOSE_SECONDS):
-                await (engine.dispose() if isinstance(engine, AsyncEngine) else asyncio.to_thread(engine.dispose))
-
-    async def _close(self) -> None:
-        if self._is_own:
-            await self.drop_idle()
+    @contextmanager
+    def _begin(self, read_only: bool, connection: sa.Connection) -> Generator[None]:
+        # A level for one transaction needs no round trips to undo it.
+        by_statement = not self._is_own and _is_mysql_with_transactions(connection)
+        with (
+            isolation_level(connection, None if self._is_own or by_statement else "READ COMMITTED"),
+            connection.begin() if read_only else begin_with_idle_limit(connection),
+        ):
+            if by_statement:
+                connection.exec_driver_sql("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
+            yield
 
 
 def _is_mysql_with_transactions(connection: sa.Connection) -> bool:
@@ -127,58 +94,10 @@ def _is_mysql_with_transactions(connection: sa.Connection) -> bool:
     return connection.dialect.name != "postgresql" and not connection.dialect.detect_autocommit_setting(driver)
 
 
-class FileJobDatabase(JobDatabase):
-    """A SQLite file. Reads have a thread of their own, so that they go on while a write waits for another process.
-
-    One change of thread for each transaction is faster than one for each statement, as an asynchronous driver does it.
-    """
-
-    def __init__(self, engine: AsyncEngine | sa.Engine, durability: Durability) -> None:
-        super().__init__(engine)
-        url = engine.url.set(drivername=SQLITE.driver)
-        self.writer, self._reader = FileThread(url, durability), FileThread(url, durability)
-
-    async def _run(self, work: Work[R], read_only: bool) -> R:
-        return await (self._reader if read_only else self.writer).call(lambda file: file.run(work, read_only))
-
-    async def _close(self) -> None:
-        await self._reader.close()
-        await self.writer.close()
-
-
-class FileThread:
-    """A thread that keeps a SQLite file open, from the first call until `close`."""
-
-    def __init__(self, url: sa.URL, durability: Durability) -> None:
-        self._open = partial(SqliteFile, url, durability)
-        self._folder = Path(url.database or "").parent
-        self._thread: SingleThreadExecutor | None = None
-        self._local = threading.local()
-        """Has the file. A thread that waits for a lock may outlast `close`, and meet its successor."""
-
-    async def call(self, work: Callable[[SqliteFile], R]) -> R:
-        if self._thread is None:
-            self._thread = SingleThreadExecutor("acemq jobs")
-        return await asyncio.get_running_loop().run_in_executor(self._thread, self._call, work)
-
-    async def close(self) -> None:
-        thread, self._thread = self._thread, None
-        if thread is not None:
-            # The last process that closes the file moves the write-ahead log into it.
-            closed = asyncio.wrap_future(thread.submit(self._close_file))
-            thread.shutdown()
-            await asyncio.wait({closed}, timeout=CLOSE_SECONDS)
-
-    def _call(self, work: Callable[[SqliteFile], R]) -> R:
-        if not hasattr(self._local, "file"):
-            if not self._folder.is_dir():
-                raise ConfigurationError(f"there is no folder {str(self._folder)!r} for the SQLite file; make it first")
-            self._local.file = self._open()
-        return work(self._local.file)
-
-    def _close_file(self) -> None:
-        if hasattr(self._local, "file"):
-            self._local.file.close()
+def _open_file(url: sa.URL, durability: Durability) -> SqliteFile:
+    if not (folder := Path(url.database or "").parent).is_dir():
+        raise ConfigurationError(f"there is no folder {str(folder)!r} for the SQLite file; make it first")
+    return SqliteFile(url, durability)
 
 
 def open_database(engine: AsyncEngine | sa.Engine | str, durability: Durability, *, listen: bool) -> JobDatabase:
@@ -190,7 +109,6 @@ def open_database(engine: AsyncEngine | sa.Engine | str, durability: Durability,
         raise ConfigurationError(f"engine={type(engine).__name__} must be a SQLAlchemy engine or the URL of a database")
     if find_dialect(made.dialect.name) is SQLITE:
         check_file(made.url)
-        return FileJobDatabase(made, durability)
-    if durability != "power":
+    elif durability != "power":
         raise ConfigurationError(f"durability={durability!r} is for SQLite; a server has a setting of its own")
-    return ServerJobDatabase(made, is_own=made is not engine)
+    return JobDatabase(made, durability, is_own=made is not engine)

@@ -10,13 +10,13 @@ from datetime import timedelta
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
+from acemq._sql.commits import CommitNotifier
 from acemq._sql.install_lock import stable_hash
 from acemq._sql.notifications import PostgresListener, connect_outside_pool
-from acemq._sql.sqlite_file import SqliteFile
+from acemq._sql.sqlite_file import FileThread, SqliteFile
 from acemq.clock import SYSTEM, Clock
 from acemq.stores.jobs.changes import ANY_QUEUE, Changes
-from acemq.stores.sql.commits import CommitNotifier
-from acemq.stores.sql.jobs.database import FileJobDatabase, JobDatabase
+from acemq.stores.sql.jobs.database import JobDatabase
 from acemq.stores.sql.jobs.tables import JobTables
 from acemq.stores.sql.jobs.transaction import JobTransaction
 
@@ -38,7 +38,7 @@ class Notifications:
             self.channel = f"acemq_jobs_{abs(stable_hash(tables.jobs.name)):x}"
             if isinstance(engine := database.engine, AsyncEngine):
                 self._listener = PostgresListener(lambda: connect_outside_pool(engine), self.channel, self.wake)
-        self.hears_other_processes = self._listener is not None or isinstance(database, FileJobDatabase)
+        self.hears_other_processes = self._listener is not None or database.writer is not None
 
     def send(self, tx: JobTransaction) -> None:
         """Notify other processes at the commit."""
@@ -65,17 +65,17 @@ class Notifications:
     async def _listen(self) -> None:
         if self._listener is not None:
             await self._listener.keep_listening()
-        elif isinstance(self._database, FileJobDatabase):
-            await self._watch(self._database)
+        elif self._database.writer is not None:
+            await self._watch(self._database.writer)
         else:
             await self.commits.listen(self.wake)
 
-    async def _watch(self, file: FileJobDatabase) -> None:
+    async def _watch(self, writer: FileThread) -> None:
         seen: object = None
         while True:
             with suppress(Exception):  # the next fetch reports it
                 # The writer's version leaves out its own commits, such as heartbeats.
-                before, seen = seen, await file.writer.call(SqliteFile.data_version)
+                before, seen = seen, await writer.call(SqliteFile.data_version)
                 if seen != before:
                     self.wake()
             await asyncio.sleep(FILE_CHECK_SECONDS)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-import random
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
 from functools import partial
@@ -14,6 +12,7 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.orm import Session
 
+from acemq._sql.database import retry_transaction
 from acemq._sql.dialects import ErrorKind
 from acemq._sql.joining import AsyncTransaction, CallerTransactions, SyncTransaction
 from acemq._sql.sqlite_file import Durability, SqliteFile
@@ -23,7 +22,7 @@ from acemq.stores.sql.jobs import followups
 from acemq.stores.sql.jobs import schema as versions
 from acemq.stores.sql.jobs.caller_check import CallerCheck
 from acemq.stores.sql.jobs.connecting import check_server
-from acemq.stores.sql.jobs.database import FileJobDatabase, ServerJobDatabase, open_database
+from acemq.stores.sql.jobs.database import open_database
 from acemq.stores.sql.jobs.errors import kind_of, translate
 from acemq.stores.sql.jobs.notifications import Notifications
 from acemq.stores.sql.jobs.postgresql import FastSteps, can_use
@@ -32,8 +31,6 @@ from acemq.stores.sql.jobs.tables import JobTables
 from acemq.stores.sql.jobs.transaction import JobTransaction
 
 R = TypeVar("R")
-
-_MAX_TRIES = 5
 
 
 class Runner:
@@ -77,8 +74,8 @@ class Runner:
         found = await self._find()
         if not self._creates:
             found.check(self.dialect)
-        if isinstance(file := self.database, FileJobDatabase):
-            await self._retry(lambda: file.writer.call(SqliteFile.use_write_ahead_log))
+        if (writer := self.database.writer) is not None:
+            await self._retry(lambda: writer.call(SqliteFile.use_write_ahead_log))
         if not found.is_complete:
             await self.create()
             found = await self._find()
@@ -148,22 +145,21 @@ class Runner:
         return result, tx.wakes
 
     async def _retry(self, step: Callable[[], Awaitable[R]]) -> R:
-        """Run a step again that the database has undone for the sake of another."""
-        left = _MAX_TRIES
-        while True:
+        """Run a step, and again if the database has undone it for the sake of another. Raises errors of the port."""
+
+        def attempt() -> Awaitable[R]:
             self._check_not_closed()
-            left -= 1
-            try:
-                return await step()
-            except AcemqError:
-                raise
-            except Exception as error:
-                kind = kind_of(self.dialect, error)
-                if kind is ErrorKind.READ_ONLY and isinstance(self.database, ServerJobDatabase):
-                    await self.database.drop_idle()  # after a failover they still lead to the old server
-                if not left or kind is not ErrorKind.TRANSIENT:
-                    raise translate(self.dialect, error) from error
-            await asyncio.sleep(random.uniform(0.001, 0.05))
+            return step()
+
+        try:
+            return await retry_transaction(attempt, self._is_transient, self.database.engine)
+        except AcemqError:
+            raise
+        except Exception as error:
+            raise translate(self.dialect, error) from error
+
+    def _is_transient(self, error: Exception) -> bool:
+        return kind_of(self.dialect, error) is ErrorKind.TRANSIENT
 
     def given_now(self) -> int | None:
         """Return the time of the clock that replaces the database's, if there is one."""

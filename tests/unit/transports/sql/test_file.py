@@ -17,7 +17,7 @@ async def test_a_commit_that_fails_leaves_no_transaction_open(tmp_path: Path, mo
     async with acemq.connect(f"sqlite:///{tmp_path / 'mq.db'}") as mq:
         await mq.declare(Topology().queue("q"))
         transport: Any = runtime_of(mq).transport
-        dialect = transport._parts.database._file._engine.dialect
+        dialect = await transport._parts.database.run(lambda connection: connection.dialect)
         commit, failed = dialect.do_commit, 0
 
         def busy(connection: Any) -> None:

@@ -1,0 +1,73 @@
+"""Wakes the consumers, relays and workers of this process when a caller commits."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Hashable
+from contextlib import suppress
+from functools import partial
+from typing import TypeAlias
+from weakref import WeakKeyDictionary
+
+from sqlalchemy import Connection, event
+from sqlalchemy.orm import Session, SessionTransaction
+
+COMMIT_SECONDS = 0.02
+"""SQLAlchemy reports the commit of a connection when it begins. Commits that take longer are found at the next poll."""
+
+Committer: TypeAlias = Session | Connection | None
+"""The object that reports the commit. `None` for a connection of a driver, which reports nothing."""
+_Wake: TypeAlias = tuple[asyncio.AbstractEventLoop, Callable[..., object], tuple[Hashable, ...]]
+
+_WAITING: WeakKeyDictionary[Session | Connection, dict[_Wake, None]] = WeakKeyDictionary()
+"""Calls that wait for the end of the current transaction, in order. Each session or connection has one listener."""
+
+
+def wake_after_commit(
+    committer: Committer, loop: asyncio.AbstractEventLoop, wake: Callable[..., object], *arguments: Hashable
+) -> None:
+    """Call `wake` on its loop after the commit, in whichever thread that happens. A rollback may call it, too."""
+    if committer is None:
+        return
+    if committer not in _WAITING:
+        _WAITING[committer] = {}
+        if isinstance(committer, Session):
+            event.listen(committer, "after_transaction_end", _session_ended)
+        else:
+            event.listen(committer, "commit", _wake_waiting)
+    _WAITING[committer][loop, wake, arguments] = None
+
+
+def _session_ended(session: Session, transaction: SessionTransaction) -> None:
+    if transaction.parent is None:
+        _wake_waiting(session, 0)
+
+
+def _wake_waiting(committer: Session | Connection, delay: float = COMMIT_SECONDS) -> None:
+    waiting, _WAITING[committer] = _WAITING[committer], {}
+    for loop, wake, arguments in waiting:
+        with suppress(RuntimeError):  # the loop is closed
+            loop.call_soon_threadsafe(partial(loop.call_later, delay, wake) if delay else wake, *arguments)
+
+
+class CommitNotifier:
+    """Wakes the listeners of this process that wait for one table."""
+
+    def __init__(self) -> None:
+        self._listeners: list[tuple[asyncio.AbstractEventLoop, Callable[[], None]]] = []
+
+    def notify_after_commit(self, committer: Committer) -> None:
+        for loop, wake in tuple(self._listeners):
+            wake_after_commit(committer, loop, wake)
+
+    def notify(self) -> None:
+        for loop, wake in tuple(self._listeners):
+            with suppress(RuntimeError):  # the loop is closed
+                loop.call_soon_threadsafe(wake)
+
+    async def listen(self, wake: Callable[[], None]) -> None:
+        self._listeners.append(listener := (asyncio.get_running_loop(), wake))
+        try:
+            await asyncio.Event().wait()
+        finally:
+            self._listeners.remove(listener)
