@@ -39,7 +39,8 @@ def read_scheme(url: object) -> tuple[str, str]:
             f"the URL begins with {what}, not with its scheme; remove that, and what closes it. Some tools pass on the "
             "quotes of a .env file"
         )
-    return _SCHEME_ALIASES.get(scheme, scheme), rest
+    name, plus, driver = scheme.partition("+")
+    return _SCHEME_ALIASES.get(name, name) + plus + driver, rest
 
 
 def without_secrets(text: str) -> str:

@@ -1,4 +1,4 @@
-"""Parses the URL of a database.
+"""Reads the URL of a database, for the transport, the stores and the commands.
 
 sqlite:///relative.db, sqlite:////absolute.db, postgresql://user:password@host[:port]/database, mariadb://… and
 mysql://…
@@ -8,143 +8,180 @@ Errors never quote a text that may hold a part of the password.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Generator, Mapping
+from contextlib import contextmanager
 from difflib import get_close_matches
 from pathlib import Path
 
 import msgspec
 import sqlalchemy as sa
-from sqlalchemy.exc import ArgumentError
+from sqlalchemy.exc import ArgumentError, NoSuchModuleError
 
-from acemq._urls import check_host, read_scheme
-from acemq.errors import ConfigurationError
+from acemq._urls import check_host, option_hint, read_scheme
+from acemq.errors import ConfigurationError, MissingExtraError
 
-from . import asyncmy_driver
+from . import asyncmy_driver, postgresql_drivers
 from .dialects import DIALECTS, Dialect
 
-_DEFAULT_PORTS = {"postgresql": 5432, "mariadb": 3306, "mysql": 3306}
 ACEMQ_OPTIONS = ("prefix", "schema", "create_schema", "lease", "poll", "listen", "pool", "max_message", "durability",
                  "keep_dead_letters")  # fmt: skip
 """Keys of the query that are meant for acemq, and for no driver."""
-_ASYNCPG_OPTIONS = ("ssl", "host", "port", "user", "password", "database", "dsn", "passfile", "service", "servicefile",
-                    "krbsrvname", "gsslib", "target_session_attrs", "prepared_statement_cache_size")  # fmt: skip
-_DRIVERS = {
-    "postgresql": {"", "asyncpg", "psycopg"},
-    "mariadb": {"", "asyncmy"},
-    "mysql": {"", "asyncmy"},
-    "sqlite": {"", "aiosqlite", "pysqlite"},
+_DEFAULT_PORTS = {"postgresql": 5432, "mysql": 3306}
+_OWN_DRIVERS = {"postgresql": ("asyncpg", "psycopg"), "mysql": ("asyncmy",), "sqlite": ("pysqlite", "aiosqlite")}
+_OTHER_DRIVERS = {
+    "postgresql": ("psycopg2", "psycopg2cffi", "psycopg_async", "pg8000"),
+    "mysql": ("pymysql", "aiomysql", "mysqldb", "mysqlconnector", "mariadbconnector"),
+    "sqlite": (),
 }
+"""Drivers that an application may name for its own engine. acemq connects through its own."""
 
 
 class Address(msgspec.Struct, frozen=True):
     dialect: Dialect
     url: sa.URL
-    """With its driver. On MariaDB and MySQL, its query has the options of that driver."""
+    """With its driver. Its query has the options of that driver."""
     endpoint: str
     """Host, port and database for logs and errors, without user and password."""
     path: str = ""
     """Path of the SQLite file."""
+    may_change_driver: bool = False
+    """Whether psycopg could serve this URL in place of asyncpg."""
+
+    @property
+    def tls_mode(self) -> str:
+        """The mode of TLS that the URL names, in lower case; empty if it names none."""
+        return str(self.url.query.get("sslmode", self.url.query.get("ssl_mode", "")))
 
     @property
     def has_tls(self) -> bool:
         """Whether the options in the URL make the driver use TLS."""
-        return asyncmy_driver.asks_for_tls(self.url.query)
+        if self.dialect.kind == "mysql":
+            return asyncmy_driver.asks_for_tls(self.url.query)
+        return self.tls_mode.startswith(("require", "verify"))
 
     def __repr__(self) -> str:
         return f"<Address {self.endpoint}>"
 
 
-def parse(url: object) -> tuple[Address, dict[str, str]]:
-    """Return the address and the remaining options of a URL. Refuses a wrong URL before any I/O."""
+def parse(url: object, *, lenient: bool = False) -> tuple[Address, dict[str, str]]:
+    """Return the address of a URL, and its options for acemq. Refuses a wrong URL before any I/O.
+
+    `lenient`: as SQLAlchemy would, use any driver that the URL names, and leave a missing host or database to it.
+    """
     scheme, rest = read_scheme(url)
     name, _, driver = scheme.partition("+")
     dialect = DIALECTS.get(name)
     if dialect is None:
         raise ConfigurationError(f"scheme {scheme!r} must be one of {', '.join(f'{each}://' for each in DIALECTS)}")
-    if driver not in _DRIVERS[name]:
-        known = ", ".join(f"{name}+{each}://" for each in sorted(_DRIVERS[name] - {""}))
+    own = _OWN_DRIVERS[dialect.kind]
+    is_foreign = lenient and driver not in ("", *own)
+    if not is_foreign and driver not in ("", *own, *_OTHER_DRIVERS[dialect.kind]):
+        known = ", ".join(f"{name}+{each}://" for each in own)
         raise ConfigurationError(f"acemq does not use the driver {driver!r}; write {name}:// or {known}")
-    if (
-        driver != "psycopg" and "," in rest.rpartition("@")[2].partition("/")[0]
-    ):  # drivers would try one after the other
+    if not (lenient or driver == "psycopg") and "," in rest.rpartition("@")[2].partition("/")[0]:
         raise ConfigurationError("the URL names several hosts; name one, or give an engine= that knows them all")
-    parsed = parse_database_url(f"{scheme}://{rest}")
-    query = _query_of(parsed)
-    plain = parsed.set(query={})
+    parsed = _split(scheme, rest)
+    query = {key: value if isinstance(value, str) else value[-1] for key, value in parsed.query.items()}
+    options = {key: query.pop(key) for key in tuple(query) if key in ACEMQ_OPTIONS}
     if name == "sqlite":
-        return _file_address(dialect, plain, rest), query
-    if not parsed.host or not parsed.database:
-        what = "host" if not parsed.host else "database"
-        socket = "; for a socket in a folder give engine=, and here any host" if "host" in query else ""
-        raise ConfigurationError(f"the URL names no {what}; write {name}://user:password@host/database{socket}")
-    if ":" not in parsed.host:
-        for host in parsed.host.split(","):
-            check_host(host)
-    chosen = plain.set(drivername=f"{name}+{driver}" if driver else dialect.driver)
-    if dialect.kind == "mysql":
-        of_driver = {key: query.pop(key) for key in tuple(query) if key in asyncmy_driver.URL_OPTIONS}
-        for key in sorted(query.keys() - ACEMQ_OPTIONS):
-            if similar := get_close_matches(key, asyncmy_driver.URL_OPTIONS, n=1, cutoff=0.75):
-                raise ConfigurationError(f"query key {key!r} of the URL is unknown; the driver has {similar[0]}")
-        chosen = with_driver_options(chosen, of_driver)
-    port = parsed.port or _DEFAULT_PORTS[name]
-    host = f"[{parsed.host}]" if ":" in parsed.host else parsed.host
-    return Address(dialect, chosen.set(port=port), f"{host}:{port}/{parsed.database}"), query
+        _check_file(parsed)
+        _check_keys(query, query if lenient else ("timeout",))
+        parsed = parsed.set(drivername=scheme if is_foreign else dialect.driver, query=query)
+        return Address(dialect, parsed, endpoint_of(parsed), str(Path(parsed.database or "").absolute())), options
+    if not lenient:
+        _check_server(name, parsed)
+    chosen = driver if is_foreign or driver in own else ""
+    if dialect.kind == "mysql" and not is_foreign:
+        query = asyncmy_driver.read_url_options(query)
+        _check_keys(query, asyncmy_driver.URL_OPTIONS)
+    elif not is_foreign:
+        query = postgresql_drivers.read_url_options(query)
+        chosen = _postgresql_driver(chosen, query)
+    hosts = {"host": parsed.query["host"]} if "host" in query else {}  # the key is repeated for several hosts
+    port = parsed.port or (_DEFAULT_PORTS[dialect.kind] if parsed.host and not lenient else None)
+    parsed = parsed.set(drivername=f"{name}+{chosen or own[0]}", port=port, query={**query, **hosts})
+    may_change = name == "postgresql" and not chosen and postgresql_drivers.ONLY_ASYNCPG.isdisjoint(query)
+    return Address(dialect, parsed, endpoint_of(parsed), may_change_driver=may_change), options
 
 
-def with_driver_options(url: sa.URL, more: Mapping[str, str] | None = None) -> sa.URL:
-    """Return the URL of a server with its own and `more` options, as its driver names them. Refuses those that the
-    driver would fail on."""
-    query, driver = _query_of(url) | dict(more or {}), url.get_driver_name()
-    if driver == "asyncmy":
-        _check_keys(query, asyncmy_driver.URL_OPTIONS, "is unknown to asyncmy; leave it out")
-        asyncmy_driver.check_url_options(query)
-    elif driver == "asyncpg":
-        query = {"ssl" if key == "sslmode" else key: value for key, value in query.items()}
-        _check_keys(query, _ASYNCPG_OPTIONS, "is unknown to asyncpg; for options of libpq, write postgresql+psycopg://")
-    elif driver == "psycopg":
-        query = {"sslmode" if key == "ssl" else key: value for key, value in query.items()}
-    # A key may be repeated, as `host` is for several hosts.
-    return url.set(query={key: url.query.get(key, value) if key == "host" else value for key, value in query.items()})
+def endpoint_of(url: sa.URL) -> str:
+    """Name the database of a URL, without user and password."""
+    if url.get_backend_name() == "sqlite":
+        return f"sqlite:///{url.database}"
+    host = f"[{url.host}]" if url.host and ":" in url.host else url.host or ""
+    return f"{host}{f':{url.port}' if url.port else ''}/{url.database or ''}"
 
 
-def _check_keys(query: Collection[str], known: Collection[str], fault: str) -> None:
+def _postgresql_driver(named: str, query: Mapping[str, str]) -> str:
+    """Return the driver that the URL names or its options need; empty if it leaves the choice."""
+    others = sorted(query.keys() - postgresql_drivers.ASYNCPG_OPTIONS)
+    if named == "psycopg" or (others and not named and postgresql_drivers.has_psycopg()):
+        with needing_driver("postgresql+psycopg"):
+            _check_keys(query, postgresql_drivers.psycopg_options())
+        return "psycopg"
+    if others:
+        raise ConfigurationError(
+            f"query key {others[0]!r} of the URL is unknown to asyncpg; for options of libpq, write "
+            "postgresql+psycopg://"
+        )
+    return named
+
+
+def _check_keys(query: Collection[str], of_driver: Collection[str]) -> None:
     for key in query:
-        if key not in known:
-            raise ConfigurationError(f"query key {key!r} of the URL {fault}")
+        if key not in of_driver:
+            similar = get_close_matches(key, [*ACEMQ_OPTIONS, *of_driver], n=1, cutoff=0.75)
+            hint = f", and the driver has {similar[0]}" if similar and similar[0] in of_driver else option_hint(key)
+            raise ConfigurationError(
+                f"query key {key!r} of the URL is unknown; known are {', '.join(ACEMQ_OPTIONS)}{hint}"
+            )
 
 
-def _query_of(url: sa.URL) -> dict[str, str]:
-    return {key: value if isinstance(value, str) else value[-1] for key, value in url.query.items()}
+def _check_server(name: str, url: sa.URL) -> None:
+    has_host = url.host or url.query.keys() & {"host", "unix_socket"}
+    if not has_host or not url.database:
+        what = "database" if has_host else "host"
+        raise ConfigurationError(f"the URL names no {what}; write {name}://user:password@host/database")
+    if url.host and ":" not in url.host:
+        for host in url.host.split(","):
+            check_host(host)
 
 
-def _file_address(dialect: Dialect, url: sa.URL, rest: str) -> Address:
+def _check_file(url: sa.URL) -> None:
     path = url.database or ""
     if url.host or url.username:
         raise ConfigurationError(f"a SQLite URL has three slashes and no host: sqlite:///{path or url.host}")
     if path in ("", ":memory:") or path.startswith("file:"):
         raise ConfigurationError(
             "a database in memory would be lost with the process, and no other process could use it: name a file, "
-            "sqlite:///messages.db or sqlite:////absolute/messages.db, or write memory:// for a broker in this process"
+            "sqlite:///messages.db or sqlite:////absolute/messages.db. For one process, write memory:// as the broker, "
+            "or use MemoryJobStore()"
         )
-    return Address(dialect, url.set(drivername=dialect.driver), f"sqlite:///{path}", str(Path(path).absolute()))
 
 
-def parse_database_url(url: str) -> sa.URL:
-    """Parse the URL. Refuses what SQLAlchemy cannot parse, or would parse differently than meant. Errors never quote
-    the URL."""
-    scheme, _, rest = url.partition("://")
+def _split(scheme: str, rest: str) -> sa.URL:
+    """Refuse what SQLAlchemy cannot parse, or would parse differently than meant."""
     name = scheme.partition("+")[0]
-    if name != "sqlite" and rest != rest.rstrip():
+    if rest[-1:].isspace() or rest.rpartition("@")[2].partition("?")[0][-1:].isspace():
         raise ConfigurationError("the URL ends with white space, perhaps the new line of a file; strip() it")
     # With an unescaped '@' in the password, half of it would pass for the host, and be shown.
     splits_password = rest.count("@") > 1 and "/" in rest.rpartition("@")[2]
     try:
         if name == "sqlite" or not splits_password:
-            return sa.make_url(url)
+            return sa.make_url(f"{scheme}://{rest}")
     except (ArgumentError, ValueError):
         pass
     raise ConfigurationError(
         f"this is not the URL of a database; write {name}://user:password@host/database, and in a password "
         "'/', '?', '#', '@' are written %2F, %3F, %23, %40"
     )
+
+
+@contextmanager
+def needing_driver(scheme: str) -> Generator[None]:
+    """Turn a failed import of a driver into the error that names the extra."""
+    try:
+        yield
+    except (ModuleNotFoundError, NoSuchModuleError):
+        extra = {"postgresql": "postgres", "sqlite": "sql"}.get(scheme.partition("+")[0], "mysql")
+        raise MissingExtraError(f"{scheme}://", extra) from None

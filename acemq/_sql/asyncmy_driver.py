@@ -28,24 +28,42 @@ _PARSERS: dict[str, Callable[[str, str], object]] = {
     **dict.fromkeys(("max_allowed_packet", "stmt_cache_size"), parse_number),
 }
 _TEXTS = ("charset", "init_command", "program_name", "read_default_file", "read_default_group", "sql_mode",
-          "ssl_ca", "ssl_capath", "ssl_cert", "ssl_cipher", "ssl_key", "unix_socket",
+          "ssl_ca", "ssl_capath", "ssl_cert", "ssl_cipher", "ssl_key", "ssl_mode", "unix_socket",
           "database", "db", "host", "password", "user")  # fmt: skip
 _ADDRESS = frozenset({"host", "port", "user", "password", "db", "database", "client_flag", PUBLIC_KEY_OPTION})
 URL_OPTIONS = frozenset((*_PARSERS, *_TEXTS))
+_SPELLINGS = {key.replace("_", "-"): key for key in _TEXTS if key.startswith("ssl_")} | {"sslmode": "ssl_mode"}
+_MODES = ("disabled", "required", "verify_ca", "verify_identity")
 
 
-def check_url_options(query: Mapping[str, str]) -> None:
-    """Refuse a value that the driver would misread: it takes the text `false` for true."""
+def read_url_options(given: Mapping[str, str]) -> dict[str, str]:
+    """Return the options, with those of MySQL's own clients, such as `ssl-ca`, under the driver's names.
+
+    Refuses a value that the driver would misread: it takes the text `false` for true.
+    """
+    query = {_SPELLINGS.get(key, key): text for key, text in given.items()}
+    if len(query) < len(given):
+        raise SecurityError("the URL has an option for TLS in two spellings; leave one of them out", setting="tls")
     for key, text in query.items():
         if key in _PARSERS:
             _PARSERS[key](key, text)
+    if "ssl_mode" in query:
+        mode = query.pop("ssl_mode").lower().replace("-", "_")
+        if mode not in _MODES:  # also PREFERRED, as the driver cannot fall back
+            raise ConfigurationError(f"ssl-mode={mode.upper()} must be one of {', '.join(_MODES).upper()}")
+        if mode == "disabled" and asks_for_tls(query):
+            raise SecurityError("ssl-mode=DISABLED contradicts the other options for TLS; leave it out", setting="tls")
+        query["ssl_mode"] = mode
+    return query
 
 
 def asks_for_tls(query: Mapping[str, Any]) -> bool:
+    if query.get("ssl_mode") == "disabled":
+        return False
     return any(key.startswith("ssl_") for key in query) or _parse_switch("ssl", query.get("ssl", False))
 
 
-async def connect(**parameters: Any) -> Any:
+async def connect(parameters: dict[str, Any]) -> Any:
     """Connect as the driver does, but close the socket if that is interrupted."""
     arguments = _arguments(parameters)
     try:
@@ -69,10 +87,13 @@ def _arguments(parameters: dict[str, Any]) -> dict[str, Any]:
         key: _PARSERS[key](key, value) if key in _PARSERS and isinstance(value, str) else value
         for key, value in parameters.items()
     }
-    if arguments.get("ssl") is True:  # with `True`, old versions connect without TLS
-        arguments["ssl"] = _system_trust()
-    elif isinstance(arguments.get("ssl"), dict):  # without an authority, old versions check no certificate
-        arguments["ssl"] = _context_of(arguments["ssl"])
+    mode, given = arguments.pop("ssl_mode", ""), arguments.get("ssl")
+    if given is True:  # with `True`, old versions connect without TLS
+        arguments["ssl"] = _context_without_files("verify_identity")
+    elif isinstance(given, dict):  # without an authority, old versions check no certificate
+        arguments["ssl"] = _context_of(arguments["ssl"], mode)
+    elif not given and mode not in ("", "disabled"):
+        arguments["ssl"] = _context_without_files(mode)
     # Without TLS, MySQL's default login needs the server's public key whenever the server has not cached the password.
     # A refusal would thus come after the next restart of the server, long after the first successful test.
     may_retrieve = arguments.pop(PUBLIC_KEY_OPTION, True)
@@ -88,11 +109,16 @@ def sendable_bytes(max_allowed_packet: int) -> int:
     return min(max_allowed_packet, 32 * 2**20 - 4) if _version() >= (0, 3) else max_allowed_packet
 
 
-def _context_of(given: Mapping[str, Any]) -> ssl.SSLContext:
+def _context_of(given: Mapping[str, Any], mode: str) -> ssl.SSLContext:
     """`given`: the options `ssl_…` of the URL, without that beginning."""
     try:
         context = ssl.create_default_context(cafile=given.get("ca"), capath=given.get("capath"))
-        context.check_hostname = given.get("check_hostname", True)
+        has_authority = "ca" in given or "capath" in given
+        # Without the name, any certificate that the system trusts would pass.
+        needs_name = mode == "verify_identity" or (mode == "verify_ca" and not has_authority)
+        context.check_hostname = needs_name or given.get("check_hostname", not mode)
+        if mode == "required" and not (context.check_hostname or has_authority):
+            context.verify_mode = ssl.CERT_NONE
         if "cert" in given:
             context.load_cert_chain(given["cert"], given.get("key"))
         if "cipher" in given:
@@ -104,8 +130,8 @@ def _context_of(given: Mapping[str, Any]) -> ssl.SSLContext:
 
 
 @cache
-def _system_trust() -> ssl.SSLContext:
-    return ssl.create_default_context()
+def _context_without_files(mode: str) -> ssl.SSLContext:
+    return _context_of({}, mode)
 
 
 @cache

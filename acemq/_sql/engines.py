@@ -1,46 +1,146 @@
-"""Makes the engines with which acemq connects to a database server."""
+"""Makes the engines with which acemq connects to a database, and logs their connections in."""
 
 from __future__ import annotations
 
-import sys
+import asyncio
+import logging
+import ssl
 from collections.abc import AsyncGenerator, Generator
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
-from importlib.util import find_spec
 from typing import Any
 
-import sqlalchemy as sa
+from msgspec.structs import replace
 from sqlalchemy import event, exc
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_engine
 
-from acemq.errors import AcemqError
+from acemq._credentials import Source
+from acemq._urls import parse_number
+from acemq.errors import AcemqError, SecurityError
+from acemq.security import Credentials, CredentialsSource, Tls, check_credentials, check_tls, is_loopback
+from acemq.security.handshake import make_tls_context
+from acemq.transport import NotConnected
 
 from . import asyncmy_driver
+from .address import Address, needing_driver
 from .driver_connection import is_ended_by_server
+from .postgresql_drivers import connect_asyncpg, connect_psycopg, has_psycopg
+
+log = logging.getLogger("acemq.sql")
 
 
-def create_server_engine(url: sa.URL, *, keeps_session: bool, **pool: int) -> AsyncEngine:
-    """Return an engine whose users end each of their transactions.
+class Login:
+    """Opens connections to a server with the options of its URL, `tls=` and `credentials=`."""
 
-    `keeps_session`: false if a pooler may run the next statement on another session, which has not prepared it.
-    """
-    given: dict[str, Any] = {}
-    if url.get_driver_name() == "asyncmy":
-        given["async_creator_fn"] = asyncmy_driver.connect
-    elif url.get_driver_name() == "psycopg":
-        given["client_encoding"] = "utf8"  # the database may have no encoding
-        if not keeps_session:
-            given["prepare_threshold"] = None
-    # A ROLLBACK after a COMMIT would be a wasted round trip.
-    engine = create_async_engine(
-        url, isolation_level="READ COMMITTED", pool_reset_on_return=None, connect_args=given, **pool
-    )
-    event.listen(engine.sync_engine, "checkout", _refuse_ended)
-    return engine
+    def __init__(self, address: Address, tls: Tls | None, credentials: CredentialsSource | None) -> None:
+        self._address, self._tls = address, tls
+        self._source = None if credentials is None or isinstance(credentials, Credentials) else Source(credentials)
+        self._credentials = credentials if isinstance(credentials, Credentials) else None
+        self._context: ssl.SSLContext | None = None
+        self._is_fresh = self._has_warned = False
+
+    def engine(self, *, keeps_session: bool, **pool: Any) -> AsyncEngine:
+        """Return an engine whose users end each of their transactions.
+
+        `keeps_session`: false if a pooler may run the next statement on another session, which has not prepared it.
+        """
+        url = self._address.url
+        given: dict[str, Any] = {"async_creator_fn": self._connect}
+        if url.get_driver_name() == "psycopg":
+            given["client_encoding"] = "utf8"  # the database may have no encoding
+            if not keeps_session:
+                given["prepare_threshold"] = None
+            elif "prepare_threshold" in url.query:
+                given["prepare_threshold"] = parse_number("prepare_threshold", str(url.query["prepare_threshold"]))
+        with needing_driver(url.drivername):
+            # A ROLLBACK after a COMMIT would be a wasted round trip.
+            engine = create_async_engine(
+                url, isolation_level="READ COMMITTED", pool_reset_on_return=None, connect_args=given, **pool
+            )
+        event.listen(engine.sync_engine, "checkout", _refuse_ended)
+        return engine
+
+    async def refresh(self) -> None:
+        """Read the files for TLS and ask for the credentials. The first login does so, and one after a failure."""
+        address, tls, host = self._address, self._tls, self._address.url.host or "localhost"
+        if tls is None and not (address.has_tls or self._has_warned or is_loopback(host)):
+            self._has_warned = True
+            log.warning("the connection to %s is not encrypted; to encrypt it, give tls=Tls()", host)
+        if tls is not None:
+            if not tls.is_verified:
+                log.warning("the certificate of %s is not checked: %r", address.endpoint, tls)
+            self._context = await asyncio.to_thread(make_tls_context, tls, address.endpoint)
+        await self._ask()
+        self._is_fresh = True
+
+    async def _ask(self) -> None:
+        if self._source is not None:
+            self._credentials = await self._source.ask()
+
+    async def _connect(self, **parameters: Any) -> Any:
+        """Open a connection for a pool. That may be long after the first, when the credentials have expired."""
+        try:
+            if not self._is_fresh:
+                await self.refresh()
+            tried = self._credentials
+            try:
+                return await self._log_in(dict(parameters))
+            except Exception as error:
+                self._is_fresh = False
+                # Not only after a refused password: a pooler or a proxy refuses a login in words of its own.
+                if not isinstance(error, OSError):
+                    await self._ask()
+                if self._credentials == tried:
+                    raise
+            return await self._log_in(parameters)
+        except NotConnected as error:  # of the function for credentials; a store knows no errors of transports
+            raise ConnectionError(str(error)) from None
+
+    async def _log_in(self, parameters: dict[str, Any]) -> Any:
+        if (given := self._credentials) is not None:
+            parameters |= {key: value for key, value in (("user", given.user), ("password", given.password)) if value}
+        driver = self._address.url.get_driver_name()
+        if driver == "psycopg":
+            return await connect_psycopg(parameters, self._tls)
+        if self._context is not None:
+            parameters["ssl"] = self._context
+        return await (connect_asyncpg if driver == "asyncpg" else asyncmy_driver.connect)(parameters)
 
 
-def url_for_pooler(url: sa.URL) -> sa.URL:
+def check_login(address: Address | None, tls: Tls | None, credentials: CredentialsSource | None) -> None:
+    """Refuse a setting that would be ignored, or would weaken the URL. No `address`: the caller gave an engine."""
+    for option, value, check in (("tls", tls, check_tls), ("credentials", credentials, check_credentials)):
+        if value is not None:
+            if address is None:
+                raise SecurityError(
+                    f"{option}= cannot be combined with engine=, which connects by itself: give it to the engine",
+                    setting=option,
+                )
+            if address.path:
+                raise SecurityError(f"{option}= has no use with sqlite://, which opens a file", setting=option)
+            check(value)
+    if address is None or tls is None:
+        return
+    query, mode = address.url.query, address.tls_mode
+    others = {key: value for key, value in query.items() if key not in ("sslmode", "ssl_mode")}
+    if (
+        mode.startswith("disable" if tls.is_verified else ("disable", "verify"))
+        or asyncmy_driver.asks_for_tls(others)
+        or others.keys() & {"sslrootcert", "sslcert", "sslkey", "sslcrl", "sslpassword", "sslnegotiation"}
+    ):
+        raise SecurityError("TLS is set in the URL and by tls=; leave one of them out", setting="tls")
+    if tls.server_name is not None and address.url.get_driver_name() == "psycopg":
+        raise SecurityError(
+            "server_name= is impossible with psycopg, which checks the name that it connects to; "
+            "write postgresql+asyncpg://",
+            setting="server_name",
+        )
+
+
+def for_pooler(address: Address, tls: Tls | None) -> Address:
     """Use psycopg if possible. asyncpg prepares each statement, and a pooler may run it on another session."""
-    return url if sys.platform == "win32" or find_spec("psycopg") is None else url.set(drivername="postgresql+psycopg")
+    if address.may_change_driver and (tls is None or tls.server_name is None) and has_psycopg():
+        return replace(address, url=address.url.set(drivername="postgresql+psycopg"))
+    return address
 
 
 def _refuse_ended(connection: Any, record: object, proxy: object) -> None:

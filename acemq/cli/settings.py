@@ -8,15 +8,13 @@ from importlib import import_module
 from pathlib import Path
 from typing import cast
 
-from acemq._urls import read_scheme, without_secrets
+from acemq._urls import without_secrets
 from acemq.errors import ConfigurationError
 from acemq.topology import Topology
+from acemq.transports.registry import is_database
 
 URL_VARIABLE, TOPOLOGY_VARIABLE = "ACEMQ_URL", "ACEMQ_TOPOLOGY"
 DATABASE_VARIABLE, JOBS_VARIABLE = "ACEMQ_DATABASE_URL", "ACEMQ_JOBS_URL"
-
-
-_DATABASES = ("sqlite", "postgresql", "mariadb", "mysql")
 
 
 def broker_url(option: str | None, *, creates_tables: bool = False) -> str:
@@ -29,7 +27,7 @@ def broker_url(option: str | None, *, creates_tables: bool = False) -> str:
         raise ConfigurationError(
             f"no broker is named; give --url, set {URL_VARIABLE}, or write url under [tool.acemq] in pyproject.toml"
         )
-    if creates_tables or "://" not in url or read_scheme(url)[0].partition("+")[0] not in _DATABASES:
+    if creates_tables or not is_database(url):
         return url
     where, _, query = url.partition("?")
     kept = [key for key in query.split("&") if key and not key.startswith("create_schema=")]
@@ -37,7 +35,7 @@ def broker_url(option: str | None, *, creates_tables: bool = False) -> str:
 
 
 def database_url(option: str | None) -> str:
-    """Return the URL of the database with the outbox. Raises `ConfigurationError` if none is given."""
+    """Return the URL of the database. Raises `ConfigurationError` if none is given."""
     url = option or os.environ.get(DATABASE_VARIABLE) or _project_setting("database")
     if not url:
         raise ConfigurationError(

@@ -37,8 +37,8 @@ class SharesServer(Protocol):
     """A transport whose server can also keep a store."""
 
     @property
-    def store_options(self) -> Mapping[str, object] | None:
-        """Arguments for that store. `None`: it could not connect as the transport does."""
+    def store_options(self) -> Mapping[str, object]:
+        """Arguments for that store."""
 
 
 def backend_of(url: str) -> str:
@@ -55,9 +55,9 @@ def job_store_of(transport: Transport, clock: Clock) -> JobStore:
     backend = transport.capabilities.transport
     if backend == "memory":
         return _job_store(backend, clock=clock)
-    if backend in JOB_STORES and implements(transport, SharesServer) and (options := transport.store_options):
-        return _job_store(backend, **options)
-    advice = "Only memory, Redis, and a database without tls= and credentials= have one. Use mq.jobs(DbJobStore(…))"
+    if backend in JOB_STORES and implements(transport, SharesServer):
+        return _job_store(backend, **transport.store_options)
+    advice = "Only memory, Redis and a database have one. Use mq.jobs(DbJobStore(…))"
     raise CapabilityError(backend, "a job store of its own", "jobs()", advice)
 
 
@@ -69,9 +69,9 @@ def _job_store(backend: str, /, *arguments: object, **options: object) -> JobSto
 
 
 @contextmanager
-def needing_sql() -> Generator[None]:
+def needing_sql(what: str = "A job store in a database") -> Generator[None]:
     """Turn a failed import of SQLAlchemy into the error that names the extra."""
     try:
         yield
     except ModuleNotFoundError:
-        raise MissingExtraError("A job store in a database", "sql") from None
+        raise MissingExtraError(what, "sql") from None

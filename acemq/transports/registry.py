@@ -59,6 +59,10 @@ def transport_for(url: str, **options: object) -> Transport:
     return _factory_of(scheme)(f"{scheme}://{rest}", **options)
 
 
+def is_database(url: str) -> bool:
+    return "://" in url and read_scheme(url)[0].partition("+")[0] in TRANSPORTS["sql"].schemes
+
+
 def _factory_of(scheme: str) -> Factory:
     plain = scheme.partition("+")[0]
     for name, known in TRANSPORTS.items():

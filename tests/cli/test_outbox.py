@@ -283,7 +283,7 @@ async def test_half_an_order_is_refused(run: Run, shop: Shop, words: tuple[str, 
         ("postgresql://amy:sec/ret@host:x/shop", "%2F"),
         ("postgresql+secret://amy@host/shop", "acemq[postgres]"),
         ("sqlite:///no-such-file.db", "there is no file 'no-such-file.db'"),
-        ("sqlite://", "there is no file ''"),
+        ("sqlite://", "name a file"),
     ],
 )
 async def test_what_is_no_database_is_refused_without_its_password(

@@ -8,15 +8,12 @@ from datetime import timedelta
 import pytest
 
 from acemq import (
-    CapabilityError,
     ConfigurationError,
-    Credentials,
     DbJobStore,
     FatalError,
     Jobs,
     MissingExtraError,
     StoreUnavailableError,
-    connect,
 )
 from tests.jobs.databases import execute, new_database
 from tests.pooler import is_listening
@@ -93,10 +90,9 @@ async def test_three_programs_share_the_connections_of_a_pooler(pooled):
 @pytest.mark.parametrize(
     ("url", "options", "says"),
     [
-        ("sqlite:///jobs.db?prefix=shop_", {}, r"DbJobStore\(url, prefix="),
         ("sqlite:///jobs.db?mode=ro", {}, "'mode'"),
-        ("mariadb://host/shop?create_schema=true", {}, r"DbJobStore\(url, create_schema="),
-        ("postgresql://host/shop?connect_timeout=3", {}, r"postgresql\+psycopg://"),
+        ("mariadb://host/shop?create_schema=perhaps", {}, "true or false"),
+        ("postgresql+asyncpg://host/shop?keepalives=1", {}, r"postgresql\+psycopg://"),
         ("postgresql://host/shop", {"create_schema": "false"}, "True or False"),
         ("postgresql://host/shop", {"listen": "false"}, "True or False"),
     ],
@@ -104,12 +100,6 @@ async def test_three_programs_share_the_connections_of_a_pooler(pooled):
 def test_an_option_that_would_be_ignored_or_misread_is_refused(url, options, says):
     with pytest.raises(ConfigurationError, match=says):
         DbJobStore(url, **options)
-
-
-async def test_a_connection_with_credentials_asks_for_a_store(postgres_url):
-    async with connect(f"{postgres_url}?create_schema=true", credentials=Credentials("test", "unchecked")) as mq:
-        with pytest.raises(CapabilityError, match=r"credentials=.*mq\.jobs\(DbJobStore"):
-            mq.jobs()
 
 
 def test_a_missing_driver_names_its_extra(monkeypatch):

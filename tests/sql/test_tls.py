@@ -8,6 +8,7 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 from datetime import timedelta
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -17,6 +18,7 @@ import acemq
 from acemq import AceMQ, Credentials, Message, Opening, SecurityError, Tls, Topology
 from acemq.errors import ConnectionFailedError
 from acemq.security import development
+from acemq.stores.sql import DbIdempotencyStore, DbJobStore, DbOutboxStore
 from tests.services import Database, LocalDatabase, MariaDB, PostgreSQL
 from tests.services.databases import account_of, with_login
 from tests.waiting import until
@@ -187,6 +189,107 @@ async def test_a_server_without_tls_is_not_spoken_to_in_the_clear(kind: str, req
     with pytest.raises(ConnectionFailedError) as failed:
         await acemq.connect(url, tls=Tls(), connect_timeout=timedelta(seconds=3))
     assert "missing" not in str(failed.value)  # the tables, which only who came in can miss
+
+
+# One URL, and the same tls= and credentials=, for the transport and every store
+
+
+async def through_transport(url, **options):
+    async with acemq.connect(url, connect_timeout=PATIENT, **options) as mq, mq.jobs() as jobs:
+        assert await jobs.get("none") is None
+
+
+def through(kind):
+    async def use(url, **options):
+        store = kind(url, **options)
+        try:
+            await store.create()
+        finally:
+            await store.close()
+
+    return use
+
+
+USERS = [through_transport, *map(through, (DbJobStore, DbOutboxStore, DbIdempotencyStore))]
+
+
+@pytest.fixture(scope="module")
+def strict_postgres(secured_postgres: Secured) -> Secured:
+    """It lets `USER` in only over TLS, and only with the password."""
+    server = secured_postgres.server
+    server.execute(f"CREATE ROLE {USER.user} LOGIN SUPERUSER PASSWORD '{USER.password}'")
+    rules = Path(server.execute("SHOW hba_file").strip())
+    rules.write_text(f"hostssl all {USER.user} all scram-sha-256\nhost all {USER.user} all reject\n{rules.read_text()}")
+    server.execute("SELECT pg_reload_conf()")
+    return secured_postgres
+
+
+def as_hosters_write(secured: Secured, scheme: str, query: str) -> str:
+    rest = with_login(secured.url, f"{USER.user}:{USER.password}").partition("://")[2]
+    return f"{scheme or secured.url.partition('://')[0]}://{rest}&pool=3&{query.format(ca=secured.ca_file)}"
+
+
+@pytest.mark.parametrize(
+    ("server", "scheme", "query"),
+    [
+        ("strict_postgres", "postgres", "sslmode=require&application_name=shop&connect_timeout=9"),
+        ("strict_postgres", "postgres", "sslmode=require&channel_binding=require"),
+        ("strict_postgres", "postgres+asyncpg", "sslmode=verify-full&sslrootcert={ca}&schema=mq&prefix=shop_"),
+        ("strict_postgres", "postgresql+psycopg2", "sslrootcert={ca}&listen=false"),
+        ("secured_mariadb", "", "ssl-mode=REQUIRED"),
+        ("secured_mariadb", "", "ssl-mode=VERIFY_IDENTITY&ssl-ca={ca}"),
+    ],
+)
+async def test_one_url_of_a_hoster_serves_all(server, scheme, query, request, caplog) -> None:
+    for use in USERS:
+        await use(as_hosters_write(request.getfixturevalue(server), scheme, query))
+    assert [each.getMessage() for each in caplog.records if each.levelname == "WARNING"] == []
+
+
+@pytest.mark.parametrize(
+    ("server", "query", "says"),
+    [
+        ("strict_postgres", "sslrootcert={other}", "certificate"),
+        ("strict_postgres", "sslrootcert={other}&listen=false", "certificate"),
+        ("strict_postgres", "sslrootcert=system", "certificate|sslrootcert|No such file"),
+        ("strict_postgres", "sslmode=require&sslrootcert=/no/such.pem&listen=false", "such.pem of the URL"),
+        ("secured_mariadb", "ssl-mode=VERIFY_CA&ssl-ca={other}", "certificate"),
+        ("secured_mariadb", "ssl-mode=REQUIRED&ssl-ca={other}", "certificate"),
+        ("secured_mariadb", "ssl-mode=VERIFY_IDENTITY", "certificate"),
+    ],
+)
+async def test_all_check_the_certificate_as_the_url_asks(server, query, says, request, tmp_path) -> None:
+    trustme.CA().cert_pem.write_to_path(other := tmp_path / "other.pem")
+    url = as_hosters_write(request.getfixturevalue(server), "", query.format(other=other))
+    for use in USERS:
+        with pytest.raises(Exception, match=says):
+            await use(url)
+
+
+@pytest.mark.parametrize(("server", "query"), [("strict_postgres", "sslmode=require"), ("secured_mariadb", "poll=2")])
+async def test_all_take_tls_and_ask_again_for_a_password_that_has_expired(server, query, request) -> None:
+    secured = request.getfixturevalue(server)
+    for use in USERS:
+        answers = iter([Credentials(USER.user, "expired")])
+        await use(f"{secured.url}&{query}", tls=Tls(ca_file=secured.ca_file), credentials=partial(next, answers, USER))
+        with pytest.raises(Exception, match="certificate"):
+            await use(f"{secured.url}&{query}", tls=Tls(), credentials=USER)
+
+
+async def test_a_store_tries_again_after_its_function_for_credentials_has_failed(postgres_url) -> None:
+    answers = [Credentials("test", "unchecked"), None]
+    store = DbJobStore(postgres_url, credentials=lambda: answers.pop() or 1 / 0)
+    with pytest.raises(acemq.StoreUnavailableError, match="credentials= has failed") as failed:
+        await store.create()
+    assert failed.value.transient
+    assert await store.create()
+    await store.close()
+
+
+async def test_the_connection_that_listens_has_the_options_of_the_url(secured_postgres: Secured) -> None:
+    async with acemq.connect(f"{secured_postgres.url}&sslmode=require&application_name=hears"):
+        asked = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'hears' AND query LIKE 'LISTEN%'"
+        assert secured_postgres.server.execute(asked).strip() == "1"
 
 
 # psycopg, which has OpenSSL of its own

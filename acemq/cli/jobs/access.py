@@ -8,7 +8,6 @@ import os
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
-from pathlib import Path
 from typing import Annotated, TypeVar
 
 import typer
@@ -24,9 +23,10 @@ from acemq.errors import (
     UnknownQueueError,
 )
 from acemq.jobs import Jobs
+from acemq.ops.databases import check_database_url
 from acemq.stores.job_values import Actor
 from acemq.stores.jobs import JobStore
-from acemq.stores.registry import backend_of, job_store_at, needing_sql
+from acemq.stores.registry import backend_of, job_store_at
 
 T = TypeVar("T")
 
@@ -114,12 +114,7 @@ def _store(url: str, prefix: str, schema: str | None, may_be_new: bool) -> JobSt
         if schema is not None:
             raise ConfigurationError("Redis has no schemas; leave out --schema")
         return job_store_at(url) if prefix == PREFIX else job_store_at(url, prefix=prefix)
-    with needing_sql():
-        from acemq._sql.address import parse_database_url
-
-    must_be_file = url.startswith("sqlite") and not may_be_new  # opening it would create an empty database
-    if must_be_file and not Path(file := parse_database_url(url).database or "").is_file():
-        raise ConfigurationError(f"there is no file {file!r}; a SQLite job store is sqlite:///path/to/it.db")
+    check_database_url(url, may_be_new=may_be_new)
     return job_store_at(url, prefix=prefix, schema=schema, create_schema=False, listen=False)  # works behind a pooler
 
 

@@ -19,6 +19,7 @@ from acemq._sql.install_lock import stable_hash
 from acemq._sql.joining import AsyncTransaction, SyncTransaction
 from acemq.clock import check_duration
 from acemq.errors import IdempotencyConflictError
+from acemq.security import CredentialsSource, Tls
 from acemq.stores import RETENTION, Fingerprint, IdempotencyClaim, check_claim_key
 from acemq.stores.sql.idempotency_statements import (
     CLAIMED,
@@ -28,6 +29,7 @@ from acemq.stores.sql.idempotency_statements import (
     short_lock_waits,
 )
 from acemq.stores.sql.legacy_claims import LegacyClaims
+from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.store_engine import (
     StoreEngine,
     check_identifier,
@@ -51,11 +53,19 @@ class DbIdempotencyStore:
     """For the library: a claim here also looks for those of released versions."""
 
     def __init__(
-        self, engine: AsyncEngine | Engine, table: str = "acemq_idempotency", *, schema: str | None = None
+        self,
+        engine: AsyncEngine | Engine | str,
+        table: str = "acemq_idempotency",
+        *,
+        schema: str | None = None,
+        tls: Tls | None = None,
+        credentials: CredentialsSource | None = None,
     ) -> None:
-        self.name = check_identifier("table", table)
-        self._engine = StoreEngine(engine)
-        self._metadata = store_metadata(schema)
+        """`tls` and `credentials`: those of `connect()`, if `engine` is the URL of a database."""
+        self._source = source = EngineSource(engine, tls, credentials, schema=schema)
+        self.name = table = check_identifier("table", source.table_name(table, "idempotency"))
+        self._engine = StoreEngine(source.engine)
+        self._metadata = store_metadata(source.options["schema"])
         self._table = claims_table(table, self._metadata)
         self._statements = IdempotencyStatements(self._table, self._engine)
         self._legacy_claims = LegacyClaims(self._statements)
@@ -151,6 +161,10 @@ class DbIdempotencyStore:
     def check_same(self, engine: AsyncEngine | Engine, what: str) -> None:
         """Refuse an engine of another database: `ConfigurationError`, beginning with `what`."""
         self._engine.check_same(engine, what)
+
+    async def close(self) -> None:
+        """Close the connections of a store that was made from a URL. An engine stays the caller's."""
+        await self._source.close()
 
     # The table
 

@@ -25,6 +25,7 @@ from acemq._sql.plans import TableSize
 from acemq.clock import check_duration
 from acemq.envelope import from_millis, to_millis
 from acemq.errors import ConfigurationError, TopologyError
+from acemq.security import CredentialsSource, Tls
 from acemq.stores import (
     ERROR_LIMIT,
     MAX_ATTEMPTS,
@@ -38,6 +39,7 @@ from acemq.stores import (
 from acemq.stores.outbox import check_max_attempts, id_taken_error
 from acemq.stores.sql.outbox_headers import decode_headers, encode_headers
 from acemq.stores.sql.outbox_statements import KEY_GROUPS, MAX_BACKOFF_MILLISECONDS, OutboxStatements
+from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.store_engine import (
     StoreEngine,
     check_identifier,
@@ -68,7 +70,7 @@ class DbOutboxStore:
 
     def __init__(
         self,
-        engine: AsyncEngine | Engine,
+        engine: AsyncEngine | Engine | str,
         table: str = "acemq_outbox",
         *,
         schema: str | None = None,
@@ -77,6 +79,8 @@ class DbOutboxStore:
         keep: timedelta = KEEP_PUBLISHED,
         backoff: timedelta | None = None,
         notify: bool = True,
+        tls: Tls | None = None,
+        credentials: CredentialsSource | None = None,
     ) -> None:
         """`keep`: how long a published record stays; zero deletes it at once.
 
@@ -84,8 +88,12 @@ class DbOutboxStore:
         pass. Default: 1, 4, 16, 64 and 256 seconds, then 5 minutes each, so that ten attempts span 26 minutes.
 
         `notify`: on PostgreSQL a commit wakes the relays of all processes.
+
+        `tls` and `credentials`: those of `connect()`, if `engine` is the URL of a database.
         """
-        self.name = check_identifier("table", table)
+        self._source = source = EngineSource(engine, tls, credentials, schema=schema)
+        self.name = table = check_identifier("table", source.table_name(table, "outbox"))
+        schema = source.options["schema"]
         self.max_attempts = check_max_attempts(max_attempts)
         self._lease = check_duration("lease", lease)
         self._keep = check_duration("keep", keep, zero=True)
@@ -94,12 +102,12 @@ class DbOutboxStore:
             "backoff": min(given // _MILLISECOND, MAX_BACKOFF_MILLISECONDS),
             "doublings": 2 if backoff is None else 1,
         }
-        self._engine = database = StoreEngine(engine)
+        self._engine = database = StoreEngine(source.engine)
         self._metadata = store_metadata(schema)
         self._table = outbox_table(table, self._metadata, database.kind)
         slots = slots_table(table, self._metadata if database.kind == "mysql" else MetaData())
         channel = None
-        if notify and database.kind == "postgresql":
+        if notify and source.options["listen"] and database.kind == "postgresql":
             channel = f"acemq_{stable_hash(schema or '', table):x}".replace("-", "_")
         self._channel = channel
         self._statements_for = functools.partial(
@@ -393,6 +401,10 @@ class DbOutboxStore:
     def check_same(self, engine: AsyncEngine | Engine, what: str) -> None:
         """Refuse an engine of another database: `ConfigurationError`, beginning with `what`."""
         self._engine.check_same(engine, what)
+
+    async def close(self) -> None:
+        """Close the connections of a store that was made from a URL. An engine stays the caller's."""
+        await self._source.close()
 
     # The table
 

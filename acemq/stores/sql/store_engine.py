@@ -43,10 +43,6 @@ class StoreEngine:
     """Runs the statements of a store on a SQLAlchemy engine, asynchronous or not."""
 
     def __init__(self, engine: AsyncEngine | Engine) -> None:
-        if not isinstance(engine, AsyncEngine | Engine):  # pyright: ignore[reportUnnecessaryIsInstance]
-            raise ConfigurationError(
-                f"engine={engine!r} is not a SQLAlchemy engine; make one with create_async_engine()"
-            )
         self.sync_engine = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
         self.dialect = self.sync_engine.dialect
         self._database = find_dialect(self.dialect.name)

@@ -8,33 +8,29 @@ from typing import Any
 from acemq.errors import MissingExtraError
 from acemq.transport import Transport
 
-_EXTRAS = {"postgresql": "postgres", "mariadb": "mysql", "mysql": "mysql"}
-_DRIVER_OF = {"postgresql": "asyncpg", "mariadb": "asyncmy", "mysql": "asyncmy"}
-_DRIVERS = ("sqlalchemy", "greenlet", "asyncpg", "psycopg", "asyncmy", "aiosqlite")
-
 
 def transport(url: str, /, **options: Any) -> Transport:
     """Make a transport from a database URL, and check all options. Does no I/O and needs no event loop.
 
     `acemq.transports.sql.options.DatabaseOptions` has the options.
     """
-    scheme = url.partition("://")[0].lower()
     try:
-        from acemq._sql.address import parse
+        from acemq._sql.address import needing_driver, parse
+        from acemq._sql.engines import for_pooler
 
         from . import port
-
-        name, _, driver = scheme.partition("+")
-        if name in _DRIVER_OF and driver in ("", "asyncpg", "psycopg", "asyncmy"):
-            import_module(driver or _DRIVER_OF[name])
+        from .options import read_options
     except ModuleNotFoundError as missing:
-        if (missing.name or "").partition(".")[0] in _DRIVERS:
-            raise MissingExtraError(f"{scheme}://", _EXTRAS.get(scheme.partition("+")[0], "sql")) from None
-        raise
-    from acemq.transports.sql.options import read_options, with_pooler_driver
-
+        if (missing.name or "").partition(".")[0] not in ("sqlalchemy", "greenlet"):
+            raise
+        scheme = url.partition("://")[0].lower()
+        extra = {"postgresql": "postgres", "sqlite": "sql"}.get(scheme.partition("+")[0], "mysql")
+        raise MissingExtraError(f"{scheme}://", extra) from None
     address, query = parse(url)
     chosen = read_options(address, query, options)
-    if scheme == "postgresql" and not chosen.listen:
-        address = with_pooler_driver(address, chosen)
+    if not address.path:
+        with needing_driver(url.partition("://")[0]):
+            import_module(address.url.get_driver_name())
+    if not chosen.listen and chosen.engine is None:
+        address = for_pooler(address, chosen.tls)
     return port.SqlTransport(address, chosen)

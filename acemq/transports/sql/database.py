@@ -9,37 +9,31 @@ import asyncio
 import logging
 import os
 import sqlite3
-import ssl
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Generator
 from contextlib import AbstractContextManager, contextmanager, suppress
-from importlib import import_module
 from pathlib import Path
 from typing import Any, TypeVar
 
 import sqlalchemy as sa
 from sqlalchemy import event, exc
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
-from sqlalchemy.util import await_only
 
 from acemq._aio import shielded
-from acemq._credentials import Source
 from acemq._sql.address import Address
 from acemq._sql.database import Work, drop_idle, run_transaction
 from acemq._sql.dialects import Dialect, ErrorKind
 from acemq._sql.driver_connection import is_closed, is_ended_by_server, terminate
-from acemq._sql.engines import connecting, create_server_engine
+from acemq._sql.engines import Login, connecting
 from acemq._sql.errors import advice_for, error_text
 from acemq._sql.isolation import isolation_level
 from acemq._sql.notifications import connect_outside_pool
 from acemq._sql.server import ServerInfo, read_server_info
 from acemq._sql.sqlite_file import FileThread, SqliteFile
 from acemq._sql.statements import Statements, TableNames
-from acemq._sql.tls import libpq_options
 from acemq.errors import AcemqError, ConfigurationError
-from acemq.security import Credentials, is_loopback
-from acemq.security.handshake import handshake_error, make_tls_context
+from acemq.security.handshake import handshake_error
 from acemq.transport import AccessDenied, MessageRefused, NotConnected, SchemaMissing, TransportError
 
 from . import schema
@@ -157,11 +151,9 @@ class ServerDatabase(Database):
 
     def __init__(self, address: Address, options: DatabaseOptions) -> None:
         super().__init__(address, options)
-        url = address.url
         self._engine: AsyncEngine | None = None
         self._transactional: AsyncEngine
         self._autocommit: AsyncEngine
-        self._warned = False
         self._driver_connections: set[Any] = set()
         """The driver's connections, so that they can be terminated."""
         self._idle: deque[AsyncConnection] = deque()
@@ -170,22 +162,10 @@ class ServerDatabase(Database):
 
         The one that has been idle longest is used next, so that the loss of any is noticed.
         """
-        given = options.credentials
-        self._credentials_source = None if given is None or isinstance(given, Credentials) else Source(given)
-        self.credentials = (
-            given if isinstance(given, Credentials) else Credentials(url.username or "", url.password or "")
-        )
-        self.tls_context: ssl.SSLContext | None = None
+        self._login = Login(address, options.tls, options.credentials)
 
     async def connect(self) -> None:
-        host = self.address.url.host or ""
-        tls = self.options.tls
-        if tls is None and not self.address.has_tls and not self._warned and not is_loopback(host):
-            self._warned = True
-            log.warning("the connection to %s is not encrypted; to encrypt it, give tls=Tls()", host)
-        if tls is not None and not tls.is_verified:
-            log.warning("the certificate of %s is not checked: %r", self.address.endpoint, tls)
-        await self._load_credentials()
+        await self._login.refresh()
         if self._engine is None:
             self._make_engine()
         try:
@@ -261,17 +241,8 @@ class ServerDatabase(Database):
 
     async def connect_listener(self) -> tuple[Any, AsyncConnection | None]:
         """Open a connection for LISTEN outside of any pool. Also returns what must be closed after it."""
-        if self.options.engine is not None:
-            return await connect_outside_pool(self.options.engine)
-        url = self.address.url
-        return await import_module("asyncpg").connect(
-            host=url.host,
-            port=url.port,
-            database=url.database,
-            user=self.credentials.user or None,
-            password=self.credentials.password or None,
-            ssl=self.tls_context,
-        ), None
+        engine = self.options.engine or self._login.engine(keeps_session=True, poolclass=sa.NullPool)
+        return await connect_outside_pool(engine)
 
     def has_open_connection(self) -> bool:
         return not all(is_ended_by_server(raw) for raw in self._driver_connections)
@@ -289,8 +260,6 @@ class ServerDatabase(Database):
                 async with asyncio.timeout(CLOSE_TIMEOUT_SECONDS):
                     await self._close_idle()
                     await engine.dispose()
-            # Otherwise SQLAlchemy would keep the engine and this object in memory for ever.
-            event.remove(engine.sync_engine, "do_connect", self._log_in)
         self.abort()
 
     async def drop_idle(self) -> None:
@@ -304,49 +273,16 @@ class ServerDatabase(Database):
             engine = self.options.engine
         else:
             # One connection more than work can use at once. It is reserved for probes.
-            engine = create_server_engine(
-                self.address.url, keeps_session=self.options.listen, pool_size=self.options.pool + 1, max_overflow=0
+            engine = self._login.engine(
+                keeps_session=self.options.listen, pool_size=self.options.pool + 1, max_overflow=0
             )
-            event.listen(engine.sync_engine, "do_connect", self._log_in)
             event.listen(engine.sync_engine, "connect", self._remember)
         self._engine = self._transactional = engine
         self._autocommit = engine.execution_options(isolation_level="AUTOCOMMIT")
 
-    def _log_in(self, dialect: sa.Dialect, record: object, args: list[Any], parameters: dict[str, Any]) -> object:
-        """Open a connection for the pool. That may be long after `connect`, when the credentials have expired."""
-        tried = self.credentials
-        self._add_credentials(parameters)
-        try:
-            return dialect.connect(*args, **parameters)
-        except Exception as error:
-            # Not only after `DENIED`: a pooler or a proxy refuses a login in words of its own.
-            if self._credentials_source is None or isinstance(error, OSError):
-                raise
-            self.credentials = await_only(self._credentials_source.ask())
-            if self.credentials == tried:
-                raise
-        self._add_credentials(parameters)
-        return dialect.connect(*args, **parameters)
-
-    def _add_credentials(self, parameters: dict[str, Any]) -> None:
-        if self.credentials.user:
-            parameters["user"] = self.credentials.user
-        if self.credentials.password:
-            parameters["password"] = self.credentials.password
-        if self.options.tls is not None and self.address.url.drivername.endswith("+psycopg"):
-            parameters.update(libpq_options(self.options.tls))
-        elif self.tls_context is not None:
-            parameters["ssl"] = self.tls_context
-
     def _remember(self, connection: Any, record: object) -> None:
         self._driver_connections = {raw for raw in self._driver_connections if not is_closed(raw)}
         self._driver_connections.add(connection.driver_connection)
-
-    async def _load_credentials(self) -> None:
-        if self.options.tls is not None:
-            self.tls_context = await asyncio.to_thread(make_tls_context, self.options.tls, self.address.endpoint)
-        if self._credentials_source is not None:
-            self.credentials = await self._credentials_source.ask()
 
 
 class FileDatabase(Database):

@@ -8,17 +8,16 @@ from datetime import timedelta
 from typing import Any
 
 import msgspec
-from msgspec.structs import replace
 
 from acemq._sql.address import Address
 from acemq._sql.dialects import DIALECTS
-from acemq._sql.engines import url_for_pooler
+from acemq._sql.engines import check_login
 from acemq._sql.sqlite_file import Durability
 from acemq._urls import parse_bool, parse_number
 from acemq.clock import SYSTEM, Clock, check_duration
-from acemq.errors import ConfigurationError, SecurityError
+from acemq.errors import ConfigurationError
 from acemq.retry import Backoff
-from acemq.security import CredentialsSource, Tls, check_credentials, check_tls
+from acemq.security import CredentialsSource, Tls
 from acemq.transport import TransportState
 from acemq.transports.base.options import (
     COMMON_CHECKS,
@@ -79,32 +78,9 @@ def read_options(address: Address, query: Mapping[str, str], given: Mapping[str,
     return options
 
 
-def with_pooler_driver(address: Address, options: DatabaseOptions) -> Address:
-    """Use the driver that works behind a pooler, unless an option rules it out."""
-    has_server_name = options.tls is not None and options.tls.server_name is not None
-    if options.engine is not None or has_server_name:
-        return address
-    return replace(address, url=url_for_pooler(address.url))
-
-
 def _check_combination(address: Address, options: DatabaseOptions) -> None:
     name = address.dialect.name
-    if options.tls is not None:
-        if name == "sqlite":
-            raise SecurityError("tls= has no use with sqlite://, where nothing leaves the machine", setting="tls")
-        check_tls(options.tls)
-        if address.has_tls:
-            raise SecurityError("TLS is set in the URL and by tls=; leave one of them out", setting="tls")
-        if options.tls.server_name is not None and address.url.drivername == "postgresql+psycopg":
-            raise SecurityError(
-                "server_name= is impossible with psycopg, which checks the name that it connects to; "
-                f"write {name}:// for asyncpg",
-                setting="server_name",
-            )
-    if options.credentials is not None:
-        if name == "sqlite":
-            raise SecurityError("credentials= has no use with sqlite://, a file has no users", setting="credentials")
-        check_credentials(options.credentials)
+    check_login(address if options.engine is None else None, options.tls, options.credentials)
     if options.schema and name != "postgresql":
         raise ConfigurationError(
             f"schema={options.schema!r} is for PostgreSQL; on {address.dialect.title} the URL names the database"
@@ -112,12 +88,6 @@ def _check_combination(address: Address, options: DatabaseOptions) -> None:
     if options.durability != "power" and name != "sqlite":
         raise ConfigurationError(f"durability={options.durability!r} is for SQLite; a server has a setting of its own")
     if options.engine is not None:
-        for option in ("tls", "credentials"):
-            if getattr(options, option) is not None:
-                raise SecurityError(
-                    f"{option}= cannot be combined with engine=, which connects by itself: give it to the engine",
-                    setting=option,
-                )
         if key := next(iter(address.url.query), None):
             raise ConfigurationError(
                 f"query key {key!r} has no use with engine=, which connects by itself: put it into the engine's URL"

@@ -112,15 +112,14 @@ class SqlTransport(LifeCycle[SqlOperations]):
         return f"<SqlTransport {self._address.endpoint} {self._phase}>"
 
     @property
-    def store_options(self) -> dict[str, object] | None:
-        """Arguments for a store beside these queues. `None`: a store could not connect as securely by itself."""
+    def store_options(self) -> dict[str, object]:
+        """Arguments for a store beside these queues."""
         options = self._options
-        if options.credentials is not None or options.tls is not None:
-            return None
+        shared = ("prefix", "create_schema", "listen", "durability", "tls", "credentials")
         return {
             "engine": options.engine or self._address.url.render_as_string(hide_password=False),
             "schema": options.schema or None,
-            **{name: getattr(options, name) for name in ("prefix", "create_schema", "listen", "durability")},
+            **{name: getattr(options, name) for name in shared},
         }
 
     # State

@@ -38,7 +38,7 @@ PG = "postgresql://user:secret@host/db"
         ("sqlite://host/file.db", {}, "three slashes"),
         ("postgresql://user:secret@host", {}, "no database"),
         ("postgresql:///db", {}, "no host"),
-        ("postgresql+pg8000://host/db", {}, "driver 'pg8000'"),
+        ("postgresql+pygresql://host/db", {}, "driver 'pygresql'"),
         ("postgresql://user:secret@host:port/db", {}, "not the URL"),
         (PG + "?heartbeat=3", {}, "query key 'heartbeat'"),
         (PG + "?pool=many", {}, "pool='many'"),

@@ -1,42 +1,17 @@
-"""Makes the engine of a URL, and refuses a server on which a job could be stored and its end could not."""
+"""Refuses a database in which a job could be stored and its end could not."""
 
 from __future__ import annotations
 
 import sqlalchemy as sa
-from sqlalchemy.ext.asyncio import AsyncEngine
 
-from acemq._sql.address import ACEMQ_OPTIONS, parse, parse_database_url, with_driver_options
-from acemq._sql.dialects import POSTGRESQL, SQLITE
-from acemq._sql.engines import create_server_engine, url_for_pooler
+from acemq._sql.dialects import POSTGRESQL
 from acemq._sql.server import read_server_info
 from acemq._sql.statements import decode_text
-from acemq._urls import read_scheme
-from acemq.errors import ConfigurationError, MissingExtraError, StoreUnavailableError
+from acemq.errors import ConfigurationError, StoreUnavailableError
 from acemq.transport import ServerTooOld
 
 MIN_PACKET_BYTES = 4 * 2**20
 """An edited job has two payloads, and a statement may send each byte as two."""
-
-_STORE_OPTIONS = ("prefix", "schema", "create_schema", "listen", "durability")
-
-
-def engine_of(url: str, *, listen: bool) -> AsyncEngine | sa.Engine:
-    if url.startswith("sqlite"):
-        check_file(parse_database_url(url))
-    address, query = parse(url)
-    if key := next((key for key in query if key in ACEMQ_OPTIONS), None):
-        in_code = f". In code, write DbJobStore(url, {key}=…)" if key in _STORE_OPTIONS else ""
-        raise ConfigurationError(f"a job store does not read {key!r} from its URL; leave it out{in_code}")
-    if address.dialect is SQLITE:
-        if key := next((key for key in query if key != "timeout"), None):
-            raise ConfigurationError(f"query key {key!r} of the URL has no use for a job store in a file; leave it out")
-        return sa.create_engine(address.url.set(database=address.path))
-    chosen = url_for_pooler(address.url) if read_scheme(url)[0] == "postgresql" and not listen else address.url
-    try:
-        return create_server_engine(with_driver_options(chosen, query), keeps_session=listen)
-    except ModuleNotFoundError:
-        extra = "postgres" if address.dialect is POSTGRESQL else "mysql"
-        raise MissingExtraError(f"A job store in {address.dialect.title}", extra) from None
 
 
 def check_file(url: sa.URL) -> None:

@@ -21,7 +21,7 @@ from acemq._sql.dialects import SQLITE, find_dialect
 from acemq._sql.isolation import isolation_level
 from acemq._sql.sqlite_file import Durability, FileThread, SqliteFile
 from acemq.errors import ConfigurationError, StoreUnavailableError
-from acemq.stores.sql.jobs.connecting import check_file, engine_of
+from acemq.stores.sql.jobs.connecting import check_file
 from acemq.stores.sql.jobs.frozen import begin_with_idle_limit
 
 R = TypeVar("R")
@@ -100,15 +100,12 @@ def _open_file(url: sa.URL, durability: Durability) -> SqliteFile:
     return SqliteFile(url, durability)
 
 
-def open_database(engine: AsyncEngine | sa.Engine | str, durability: Durability, *, listen: bool) -> JobDatabase:
-    """Return the database of an engine or URL. Connects nowhere."""
+def open_database(engine: AsyncEngine | sa.Engine, durability: Durability, *, is_own: bool) -> JobDatabase:
+    """Return the database of an engine. Connects nowhere."""
     if durability not in ("power", "process"):
         raise ConfigurationError(f"durability={durability!r} must be 'power' or 'process'")
-    made = engine_of(engine, listen=listen) if isinstance(engine, str) else engine
-    if not isinstance(made, AsyncEngine | sa.Engine):  # pyright: ignore[reportUnnecessaryIsInstance]
-        raise ConfigurationError(f"engine={type(engine).__name__} must be a SQLAlchemy engine or the URL of a database")
-    if find_dialect(made.dialect.name) is SQLITE:
-        check_file(made.url)
+    if find_dialect(engine.dialect.name) is SQLITE:
+        check_file(engine.url)
     elif durability != "power":
         raise ConfigurationError(f"durability={durability!r} is for SQLite; a server has a setting of its own")
-    return JobDatabase(made, durability, is_own=made is not engine)
+    return JobDatabase(engine, durability, is_own=is_own)

@@ -7,6 +7,7 @@ from sqlalchemy import exc
 from acemq._sql.dialects import DIALECTS, ErrorKind
 from acemq._sql.errors import advice_for, error_code, error_text, is_disk_full
 from acemq.errors import AcemqError, JobRefusedError, SchemaMissingError, StoreUnavailableError
+from acemq.security.handshake import handshake_error
 from acemq.stores.sql.jobs.schema import create_advice
 
 _CAN_PASS = (ErrorKind.TRANSIENT, ErrorKind.LOST, ErrorKind.READ_ONLY)
@@ -40,11 +41,8 @@ def translate(dialect: str, error: Exception) -> AcemqError:
             )
         case ErrorKind.VALUE:
             return JobRefusedError("value", None, f"cannot be stored in this database: {text}")
-        case _ if "CERTIFICATE_VERIFY_FAILED" in text:
-            advice = "If it has not expired, name its authority in the URL"
-            return StoreUnavailableError(
-                f"the certificate of the database is refused: {text}. {advice}", transient=False
-            )
+        case _ if refusal := handshake_error("the database", error):
+            return StoreUnavailableError(str(refusal), transient=False)
         case _ if is_disk_full(error):
             return StoreUnavailableError(f"the database has no room: {text}. Free space on its disk")
         case _:

@@ -36,8 +36,9 @@ R = TypeVar("R")
 class Runner:
     def __init__(
         self,
-        engine: AsyncEngine | sa.Engine | str,
+        engine: AsyncEngine | sa.Engine,
         *,
+        is_own: bool,
         schema: str | None,
         prefix: str,
         create_schema: bool | None,
@@ -48,16 +49,14 @@ class Runner:
         for option, value in (("create_schema", create_schema), ("listen", listen)):
             if value not in (True, False, None):  # the text "false" would count as true
                 raise ConfigurationError(f"{option}={value!r} must be True or False")
-        self.database = open_database(engine, durability, listen=listen)
+        self.database = open_database(engine, durability, is_own=is_own)
         self.dialect = self.database.dialect
         self.tables = JobTables(self.dialect, prefix, schema, sa.MetaData())
         self.notifications = Notifications(self.database, self.tables, clock, listen=listen)
         self.fast: FastSteps | None = None
         """The frequent steps, where there is a faster way for them."""
         if can_use(self.database.engine):
-            self.fast = FastSteps(
-                self.database, self.tables, is_own=isinstance(engine, str), channel=self.notifications.channel
-            )
+            self.fast = FastSteps(self.database, self.tables, is_own=is_own, channel=self.notifications.channel)
         self._creates = self.dialect == "sqlite" if create_schema is None else create_schema
         self._callers = CallerTransactions()
         self._caller_check = CallerCheck(self.database.sync_engine, self.tables, creates=self._creates)

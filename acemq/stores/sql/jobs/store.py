@@ -14,6 +14,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from acemq._sql.joining import AsyncTransaction, SyncTransaction
 from acemq._sql.sqlite_file import Durability
 from acemq.clock import SYSTEM, Clock
+from acemq.security import CredentialsSource, Tls
 from acemq.stores.job_values import (
     Acted,
     Actor,
@@ -81,6 +82,7 @@ from acemq.stores.sql.jobs.results import read_results, read_steps, record_step
 from acemq.stores.sql.jobs.rows import to_time
 from acemq.stores.sql.jobs.step_runner import Runner
 from acemq.stores.sql.jobs.transaction import JobTransaction
+from acemq.stores.sql.source import EngineSource
 
 
 class DbJobStore:
@@ -101,6 +103,8 @@ class DbJobStore:
         durability: Durability = "power",
         listen: bool = True,
         clock: Clock | None = None,
+        tls: Tls | None = None,
+        credentials: CredentialsSource | None = None,
     ) -> None:
         """`create_schema`: whether `open` creates missing tables. Default: only in a SQLite file.
 
@@ -110,16 +114,20 @@ class DbJobStore:
         transaction mode it must be false.
 
         `clock`: replaces the clock of the database, for tests.
+
+        `tls` and `credentials`: those of `connect()`, if `engine` is a URL.
         """
-        self._runner = Runner(
+        source = EngineSource(
             engine,
+            tls,
+            credentials,
             schema=schema,
             prefix=prefix,
             create_schema=create_schema,
             durability=durability,
             listen=listen,
-            clock=clock,
         )
+        self._runner = Runner(source.engine, is_own=source.is_own, clock=clock, **source.options)
         self._insert = SharedInserts(self._insert_now)
         self._notifications = self._runner.notifications
         self._used_up = UsedUpLimits(clock or SYSTEM)

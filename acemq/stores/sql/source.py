@@ -1,0 +1,69 @@
+"""The engine of a store: that of the application, or its own for a URL."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
+
+from acemq._sql.address import needing_driver, parse
+from acemq._sql.database import drop_idle
+from acemq._sql.engines import Login, check_login, for_pooler
+from acemq._urls import parse_bool
+from acemq.errors import ConfigurationError
+from acemq.security import CredentialsSource, Tls
+
+_DEFAULTS = {"prefix": "acemq_", "schema": None, "create_schema": None, "listen": True, "durability": "power"}
+"""Options of a URL that stores read. Its other options for acemq concern only messages."""
+
+
+class EngineSource:
+    """An engine, and the options of a store. Connects nowhere."""
+
+    def __init__(
+        self,
+        given: AsyncEngine | sa.Engine | str,
+        tls: Tls | None,
+        credentials: CredentialsSource | None,
+        *,
+        lenient: bool = False,
+        **arguments: object,
+    ) -> None:
+        """`arguments`: those of the store. One that differs from its default replaces the option of the URL.
+
+        `lenient`: see `parse`.
+        """
+        if not isinstance(given, AsyncEngine | sa.Engine | str):  # pyright: ignore[reportUnnecessaryIsInstance]
+            raise ConfigurationError(
+                f"engine={type(given).__name__} is not a SQLAlchemy engine or the URL of a database; give one of them"
+            )
+        self.is_own = isinstance(given, str)
+        self.engine: AsyncEngine | sa.Engine
+        changed = {key: value for key, value in arguments.items() if value != _DEFAULTS[key]}
+        self.options: dict[str, Any] = _DEFAULTS | changed
+        if not isinstance(given, str):
+            check_login(None, tls, credentials)
+            self.engine = given
+            return
+        address, query = parse(given, lenient=lenient)
+        check_login(address, tls, credentials)
+        for key in query.keys() & (_DEFAULTS.keys() - changed):
+            self.options[key] = parse_bool(key, query[key]) if key in ("create_schema", "listen") else query[key]
+        if address.path or address.url.get_driver_name() not in ("asyncpg", "psycopg", "asyncmy"):
+            url = address.url.set(database=address.path or None)
+            with needing_driver(url.drivername):
+                self.engine = create_async_engine(url) if url.get_dialect().is_async else sa.create_engine(url)
+        else:
+            listen = self.options["listen"]
+            login = Login(address if listen else for_pooler(address, tls), tls, credentials)
+            self.engine = login.engine(keeps_session=listen)
+
+    def table_name(self, given: str, ending: str) -> str:
+        """Return the name of a store's table. The prefix of the URL changes only its default."""
+        return f"{self.options['prefix']}{ending}" if given == f"acemq_{ending}" else given
+
+    async def close(self) -> None:
+        """Close the connections of an own engine. Its next use opens new ones."""
+        if self.is_own:
+            await drop_idle(self.engine)
