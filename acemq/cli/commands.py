@@ -23,6 +23,7 @@ from acemq.cli.output import Output, counted, format_body, progress_bar
 from acemq.cli.run.command import EPILOG, run_app
 from acemq.cli.schedules import schedules
 from acemq.cli.settings import broker_url, find_topology, require_topology
+from acemq.cli.tables import tables
 from acemq.errors import AcemqError, ConnectionFailedError, ReplayError
 from acemq.ops import dead_letters, queues, replays
 from acemq.ops import doctor as doctors
@@ -51,6 +52,7 @@ app.add_typer(dlq, name="dlq")
 app.add_typer(jobs, name="jobs")
 app.add_typer(schedules, name="schedules")
 app.add_typer(outbox, name="outbox")
+app.add_typer(tables, name="tables")
 app.add_typer(topology_app, name="topology")
 
 

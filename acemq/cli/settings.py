@@ -17,12 +17,16 @@ URL_VARIABLE, TOPOLOGY_VARIABLE = "ACEMQ_URL", "ACEMQ_TOPOLOGY"
 DATABASE_VARIABLE, JOBS_VARIABLE = "ACEMQ_DATABASE_URL", "ACEMQ_JOBS_URL"
 
 
+def named_broker_url() -> str | None:
+    return os.environ.get(URL_VARIABLE) or _project_setting("url")
+
+
 def broker_url(option: str | None, *, creates_tables: bool = False) -> str:
     """Return the URL of the broker. Raises `ConfigurationError` if none is given.
 
     A database gets no tables from a command, unless `creates_tables`.
     """
-    url = option or os.environ.get(URL_VARIABLE) or _project_setting("url")
+    url = option or named_broker_url()
     if not url:
         raise ConfigurationError(
             f"no broker is named; give --url, set {URL_VARIABLE}, or write url under [tool.acemq] in pyproject.toml"

@@ -39,6 +39,7 @@ class SharesServer(Protocol):
     @property
     def store_options(self) -> Mapping[str, object]:
         """Arguments for that store."""
+        ...
 
 
 def backend_of(url: str) -> str:

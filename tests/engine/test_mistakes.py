@@ -166,7 +166,7 @@ URLS = {
     "of the management plugin": url("http://localhost:15672", "unknown scheme 'http'", "Did you mean amqp://?"),
     "another broker": url("kafka://x", "unknown scheme 'kafka'", "known: amqp, amqps, mariadb, memory"),
     "another driver": url("mysql+pyodbc://u:secret@h/d", "driver 'pyodbc'", "write mysql://"),
-    "a synchronous driver": url("postgresql+psycopg2://h/d", "driver 'psycopg2'", "write postgresql://"),
+    "a misspelt driver": url("postgresql+asyncgp://h/d", "driver 'asyncgp'", "write postgresql://"),
     "no host": url("amqp://", "host is empty", FORM),
     "no host between commas": url("amqp://a,,b", "host is empty", "commas between several hosts"),
     "blanks behind commas": url("amqp://a, b", "white space", "%20 in a password"),
@@ -457,7 +457,7 @@ ON_POSTGRESQL = {
         "postgres://nobody@{host}/postgres", "the role does not exist", "Correct user and password", AuthenticationError
     ),
     "no such database": Refusal("postgres://test@{host}/nowhere", 'database "nowhere"', "Create the database first"),
-    "no tables": Refusal("{url}", "tables of acemq", "python -m acemq.transports.sql.schema postgresql"),
+    "no tables": Refusal("{url}", "tables of acemq", "acemq tables create"),
 }
 
 

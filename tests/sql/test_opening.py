@@ -38,10 +38,9 @@ def statements_of(url: str) -> list[str]:
     return [each for each in schema.sql(url.partition(":")[0]).split(";\n") if each.strip()]
 
 
-async def test_missing_tables_are_refused_with_the_command_that_prints_them(url: str) -> None:
+async def test_missing_tables_are_refused_with_the_command_that_creates_them(url: str) -> None:
     bare = f"{url.partition('?')[0]}?create_schema=false"
-    database = url.partition(":")[0]
-    with pytest.raises(ConnectionFailedError, match=rf"(acemq_meta.*missing|no file).*sql\.schema {database}"):
+    with pytest.raises(ConnectionFailedError, match=r"(acemq_meta.*missing|no file).*acemq tables create"):
         async with acemq.connect(bare, connect_timeout=SOON):
             pass
 

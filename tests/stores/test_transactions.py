@@ -307,11 +307,10 @@ async def test_a_name_that_is_no_identifier_is_refused(place: Sql) -> None:
 
 @pytest.mark.parametrize("place", ["sqlite"], indirect=True)
 async def test_engines_that_cannot_keep_an_outbox_are_refused(place: Sql) -> None:
-    url: Any = "sqlite://"
     with pytest.raises(ConfigurationError, match="one connection"):
         DbOutboxStore(create_async_engine("sqlite+aiosqlite://"))
-    with pytest.raises(ConfigurationError, match="not a SQLAlchemy engine"):
-        DbOutboxStore(url)
+    with pytest.raises(ConfigurationError, match="must be a SQLAlchemy engine"):
+        DbOutboxStore(None)
 
 
 @pytest.mark.parametrize("place", ["sqlite"], indirect=True)

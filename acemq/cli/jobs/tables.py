@@ -26,7 +26,7 @@ def print_schema(
     with report_errors(Output(as_json=False)), needing_sql():
         from acemq.stores.sql.jobs.ddl import job_tables_sql
 
-        print(job_tables_sql(database, prefix=prefix, schema=schema))
+        print(job_tables_sql(database, prefix=prefix, schema=schema), end="")
 
 
 @command(commands, "create", example="acemq jobs create --jobs postgresql://owner@db/shop")

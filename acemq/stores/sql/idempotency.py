@@ -14,6 +14,7 @@ from sqlalchemy.schema import MetaData
 
 from acemq._checks import check_range
 from acemq._sql.database import retry_transaction
+from acemq._sql.ddl import TableLocation, creating, script
 from acemq._sql.errors import is_duplicate_key, is_lock_timeout, is_rolled_back
 from acemq._sql.install_lock import stable_hash
 from acemq._sql.joining import AsyncTransaction, SyncTransaction
@@ -67,6 +68,7 @@ class DbIdempotencyStore:
         self._engine = StoreEngine(source.engine)
         self._metadata = store_metadata(source.options["schema"])
         self._table = claims_table(table, self._metadata)
+        self.location = TableLocation(source.engine.url, self._metadata.schema, table, source.engine)
         self._statements = IdempotencyStatements(self._table, self._engine)
         self._legacy_claims = LegacyClaims(self._statements)
         self._claims_made = 0
@@ -171,7 +173,7 @@ class DbIdempotencyStore:
     def create_table_sql(self, dialect: str | None = None) -> str:
         """Return the SQL that creates the table and its index. `dialect`: postgresql, mysql, mariadb or sqlite.
         Default: that of the engine."""
-        return ";\n\n".join(self._engine.create_statements(self._metadata, dialect)) + ";\n"
+        return script(creating([self._table], dialect or self._engine.dialect.name, if_not_exists=True))
 
     def table(self, metadata: MetaData) -> Table:
         """Return the table, for Alembic and for queries."""

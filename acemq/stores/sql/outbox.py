@@ -16,6 +16,7 @@ from sqlalchemy.orm import Session
 
 from acemq._checks import check_range
 from acemq._sql.commits import CommitNotifier
+from acemq._sql.ddl import TableLocation, creating, script
 from acemq._sql.dialects import find_dialect
 from acemq._sql.errors import is_duplicate_key
 from acemq._sql.install_lock import stable_hash
@@ -105,6 +106,7 @@ class DbOutboxStore:
         self._engine = database = StoreEngine(source.engine)
         self._metadata = store_metadata(schema)
         self._table = outbox_table(table, self._metadata, database.kind)
+        self.location = TableLocation(source.engine.url, schema, table, source.engine)
         slots = slots_table(table, self._metadata if database.kind == "mysql" else MetaData())
         channel = None
         if notify and source.options["listen"] and database.kind == "postgresql":
@@ -414,11 +416,10 @@ class DbOutboxStore:
         kind = dialect or self._engine.dialect.name
         metadata = MetaData(schema=self._metadata.schema)
         outbox_table(self.name, metadata, find_dialect(kind).kind)
-        statements = self._engine.create_statements(metadata, kind)
         if kind in ("mysql", "mariadb"):
-            slots_table(self.name, slots := MetaData(schema=self._metadata.schema))
-            statements += [*self._engine.create_statements(slots, kind), *self._statements.fill_slots]
-        return ";\n\n".join(statements) + ";\n"
+            slots_table(self.name, metadata)
+        rows = self._statements.fill_slots if kind in ("mysql", "mariadb") else ()
+        return script([*creating(metadata.sorted_tables, kind, if_not_exists=True), *rows])
 
     def table(self, metadata: MetaData) -> Table:
         """Return the table, for Alembic and for queries. On MySQL and MariaDB it also adds `{table}_slots` to

@@ -36,7 +36,7 @@ class EngineSource:
         """
         if not isinstance(given, AsyncEngine | sa.Engine | str):  # pyright: ignore[reportUnnecessaryIsInstance]
             raise ConfigurationError(
-                f"engine={type(given).__name__} is not a SQLAlchemy engine or the URL of a database; give one of them"
+                f"engine={type(given).__name__} must be a SQLAlchemy engine or the URL of a database"
             )
         self.is_own = isinstance(given, str)
         self.engine: AsyncEngine | sa.Engine

@@ -4,26 +4,25 @@ ends."""
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Generator
+from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from functools import partial
 from typing import Any, TypeVar
 
-from sqlalchemy import Connection, Engine, MetaData, Table, inspect, make_url
+from sqlalchemy import Connection, Engine, MetaData, Table, inspect
 from sqlalchemy.engine.interfaces import IsolationLevel
 from sqlalchemy.exc import DBAPIError, NoSuchTableError
 from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.pool import SingletonThreadPool, StaticPool
-from sqlalchemy.schema import CreateIndex, ExecutableDDLElement
 
 from acemq._sql.caller_transaction import sqlite_connection
 from acemq._sql.database import Work, retry_transaction, run_transaction
+from acemq._sql.ddl import create_schema, creating
 from acemq._sql.dialects import MYSQL, POSTGRESQL, SQLITE, DatabaseKind, ErrorKind, find_dialect
 from acemq._sql.errors import error_code, is_rolled_back
 from acemq._sql.install_lock import install_lock, lock_of
 from acemq._sql.isolation import begin_at
 from acemq._sql.joining import CallerTransactions, check_same_database, database_identity
-from acemq._sql.storage_parameters import table_statements
 from acemq.errors import ConfigurationError, TopologyError
 
 R = TypeVar("R")
@@ -80,20 +79,6 @@ class StoreEngine:
 
     # Tables
 
-    def create_statements(
-        self, metadata: MetaData, kind: str | None = None, *, existing: Collection[Table] = ()
-    ) -> list[str]:
-        """Return the statements that create these tables and their indexes. On MySQL they work once, as it has no IF
-        NOT EXISTS for an index. `existing`: tables that keep their storage parameters."""
-        dialect = self.dialect if kind is None else _sqlalchemy_dialect(kind)
-        once = dialect.name in ("mysql", "mariadb")
-        made: list[ExecutableDDLElement] = []
-        for table in metadata.sorted_tables:
-            indexes = sorted(table.indexes, key=lambda each: str(each.name))
-            made += [] if table in existing else table_statements(table, dialect.name, if_not_exists=True)
-            made += [CreateIndex(index, if_not_exists=not once) for index in indexes]
-        return [str(each.compile(dialect=dialect)).strip() for each in made]
-
     async def create_tables(
         self, metadata: MetaData, name: str, fill: Callable[[Connection], object] | None = None
     ) -> None:
@@ -117,12 +102,13 @@ class StoreEngine:
                 connection.exec_driver_sql("BEGIN IMMEDIATE")
             with install_lock(connection, *lock_of(name)):
                 existing = check_those_there(connection)
+                create_schema(connection, metadata.schema if self.kind == "postgresql" else None)
                 if self.kind == "mysql":
                     metadata.create_all(connection)
                     if fill is not None:
                         fill(connection)
                 else:
-                    for statement in self.create_statements(metadata, existing=existing):
+                    for statement in creating(metadata.sorted_tables, self.kind, if_not_exists=True, existing=existing):
                         connection.exec_driver_sql(statement)
 
         # On PostgreSQL, too, one transaction: otherwise the lock would end with the statement that takes it.
@@ -155,7 +141,7 @@ _OWN_ISOLATION_LEVEL: dict[DatabaseKind, IsolationLevel | None] = {
     "sqlite": None,
 }
 """Isolation level of the store's own transactions, whatever the application has chosen for its own."""
-_CREATE_ADVICE = "Create it: create_table_sql(), table(metadata) for Alembic, or await create()"
+_CREATE_ADVICE = "Create it: `acemq tables create`, create_table_sql(), table(metadata) for Alembic, or await create()"
 
 
 def check_identifier(what: str, name: str) -> str:
@@ -190,7 +176,3 @@ def _check_columns(table: Table, missing: list[str]) -> None:
             f"table {table.fullname!r} belongs to an old version or to another program: it has no {', '.join(missing)}",
             advice="Rename it, or give the store a table= of its own",
         )
-
-
-def _sqlalchemy_dialect(kind: str) -> Any:
-    return make_url(f"{find_dialect(kind).name}://").get_dialect()()

@@ -17,9 +17,9 @@ def transport(url: str, /, **options: Any) -> Transport:
     try:
         from acemq._sql.address import needing_driver, parse
         from acemq._sql.engines import for_pooler
+        from acemq.transports.sql.options import read_options
 
         from . import port
-        from .options import read_options
     except ModuleNotFoundError as missing:
         if (missing.name or "").partition(".")[0] not in ("sqlalchemy", "greenlet"):
             raise

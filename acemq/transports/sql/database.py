@@ -130,8 +130,7 @@ class Database(ABC):
             case ErrorKind.SCHEMA:
                 return SchemaMissing(
                     f"{where}: {text}. Are the tables in another schema or under another prefix? "
-                    "To create them, run the output of: "
-                    f"python -m acemq.transports.sql.schema {self.dialect.name}"
+                    "To create them, run `acemq tables create`"
                 )
             case ErrorKind.DATABASE:
                 advice = "Name another file" if self.dialect.name == "sqlite" else "Create the database first"
@@ -345,7 +344,7 @@ class FileDatabase(Database):
         if self.options.create_schema is False and not path.exists():  # opening it would create it
             raise SchemaMissing(
                 f"{self.address.endpoint}: there is no file {str(path)!r}. The program that uses it creates it, or "
-                "the output of: python -m acemq.transports.sql.schema sqlite"
+                "`acemq tables create`"
             )
         return SqliteFile(self.address.url, self.options.durability)
 
@@ -354,6 +353,10 @@ class FileDatabase(Database):
         # After the check of the tables, because this changes the file, which may belong to another program.
         file.use_write_ahead_log()
         self._file_id = _file_id_of(self.address.path)
+
+
+def database_of(address: Address, options: DatabaseOptions) -> Database:
+    return (FileDatabase if address.path else ServerDatabase)(address, options)
 
 
 def _file_id_of(path: str) -> tuple[int, int] | None:

@@ -47,9 +47,10 @@ from acemq.transports.base.options import check_lease, lease_terms
 from acemq.transports.base.topology import check_supported, with_dead_letter_queues
 
 from . import topology as tables
-from .database import Database, FileDatabase, ServerDatabase
+from .database import Database, database_of
 from .exclusive import is_lease_held
 from .fetch import FetchResult, to_delivery
+from .message_tables import MessageTables
 from .operations import ANSWER_TIMEOUT_SECONDS, SqlOperations
 from .options import MAX_MESSAGE_BYTES, DatabaseOptions
 from .publish import PreparedMessage, prepare
@@ -122,6 +123,10 @@ class SqlTransport(LifeCycle[SqlOperations]):
             **{name: getattr(options, name) for name in shared},
         }
 
+    @property
+    def message_tables(self) -> MessageTables:
+        return MessageTables(self._address, self._options)
+
     # State
 
     @property
@@ -157,18 +162,13 @@ class SqlTransport(LifeCycle[SqlOperations]):
     # Opening
 
     def _make_parts(self) -> SqlOperations:
-        database = self._database()
+        database = database_of(self._address, self._options)
         return SqlOperations(database, lambda: self._update_capabilities(database), self._on_connection_change)
 
     def _not_reached(self, parts: SqlOperations, seconds: float) -> NotConnected:
         where, last = self._address.endpoint, parts.reconnector.last_error or "no answer"
         text = f"no database reached at {where} within {seconds:g} s. Is it running there? Last: {last}"
         return NotConnected(text, hosts=(where,), last=last)
-
-    def _database(self) -> Database:
-        return (FileDatabase if self._address.dialect.name == "sqlite" else ServerDatabase)(
-            self._address, self._options
-        )
 
     def _update_capabilities(self, database: Database) -> Capabilities:
         """Limit messages to what a packet can hold. In the worst case, each byte is sent as two."""

@@ -6,8 +6,9 @@ from uuid import uuid4
 
 import msgspec
 import sqlalchemy as sa
-from sqlalchemy.schema import CreateColumn, CreateSchema
+from sqlalchemy.schema import CreateColumn
 
+from acemq._sql.ddl import create_schema
 from acemq._sql.install_lock import install_lock, lock_of
 from acemq._sql.statements import decode_text
 from acemq.errors import SchemaMissingError
@@ -38,7 +39,7 @@ class Found(msgspec.Struct, frozen=True):
             column = self.missing_columns[0]
             raise SchemaMissingError(
                 f"the table {column.table.fullname!r} is from an older acemq, and has no column {column.name!r}. "
-                "Upgrade the tables: call `await store.create()` once, or generate a migration from `store.tables()`"
+                "Upgrade the tables: run `acemq tables create`, or generate a migration from `store.tables()`"
             )
         if self.missing:
             names = ", ".join(repr(table.fullname) for table in self.missing[:3])
@@ -48,8 +49,8 @@ class Found(msgspec.Struct, frozen=True):
 
 def create_advice(dialect: str) -> str:
     return (
-        f"Create the tables: run the output of `acemq jobs schema {dialect}`, with the --prefix and --schema of the "
-        "store, or call `await store.create()` once"
+        "Create the tables: run `acemq tables create`, or call `await store.create()` once. "
+        f"`acemq jobs schema {dialect}` prints their SQL"
     )
 
 
@@ -106,9 +107,7 @@ def create(connection: sa.Connection, tables: JobTables) -> bool:
 
 
 def _create_tables(connection: sa.Connection, tables: JobTables, found: Found) -> None:
-    inspector, schema = sa.inspect(connection), tables.meta.schema
-    if schema is not None and not inspector.has_schema(schema):
-        connection.execute(CreateSchema(schema))
+    create_schema(connection, schema := tables.meta.schema)
     for column in found.missing_columns:
         name = connection.dialect.identifier_preparer.format_table(column.table)
         connection.exec_driver_sql(f"ALTER TABLE {name} ADD COLUMN {CreateColumn(column).compile(connection)}")

@@ -11,6 +11,7 @@ import sqlalchemy as sa
 from msgspec.structs import replace
 from sqlalchemy.ext.asyncio import AsyncEngine
 
+from acemq._sql.ddl import TableLocation
 from acemq._sql.joining import AsyncTransaction, SyncTransaction
 from acemq._sql.sqlite_file import Durability
 from acemq.clock import SYSTEM, Clock
@@ -77,6 +78,7 @@ from acemq.stores.sql.jobs import (
     start_permits,
     subqueues,
 )
+from acemq.stores.sql.jobs.ddl import job_tables_sql
 from acemq.stores.sql.jobs.rates import UsedUpLimits
 from acemq.stores.sql.jobs.results import read_results, read_steps, record_step
 from acemq.stores.sql.jobs.rows import to_time
@@ -128,6 +130,10 @@ class DbJobStore:
             listen=listen,
         )
         self._runner = Runner(source.engine, is_own=source.is_own, clock=clock, **source.options)
+        self._prefix: str = source.options["prefix"]
+        self.location = TableLocation(
+            source.engine.url, source.options["schema"], self._runner.tables.jobs.name, source.engine
+        )
         self._insert = SharedInserts(self._insert_now)
         self._notifications = self._runner.notifications
         self._used_up = UsedUpLimits(clock or SYSTEM)
@@ -156,6 +162,10 @@ class DbJobStore:
 
     async def check(self) -> None:
         await self._runner.check()
+
+    def create_table_sql(self) -> str:
+        """Return the SQL that creates the tables."""
+        return job_tables_sql(self.name, prefix=self._prefix, schema=self.location.schema)
 
     def tables(self, metadata: sa.MetaData) -> list[sa.Table]:
         """Add the tables to your metadata, for Alembic."""

@@ -1,7 +1,5 @@
 """Prints, creates and checks the tables of the transport.
 
-python -m acemq.transports.sql.schema postgresql [--from 0] [--prefix acemq_] [--schema NAME]
-
 Each version is a file of statements for each database, `NNN_*.sql`, and only adds. So code that is one version older
 continues to work. MySQL uses the files of MariaDB.
 """
@@ -16,6 +14,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy import exc
 
+from acemq._sql.ddl import create_schema, script
 from acemq._sql.dialects import DIALECTS, Dialect, ErrorKind
 from acemq._sql.install_lock import install_lock
 from acemq._sql.statements import Statements, TableNames, decode_text
@@ -44,7 +43,7 @@ def sql(database: str, *, since: int = 0, prefix: str = "acemq_", schema: str = 
     if not 0 <= since <= VERSION:
         raise ConfigurationError(f"version {since} is not known; there are 0 (no tables) to {VERSION}")
     tables = TableNames.of(database, prefix, schema)
-    return "\n".join(f"{statement};" for statement in _statements_since(dialect, since, tables)) + "\n"
+    return script(_statements_since(dialect, since, tables))
 
 
 def _statements_since(dialect: Dialect, since: int, tables: TableNames) -> list[str]:
@@ -97,13 +96,10 @@ def check(version: int, dialect: Dialect, tables: TableNames, where: str) -> Non
             f"the tables in {where} ({meta}) are of version {version}, and this acemq knows {VERSION} and "
             f"{VERSION + 1}: upgrade acemq"
         )
-    options = f" --from {version}" if version else ""
-    options += f" --prefix {tables.prefix}" if tables.prefix != "acemq_" else ""
-    options += f" --schema {tables.schema}" if tables.schema else ""
     what = f"are of version {version}, and {VERSION} is wanted" if version else "are missing"
     raise SchemaMissing(
-        f"the tables of acemq in {where} ({meta} and others) {what}. Run the output of: "
-        f"python -m acemq.transports.sql.schema {dialect.name}{options} - or connect with create_schema=true in the URL"
+        f"the tables of acemq in {where} ({meta} and others) {what}. Run `acemq tables create`, or connect with "
+        "create_schema=true in the URL"
     )
 
 
@@ -114,6 +110,7 @@ def create(connection: sa.Connection, dialect: Dialect, tables: TableNames, stat
     """
     with install_lock(connection, *_LOCK):
         version = found(connection, dialect, tables, statements)
+        create_schema(connection, tables.schema)
         try:
             for statement in _statements_since(dialect, version, tables) if version < VERSION else ():
                 connection.exec_driver_sql(statement)

@@ -1,0 +1,57 @@
+"""The statements that create tables, also as text for an administrator."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from typing import NamedTuple
+
+import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import AsyncEngine
+from sqlalchemy.schema import CreateIndex, CreateSchema, ExecutableDDLElement
+
+from .dialects import find_dialect
+from .storage_parameters import table_statements
+
+
+class TableLocation(NamedTuple):
+    """The place of the tables of a transport or store."""
+
+    url: sa.URL
+    schema: str | None
+    table: str
+    """Name of the main table."""
+    engine: AsyncEngine | sa.Engine | None
+    """Its engine, which may be the application's."""
+
+
+def creating(
+    tables: Iterable[sa.Table], database: str, *, if_not_exists: bool, existing: Collection[sa.Table] = ()
+) -> list[str]:
+    """Return the statements that create tables and their indexes. On MySQL they work once, as it has no IF NOT EXISTS
+    for an index. `existing`: tables that keep their storage parameters."""
+    may_repeat_index = if_not_exists and find_dialect(database).kind != "mysql"
+    made: list[ExecutableDDLElement] = []
+    for table in tables:
+        indexes = sorted(table.indexes, key=lambda each: str(each.name))
+        made += [] if table in existing else table_statements(table, database, if_not_exists=if_not_exists)
+        made += [CreateIndex(index, if_not_exists=may_repeat_index) for index in indexes]
+    return [compiled(each, database) for each in made]
+
+
+def compiled(statement: sa.ClauseElement, database: str) -> str:
+    dialect = sa.make_url(f"{find_dialect(database).name}://").get_dialect()()
+    return str(statement.compile(dialect=dialect, compile_kwargs={"literal_binds": True})).strip()
+
+
+def creating_schema(schema: str | None, database: str) -> list[str]:
+    return [compiled(CreateSchema(schema, if_not_exists=True), database)] if schema else []
+
+
+def script(statements: Iterable[str]) -> str:
+    return "\n\n".join(f"{statement};" for statement in statements) + "\n"
+
+
+def create_schema(connection: sa.Connection, schema: str | None) -> None:
+    """Create a missing schema. It looks first, because IF NOT EXISTS needs the right to create one."""
+    if schema and not sa.inspect(connection).has_schema(schema):
+        connection.execute(CreateSchema(schema))

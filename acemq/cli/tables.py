@@ -1,0 +1,127 @@
+"""Commands for all tables of a program: `create`, `sql` and `check`."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import time
+from datetime import timedelta
+from enum import StrEnum
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from acemq.app import App
+from acemq.cli.command import command
+from acemq.cli.databases import DatabaseUrl
+from acemq.cli.exit_codes import ExitCode
+from acemq.cli.options import TEN_SECONDS, Json, Timeout, Wide
+from acemq.cli.output import Output
+from acemq.cli.programs import ImportFailed, load_object
+from acemq.cli.settings import database_url, named_broker_url
+from acemq.errors import ConfigurationError
+from acemq.ops.databases import check_database_url
+from acemq.stores.registry import needing_sql
+
+if TYPE_CHECKING:
+    from acemq.ops.tables import Part, TablesReport
+
+tables = typer.Typer(help="Create and check the tables in a database.", no_args_is_help=True, rich_markup_mode=None)
+
+PartName = StrEnum("PartName", "messages jobs outbox idempotency")
+Only = Annotated[
+    list[PartName] | None,
+    typer.Option("--only", metavar="PART", help="messages, jobs, outbox or idempotency; repeat it. Default: all."),
+]
+ProgramName = Annotated[
+    str | None,
+    typer.Option("--app", metavar="MODULE:NAME", help="Your App or Jobs instead of a URL, such as shop.app:app."),
+]
+
+
+class TablesAccess:
+    """The tables and the output of one command. The parameters are options of the command line."""
+
+    def __init__(
+        self,
+        database: DatabaseUrl = None,
+        app: ProgramName = None,
+        only: Only = None,
+        timeout: Timeout = TEN_SECONDS,
+        as_json: Json = False,
+        wide: Wide = False,
+    ) -> None:
+        self._database, self._app, self._only, self._timeout = database, app, only or [], timeout
+        self.output = Output(as_json=as_json, wide=wide)
+
+    def parts(self) -> list[Part]:
+        with needing_sql("A table in a database"):
+            from acemq.ops.tables import parts_among, parts_at
+        names = [each.name for each in PartName if each in self._only or not self._only]
+        if self._app is None:
+            check_database_url(url := database_url(self._database), may_be_new=True)
+            return parts_at(url, names)
+        if self._database is not None:
+            raise ConfigurationError("--app has its own databases; leave out --database")
+        found = parts_among(_objects_of(self._app), named_broker_url())
+        parts = [part for name in names for part in found if part[0] == name]
+        if absent := [name for name in names if name not in dict(parts) and (self._only or not parts)]:
+            raise ConfigurationError(
+                f"{self._app} has no tables for {', '.join(absent)}. A store is found if it is a variable of a module; "
+                "for others, give --database"
+            )
+        return parts
+
+    def examine(self, *, create: bool) -> list[TablesReport]:
+        parts = self.parts()
+        from acemq.ops.tables import examine
+
+        async def run() -> list[TablesReport]:
+            return [await examine(part, within=self._timeout, create=create) for part in parts]
+
+        reports = asyncio.run(run())
+        rows = [(each.part, each.state, each.table, each.database) for each in reports]
+        self.output.table(("part", "state", "table", "database"), rows)
+        return reports
+
+
+def _objects_of(where: str) -> list[object]:
+    """Import a program, and return the variables of its modules."""
+    before = set(sys.modules) - {where.partition(":")[0]}
+    try:
+        named = load_object(where, object) or load_object(where, App)  # the second says what is missing
+    except ImportFailed as failure:
+        raise ConfigurationError(str(failure)) from failure
+    modules = [module for name, module in sys.modules.copy().items() if name not in before]
+    return [named, *(value for module in modules for value in list(getattr(module, "__dict__", {}).values()))]
+
+
+@command(tables, "create", example="acemq tables create --app shop.app:app")
+def create_tables(access: TablesAccess) -> None:
+    """Create the tables, or add what this version needs. Safe to repeat."""
+    began = time.monotonic()
+    reports = access.examine(create=True)
+    created, took = sum(each.state == "created" for each in reports), timedelta(seconds=time.monotonic() - began)
+    access.output.json_result(created, skipped={}, took=took, items=reports)
+
+
+@command(tables, "sql", example="acemq tables sql --only jobs > jobs.sql", codes="0, 2", without=("timeout", "wide"))
+def print_tables(access: TablesAccess) -> None:
+    """Print the SQL statements that create the tables, for an administrator. Connects nowhere."""
+    parts = access.parts()
+    from acemq.ops.tables import sql_of
+
+    items = [{"part": part[0], "sql": sql_of(part)} for part in parts]
+    access.output.json_items("tables.sql", items)
+    if not access.output.as_json:
+        print("\n".join(f"-- {each['part']}\n{each['sql']}" for each in items), end="")
+
+
+@command(tables, "check", example="acemq tables check --database postgresql://shop@db/shop")
+def check_tables(access: TablesAccess) -> None:
+    """Check that the tables exist, and fit this version. Changes nothing."""
+    reports = access.examine(create=False)
+    access.output.json_items("tables.check", reports)
+    if problems := [f"{each.part}: {each.detail}" for each in reports if each.state == "missing"]:
+        access.output.line("\n".join(("", *problems)))
+        raise typer.Exit(ExitCode.ATTENTION)

@@ -1,0 +1,130 @@
+"""The tables that a program uses for messages, jobs, outbox and idempotency: finds, creates, prints and checks them."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from collections.abc import Iterable
+from datetime import timedelta
+from typing import Any, Literal, Protocol, TypeAlias, cast
+
+import msgspec
+
+from acemq._sql.address import endpoint_of
+from acemq._sql.database import drop_idle
+from acemq._sql.ddl import TableLocation, creating_schema, script
+from acemq.app import App, program_of
+from acemq.connection import runtime_of
+from acemq.errors import SchemaMissingError, TopologyError
+from acemq.jobs import Jobs
+from acemq.mq import AceMQ
+from acemq.ops.databases import reaching
+from acemq.stores.sql import DbIdempotencyStore, DbJobStore, DbOutboxStore
+from acemq.transport import SchemaMissing
+from acemq.transports.registry import is_database, transport_for
+
+_STORES = {"jobs": DbJobStore, "outbox": DbOutboxStore, "idempotency": DbIdempotencyStore}
+
+
+class TableOwner(Protocol):
+    """The transport or a store."""
+
+    location: TableLocation
+
+    def create_table_sql(self) -> str: ...
+
+    async def create(self) -> bool | None: ...
+
+    async def check(self) -> None: ...
+
+    async def close(self) -> None: ...
+
+
+Part: TypeAlias = tuple[str, TableOwner]
+"""`messages`, `jobs`, `outbox` or `idempotency`, and the owner of its tables."""
+
+
+class TablesReport(msgspec.Struct, frozen=True):
+    """State of the tables of one part."""
+
+    part: str
+    database: str
+    table: str
+    state: Literal["ready", "created", "missing"]
+    """`created` and `missing` also stand for tables of another version."""
+    detail: str
+
+
+def parts_at(url: str, names: Iterable[str]) -> list[Part]:
+    """Return these parts, with the names of tables that the URL gives them."""
+    return [(name, _STORES[name](url) if name in _STORES else _message_tables(transport_for(url))) for name in names]
+
+
+def parts_among(objects: Iterable[object], default_url: str | None) -> list[Part]:
+    """Return the parts of the apps, `Jobs` and stores among a program's objects. `default_url`: of an `App` without."""
+    found: list[Part] = []
+    for each in objects:
+        kind = type(each)  # `isinstance` would wake lazy proxies
+        if issubclass(kind, App):
+            program = program_of(cast("App", each))
+            if (url := program.url or default_url) and is_database(url):
+                found.append(("messages", _message_tables(runtime_of(AceMQ(url, **program.options)).transport)))
+            found += parts_among(program.jobs, None)
+        elif issubclass(kind, Jobs):
+            found += parts_among([cast("Jobs", each).store], None)
+        found += [(name, cast("TableOwner", each)) for name, store in _STORES.items() if issubclass(kind, store)]
+    # Several stores may have the same tables.
+    return list({(_database_of(owner), _table_of(owner)): (name, owner) for name, owner in found}.values())
+
+
+def sql_of(part: Part) -> str:
+    """Return the SQL that creates the tables of a part. Connects nowhere."""
+    url, schema, *_ = part[1].location
+    text, first = part[1].create_table_sql(), script(creating_schema(schema, url.get_backend_name()))
+    return text if schema is None or text.startswith(first) else f"{first}\n{text}"
+
+
+async def examine(part: Part, *, within: timedelta, create: bool) -> TablesReport:
+    """Check the tables of a part, `create` or upgrade them, and close its connections. Safe to repeat.
+
+    Raises `ConnectionFailedError` if the database does not answer in time, or refuses.
+    """
+    name, owner = part
+    database, table, seconds = _database_of(owner), _table_of(owner), within.total_seconds()
+    try:
+        with reaching(database, seconds):
+            async with asyncio.timeout(seconds):
+                problem = await _problem_of(owner)
+            if not create:
+                return TablesReport(name, database, table, "missing" if problem else "ready", problem)
+            # Also without a problem: tables from a migration lack some rows.
+            is_changed = await owner.create() or problem
+            return TablesReport(name, database, table, "created" if is_changed else "ready", "")
+    finally:
+        await owner.close()
+        if owner.location.engine is not None:
+            await drop_idle(owner.location.engine)
+
+
+async def _problem_of(owner: TableOwner) -> str:
+    url = owner.location.url
+    if url.get_backend_name() == "sqlite" and not await asyncio.to_thread(os.path.exists, url.database or ""):
+        return f"there is no file {url.database!r}"  # and a look would create it
+    try:
+        await owner.check()
+    except (SchemaMissing, SchemaMissingError, TopologyError) as error:
+        return str(error)
+    return ""
+
+
+def _database_of(owner: TableOwner) -> str:
+    return endpoint_of(owner.location.url)
+
+
+def _table_of(owner: TableOwner) -> str:
+    return ".".join(filter(None, (owner.location.schema, owner.location.table)))
+
+
+def _message_tables(transport: Any) -> TableOwner:
+    tables: TableOwner = transport.message_tables
+    return tables

@@ -1,0 +1,39 @@
+"""The tables of the transport, with the methods that the stores have for theirs."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from acemq._sql.address import Address
+from acemq._sql.ddl import TableLocation
+from acemq._sql.statements import TableNames
+
+from . import schema
+from .database import database_of
+from .options import DatabaseOptions
+
+
+class MessageTables:
+    def __init__(self, address: Address, options: DatabaseOptions) -> None:
+        self._address, self._options = address, options
+        names = TableNames.of(address.dialect.name, options.prefix, options.schema)
+        self.location = TableLocation(address.url, names.schema or None, f"{names.prefix}message", options.engine)
+
+    def create_table_sql(self) -> str:
+        return schema.sql(self._address.dialect.name, prefix=self._options.prefix, schema=self._options.schema)
+
+    async def create(self) -> None:
+        await self._connect(creates=True)
+
+    async def check(self) -> None:
+        await self._connect(creates=False)
+
+    async def close(self) -> None:
+        """Do nothing: each call closes its connection."""
+
+    async def _connect(self, *, creates: bool) -> None:
+        database = database_of(self._address, replace(self._options, create_schema=creates))
+        try:
+            await database.connect()
+        finally:
+            await database.close()

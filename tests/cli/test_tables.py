@@ -1,0 +1,120 @@
+"""`acemq tables` creates, prints and checks all tables of a program."""
+
+import sqlite3
+import sys
+from contextlib import closing
+
+import pytest
+
+import acemq
+from acemq.cli.exit_codes import ExitCode
+from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
+from tests.jobs.databases import execute
+from tests.services import free_ports
+
+PARTS = ["messages", "jobs", "outbox", "idempotency"]
+
+
+@pytest.fixture
+def acemq_url():
+    return "memory://"
+
+
+@pytest.fixture(params=["sqlite", "postgres_url", "mariadb_url"])
+def url(request, tmp_path):
+    plain = f"sqlite:///{tmp_path}/shop.db" if request.param == "sqlite" else request.getfixturevalue(request.param)
+    return f"{plain}?prefix=shop_&create_schema=false{'&schema=mq' if request.param == 'postgres_url' else ''}"
+
+
+async def states(run, *words):
+    ended = await run("tables", *words, "--json")
+    return ended.code, [(each["part"], each["state"]) for each in ended.json["items"]]
+
+
+async def test_one_command_creates_all_that_a_program_uses(run, url):
+    at = ("--database", url)
+    assert await states(run, "check", *at) == (ExitCode.ATTENTION, [(part, "missing") for part in PARTS])
+    assert await states(run, "create", *at, "--only", "outbox") == (ExitCode.DONE, [("outbox", "created")])
+    expected = [(part, "ready" if part == "outbox" else "created") for part in PARTS]
+    assert await states(run, "create", *at) == (ExitCode.DONE, expected)
+    assert await states(run, "check", *at) == (ExitCode.DONE, [(part, "ready") for part in PARTS])
+    async with acemq.connect(url) as mq, mq.jobs() as jobs:
+        assert await jobs.get("none") is None
+    for store in (DbOutboxStore(url), DbIdempotencyStore(url)):
+        await store.check()
+        await store.close()
+    for older in (("jobs", "check"), ("outbox", "status")):
+        assert (await run(*older, *at)).code == ExitCode.DONE
+
+
+async def test_the_printed_statements_leave_nothing_to_create(run, url):
+    printed = await run("tables", "sql", "--database", url)
+    execute(url.partition("?")[0], *printed.out.split(";\n")[:-1])
+    assert await states(run, "create", "--database", url) == (ExitCode.DONE, [(part, "ready") for part in PARTS])
+
+
+async def test_looking_makes_no_file_and_errors_name_the_command(run, tmp_path):
+    url = f"sqlite:///{tmp_path}/shop.db"
+    assert "there is no file" in (await run("tables", "check", "--database", url)).out
+    assert (await run("tables", "sql", "--database", url, "--json")).json["items"][1]["part"] == "jobs"
+    assert list(tmp_path.iterdir()) == []
+    sqlite3.connect(tmp_path / "shop.db").close()
+    assert (await run("tables", "check", "--database", url)).out.count("acemq tables create") == len(PARTS)
+
+
+@pytest.fixture
+def program(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(sys, "path", list(sys.path))
+    (tmp_path / "till_stores.py").write_text(
+        "import acemq, sqlalchemy.ext.asyncio as sa\n"
+        "outbox = acemq.DbOutboxStore(sa.create_async_engine('sqlite+aiosqlite:///orders.db'), 'sent')\n"
+        "jobs = acemq.Jobs('sqlite:///jobs.db')\n"
+        "@jobs.task('count')\nasync def count() -> None: ...\n"
+    )
+    (tmp_path / "till.py").write_text(
+        "import acemq, till_stores\napp = acemq.App('sqlite:///mq.db?prefix=till_')\n"
+        "app.work(till_stores.jobs, 'default')\n"
+    )
+
+    async def forgotten(run, *words):
+        try:
+            return await run("tables", *words, "--app", "till:app")
+        finally:
+            for module in ("till", "till_stores"):
+                sys.modules.pop(module, None)
+
+    return forgotten
+
+
+async def test_a_program_gets_its_own_tables_in_its_own_databases(run, program, tmp_path):
+    created = await program(run, "create", "--json")
+    found = [(each["part"], each["table"], each["database"].rpartition("/")[2]) for each in created.json["items"]]
+    assert found == [
+        ("messages", "till_message", "mq.db"),
+        ("jobs", "acemq_jobs", "jobs.db"),
+        ("outbox", "sent", "orders.db"),
+    ]
+    with closing(sqlite3.connect(tmp_path / "orders.db")) as file:
+        assert file.execute("SELECT count(*) FROM sent").fetchone() == (0,)
+    absent = await program(run, "check", "--only", "idempotency")
+    assert (absent.code, "no tables for idempotency" in absent.err) == (ExitCode.USAGE, True)
+
+
+@pytest.mark.parametrize(
+    ("words", "code", "says"),
+    [
+        ("--database amqp://amy:secret@127.0.0.1", ExitCode.USAGE, "which is a broker"),
+        ("--database postgres://amy:secret@127.0.0.1:{port}/shop?shema=mq", ExitCode.USAGE, "'shema'"),
+        ("--database sqlite:///shop.db --app shop:app", ExitCode.USAGE, "leave out --database"),
+        ("--app acemq:app_", ExitCode.USAGE, "has no 'app_'"),
+        ("--database sqlite:///shop.db --only queues", ExitCode.USAGE, "'queues'"),
+        *(
+            (f"--database postgres://amy:secret@127.0.0.1:{{port}}/shop --only {part}", ExitCode.UNREACHABLE, "/shop")
+            for part in PARTS
+        ),
+    ],
+)
+async def test_a_failure_has_its_exit_code(run, words, code, says):
+    ended = await run("tables", "create", *words.format(port=free_ports(1)[0]).split())
+    assert (ended.code, says in ended.err, "secret" in ended.err) == (code, True, False), ended.err
