@@ -17,7 +17,7 @@ from weakref import WeakSet
 
 from acemq._aio import shielded
 from acemq.consuming.buffer import PrefetchBuffer
-from acemq.consuming.poison import PoisonDetector
+from acemq.consuming.poison import PoisonDetector, message_key
 from acemq.consuming.settler import Settler
 from acemq.delivery_limit import needs_copy
 from acemq.errors import AcemqError
@@ -152,10 +152,26 @@ class CountResets:
         settlement.add_done_callback(self._trials.settlements.pop)
 
     def _must_wait_for_trial(self, poison: PoisonDetector) -> bool:
-        since = time.monotonic() - MAX_OTHER_TRIAL_SECONDS
-        is_settling = any(began > since for began in self._trials.settlements.values())
+        if poison.isolated is None:
+            return False
+        trials, since = self._trials, time.monotonic() - MAX_OTHER_TRIAL_SECONDS
+        is_settling = any(began > since for began in trials.settlements.values())
         own = 0 if self._settler.in_place else self._progress()
-        return poison.isolated is not None and (is_settling or self._trials.furthest_beside(poison) > own)
+        return is_settling or trials.furthest_beside(poison) > own or message_key(poison.isolated) in trials.started
+
+    @contextmanager
+    def turn_of(self, suspect: Delivery) -> Generator[None]:
+        """Meanwhile, start no other suspect with this id, such as the same run at a later step of a pipeline.
+
+        If that one crashed the process, this one would send its result again after each crash, and each copy would
+        crash the process as often.
+        """
+        key = message_key(suspect)
+        self._trials.started.append(key)
+        try:
+            yield
+        finally:
+            self._trials.started.remove(key)
 
     @contextmanager
     def trial_in_place(self, delivery: Delivery) -> Generator[None]:

@@ -7,6 +7,7 @@ import logging
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable, Iterator
+from contextlib import nullcontext
 from typing import Any
 
 from acemq._aio import is_cancelled
@@ -116,8 +117,12 @@ class Workers:
                 continue
             running[task] = work
             try:
-                if (poison.isolated is None and not count_resets) or await self._may_start_safely(work):
+                if poison.isolated is None and not count_resets:
                     await processor.process(work, task)
+                elif await self._may_start_safely(work):
+                    with nullcontext() if poison.isolated is None else subscriber.count_resets.turn_of(poison.isolated):
+                        await processor.process(work, task)
+                        await settlements.wait_until_acknowledged()
             except (KeyboardInterrupt, GeneratorExit):
                 raise
             except BaseException as error:

@@ -38,6 +38,14 @@ def test_offers_of_a_partition_do_not_hide_a_message_that_crashes_its_process():
     assert search.violations_of(scenario) == []
 
 
+def test_a_run_that_crashes_its_process_does_not_multiply_at_the_steps_before():
+    crashing = Send(flow="orders", number=0, at=1, trouble="crash", times=1_000_000, stage=2)
+    orders = Pipeline(name="orders", steps=("a", "b", "c"), concurrency=3)
+    history = run(Scenario(0, "leased", processes=1, flows=(orders,), sends=(crashing,), events=()))
+    # Only after two deliveries does a message wait for the others of its run.
+    assert len(history.runs_of(crashing.label, stage=0)) <= 3
+
+
 def test_the_rules_quote_the_manual():
     quotes = re.findall(r'(\S+\.md): "(.+)"', Path(checker.__file__).read_text())
     missing = [quote for page, quote in quotes if quote not in " ".join((ROOT / "docs" / page).read_text().split())]
