@@ -221,15 +221,21 @@ def _never_ends(flow, history, results):
     if isinstance(flow, Ordered):
         # patterns/ordered.md: "A crash counts for the first message of each partition"
         # patterns/ordered.md: "fetched messages behind it collect deliveries, too"
-        restarts = {"stop", *LOST_DELIVERIES} if flow.prefetch > 1 else DEATHS
+        # patterns/ordered.md: "After a crash, earlier lost connections count as crashes, too."
+        losses = LOST_DELIVERIES if history.happened(DEATHS) else ()
+        restarts = {"stop", *LOST_DELIVERIES} if flow.prefetch > 1 else losses
         if len(history.happened(restarts)) >= MAX_DELIVERIES:
             return True
-    # guide/retries.md: "a second one then crashes the process during its test, the good one can be dead-lettered."
-    if results["killed"] and len({run.label for run in history.runs if run.result == "crash"}) > 1:
+    # guide/retries.md: "a second one or a duplicate then crashes the process during its test"
+    crashed = Counter(run.label for run in history.runs if run.result == "crash")
+    was_cut_off = results["killed"] or (isinstance(flow, Pipeline) and results["ok"])  # while it sent its result
+    if was_cut_off and (len(crashed) > 1 or crashed.total() > 2 * MAX_DELIVERIES):
         return True
     # guide/retries.md: "Crashes in that time count for good messages, too."
-    crashes, blocks = history.happened({"crash"}), history.happened({"block"})
-    if sum(any(block.touches(crash.began, crash.began) for block in blocks) for crash in crashes) >= 3:
+    # guide/retries.md: "Its test takes longer than 30 s, as with an idempotency store that does not answer."
+    outages = history.happened({"block", "store_away"} if flow.is_idempotent else {"block"})
+    crashes = history.happened({"crash"})
+    if sum(any(outage.touches(crash.began, crash.began) for outage in outages) for crash in crashes) >= 3:
         return True
     # A stop without any time can end a delivery between the idempotency claim and the handler.
     cut_short = [each for each in history.incidents if each.kind == "kill" or each.limit == 0]
