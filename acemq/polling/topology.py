@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Literal
 
 from acemq.topology import Finding, Topology
-from acemq.transport import ExchangeMissing, Kind, Outgoing, QueueMissing
+from acemq.transport import ExchangeMissing, Kind, Outgoing
+from acemq.transports.base.topology import binding_finding, check_bindings, compare
 
 
 def unchanged(now: Topology) -> Topology:
@@ -17,36 +17,20 @@ def contains(there: Topology, name: str, kind: Kind) -> bool:
     return any(each.name == name for each in (there.queues if kind == "queue" else there.exchanges))
 
 
-def compare(wanted: Topology, there: Topology, otherwise: Literal["created", "missing"]) -> Iterator[Finding]:
-    """Compare what is wanted with what exists.
-
-    `otherwise`: the verdict for missing parts. Queues are compared by their names only.
-    """
-    kinds = {exchange.name: exchange.kind for exchange in there.exchanges}
+def find_differences(wanted: Topology, there: Topology) -> Iterator[Finding]:
+    """Compare a topology with the declared one. Queues are compared by their names only."""
+    exchanges = {exchange.name: {"kind": exchange.kind} for exchange in there.exchanges}
     for exchange in wanted.exchanges:
-        name, kind = exchange.name, kinds.get(exchange.name)
-        if kind is None or kind == exchange.kind:
-            yield Finding(verdict="present" if kind else otherwise, kind="exchange", name=name)
-        else:
-            yield Finding(
-                verdict="drift", kind="exchange", name=name, argument="kind", wanted=exchange.kind, found=kind
-            )
+        yield from compare("exchange", exchange.name, {"kind": exchange.kind}, exchanges.get(exchange.name))
     for queue in wanted.queues:
-        is_there = contains(there, queue.name, "queue")
-        yield Finding(verdict="present" if is_there else otherwise, kind="queue", name=queue.name)
+        yield from compare("queue", queue.name, {}, {} if contains(there, queue.name, "queue") else None)
     for binding in wanted.bindings:
-        name = f"{binding.queue} <- {binding.exchange} on {binding.key!r}"
-        yield Finding(verdict="present" if binding in there.bindings else otherwise, kind="binding", name=name)
+        yield binding_finding(binding, is_present=binding in there.bindings)
 
 
 def missing_parts(wanted: Topology, there: Topology) -> Topology:
     """Return the parts to add. Raises `QueueMissing` or `ExchangeMissing` for a binding whose end is not declared."""
-    whole = there | wanted
-    for binding in wanted.bindings:
-        if not contains(whole, binding.queue, "queue"):
-            raise QueueMissing(f"a binding names queue {binding.queue!r}, which is not declared")
-        if not contains(whole, binding.exchange, "exchange"):
-            raise ExchangeMissing(f"a binding names exchange {binding.exchange!r}, which is not declared")
+    check_bindings(wanted, {each.name for each in there.queues}, {each.name for each in there.exchanges})
     return Topology(
         tuple(exchange for exchange in wanted.exchanges if not contains(there, exchange.name, "exchange")),
         tuple(queue for queue in wanted.queues if not contains(there, queue.name, "queue")),

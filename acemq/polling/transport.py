@@ -12,10 +12,11 @@ from weakref import WeakSet
 
 from acemq._aio import Pauses, TaskSet, shielded
 from acemq.clock import SYSTEM
-from acemq.errors import AcemqError, CapabilityError, ClosedError
+from acemq.errors import AcemqError, CapabilityError
+from acemq.polling.life_cycle import PollingLifeCycle
 from acemq.polling.subscription import MAX_RETRY_SECONDS, PollingSubscription
-from acemq.polling.topology import compare, contains, missing_parts, target_queues, unchanged
-from acemq.topology import Finding, Topology, check_drift, dead_letter_topology, without
+from acemq.polling.topology import contains, find_differences, missing_parts, target_queues, unchanged
+from acemq.topology import Finding, Topology, check_drift, without
 from acemq.transport import (
     ROUTED,
     ApplyMode,
@@ -26,7 +27,6 @@ from acemq.transport import (
     Kind,
     NotConnected,
     Outgoing,
-    Phase,
     Published,
     PublishResult,
     QueueMissing,
@@ -38,8 +38,8 @@ from acemq.transport import (
     TransportState,
     Unroutable,
     Verb,
-    WrongLoop,
 )
+from acemq.transports.base.topology import as_created, with_dead_letter_queues
 
 T = TypeVar("T")
 
@@ -71,15 +71,14 @@ class PollingTransport(ABC):
     def __init__(self, capabilities: Capabilities, *, endpoint: str) -> None:
         """`endpoint`: address of the broker for logs and errors, without secrets."""
         self.capabilities, self.endpoint = capabilities, endpoint
-        self._phase, self._since, self._generation = Phase.NEW, SYSTEM.now(), 0
-        self._loop: asyncio.AbstractEventLoop | None = None
+        # A member and not a base class, so that none of its attributes collides with those of a subclass.
+        self.__life_cycle = PollingLifeCycle(self, self._close)
         self._subscriptions: list[PollingSubscription] = []
         self._holders: dict[Delivery, set[Delivery]] = {}
         """Unacknowledged deliveries, each with the set of its subscription or of the pulls."""
         self._pulled: set[Delivery] = set()
         self._logged_stale: WeakSet[Delivery] = WeakSet()
         self._under_way = TaskSet(lambda name, error: None)  # the caller gets the error, unless it is gone
-        self._closing: asyncio.Task[None] | None = None
 
     # The methods of a broker. Each happens completely or not at all
 
@@ -127,30 +126,16 @@ class PollingTransport(ABC):
 
     @property
     def state(self) -> TransportState:
-        return TransportState(phase=self._phase, since=self._since, endpoint=self.endpoint, generation=self._generation)
+        return self.__life_cycle.state
 
     async def open(self, *, within: timedelta) -> None:
-        if self._phase not in (Phase.NEW, Phase.CLOSED):
-            raise ClosedError(f"the transport of {self.endpoint} is {self._phase}; open it once")
-        before, self._closing, self._loop = self._phase, None, asyncio.get_running_loop()
-        self._enter_phase(Phase.CONNECTING)
         try:
-            async with asyncio.timeout(within.total_seconds()):
-                await self.connect()
-        except BaseException as error:
-            self._enter_phase(before)
-            if isinstance(error, Exception):
-                self._raise(error)
-            raise
-        self._generation += 1
-        self._enter_phase(Phase.CONNECTED)
+            await self.__life_cycle.open(within=within)
+        except Exception as error:
+            self._raise(error)
 
     async def close(self, grace: timedelta = timedelta(seconds=5)) -> None:
-        if self._phase is Phase.CONNECTED:
-            self._enter_phase(Phase.CLOSING)
-            self._closing = asyncio.create_task(self._close(grace.total_seconds()))
-        if self._closing is not None:
-            await shielded(self._closing)
+        await self.__life_cycle.close(grace)
 
     async def _close(self, grace: float) -> None:
         try:
@@ -172,29 +157,26 @@ class PollingTransport(ABC):
                 await self.disconnect()
         except Exception as error:
             log.warning("%s: disconnecting failed: %s", self.endpoint, _error_text(error))
-        self._enter_phase(Phase.CLOSED)
 
     # Topology
 
     async def apply(self, topology: Topology, mode: ApplyMode) -> Sequence[Finding]:
-        self._check()
+        self.__life_cycle.check_open()
         self.capabilities.check(topology)
-        wanted = topology
         for queue in topology.queues:
             for option in (option for option in ("exclusive", "auto_delete") if getattr(queue, option)):
                 raise self._missing(f"{option} queues", f"{option}=True of queue {queue.name!r}")
-            if queue.dead_letter:
-                wanted |= dead_letter_topology(queue.name, exchanges=False)
         for binding in topology.bindings:
             if {"*", "#"} & set(binding.key.split(".")):
                 raise self._missing("topic patterns", f"the binding on {binding.key!r}")
-        there, creates = await self._declared(), mode is ApplyMode.CREATE
-        found = list(compare(wanted, there, "created" if creates else "missing"))
+        wanted = with_dead_letter_queues(topology)
+        found = list(find_differences(wanted, await self._declared()))
         if mode is not ApplyMode.REPORT:
-            check_drift(found, nor_missing=not creates)
-        if creates:
-            await self._run(self.declared(lambda now: now | missing_parts(wanted, now)))
-        return found
+            check_drift(found, nor_missing=mode is not ApplyMode.CREATE)
+        if mode is not ApplyMode.CREATE:
+            return found
+        await self._run(self.declared(lambda now: now | missing_parts(wanted, now)))
+        return as_created(found)
 
     async def exists(self, name: str, kind: Kind = "queue") -> bool:
         return contains(await self._declared(), name, kind)
@@ -222,7 +204,7 @@ class PollingTransport(ABC):
     async def publish(
         self, batch: Sequence[Outgoing], *, within: timedelta, transaction: object | None = None
     ) -> Sequence[PublishResult]:
-        self._check()
+        self.__life_cycle.check_open()
         if transaction is not None:
             return [PublishResult(Published.REFUSED, self._missing("transactions", "transaction="))] * len(batch)
         try:
@@ -317,7 +299,7 @@ class PollingTransport(ABC):
     # Settling
 
     async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
-        self._check_loop()
+        self.__life_cycle.check_loop()
         answers: dict[int, Settled] = {}
         orders: dict[bool, list[Delivery]] = {}
         for number, each in enumerate(batch):
@@ -368,7 +350,7 @@ class PollingTransport(ABC):
         return Settled.STALE
 
     async def renew(self, batch: Sequence[Delivery], lease: timedelta) -> Sequence[Renewal]:
-        self._check()
+        self.__life_cycle.check_open()
         return [Renewal("failed")] * len(batch)
 
     def give_back(self, deliveries: Iterable[Delivery]) -> asyncio.Task[None]:
@@ -400,29 +382,17 @@ class PollingTransport(ABC):
 
     # Calling the broker
 
-    def _enter_phase(self, phase: Phase) -> None:
-        self._phase, self._since = phase, SYSTEM.now()
-
-    def _check(self) -> None:
-        if self._phase is not Phase.CONNECTED:
-            raise ClosedError(f"the transport of {self.endpoint} is not open")
-        self._check_loop()
-
-    def _check_loop(self) -> None:
-        if self._loop not in (None, asyncio.get_running_loop()):
-            raise WrongLoop(f"the transport of {self.endpoint} was opened by another event loop; create one for each")
-
     def _missing(self, what: str, option: str) -> CapabilityError:
         return CapabilityError(self.capabilities.transport, what, option)
 
     async def _declared(self) -> Topology:
-        self._check()
+        self.__life_cycle.check_open()
         return await self._run(self.declared(unchanged))
 
     async def _find(self, queue: str) -> None:
         if not await self.exists(queue):
             raise QueueMissing(f"there is no queue {queue!r}; declare it first")
-        self._check()  # it may be closing by now
+        self.__life_cycle.check_open()  # it may be closing by now
 
     async def _run(self, work: Coroutine[Any, Any, T], within: timedelta = ANSWER_TIMEOUT) -> T:
         return await self._wait_for(self._under_way.start(work), within)

@@ -278,9 +278,8 @@ async def test_what_was_fetched_behind_a_message_waits_for_it_after_its_lease_al
         begun.append(message.payload)
         if begun == [0]:
             # As in an outage: the answer to a renewal is lost, and later messages have more of their lease left.
-            handle = subscription.handle_of(message.delivery)
+            handle = message.delivery.receipt
             handle.holder.extend(handle, until=0)
-            handle.holder.wake_up.set()
             await asyncio.Event().wait()
 
     ordered = await mq.ordered(name, int).partitions(1).keyed_by(lambda payload: "all").declare()

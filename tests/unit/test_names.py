@@ -8,7 +8,6 @@ import acemq
 
 ROLES = {
     "DeliveryHandle": ("transports/",),
-    "DeliveryHolder": ("transports/",),
     "Reconnector": ("transports/",),
     "Subqueue": ("stores/",),
     "Subscription": ("transport.py", "transports/"),

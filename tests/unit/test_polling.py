@@ -21,6 +21,7 @@ from acemq.transport import (
     LostBy,
     NotConnected,
     Outgoing,
+    Phase,
     Published,
     QueueMissing,
     Settled,
@@ -209,11 +210,43 @@ async def test_what_cannot_be_reached_says_why_and_may_be_opened_later() -> None
     shelf.hangs.clear()
     await shelf.open(within=SOON)
     assert not await shelf.exists("q")
-    with pytest.raises(ClosedError, match="connected"):
+    with pytest.raises(ClosedError, match="is open already"):
         await shelf.open(within=SOON)
     await asyncio.gather(shelf.close(), shelf.close())
     await shelf.close()
     assert shelf.hung_up == 1
+
+
+async def test_close_ends_an_open_that_is_still_connecting() -> None:
+    shelf = Shelf()
+    shelf.hangs.add("connect")
+    opening = asyncio.create_task(shelf.open(within=SOON))
+    await until(lambda: shelf.state.phase is Phase.CONNECTING)
+    with pytest.raises(ClosedError, match="not open"):
+        await shelf.exists("q")
+    await shelf.close()
+    shelf.hangs.clear()
+    with pytest.raises(ClosedError, match="closed while it was opening"):
+        await opening
+    assert (shelf.state.phase, shelf.hung_up) == (Phase.CLOSED, 0)
+
+
+async def test_a_subclass_keeps_its_own_private_attributes() -> None:
+    own = {name: object() for name in ("_name", "_log", "_clock", "_parts", "_opening", "_life_cycle", "_phase")}
+    shelf = Shelf()
+    vars(shelf).update(own)
+    await shelf.open(within=SOON)
+    assert not await shelf.exists("q")
+    await shelf.close()
+    assert {name: getattr(shelf, name) for name in own} == own
+
+
+async def test_a_subscription_that_polls_without_a_pause_lets_other_tasks_run(shelf: Shelf) -> None:
+    sink = Seen()
+    shelf.poll = NOW
+    await shelf.subscribe("q", sink, prefetch=1)
+    await shelf.publish([message()], within=SOON)
+    await until(lambda: len(sink.deliveries) == 1)
 
 
 async def test_what_could_not_be_put_is_not_known_to_be_there(shelf: Shelf) -> None:

@@ -13,7 +13,7 @@ from acemq._aio import OwnLoop, mark_as_read, run_to_end, shielded
 from acemq._inspection import check_plain_function
 from acemq.clock import Clock, check_duration
 from acemq.errors import ClosedError
-from acemq.transport import NotConnected, Phase, TransportState, WrongLoop
+from acemq.transport import Phase, TransportError, TransportState, WrongLoop
 
 
 class OpenParts(Protocol):
@@ -63,7 +63,7 @@ class LifeCycle(ABC, Generic[P]):
         """Make the parts for one opening, without I/O."""
 
     @abstractmethod
-    def _not_reached(self, parts: P, seconds: float) -> NotConnected:
+    def _not_reached(self, parts: P, seconds: float) -> TransportError:
         """Return the error for an `open` that has used up its time."""
 
     async def open(self, *, within: timedelta) -> None:

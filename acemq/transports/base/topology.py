@@ -13,6 +13,7 @@ from acemq.errors import CapabilityError
 from acemq.topology import Binding, Finding, Queue, Topology, dead_letter_topology
 from acemq.transport import Capabilities, ExchangeMissing, Kind, QueueMissing
 
+from .options import check_lease
 from .routing import TopologySnapshot
 
 _PLAIN_OPTIONS = ("type", "durable", "exclusive", "auto_delete", "dead_letter", "max_length", "priorities", "ordered")
@@ -55,12 +56,14 @@ def private_part(topology: Topology) -> Topology:
 
 
 def check_supported(topology: Topology, capabilities: Capabilities) -> None:
-    """Refuse native arguments and the options that the transport lacks."""
+    """Refuse native arguments, the options that the transport lacks, and leases beyond the limits."""
     capabilities.check(topology)
     name = capabilities.transport
     for queue in topology.queues:
         if queue.native.get(name):
             raise CapabilityError(name, "native arguments", f"native={{{name!r}: …}} of queue {queue.name!r}")
+        if queue.lease is not None:
+            check_lease(f"lease of queue {queue.name!r}:", queue.lease)
 
 
 def check_bindings(

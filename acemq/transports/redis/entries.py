@@ -14,6 +14,7 @@ from acemq.errors import AcemqError, ConfigurationError
 from acemq.headers import NONE, Headers, from_text, to_text
 from acemq.topology import check_key
 from acemq.transport import BadHeader, Delivery, MessageRefused, MessageTooLarge, Outgoing, Published, PublishResult
+from acemq.transports.base.leases import DeliveryLease
 
 from .keys import RedisQueue
 
@@ -52,33 +53,10 @@ class NewEntry(msgspec.Struct, eq=False, gc=False):
     """Version of the topology by which it was routed. Empty if the script need not check it."""
 
 
-class EntryLease(msgspec.Struct, eq=False):
-    """The receipt of a delivery."""
-
+class EntryLease(DeliveryLease):
     queue: RedisQueue
     member: bytes
     fetch_id: bytes
-    until: float
-    holder: LeaseHolder
-    is_released: bool = False
-    """The delivery is lost, settled, or being settled."""
-    is_unanswered: bool = False
-    """A settlement had no reply, and may have taken effect."""
-    has_logged_stale: bool = False
-
-
-class LeaseHolder:
-    """The unacknowledged deliveries of a subscription, or of all pulls."""
-
-    def __init__(self) -> None:
-        self.held: dict[EntryLease, Delivery] = {}
-
-    def release(self, lease: EntryLease, *, has_failed: bool = False) -> None:
-        """Forget a delivery. `has_failed`: its settlement had no reply."""
-        self.held.pop(lease, None)
-
-    def extend(self, lease: EntryLease, until: float) -> None:
-        lease.until = until
 
 
 _encode = msgspec.json.Encoder().encode

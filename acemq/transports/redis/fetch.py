@@ -20,9 +20,10 @@ from acemq._redis import Argument, RedisConnection, ReplyLost
 from acemq.errors import AcemqError
 from acemq.topology import dead_letter_queue_of
 from acemq.transport import ROUTED, Delivery, TransportError
+from acemq.transports.base.leases import LeaseHolder
 
 from . import scripts
-from .entries import EntryLease, FetchedEntry, LeaseHolder, NewEntry, milliseconds, to_delivery
+from .entries import EntryLease, FetchedEntry, NewEntry, milliseconds, to_delivery
 from .keys import RedisQueue
 from .reconnector import CALL_SECONDS, RETRY_SECONDS
 from .settle import REMOVE, UNDO_FETCH
@@ -209,7 +210,7 @@ class RedisFetcher:
             await self._dead_letter(reply.expired, fetch_id)
         fetched: dict[EntryLease, Delivery] = {}
         for fence, entry in enumerate(reply.entries, reply.first_fence):
-            lease = EntryLease(self.queue, entry[0], fetch_id, until, self._holder)
+            lease = EntryLease(self.queue, entry[0], fetch_id, holder=self._holder, until=until)
             fetched[lease] = to_delivery(entry, fence, lease)
         if fetched and (self._is_withdrawn or until <= self._clock.monotonic()):
             self._due_at = 0.0
@@ -239,5 +240,5 @@ class RedisFetcher:
         results = await self._parts.publisher.publish(copies, CALL_SECONDS)
         done = [entry[0] for entry, result in zip(expired, results, strict=True) if result is ROUTED]
         await self._parts.settler.release(
-            (EntryLease(self.queue, each, fetch_id, 0, self._holder) for each in done), REMOVE
+            (EntryLease(self.queue, each, fetch_id, holder=self._holder, until=0) for each in done), REMOVE
         )

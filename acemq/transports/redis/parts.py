@@ -10,10 +10,10 @@ from typing import TypeVar
 from acemq._aio import OwnLoop, supervise
 from acemq._redis import RedisAddress
 from acemq.errors import AcemqError, ClosedError
-from acemq.transports.base.pruning import DeliveryPruner
+from acemq.transports.base.leases import PulledDeliveries
 
 from .cleanup import keep_clean, keep_declarations
-from .entries import LeaseHolder
+from .entries import EntryLease
 from .options import RedisOptions
 from .publish import RedisPublisher
 from .pull import RedisPull
@@ -39,8 +39,7 @@ class RedisParts:
         self.settler = RedisSettler(self.server)
         self.subscriptions: set[RedisSubscription] = set()
         self.pulls: set[RedisPull] = set()
-        self.pulled = LeaseHolder()
-        self.pruner = DeliveryPruner(self.pulled.held, lambda lease: lease.until)
+        self.pulled = PulledDeliveries[EntryLease]()
         self.is_closing = False
         self._on_change = on_change
         self._background: list[asyncio.Task[None]] = []
@@ -73,8 +72,8 @@ class RedisParts:
             task.cancel()
         for pull in self.pulls:
             pull.withdraw()
-        for subscription in list(self.subscriptions):
-            await subscription.stop()
+        for subscription in self.subscriptions:
+            subscription.stop_fetching()
         await self.server.stop()
         with suppress(TimeoutError):
             async with asyncio.timeout_at(until):

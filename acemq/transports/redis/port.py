@@ -29,6 +29,7 @@ from acemq.transport import (
     TransportState,
 )
 from acemq.transports.base.arguments import check_mode, check_subscription
+from acemq.transports.base.leases import report_stale
 from acemq.transports.base.life_cycle import LifeCycle
 from acemq.transports.base.options import check_lease
 from acemq.transports.base.topology import check_supported, with_dead_letter_queues
@@ -41,7 +42,6 @@ from .options import RedisOptions
 from .parts import RedisParts
 from .pull import RedisPull
 from .reconnector import CALL_SECONDS
-from .settle import log_stale
 from .subscription import RedisSubscription
 
 log = logging.getLogger("acemq.redis")
@@ -119,9 +119,6 @@ class RedisTransport(LifeCycle[RedisParts]):
         parts = self._require_open()
         check_mode(mode)
         check_supported(topology, self._capabilities)
-        for queue in topology.queues:
-            if queue.lease is not None:
-                check_lease(f"lease of queue {queue.name!r}:", queue.lease)
         return await parts.call(lambda: parts.topology.apply(with_dead_letter_queues(topology), mode))
 
     async def exists(self, name: str, kind: Kind = "queue") -> bool:
@@ -208,8 +205,7 @@ class RedisTransport(LifeCycle[RedisParts]):
 
     async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
         if self._parts is None:
-            log_stale(batch)
-            return [Settled.STALE] * len(batch)
+            return [report_stale(item, log) for item in batch]
         self._check_loop(self._parts)
         return await self._parts.settler.settle(batch)
 

@@ -29,7 +29,7 @@ class RedisPull:
         self._is_withdrawn = False
 
     async def run(self) -> list[Delivery]:
-        self._parts.pruner.prune(self._server.options.clock.monotonic())
+        self._parts.pulled.prune(self._server.options.clock.monotonic())
         self._parts.pulls.add(self)
         try:
             await self._parts.result_of(self._server.track(self._fetch_and_close()))

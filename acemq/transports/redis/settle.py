@@ -12,6 +12,7 @@ from acemq._redis import Argument, ReplyLost
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.headers import to_text
 from acemq.transport import Delivery, NotConnected, Renewal, Settled, Settlement, TransportError, Verb
+from acemq.transports.base.leases import report_stale
 
 from . import scripts
 from .batches import MAX_ITEMS_PER_SCRIPT, QueueBatches
@@ -47,7 +48,9 @@ class RedisSettler:
                 lease.holder.release(lease, has_failed=has_failed)
         results = [answers[each[0]] if isinstance(each, tuple) else each for each in prepared]
         if Settled.STALE in results:
-            log_stale(item for item, result in zip(batch, results, strict=True) if result is Settled.STALE)
+            for item, result in zip(batch, results, strict=True):
+                if result is Settled.STALE:
+                    report_stale(item, log)
         return results
 
     async def renew(self, batch: Sequence[Delivery], length: timedelta) -> list[Renewal]:
@@ -140,17 +143,3 @@ def _prepare(item: Settlement) -> Change | Settled:
         action = f"requeue {milliseconds(item.delay)} {headers}"
     lease.is_released = True
     return lease, action
-
-
-def log_stale(items: Iterable[Settlement]) -> None:
-    """Log each delivery once."""
-    for item in items:
-        lease = item.delivery.receipt
-        if isinstance(lease, EntryLease) and not lease.has_logged_stale:
-            lease.has_logged_stale = True
-            log.warning(
-                "%s of message %r from %r came too late: it is not held for this delivery any more",
-                item.verb,
-                item.delivery.message_id,
-                item.delivery.queue,
-            )

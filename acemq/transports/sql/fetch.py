@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from operator import itemgetter
-from typing import Any
 
 import msgspec
 import sqlalchemy as sa
@@ -14,6 +13,7 @@ from acemq._sql.dialects import Dialect
 from acemq._sql.statements import Row, Statements, decode_text
 from acemq.headers import ID, NONE, Headers, from_text
 from acemq.transport import Delivery
+from acemq.transports.base.leases import LeaseHolder
 
 from .publish import StoredProperties, decode_properties
 from .routes import NO_TOPOLOGY
@@ -234,8 +234,18 @@ def _message_id_in(headers: Headers) -> str | None:
     return found if isinstance(found, str) else None
 
 
-def to_delivery(row: Row, queue: str, queue_id: int, fetch_id: str, holder: Any, lease_until: float) -> Delivery:
-    seq, token, _, written_at, exchange, routing_key, headers_text, properties_text, body, _ = row
+def to_deliveries(
+    rows: Sequence[Row], queue: str, queue_id: int, fetch_id: str, holder: LeaseHolder, until: float
+) -> dict[DeliveryHandle, Delivery]:
+    deliveries: dict[DeliveryHandle, Delivery] = {}
+    for row in rows:
+        handle = DeliveryHandle(row[0], fetch_id, queue_id, holder=holder, until=until)
+        deliveries[handle] = _to_delivery(row, queue, handle)
+    return deliveries
+
+
+def _to_delivery(row: Row, queue: str, handle: DeliveryHandle) -> Delivery:
+    _, token, _, written_at, exchange, routing_key, headers_text, properties_text, body, _ = row
     fault = None
     headers: Headers = NONE
     enqueued_at = expires_in = None
@@ -260,11 +270,11 @@ def to_delivery(row: Row, queue: str, queue_id: int, fetch_id: str, holder: Any,
         redelivered=token > 1,
         deliveries=token,
         fence=token,
-        lease_until=lease_until,
+        lease_until=handle.until,
         enqueued_at=enqueued_at,
         priority=properties.priority,
         expires_in=expires_in,
         ordering_key=properties.ordering_key,
         fault=fault,
-        receipt=DeliveryHandle(seq, fetch_id, queue_id, holder, lease_until),
+        receipt=handle,
     )

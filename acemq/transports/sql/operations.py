@@ -6,7 +6,7 @@ import asyncio
 import logging
 import random
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from datetime import timedelta
 from functools import partial
@@ -25,7 +25,6 @@ from acemq.topology import Topology, merge_latest
 from acemq.transport import (
     ApplyMode,
     Capabilities,
-    Delivery,
     Finding,
     NotConnected,
     Published,
@@ -37,7 +36,7 @@ from acemq.transport import (
 )
 from acemq.transports.base.coalescer import Coalescer
 from acemq.transports.base.events import TimedEvent
-from acemq.transports.base.pruning import DeliveryPruner
+from acemq.transports.base.leases import PulledDeliveries
 from acemq.transports.base.topology import is_private
 
 from . import cleanup, topology
@@ -47,8 +46,8 @@ from .notifications import NOTIFIED_POLL_SECONDS, TOPOLOGY_CHANGED, Debounce, ch
 from .publish import Notification, PreparedMessage, split_batch, write_messages
 from .reconnector import Reconnector
 from .routes import RoutingTable, load_routes, topology_version
-from .settle import SettleCommand, find_settled, renew, settle
-from .subscription import DeliveryHolder, Subscription, handle_of
+from .settle import DeliveryHandle, SettleCommand, find_settled, renew, settle
+from .subscription import Subscription
 
 T = TypeVar("T")
 
@@ -95,8 +94,7 @@ class SqlOperations:
         self.topology_lock = asyncio.Lock()
         """Held while the topology is read or changed, so that an older version never replaces a newer one."""
         self.subscriptions: set[Subscription] = set()
-        self.pulled = DeliveryHolder()
-        self.pruner = DeliveryPruner(self.pulled.held, lambda handle: handle.lease_until)
+        self.pulled = PulledDeliveries[DeliveryHandle]()
         self.own_loop = OwnLoop()
         self.loop = self.own_loop.loop
         self.reconnector = Reconnector(
@@ -185,7 +183,7 @@ class SqlOperations:
             async with asyncio.timeout_at(until):
                 await asyncio.gather(*(subscription.stop() for subscription in self.subscriptions))
                 await self.publishing.wait_idle()
-        held = [each for holder in (self.pulled, *self.subscriptions) for each in holder.held.values()]
+        held = [each for holder in (self.pulled, *self.subscriptions) for each in holder.held]
         if self.reconnector.is_connected:
             with suppress(TimeoutError, TransportError):
                 async with asyncio.timeout_at(max(until, self.loop.time() + 0.5)):
@@ -225,7 +223,7 @@ class SqlOperations:
             self._cleanup_task.cancel()
 
     async def _release_subscriptions(self) -> None:
-        await asyncio.gather(*(subscription.release() for subscription in self.subscriptions))
+        await asyncio.gather(*(subscription.leave_queue() for subscription in self.subscriptions))
 
     # The connection
 
@@ -593,12 +591,11 @@ class SqlOperations:
             taken.next_due_seconds = LOCKED_RETRY_SECONDS if seen is None else taken.next_due_seconds
         return taken
 
-    async def give_back(self, deliveries: Sequence[Delivery]) -> None:
+    async def give_back(self, handles: Iterable[DeliveryHandle]) -> None:
         """Requeue deliveries as if they had not been fetched. If that fails, they are available again when their lease
         ends."""
         commands: list[SettleCommand] = []
-        for each in deliveries:
-            handle = handle_of(each)
+        for handle in handles:
             if not handle.is_released:
                 handle.is_released = True
                 commands.append(SettleCommand(handle.seq, handle.fetch_id, handle.queue_id, 0))

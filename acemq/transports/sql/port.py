@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import timedelta
@@ -42,6 +41,7 @@ from acemq.transport import (
 )
 from acemq.transports.base.arguments import check_mode, check_subscription
 from acemq.transports.base.events import TimedEvent
+from acemq.transports.base.leases import report_stale
 from acemq.transports.base.life_cycle import LifeCycle
 from acemq.transports.base.options import check_lease, lease_terms
 from acemq.transports.base.topology import check_supported, with_dead_letter_queues
@@ -49,13 +49,13 @@ from acemq.transports.base.topology import check_supported, with_dead_letter_que
 from . import topology as tables
 from .database import Database, database_of
 from .exclusive import is_lease_held
-from .fetch import FetchResult, to_delivery
+from .fetch import to_deliveries
 from .message_tables import MessageTables
 from .operations import ANSWER_TIMEOUT_SECONDS, SqlOperations
 from .options import MAX_MESSAGE_BYTES, DatabaseOptions
 from .publish import PreparedMessage, prepare
 from .settle import DeliveryHandle, SettleCommand, settle_command
-from .subscription import Subscription, handle_of
+from .subscription import Subscription
 from .transaction import publish_in_transaction
 
 log = logging.getLogger("acemq.sql")
@@ -192,9 +192,6 @@ class SqlTransport(LifeCycle[SqlOperations]):
         operations = self._require_open()
         check_mode(mode)
         check_supported(topology, self._capabilities)
-        for queue in topology.queues:
-            if queue.lease is not None:
-                check_lease(f"lease of queue {queue.name!r}:", queue.lease)
         return await shielded(operations.reconnector.track(operations.apply(with_dead_letter_queues(topology), mode)))
 
     async def depth(self, queue: str) -> Depth:
@@ -316,16 +313,8 @@ class SqlTransport(LifeCycle[SqlOperations]):
         if lease is not None:
             check_lease("lease", lease)
         await operations.refresh_topology()
-        subscription = Subscription(
-            queue,
-            sink,
-            operations,
-            self._clock,
-            prefetch=prefetch,
-            lease=self._lease(operations, queue, lease),
-            exclusive=exclusive,
-            on_end=operations.subscriptions.discard,
-        )
+        length = self._lease(operations, queue, lease)
+        subscription = Subscription(operations, queue, sink, prefetch=prefetch, lease=length, exclusive=exclusive)
         operations.subscriptions.add(subscription)
         starting = operations.reconnector.track(subscription.start())
         try:
@@ -351,7 +340,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
         self, queue: str, *, most: int, wait: timedelta, lease: timedelta | None = None
     ) -> Sequence[Delivery]:
         operations = self._require_open()
-        operations.pruner.prune(self._clock.monotonic())
+        operations.pulled.prune(self._clock.monotonic())
         if most < 1:
             raise ConfigurationError(f"most={most} must be 1 or more")
         if lease is not None:
@@ -360,7 +349,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
         wake_up, is_cancelled = TimedEvent(), asyncio.Event()
         pulling = operations.reconnector.track(self._pull(operations, queue, most, until, lease, wake_up, is_cancelled))
         try:
-            return await shielded(pulling)
+            return list((await shielded(pulling)).values())
         except asyncio.CancelledError:
             # The pull ends after its current fetch, and returns the messages that it got.
             is_cancelled.set()
@@ -377,7 +366,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
         lease: timedelta | None,
         wake_up: TimedEvent,
         is_cancelled: asyncio.Event,
-    ) -> list[Delivery]:
+    ) -> dict[DeliveryHandle, Delivery]:
         loop = operations.loop
         unanswered: str | None = None
         queue_id = await self._find(operations, queue, until)
@@ -406,9 +395,11 @@ class SqlTransport(LifeCycle[SqlOperations]):
                         raise
                     continue
                 if taken.rows:
-                    return _hold(operations, taken, queue, queue_id, fetch_id, began + length)
+                    fetched = to_deliveries(taken.rows, queue, queue_id, fetch_id, operations.pulled, began + length)
+                    operations.pulled.held.update(fetched)
+                    return fetched
                 if loop.time() >= until or is_cancelled.is_set():
-                    return []
+                    return {}
                 wait = operations.poll_seconds if operations.is_notified else pause
                 pause = min(pause * 2, operations.poll_seconds)
                 if taken.next_due_seconds is not None:
@@ -429,47 +420,39 @@ class SqlTransport(LifeCycle[SqlOperations]):
     async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
         operations = self._parts
         if operations is None or self._phase is Phase.CLOSED:
-            return [self._log_stale(item) for item in batch]
+            return [report_stale(item, log) for item in batch]
         self._check_loop(operations)
-        results = [self._settle_command(item) for item in batch]
-        commands = [result for result in results if isinstance(result, SettleCommand)]
-        leaving = [
-            handle_of(item.delivery)
-            for item, result in zip(batch, results, strict=True)
-            if isinstance(result, SettleCommand)
-        ]
-        for handle in leaving:
-            handle.holder.begin_settling(handle)
+        prepared = [self._settle_command(item) for item in batch]
+        changes = [each for each in prepared if isinstance(each, tuple)]
         try:
-            answers = iter(await self._settle(operations, commands) if commands else ())
+            answers = iter(await self._settle(operations, [command for _, command in changes]) if changes else ())
         finally:
-            for holder, count in Counter(handle.holder for handle in leaving).items():
-                holder.end_settling(count)
+            for handle, _ in changes:
+                handle.holder.release(handle)
         settled: list[Settled] = []
-        for item, result in zip(batch, results, strict=True):
-            if not isinstance(result, SettleCommand):
-                settled.append(result)
+        for item, each in zip(batch, prepared, strict=True):
+            if not isinstance(each, tuple):
+                settled.append(each)
                 continue
             settled.append(next(answers))
             if settled[-1] is Settled.STALE:
-                self._log_stale(item)
+                report_stale(item, log)
             elif settled[-1] is Settled.FAILED:
-                handle = handle_of(item.delivery)
-                handle.is_released, handle.is_unanswered = False, True
+                each[0].is_released, each[0].is_unanswered = False, True
         return settled
 
-    def _settle_command(self, item: Settlement) -> SettleCommand | Settled:
+    def _settle_command(self, item: Settlement) -> tuple[DeliveryHandle, SettleCommand] | Settled:
         """Return the command for the database, or the result if none is needed."""
         handle = item.delivery.receipt
         if not isinstance(handle, DeliveryHandle) or handle.is_released:
-            return self._log_stale(item)
+            return report_stale(item, log)
         try:
-            result = settle_command(item, handle)
+            command = settle_command(item, handle)
         except ConfigurationError as error:
             log.warning("settling %r of %r: %s", item.delivery.message_id, item.delivery.queue, error)
             return Settled.FAILED
         handle.is_released = True
-        return result
+        return handle, command
 
     async def _settle(self, operations: SqlOperations, commands: list[SettleCommand]) -> Sequence[Settled]:
         try:
@@ -477,19 +460,6 @@ class SqlTransport(LifeCycle[SqlOperations]):
         except (TimeoutError, TransportError, ClosedError) as error:
             log.warning("%d settlements had no answer (%s); these messages may come again", len(commands), error)
             return [Settled.FAILED] * len(commands)
-
-    def _log_stale(self, item: Settlement) -> Settled:
-        handle = item.delivery.receipt
-        if not isinstance(handle, DeliveryHandle) or not handle.has_logged_stale:
-            log.warning(
-                "%s of message %r from %r came too late: it is not held for this delivery any more",
-                item.verb,
-                item.delivery.message_id,
-                item.delivery.queue,
-            )
-        if isinstance(handle, DeliveryHandle):
-            handle.has_logged_stale = True
-        return Settled.STALE
 
     async def renew(self, batch: Sequence[Delivery], lease: timedelta) -> Sequence[Renewal]:
         operations = self._require_open()
@@ -516,20 +486,11 @@ class SqlTransport(LifeCycle[SqlOperations]):
                 each.holder.extend(each, until)
             elif not each.is_released:
                 each.is_released = True
-                each.holder.drop(each)
+                each.holder.release(each)
         return [
             Renewal("renewed", until) if isinstance(each, DeliveryHandle) and each.seq in renewed else Renewal("lost")
             for each in handles
         ]
-
-
-def _hold(
-    operations: SqlOperations, taken: FetchResult, queue: str, queue_id: int, fetch_id: str, until: float
-) -> list[Delivery]:
-    deliveries = [to_delivery(row, queue, queue_id, fetch_id, operations.pulled, until) for row in taken.rows]
-    for each in deliveries:
-        operations.pulled.held[handle_of(each)] = each
-    return deliveries
 
 
 async def _close_when_started(subscription: Subscription, starting: asyncio.Task[None]) -> None:
@@ -537,11 +498,11 @@ async def _close_when_started(subscription: Subscription, starting: asyncio.Task
     await subscription.close()
 
 
-def _give_back(operations: SqlOperations, pulled: asyncio.Task[list[Delivery]]) -> None:
+def _give_back(operations: SqlOperations, pulled: asyncio.Task[dict[DeliveryHandle, Delivery]]) -> None:
     if pulled.cancelled() or pulled.exception() is not None:
         return
-    for each in pulled.result():
-        operations.pulled.drop(handle_of(each))
+    for handle in pulled.result():
+        operations.pulled.release(handle)
     if pulled.result():
         with suppress(RuntimeError):
             operations.reconnector.track(operations.give_back(pulled.result()))

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 from datetime import timedelta
-from typing import Any
 
 import msgspec
 import sqlalchemy as sa
@@ -17,6 +16,7 @@ from acemq._sql.dialects import Dialect
 from acemq._sql.statements import Statements, decode_text
 from acemq.headers import to_text
 from acemq.transport import Settlement, Verb
+from acemq.transports.base.leases import DeliveryLease
 
 from .publish import empty_if_default, encode_properties, once_if_equal
 from .routes import microseconds
@@ -24,21 +24,13 @@ from .routes import microseconds
 _MICROSECOND = timedelta(microseconds=1)
 
 
-class DeliveryHandle(msgspec.Struct, eq=False):
+class DeliveryHandle(DeliveryLease):
     """Identifies a delivery: its row, the fetch that took it, and its lease."""
 
     seq: int
     fetch_id: str
     """Id of the fetch that took it; unique among all processes."""
     queue_id: int
-    holder: Any
-    lease_until: float
-    is_released: bool = False
-    """The delivery is settled or lost."""
-    has_logged_stale: bool = False
-    """The warning that it was settled too late was logged."""
-    is_unanswered: bool = False
-    """A settlement had no answer. It may have taken effect, and can be repeated."""
 
 
 class SettleCommand(msgspec.Struct, frozen=True):
@@ -68,9 +60,8 @@ def settle_command(settlement: Settlement, handle: DeliveryHandle) -> SettleComm
         headers = to_text(settlement.headers, arrived=True)
         properties = encode_properties(settlement.delivery, settlement.headers)
     return SettleCommand(
-        handle.seq, handle.fetch_id, handle.queue_id, delay, headers, properties, handle.lease_until,
-        handle.is_unanswered,
-    )  # fmt: skip
+        handle.seq, handle.fetch_id, handle.queue_id, delay, headers, properties, handle.until, handle.is_unanswered
+    )
 
 
 def settle(

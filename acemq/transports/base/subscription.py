@@ -1,0 +1,152 @@
+"""Base classes for subscriptions to a broker that is polled. A transport adds its fetch loop, `stop` and `close`."""
+
+from __future__ import annotations
+
+import logging
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable
+from math import inf
+from typing import Generic
+
+from acemq.clock import Clock, Timer
+from acemq.transport import Delivery, LostBy, Sink, SubscriptionPhase, SubscriptionState
+
+from .events import TimedEvent
+from .leases import L
+
+
+class PolledSubscription(ABC):
+    """Keeps the state of a subscription, and calls its sink."""
+
+    def __init__(self, queue: str, sink: Sink, prefetch: int, clock: Clock, log: logging.Logger) -> None:
+        self.queue, self._sink, self._prefetch, self._clock, self._log = queue, sink, prefetch, clock, log
+        self.wake_up = TimedEvent()
+        """Set when the fetch loop has a reason to look again."""
+        self._phase, self._since = SubscriptionPhase.ACTIVE, clock.now()
+        self._is_paused = self._is_stopped = self._is_closed = False
+        self._generation, self._has_gap, self._last_contact = 1, False, clock.monotonic()
+        self._error: str | None = None
+
+    @abstractmethod
+    def _count_unacknowledged(self) -> int: ...
+
+    def _interrupt_fetch(self) -> None:  # noqa: B027  only for fetches that wait on the broker
+        """End the current fetch soon, as its messages are not wanted."""
+
+    @property
+    def state(self) -> SubscriptionState:
+        phase = self._phase
+        if self._is_stopped:
+            phase = SubscriptionPhase.CLOSED if self._is_closed else SubscriptionPhase.STOPPED
+        elif self._is_paused and phase is SubscriptionPhase.ACTIVE:
+            phase = SubscriptionPhase.PAUSED
+        return SubscriptionState(
+            phase=phase,
+            since=self._since,
+            generation=self._generation,
+            gap=self._has_gap,
+            held=self._count_unacknowledged(),
+            last_contact=self._last_contact,
+            error=self._error,
+        )
+
+    def pause(self) -> None:
+        self._is_paused, self._since = True, self._clock.now()
+        self._interrupt_fetch()
+
+    def resume(self) -> None:
+        self._is_paused, self._since = False, self._clock.now()
+        self.wake_up.set()
+
+    def stop_fetching(self) -> None:
+        """Begin no further fetch. The current one may still be in progress."""
+        if not self._is_stopped:
+            self._is_stopped, self._since = True, self._clock.now()
+            self._interrupt_fetch()
+        self.wake_up.set()
+
+    def _mark_closed(self) -> None:
+        self.stop_fetching()
+        self._is_closed = True
+
+    def _enter_phase(self, phase: SubscriptionPhase, error: str | None = None) -> None:
+        """Set the phase and the error, and report a change to the sink."""
+        if phase is self._phase and error == self._error:
+            return
+        if phase is not self._phase:
+            self._since = self._clock.now()
+        self._phase, self._error = phase, error
+        if not self._is_stopped:
+            self._notify_sink(self._sink.changed, self.state)
+
+    def _notify_sink(self, call: Callable[..., None], *arguments: object) -> None:
+        try:
+            call(*arguments)
+        except Exception:
+            self._log.exception("the sink of queue %r has failed; its deliveries stay unacknowledged", self.queue)
+
+
+class LeasedSubscription(PolledSubscription, Generic[L]):
+    """A `LeaseHolder` that reports a delivery as lost when its lease ends."""
+
+    def __init__(
+        self, queue: str, sink: Sink, prefetch: int, clock: Clock, log: logging.Logger, *, exclusive: bool
+    ) -> None:
+        super().__init__(queue, sink, prefetch, clock, log)
+        self.held: dict[L, Delivery] = {}
+        """A delivery keeps its room here until its settlement has ended."""
+        self._is_exclusive = exclusive
+        self._lapsed: list[L] = []
+        """Leases of an exclusive queue that have ended here. The broker may have renewed them without an answer, so
+        the fetch loop must requeue them before it delivers later messages."""
+        self._next_lease_end = inf
+        """The earliest end of a lease, or earlier: it is not corrected when a delivery is settled."""
+        self._lease_timer: Timer | None = None
+
+    def release(self, lease: L, *, has_failed: bool = False) -> None:
+        if has_failed and self._is_exclusive:
+            self._watch_lease(lease.until)  # it keeps its room, so that no later message passes it
+        elif self.held.pop(lease, None) is not None and not self.wake_up.is_set:
+            self.wake_up.set()
+
+    def extend(self, lease: L, until: float) -> None:
+        lease.until = until
+        self._watch_lease(until)
+
+    def _count_unacknowledged(self) -> int:
+        return len(self.held)
+
+    def _mark_closed(self) -> None:
+        super()._mark_closed()
+        if self._lease_timer is not None:
+            self._lease_timer.cancel()
+
+    def _deliver(self, fetched: dict[L, Delivery]) -> None:
+        """Pass the deliveries of one fetch to the sink. Their leases end together."""
+        self.held.update(fetched)
+        self._watch_lease(next(iter(fetched)).until)
+        self._notify_sink(self._sink.deliver, list(fetched.values()))
+
+    def _lose(self, leases: Iterable[L], by: LostBy) -> None:
+        lost = {lease: self.held[lease] for lease in leases if not lease.is_released}
+        for lease in lost:
+            lease.is_released = True
+            self.release(lease)
+        if lost and not self._is_closed:
+            self._notify_sink(self._sink.lost, list(lost.values()), by)
+
+    def _watch_lease(self, until: float) -> None:
+        if until < self._next_lease_end and not self._is_closed:
+            if self._lease_timer is not None:
+                self._lease_timer.cancel()
+            self._next_lease_end = until
+            self._lease_timer = self._clock.call_later(until - self._clock.monotonic(), self._end_leases)
+
+    def _end_leases(self) -> None:
+        now, self._next_lease_end = self._clock.monotonic(), inf
+        lapsed = [lease for lease in self.held if lease.until <= now and not lease.is_released]
+        self._lose(lapsed, LostBy.LEASE)
+        if lapsed and self._is_exclusive:
+            self._lapsed += lapsed
+            self._interrupt_fetch()
+        self._watch_lease(min((lease.until for lease in self.held if not lease.is_released), default=inf))
