@@ -6,12 +6,13 @@ See fixtures/wire/CONTRACT.md section 13.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from typing import Any, TypeVar
 
 import msgspec
 from msgspec.structs import replace
 
+from acemq._aio import TaskSet
 from acemq.ack import Ack, Verdict
 from acemq.clock import Timer, sleep
 from acemq.codec import Reader
@@ -56,9 +57,9 @@ class IdempotencyGuard:
         self._telemetry, self._report, self._clock = settler.telemetry, settler.report, settler.clock
         self.consecutive_failures = 0
         """Calls to the store that failed in a row. 0: the store answers."""
-        self._tasks: set[asyncio.Task[Any]] = set()
+        self._tasks = TaskSet(lambda name, error: None)  # the caller gets the error, unless it is gone
         """Calls to the store, which go on when their handler is cancelled."""
-        self._keepers: set[asyncio.Task[None]] = set()
+        self._keepers = TaskSet()
         """Renew the claims of threads that have outlived a stop."""
         self._unreleased: dict[str, int] = {}
         """Fencing tokens of claims whose release the store has not confirmed, by key."""
@@ -93,7 +94,7 @@ class IdempotencyGuard:
             case "in_progress":
                 if (token := self._unreleased.pop(key, None)) is not None:
                     # Otherwise the message would wait until the lease of its former handler ends.
-                    self._run(self._release(HeldClaim(message, key, token, lease_until)))
+                    self._tasks.start(self._release(HeldClaim(message, key, token, lease_until)))
                 return self._try_later()
 
     async def _fingerprint(self, message: Message[Any], fingerprint: Callable[[Message[Any]], bytes]) -> bytes:
@@ -107,14 +108,14 @@ class IdempotencyGuard:
     async def _claim(
         self, message: Message[Any], key: str, fingerprint: bytes | None, lease_until: float
     ) -> IdempotencyClaim:
-        claiming = self._run(claim_in(self._store, key, lease=self._options.lease, fingerprint=fingerprint))
+        claiming = self._tasks.start(claim_in(self._store, key, lease=self._options.lease, fingerprint=fingerprint))
         try:
             return await _result_within(claiming, self._options.lease.total_seconds())
         except (asyncio.CancelledError, TimeoutError):
 
             def let_go(made: asyncio.Task[IdempotencyClaim]) -> None:
                 if not made.cancelled() and made.exception() is None and made.result().answer == "claimed":
-                    self._run(self._release(HeldClaim(message, key, made.result().token, lease_until)))
+                    self._tasks.start(self._release(HeldClaim(message, key, made.result().token, lease_until)))
 
             claiming.add_done_callback(let_go)
             raise
@@ -153,7 +154,7 @@ class IdempotencyGuard:
         """Renew the claim until cancelled. Cancel the handler if the claim is lost."""
         while True:
             asked = self._clock.monotonic()
-            renewing = self._run(self._store.renew(held.key, held.token, lease=self._options.lease))
+            renewing = self._tasks.start(self._store.renew(held.key, held.token, lease=self._options.lease))
             try:
                 # A call that hangs leaves time for another one, which may find a connection that works.
                 ours = await _result_within(renewing, min(every, held.lease_until - asked))
@@ -184,7 +185,7 @@ class IdempotencyGuard:
         if held.is_lost:
             return self._try_later()
         accepted = decision.outcome.case is Case.ACCEPTED
-        ending = self._run(self._confirm(held) if accepted else self._release(held))
+        ending = self._tasks.start(self._confirm(held) if accepted else self._release(held))
         try:
             await _result_within(ending, MAX_CALL_SECONDS)
         except (TimeoutError, _CallCancelledError) as error:
@@ -196,7 +197,7 @@ class IdempotencyGuard:
 
     def abandon(self, held: HeldClaim) -> None:
         """Confirm or release the claim of a cancelled handler in the background, as its own task must end."""
-        self._run(self._confirm(held) if held.has_accepted else self._release(held))
+        self._tasks.start(self._confirm(held) if held.has_accepted else self._release(held))
 
     def keep_until_end(self, held: HeldClaim, thread: asyncio.Future[object], *, may_confirm: bool) -> None:
         """Renew the claim of a thread that cannot be cancelled, and confirm or release it when the thread ends.
@@ -211,14 +212,11 @@ class IdempotencyGuard:
                 self.abandon(held)
 
         if not held.is_lost:
-            keeper = asyncio.create_task(keep(), name=f"keeps the idempotency claim {held.key}")
-            self._keepers.add(keeper)
-            keeper.add_done_callback(self._keepers.discard)
+            self._keepers.start(keep(), f"keeps the idempotency claim {held.key}")
 
     async def wait_for_threads(self) -> None:
         """Return when no claim is kept for a thread, and the store has answered."""
-        if self._keepers:
-            await asyncio.wait(self._keepers)
+        await self._keepers.wait()
         await self.wait_until_idle()
 
     async def wait_until_idle(self) -> None:
@@ -246,17 +244,6 @@ class IdempotencyGuard:
             self._report_failure(held.message, "release", error)
         else:
             self._unreleased.pop(held.key, None)
-
-    def _run(self, ending: Coroutine[Any, Any, R]) -> asyncio.Task[R]:
-        task = asyncio.create_task(ending)
-        self._tasks.add(task)
-        task.add_done_callback(self._task_ended)
-        return task
-
-    def _task_ended(self, task: asyncio.Task[Any]) -> None:
-        self._tasks.discard(task)
-        if not task.cancelled():
-            task.exception()  # Python logs errors that no caller has read
 
     def _try_later(self) -> Decision:
         return Decision(outcome=OUTCOMES[Case.IN_PROGRESS], delay=self._options.put_back_after)

@@ -16,7 +16,6 @@ class AllowedTargets:
             raise ConfigurationError(f"allowed_targets={names!r} must be a list, also for one: allowed_targets=[…]")
         self._names = frozenset(check_key("allowed target", name) for name in names)
         self._prefixes = tuple(name.removesuffix("*") for name in names if name.endswith("*"))
-        self.allows_all = "*" in self._names
 
     def __contains__(self, name: str) -> bool:
         return name.startswith(self._prefixes) or name in self._names

@@ -38,7 +38,7 @@ class TimedEvent:
         self._waiting[waiting] = None
         timer = None
         if seconds is not None:
-            timer = asyncio.get_running_loop().call_later(seconds, _resolve, waiting)
+            timer = asyncio.get_running_loop().call_later(seconds, resolve, waiting)
         try:
             await waiting
         finally:
@@ -48,7 +48,8 @@ class TimedEvent:
         return self._is_set
 
 
-def _resolve(waiting: asyncio.Future[None]) -> None:
+def resolve(waiting: asyncio.Future[None]) -> None:
+    """End a wait, unless it has ended or was cancelled."""
     if not waiting.done():
         waiting.set_result(None)
 

@@ -6,19 +6,16 @@ import asyncio
 import logging
 import random
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from datetime import datetime
-from typing import Any, TypeVar
 
-from acemq._aio import supervise
+from acemq._aio import TaskSet, supervise
 from acemq.clock import Clock, sleep
 from acemq.errors import ClosedError, SecurityError
 from acemq.retry import Backoff
 from acemq.transport import NotConnected, Phase, TransportError
 
 from .events import Condition
-
-T = TypeVar("T")
 
 FIRST_RECONNECT_SECONDS = 0.1
 """Longest pause before the first attempt after a loss. It is random, so that many clients do not reconnect at once."""
@@ -75,7 +72,9 @@ class BaseReconnector(ABC):
         self._supervisor: asyncio.Task[None] | None = None
         self._changed = Condition()
         """Notified when the connection is made, and when closing begins."""
-        self._unfinished: set[asyncio.Task[Any]] = set()
+        self._unfinished = TaskSet(lambda name, error: None)  # the caller gets the error, unless it is gone
+        self.track = self._unfinished.start
+        """Start a task that closing waits for."""
 
     @abstractmethod
     async def _try_connect(self, deadline: float | None) -> bool:
@@ -119,18 +118,6 @@ class BaseReconnector(ABC):
                 raise NotConnected(
                     f"no connection to {self.name}: {last or 'no answer'}", hosts=(self.name,), last=last
                 )
-
-    def track(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
-        """Start a task that closing waits for."""
-        task = asyncio.create_task(work)
-        self._unfinished.add(task)
-        task.add_done_callback(self._finished)
-        return task
-
-    def _finished(self, task: asyncio.Task[Any]) -> None:
-        self._unfinished.discard(task)
-        if not task.cancelled():
-            task.exception()  # marks it as retrieved, in case its caller is gone
 
     def _start_reconnecting(self) -> None:
         self._supervisor = supervise(self._keep_connected, f"acemq keeps the connection {self.name}")

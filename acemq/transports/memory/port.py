@@ -10,6 +10,7 @@ from math import ceil
 from typing import TypeVar, assert_never
 from weakref import WeakSet
 
+from acemq._checks import check_range
 from acemq.clock import Timer, check_duration, sleep
 from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
 from acemq.retry import Backoff
@@ -37,6 +38,7 @@ from acemq.transport import (
     WrongLoop,
 )
 from acemq.transports.base.arguments import check_mode, check_subscription
+from acemq.transports.base.events import resolve
 from acemq.transports.base.reconnecting import STABLE_AFTER_SECONDS
 from acemq.transports.base.topology import private_part
 from acemq.transports.memory import topology as memory_topology
@@ -258,7 +260,7 @@ class MemoryTransport:
 
     def _notify_change(self) -> None:
         for waiter in tuple(self._waiters):
-            _resolve(waiter)
+            resolve(waiter)
         state = self.state
         if self._on_change is not None and self._reported_state != (state.phase, state.blocked):
             self._reported_state = (state.phase, state.blocked)
@@ -277,7 +279,7 @@ class MemoryTransport:
         """Return when the phase or a control has changed, when `waiter` is resolved, or at `until`."""
         waiter = waiter or asyncio.get_running_loop().create_future()
         self._waiters.add(waiter)
-        timer = self._clock.call_later(max(until - self._clock.monotonic(), 0.0), partial(_resolve, waiter))
+        timer = self._clock.call_later(max(until - self._clock.monotonic(), 0.0), partial(resolve, waiter))
         try:
             await waiter
         finally:
@@ -426,8 +428,7 @@ class MemoryTransport:
     async def pull(
         self, queue: str, *, most: int, wait: timedelta, lease: timedelta | None = None
     ) -> Sequence[Delivery]:
-        if most < 1:
-            raise ConfigurationError(f"most={most} must be 1 or more")
+        check_range("most", most, 1)
         seconds = self._lease(lease)
         self._check_open()
         until = self._clock.monotonic() + wait.total_seconds()
@@ -597,8 +598,3 @@ _FAULTY_RESULTS = {"refuse": _refuse, "fail": _fail, "lose_answer": _lose_answer
 
 def _same_result(batch: Sequence[Outgoing], outcome: Published, error: AcemqError) -> Sequence[PublishResult]:
     return [PublishResult(outcome, error)] * len(batch)
-
-
-def _resolve(waiter: asyncio.Future[None]) -> None:
-    if not waiter.done():
-        waiter.set_result(None)

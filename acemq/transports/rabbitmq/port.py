@@ -18,6 +18,7 @@ from typing import Any, TypeVar
 from msgspec.structs import replace
 
 from acemq._aio import OwnLoop, supervise
+from acemq._checks import check_range
 from acemq.clock import Clock, check_duration
 from acemq.errors import CapabilityError, ConfigurationError
 from acemq.retry import Backoff
@@ -310,8 +311,7 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
         self, queue: str, *, most: int, wait: timedelta, lease: timedelta | None = None
     ) -> Sequence[Delivery]:
         parts = self._require_open()
-        if most < 1:
-            raise ConfigurationError(f"most={most} must be 1 or more")
+        check_range("most", most, 1)
         _refuse_lease(lease)
         return await parts.pullers.pull(queue, most, check_duration("wait", wait, zero=True).total_seconds())
 

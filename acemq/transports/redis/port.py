@@ -8,9 +8,10 @@ from datetime import timedelta
 
 from msgspec.structs import replace
 
+from acemq._checks import check_range
 from acemq._redis import RedisAddress
 from acemq.clock import check_duration
-from acemq.errors import CapabilityError, ConfigurationError
+from acemq.errors import CapabilityError
 from acemq.topology import Topology
 from acemq.transport import (
     ApplyMode,
@@ -197,8 +198,7 @@ class RedisTransport(LifeCycle[RedisParts]):
         self, queue: str, *, most: int, wait: timedelta, lease: timedelta | None = None
     ) -> Sequence[Delivery]:
         parts = self._require_open()
-        if most < 1:
-            raise ConfigurationError(f"most={most} must be 1 or more")
+        check_range("most", most, 1)
         if lease is not None:
             check_lease("lease", lease)
         return await RedisPull(parts, queue, most, check_duration("wait", wait, zero=True), lease).run()

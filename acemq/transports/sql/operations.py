@@ -183,7 +183,7 @@ class SqlOperations:
             async with asyncio.timeout_at(until):
                 await asyncio.gather(*(subscription.stop() for subscription in self.subscriptions))
                 await self.publishing.wait_idle()
-        held = [each for holder in (self.pulled, *self.subscriptions) for each in holder.held]
+        held = [*self.pulled.held, *(each for subscription in self.subscriptions for each in subscription.held)]
         if self.reconnector.is_connected:
             with suppress(TimeoutError, TransportError):
                 async with asyncio.timeout_at(max(until, self.loop.time() + 0.5)):

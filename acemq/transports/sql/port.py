@@ -13,6 +13,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from acemq._aio import shielded
+from acemq._checks import check_range
 from acemq._sql.address import Address
 from acemq._sql.asyncmy_driver import sendable_bytes
 from acemq.clock import check_duration
@@ -341,8 +342,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
     ) -> Sequence[Delivery]:
         operations = self._require_open()
         operations.pulled.prune(self._clock.monotonic())
-        if most < 1:
-            raise ConfigurationError(f"most={most} must be 1 or more")
+        check_range("most", most, 1)
         if lease is not None:
             check_lease("lease", lease)
         until = operations.loop.time() + check_duration("wait", wait, zero=True).total_seconds()
