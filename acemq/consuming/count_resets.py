@@ -17,7 +17,7 @@ from weakref import WeakSet
 
 from acemq._aio import shielded
 from acemq.consuming.buffer import PrefetchBuffer
-from acemq.consuming.poison import PoisonDetector, message_key
+from acemq.consuming.poison import PoisonDetector
 from acemq.consuming.settler import Settler
 from acemq.delivery_limit import needs_copy
 from acemq.errors import AcemqError
@@ -157,21 +157,20 @@ class CountResets:
         trials, since = self._trials, time.monotonic() - MAX_OTHER_TRIAL_SECONDS
         is_settling = any(began > since for began in trials.settlements.values())
         own = 0 if self._settler.in_place else self._progress()
-        return is_settling or trials.furthest_beside(poison) > own or message_key(poison.isolated) in trials.started
+        return is_settling or trials.furthest_beside(poison) > own or trials.has_started_elsewhere(poison.isolated)
 
     @contextmanager
     def turn_of(self, suspect: Delivery) -> Generator[None]:
-        """Meanwhile, start no other suspect with this id, such as the same run at a later step of a pipeline.
+        """Meanwhile, start no suspect with this id in another queue, such as the same run at a later step.
 
         If that one crashed the process, this one would send its result again after each crash, and each copy would
         crash the process as often.
         """
-        key = message_key(suspect)
-        self._trials.started.append(key)
+        self._trials.started.add(suspect)
         try:
             yield
         finally:
-            self._trials.started.remove(key)
+            self._trials.started.discard(suspect)
 
     @contextmanager
     def trial_in_place(self, delivery: Delivery) -> Generator[None]:

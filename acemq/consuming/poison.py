@@ -38,8 +38,12 @@ class Trials:
         """Settlements of messages on trial, which may wait for a retry, each with its start by `time.monotonic`."""
         self.progress_of: dict[PoisonDetector, Callable[[], float]] = {}
         """For each running consumer, the `PoisonDetector.progress` of its message on trial. 0: it has none."""
-        self.started: list[str | int] = []
-        """The `message_key` of each suspect that has started, until it is acknowledged."""
+        self.started: set[Delivery] = set()
+        """Suspects that have started, until they are acknowledged."""
+
+    def has_started_elsewhere(self, suspect: Delivery) -> bool:
+        """Whether a suspect with the same id is being handled in another queue."""
+        return any(each.queue != suspect.queue and message_key(each) == message_key(suspect) for each in self.started)
 
     def furthest_beside(self, own: PoisonDetector) -> float:
         return max((progress() for each, progress in self.progress_of.items() if each is not own), default=0)
