@@ -27,6 +27,7 @@ _MACROS = {
 _UNIT_SECONDS = {"S": 1, "M": 60, "H": 3_600, "D": 86_400}
 MAX_INTERVAL_DAYS = 366
 _ANY = ("*", "?")
+_ORDER = "second (optional), minute, hour, day of the month, month, day of the week"
 _DayTest: TypeAlias = Callable[[date], bool]
 
 
@@ -111,10 +112,13 @@ def parse(expression: object) -> CronPattern:
     if expression.isascii() and (every := re.fullmatch(r"\s*@every\b\s*(.*?)\s*", expression, re.IGNORECASE)):
         return _every(CronToken(expression, *every.span(1)))
     second, minute, hour, day, month, weekday = _fields(expression)
+    for token in (second, minute, hour, month):
+        if "?" in token.text:  # AWS EventBridge has six fields too, and one of its day fields is always `?`
+            raise token.error(f"'?' only in a day field; the order is {_ORDER}, and there is no year")
     seconds, minutes, hours = _list(second, _SECOND), _list(minute, _MINUTE), _list(hour, _HOUR)
     return CronPattern(
         times=array("i", (3_600 * h + 60 * m + s for h in hours for m in minutes for s in seconds)),
-        is_wall_clock=set(second.text + minute.text + hour.text).isdisjoint(_ANY),
+        is_wall_clock="*" not in second.text + minute.text + hour.text,
         days=[_day_test(item) for item in day.split(",")],
         months=set(_list(month, _MONTH)),
         weekdays=[_weekday_test(item) for item in weekday.split(",")],
@@ -151,7 +155,7 @@ def _list(token: CronToken, field: CronField) -> list[int]:
     return sorted({value for item in token.split(",") for value in _range(item, field)})
 
 
-def _range(item: CronToken, field: CronField) -> range:
+def _range(item: CronToken, field: CronField) -> Sequence[int]:
     span, *step = item.split("/", 1)
     low, *high = span.split("-", 1)
     highest = 6 if field is _WEEKDAY else field.last  # 7 is Sunday again
@@ -159,16 +163,15 @@ def _range(item: CronToken, field: CronField) -> range:
         first, last = field.first, highest
     elif high:
         first, last = low.value(field), high[0].value(field)
-        if field is _WEEKDAY and first and high[0].text == "SUN":
+        if field is _WEEKDAY and first and high[0].text == "SUN":  # MON-SUN runs upwards, and so may have a step
             last = 7
     else:
         first = low.value(field)
         last = max(first, highest) if step else first
     if last < first:
-        advice = f"{first}-{field.last},{field.first}-{last}"
-        if field.names:
-            advice = ",".join((*field.names[first - field.first :], *field.names[: last - field.first + 1]))
-        raise span.error(f"a range that runs upwards, or a list such as {advice}")
+        if step:  # libraries disagree on where the step continues after the end of the field
+            raise span.error("a range that runs upwards, as it has a step; list the values instead")
+        return [*range(first, field.last + 1), *range(field.first, last + 1)]
     return range(first, last + 1, step[0].value(CronField("a step", 1, highest - field.first + 1)) if step else 1)
 
 

@@ -43,6 +43,21 @@ def test_jc55_days(expression, after, until, days):
     assert [at.day for at in between(expression, after, until)] == days
 
 
+@pytest.mark.parametrize(
+    ("expression", "listed"),
+    [
+        ("58-1 22-2 1 * *", "58,59,0,1 22,23,0,1,2 1 * *"),
+        ("0 0 30-2 NOV-FEB *", "0 0 30,31,1,2 11,12,1,2 *"),
+        ("0 0 * * FRI-MON", "0 0 * * 5,6,0,1"),
+        ("0 0 * * 6-0", "0 0 * * 6,0"),
+        ("0 0 * * 7-1", "0 0 * * 0,1"),
+        ("0 0 * * WED-SUN/2", "0 0 * * 3,5,0"),
+    ],
+)
+def test_a_range_may_pass_the_end_of_its_field(expression, listed):
+    assert between(expression, "01-01", "2028-01-01") == between(listed, "01-01", "2028-01-01")
+
+
 def test_jc55_days_that_not_every_month_has():
     assert [at.month for at in between("0 12 31 * *", "01-01", "2028-01-01", "Europe/Rome")] == [1, 3, 5, 7, 8, 10, 12]
     assert [at.year for at in between("0 12 29 2 *", "01-01", "2033-01-01")] == [2028, 2032]
@@ -60,8 +75,10 @@ def test_jc55_days_that_not_every_month_has():
         ("* * * * * * 2027", 13, "5 fields"),
         ("*/0 * * * *", 3, "a step from 1 to 60"),
         ("*/90 * * * *", 3, "a step from 1 to 60"),
-        ("5-1 * * * *", 1, "5-59,0-1"),
-        ("0 0 * * FRI-MON", 9, "FRI,SAT,SUN,MON"),
+        ("0 22-5/2 * * *", 3, "runs upwards, as it has a step"),
+        ("0 6 * * ? *", 9, "only in a day field; the order is second"),
+        ("30 4 ? * MON *", 6, "only in a day field"),
+        ("? * * * *", 1, "only in a day field"),
         ("0  1,,2 * * *", 6, "an hour"),
         ("0 0 32W * *", 5, "a day of the month"),
         ("0 0 * JUNE *", 7, "JAN to DEC"),
