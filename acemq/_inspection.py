@@ -42,15 +42,16 @@ def annotation_texts(kind: Any) -> Mapping[str, str]:
     return {name: text for name, text in written.items() if isinstance(text, str)}
 
 
-def return_annotation(function: Any) -> Any:
+def return_annotation(function: Any, *classes: type) -> Any:
     """Resolve the return annotation alone: those of the parameters may name classes that are not imported.
 
-    `Any` if there is none. Raises what its expression raises.
+    `Any` if there is none. It may name `classes` that its module lacks. Raises what its expression raises.
     """
     alone = SimpleNamespace(__annotations__={"return": _written(function).get("return", Any)})
     type_parameters = {each.__name__: each for each in getattr(function, "__type_params__", ())}
     module = getattr(function, "__globals__", {})
-    return typing.get_type_hints(alone, module, type_parameters, include_extras=True)["return"]
+    lacking = {each.__name__: each for each in classes if each.__name__ not in module}
+    return typing.get_type_hints(alone, module, lacking | type_parameters, include_extras=True)["return"]
 
 
 def _written(annotated: Any) -> Mapping[str, Any]:

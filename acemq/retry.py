@@ -19,7 +19,7 @@ from acemq.clock import check_duration
 from acemq.errors import ConfigurationError
 
 DEFAULT_CEILING = timedelta(hours=24)
-"""Longest wait of a policy without a `ceiling`."""
+"""Longest wait of a policy without a `ceiling`, unless its first wait is longer."""
 
 _MAX_WAITS_SHOWN = 100
 _MILLISECOND = timedelta(milliseconds=1)
@@ -37,9 +37,9 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
     """How often to try a message, and how long to wait in between. For consumers and for steps of a pipeline.
 
     `max_attempts` counts deliveries and includes the first; `None`: no limit. After attempt n, the wait is
-    `first × factor^(n−1)`, at most `ceiling` (default: 24 h). Waits from `broker_from` on are spent in retry queues, if
-    the broker has them: they are exact, and do not count towards the prefetch. Shorter ones are spent in the consumer,
-    spread by `jitter`.
+    `first × factor^(n−1)`, at most `ceiling` (default: 24 h, or `first` if that is longer). Waits from `broker_from` on
+    are spent in retry queues, if the broker has them: they are exact, and do not count towards the prefetch. Shorter
+    ones are spent in the consumer, spread by `jitter`.
     """
 
     max_attempts: int | None
@@ -92,7 +92,10 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
         return RetryPolicy(max_attempts=len(waits) + 1, first=timedelta(), waits=waits, jitter=jitter)
 
     @staticmethod
-    def forever(*, first: timedelta = timedelta(seconds=1), ceiling: timedelta = timedelta(minutes=1)) -> RetryPolicy:
+    def forever(*, first: timedelta = timedelta(seconds=1), ceiling: timedelta | None = None) -> RetryPolicy:
+        """Retry without a limit of attempts. Default of `ceiling`: one minute, or `first` if that is longer."""
+        if ceiling is None:
+            ceiling = max(check_duration("first", first, zero=True), timedelta(minutes=1))
         return RetryPolicy(max_attempts=None, first=first, ceiling=ceiling, jitter=0.2)
 
     @staticmethod
@@ -123,7 +126,7 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
         """Return the wait after failed attempt n, without jitter: whole milliseconds, at most the ceiling."""
         if self.waits:
             return self.waits[min(attempt, len(self.waits)) - 1]
-        ceiling = self.ceiling or DEFAULT_CEILING
+        ceiling = self._longest_wait()
         try:
             seconds = self.first.total_seconds() * self.factor ** (attempt - 1)
         except OverflowError:  # attempt 5,000 of a doubling policy is beyond any float
@@ -158,7 +161,10 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
             return delay
         low, high = jitter_bounds(delay, self.jitter)
         spread = timedelta(seconds=random.uniform(low.total_seconds(), high.total_seconds()))
-        return spread if self.waits else min(spread, self.ceiling or DEFAULT_CEILING)
+        return spread if self.waits else min(spread, self._longest_wait())
+
+    def _longest_wait(self) -> timedelta:
+        return self.ceiling or max(DEFAULT_CEILING, self.first)
 
 
 def check_retry(policy: object) -> RetryPolicy:

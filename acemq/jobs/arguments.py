@@ -22,6 +22,7 @@ from acemq.errors import (
     TaskDefinitionError,
 )
 from acemq.jobs.context import JobContext
+from acemq.jobs.round_trip import are_equal, find_loss
 from acemq.message import callable_name
 
 _FITTING_CACHE_SIZE = 64
@@ -74,7 +75,7 @@ class Arguments:
         return bound.arguments
 
     def encode(self, arguments: Mapping[str, object]) -> tuple[str, str]:
-        """Return the encoded arguments and their content type. Refuses those that a worker could not decode."""
+        """Return the encoded arguments and their content type. Refuses those that would not arrive intact."""
         try:
             body, content_type = self._codecs.write(dict(arguments))
         except EncodeError:
@@ -85,9 +86,13 @@ class Arguments:
                     raise EncodeError(f"argument {name!r} of {self._task!r}: {error}") from error
             raise
         try:
-            self._reader.read(body, content_type)
+            read = self._reader.read(body, content_type)
         except DecodeError as error:
             raise JobRefusedError("arguments", list(arguments), f"do not fit task {self._task!r}: {error}") from error
+        for name, value in arguments.items():
+            if not are_equal(value, decoded := getattr(read, name)) and (loss := find_loss(name, value, decoded)):
+                rule = f"do not fit task {self._task!r}: {loss}; convert the value, or correct the annotation"
+                raise JobRefusedError("arguments", list(arguments), rule)
         return to_stored(body, content_type)
 
     def decode(self, payload: str, content_type: str) -> dict[str, object]:

@@ -11,6 +11,7 @@ from acemq._aio import LoopThread, Portal
 from acemq._checks import check_kind
 from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.jobs import Jobs
+from acemq.jobs.limits import check_batch
 from acemq.jobs.task import Call, ConfiguredTask
 from acemq.stores.job_values import CancelResult, JobRecord
 
@@ -42,7 +43,7 @@ class BlockingJobs:
 
     def enqueue_many(self, calls: Iterable[Call]) -> list[JobHandle]:
         """Store calls in one transaction, all or none. At most 10,000."""
-        given = list(calls)  # in this thread: the iterable may read a database
+        given = check_batch(calls)  # in this thread: the iterable may read a database
         return self.run(lambda jobs: jobs.enqueue_many(given))
 
     def get(self, job_id: str) -> JobRecord | None:

@@ -22,7 +22,7 @@ from acemq.errors import (
 )
 from acemq.jobs.graphs import jobs_of_graph
 from acemq.jobs.ids import new_job_ids
-from acemq.jobs.limits import BATCH_LIMIT, check_id
+from acemq.jobs.limits import check_batch, check_id
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.task import Call
@@ -119,9 +119,7 @@ class Enqueuer:
 
     async def enqueue_many(self, calls: Iterable[Call]) -> list[JobHandle]:
         """Store the calls in one transaction, all or none."""
-        given = list(calls)
-        if len(given) > BATCH_LIMIT:
-            raise JobRefusedError("calls", len(given), f"are too many; one batch has at most {BATCH_LIMIT:,}")
+        given = check_batch(calls)
         for number, call in enumerate(given):
             if type(call) is not Call:
                 raise JobRefusedError(

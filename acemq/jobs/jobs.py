@@ -12,6 +12,8 @@ from datetime import datetime, timedelta
 from types import TracebackType
 from typing import Any, Self, TypedDict, Unpack, cast
 
+from msgspec import UNSET, UnsetType
+
 from acemq._aio import Opening
 from acemq._checks import check_count, check_kind, check_option_kinds, check_option_names
 from acemq._inspection import check_plain_function
@@ -29,7 +31,6 @@ from acemq.jobs.enqueueing import Enqueuer, JobHandle
 from acemq.jobs.health import as_one_part, health_of
 from acemq.jobs.limits import (
     JOB_RETRY,
-    MAX_AGE,
     NODE_LIMIT,
     TIMEOUT,
     JobLimits,
@@ -45,6 +46,7 @@ from acemq.jobs.limits import (
     check_priority,
     check_rate,
     check_span,
+    max_age_of,
 )
 from acemq.jobs.records import readable
 from acemq.jobs.runtime import JobRuntime
@@ -167,7 +169,7 @@ class Jobs:
         queue: str = "default",
         priority: int = 0,
         retry: RetryPolicy | None = None,
-        max_age: timedelta | None = MAX_AGE,
+        max_age: timedelta | UnsetType | None = UNSET,
         timeout: timedelta | None = None,
         retry_after_crash: bool = False,
         classify: Callable[[Exception], Failure | None] | None = None,
@@ -181,8 +183,9 @@ class Jobs:
         """Decorate a function that jobs call by `name`. Stored jobs have this name, so keep it when you rename the
         function.
 
-        A job is retried by `retry`, at most for `max_age` after it was first due. `retry_after_crash=True` says that
-        running it twice does no harm: otherwise a job whose worker was lost is dead, for a person to look at.
+        A job is retried by `retry`, at most for `max_age` after it was first due (default: one day if the policy has
+        no limit of attempts, otherwise none). `retry_after_crash=True` says that running it twice does no harm:
+        otherwise a job whose worker was lost is dead, for a person to look at.
 
         `rate` limits the starts of all workers together. `keep_result` keeps the return value for `JobHandle.result`.
         """
@@ -195,7 +198,7 @@ class Jobs:
             lambda: check_priority(priority),
             lambda: check_rate(rate),
             lambda: check_keep_result(keep_result, self.retention),
-            lambda: max_age is None or check_span("max_age", max_age),
+            lambda: max_age is None or max_age is UNSET or check_span("max_age", max_age),
             lambda: timeout is None or check_span("timeout", timeout),
             lambda: check_kind("retry_after_crash", retry_after_crash, bool),
             lambda: None if breaker is None else check_breaker(breaker),
@@ -207,8 +210,6 @@ class Jobs:
         if classify is not None:
             check_plain_function("classify", classify, "takes the error")
         policy = self._retry if retry is None else _check_policy(retry)
-        if policy.max_attempts is None and max_age is None:
-            raise ConfigurationError(f"task {name!r}: a policy without a limit of attempts needs max_age=")
         if idempotency is not None and idempotency.retention > self._runtime.limits.idempotency_retention:
             raise ConfigurationError(
                 f"task {name!r}: retention={idempotency.retention} is longer than "
@@ -218,7 +219,7 @@ class Jobs:
             queue=queue,
             priority=priority,
             retry=policy,
-            max_age=max_age,
+            max_age=max_age_of(name, policy, max_age),
             timeout=timeout or self._timeout,
             retry_after_crash=retry_after_crash,
             classify=classify,

@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from datetime import UTC, datetime, timedelta
 from enum import StrEnum
+from itertools import islice
 from typing import TypeVar, cast
 
 import msgspec
@@ -19,11 +20,13 @@ from acemq.stores.job_values import Actor, Breaker, Rate, Retention
 from acemq.stores.jobs.rules import storable
 
 E = TypeVar("E", bound=StrEnum)
+T = TypeVar("T")
 
 JOB_RETRY = RetryPolicy.exponential(5, first=timedelta(seconds=10), ceiling=timedelta(hours=1))
 """Default policy: five attempts, with waits of about 10, 20, 40 and 80 s."""
 TIMEOUT = timedelta(minutes=15)
 MAX_AGE = timedelta(days=1)
+"""Default `max_age` of a task whose policy has no limit of attempts."""
 
 NAME_LIMIT, NODE_LIMIT = 128, 64
 TAG_LIMIT, CREATED_BY_LIMIT, VIA_LIMIT = 64, 128, 16
@@ -94,18 +97,27 @@ def check_id(job_id: object) -> str:
 
 
 def check_ids(ids: Iterable[str]) -> list[str]:
-    checked = [check_id(each) for each in check_list("ids", ids)]
+    checked = [check_id(each) for each in check_list("ids", ids, BULK_LIMIT)]
     if len(checked) > BULK_LIMIT:
         raise JobRefusedError("ids", len(checked), f"are too many; one action takes at most {BULK_LIMIT:,}")
     return list(dict.fromkeys(checked))
 
 
-def check_list(option: str, texts: Iterable[str]) -> tuple[str, ...]:
+def check_list(option: str, texts: Iterable[str], limit: int | None = None) -> tuple[str, ...]:
+    """Return the texts. With a `limit`, read at most one more, so that the caller can refuse an endless iterable."""
     if isinstance(texts, str):
         raise ConfigurationError(f"{option}={texts!r} must be a list, also for one: {option}=[{texts!r}]")
     if not hasattr(texts, "__iter__"):
         raise ConfigurationError(f"{option}= must be a list of texts, not {type(texts).__name__}")
-    return tuple(texts)
+    return tuple(islice(texts, None if limit is None else limit + 1))
+
+
+def check_batch(calls: Iterable[T]) -> list[T]:
+    """Return the calls of one batch. It reads at most one more than the limit, as the iterable may be endless."""
+    given = list(islice(calls, BATCH_LIMIT + 1))
+    if len(given) > BATCH_LIMIT:
+        raise JobRefusedError("calls", len(given), f"are too many; one batch has at most {BATCH_LIMIT:,}")
+    return given
 
 
 def check_choice(option: str, value: str, choices: type[E]) -> E:
@@ -140,6 +152,17 @@ def check_keep_result(keep: timedelta | None, retention: Retention) -> None:
         raise ConfigurationError(
             f"keep_result={keep} is longer than Retention.done={retention.done}, and a result is deleted with its job"
         )
+
+
+def max_age_of(task: str, policy: RetryPolicy, given: timedelta | msgspec.UnsetType | None) -> timedelta | None:
+    """Return the `max_age` of a task. The default never cuts the attempts or the first wait of its policy."""
+    if isinstance(given, timedelta):
+        return given
+    if policy.max_attempts is not None:
+        return None
+    if given is None or policy.wait_after(1) >= MAX_AGE:
+        raise ConfigurationError(f"task {task!r}: a policy without a limit of attempts needs max_age=")
+    return MAX_AGE
 
 
 def check_instant(option: str, at: object) -> datetime:

@@ -5,8 +5,11 @@ from __future__ import annotations
 import inspect
 import typing
 from collections.abc import Awaitable, Callable, Coroutine
+from datetime import date, datetime, time, timedelta
+from decimal import Decimal
 from functools import lru_cache, partial, reduce
 from typing import Any
+from uuid import UUID
 
 import msgspec
 
@@ -15,19 +18,24 @@ from acemq.ack import Ack
 from acemq.codec import Codecs, Reader
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
 from acemq.jobs.arguments import from_stored, to_stored
+from acemq.jobs.round_trip import are_equal, find_loss
 from acemq.stores.job_values import MAX_RESULT_BYTES, EncodedResult
 
 _READER_CACHE_SIZE = 512
+_STANDARD_TYPES = {kind.__name__: kind for kind in (UUID, datetime, date, time, timedelta, Decimal, bytes)}
+"""Types that need no annotation, as the stored result names them. Functions such as `uuid4` have none."""
 
 
 class ResultCodec:
-    """Encodes and decodes what one function returns. `what` names the result in errors."""
+    """Encodes and decodes the results of one type. `what` names the result in errors.
 
-    def __init__(self, function: Callable[..., object], codecs: Codecs) -> None:
-        """Raises `HandlerTypeError` if nothing can be decoded by the annotation."""
-        self._codecs = codecs
-        kind = _value_type(_return_annotation(function))
-        self._is_typed = kind not in (Any, object)
+    A result is stored as `{"result": …}`, as not every codec writes a bare value. It may have two more fields: `type`
+    is one of the standard types, and `unfit` is an annotation that would change the value, with the reason.
+    """
+
+    def __init__(self, kind: Any, codecs: Codecs) -> None:
+        """Raises `HandlerTypeError` if nothing can be decoded into `kind`."""
+        self._codecs, self._kind = codecs, Any if kind is object else kind
         try:
             hash(kind)
         except TypeError:  # `Annotated` may hold anything
@@ -36,9 +44,44 @@ class ResultCodec:
             self._reader = _reader_of(kind, codecs)
 
     def encode(self, value: object, what: str) -> EncodedResult:
-        """Raises `FatalError`: a retry would repeat the work, and fail in the same way."""
+        """Encode a value, also one that does not fit. `decode` refuses that until the annotation is corrected.
+
+        Raises `FatalError`: a retry would repeat the work, and fail in the same way.
+        """
+        if self._kind is Any and type(value) in _STANDARD_TYPES.values():
+            return self._write({"result": value, "type": type(value).__name__}, what)
+        encoded = self._write({"result": value}, what)
         try:
-            body, content_type = self._codecs.write({"result": value})  # not every codec writes a bare value
+            change = self._change(value, self.decode(encoded, what))
+        except UnreadableResultError:
+            return encoded
+        return encoded if change is None else self._write({"result": value, "unfit": [repr(self._kind), change]}, what)
+
+    def decode(self, encoded: EncodedResult, what: str) -> Any:
+        """Raises `UnreadableResultError`."""
+        try:
+            stored = from_stored(encoded.payload, encoded.content_type)
+            read = self._reader.read(*stored)
+            if self._kind is Any and read.type in _STANDARD_TYPES:
+                read = _reader_of(_STANDARD_TYPES[read.type], self._codecs).read(*stored)
+        except DecodeError as error:
+            raise UnreadableResultError(
+                f"{what} does not fit the return annotation: {error}; use an annotation and a codec that read it"
+            ) from error
+        if read.unfit is not None and read.unfit[0] == repr(self._kind):
+            raise UnreadableResultError(
+                f"{what} changes when it is decoded: {read.unfit[1]}; give the function a return annotation that fits"
+            )
+        return read.result
+
+    def _change(self, value: object, decoded: object) -> str | None:
+        if self._kind is not Any:
+            return find_loss("result", value, decoded)
+        return None if are_equal(value, decoded) else f"it is a {type(value).__name__}, and no type is given"
+
+    def _write(self, fields: dict[str, object], what: str) -> EncodedResult:
+        try:
+            body, content_type = self._codecs.write(fields)
         except EncodeError as error:
             raise FatalError(f"{what} cannot be encoded: {error}") from error
         if len(body) > MAX_RESULT_BYTES:
@@ -48,27 +91,12 @@ class ResultCodec:
             )
         return EncodedResult(*to_stored(body, content_type))
 
-    def decode(self, encoded: EncodedResult, what: str) -> Any:
-        """Raises `UnreadableResultError`."""
-        try:
-            return self._reader.read(*from_stored(encoded.payload, encoded.content_type)).result
-        except DecodeError as error:
-            raise UnreadableResultError(
-                f"{what} does not fit the return annotation: {error}; use an annotation and a codec that read it"
-            ) from error
 
-    def read_back(self, value: object, encoded: EncodedResult, what: str) -> Any:
-        """Decode a value that was just encoded, so that a wrong annotation shows now, and not after a crash."""
-        decoded = self.decode(encoded, what)
-        if not self._is_typed and decoded != value:
-            raise UnreadableResultError(
-                f"{what} is a {type(value).__name__} that changes when it is decoded without a type; "
-                "give the function a return annotation"
-            )
-        return decoded
+def result_type(function: Callable[..., object], *classes: type) -> Any:
+    """Return the type of a function's result. Its annotation may name `classes` that its module has not imported.
 
-
-def _return_annotation(function: Callable[..., object]) -> Any:
+    Raises `HandlerTypeError`.
+    """
     while isinstance(function, partial):
         function = function.func
     if inspect.isclass(function):
@@ -77,11 +105,12 @@ def _return_annotation(function: Callable[..., object]) -> Any:
     if not inspect.isroutine(target):
         target = inspect.unwrap(target.__call__)
     try:
-        return return_annotation(target)
+        annotation = return_annotation(target, *classes)
     except Exception as error:  # an annotation is any expression
         raise HandlerTypeError(
             f"its return annotation cannot be resolved: {error}; import what it names at run time"
         ) from error
+    return _value_type(annotation)
 
 
 def _value_type(annotation: Any) -> Any:
@@ -97,4 +126,5 @@ def _value_type(annotation: Any) -> Any:
 
 @lru_cache(maxsize=_READER_CACHE_SIZE)
 def _reader_of(kind: Any, codecs: Codecs) -> Reader[Any]:
-    return Reader(codecs, msgspec.defstruct("Result", [("result", kind)], module=__name__))
+    fields: list[Any] = [("result", kind), ("type", str, ""), ("unfit", tuple[str, str] | None, None)]
+    return Reader(codecs, msgspec.defstruct("Result", fields, module=__name__))

@@ -29,7 +29,7 @@ from acemq.jobs.limits import (
     check_span,
     check_text,
 )
-from acemq.jobs.results import ResultCodec
+from acemq.jobs.results import ResultCodec, result_type
 from acemq.retry import RetryPolicy
 from acemq.stores.job_values import Breaker, Dedupe, KeptResult, NewJob, RateLimit
 
@@ -174,7 +174,7 @@ class ConfiguredTask(Generic[P, R_co]):
             run_at=run_at,
             priority=old.priority if priority is None else check_priority(priority),
             dedupe=dedupe or old.dedupe,
-            tags=old.tags if tags is None else _check_tags(check_list("tags", tags), self._enqueuer.runtime.limits),
+            tags=old.tags if tags is None else _check_tags(tags, self._enqueuer.runtime.limits),
             created_by=old.created_by if created_by is None else check_text("created_by", created_by, CREATED_BY_LIMIT),
             queue=old.queue if queue is None else check_job_name("queue", queue),
             lock=old.lock if lock is None else check_text("lock", lock, KEY_LIMIT),
@@ -263,8 +263,9 @@ class Task(ConfiguredTask[P, R_co]):
             if unknown := [each for each in names if each not in self.arguments.names]:
                 known = ", ".join(self.arguments.names) or "none"
                 raise TaskDefinitionError(f"task {name!r}: {option} names {unknown[0]!r}; its parameters are: {known}")
+        codecs = enqueuer.runtime.codecs
         try:
-            self.result_codec = None if defaults.keep_result is None else ResultCodec(function, enqueuer.runtime.codecs)
+            self.result_codec = None if defaults.keep_result is None else ResultCodec(result_type(function), codecs)
         except HandlerTypeError as error:
             raise TaskDefinitionError(f"task {name!r} cannot keep its result: {error}") from error
 
@@ -274,7 +275,7 @@ class Task(ConfiguredTask[P, R_co]):
             return None
         what = f"the result of task {self.name!r}"
         encoded = self.result_codec.encode(value, what)
-        self.result_codec.read_back(value, encoded, what)
+        self.result_codec.decode(encoded, what)
         return KeptResult(encoded, self.defaults.keep_result)
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R_co:
@@ -326,7 +327,8 @@ def _check_after(after: Iterable[object]) -> tuple[str | int, ...]:
     return tuple(named)
 
 
-def _check_tags(tags: Sequence[str], limits: JobLimits) -> tuple[str, ...]:
+def _check_tags(given: Iterable[str], limits: JobLimits) -> tuple[str, ...]:
+    tags = check_list("tags", given, limits.tags)
     if len(tags) > limits.tags:
-        raise JobRefusedError("tags", list(tags), f"are {len(tags)}; a job has at most {limits.tags}")
+        raise JobRefusedError("tags", list(tags), f"are too many; a job has at most {limits.tags}")
     return tuple(dict.fromkeys(check_text("tag", tag, TAG_LIMIT) for tag in tags))

@@ -87,7 +87,7 @@ async def test_a_service_may_say_when_to_try_again(jobs, clock, caplog):
     """JC-33"""
     valid, invalid = [timedelta(hours=2), 7200, 7200.0], ["7200", 0, -5, float("nan")]
     errors = [type("Limited", (Exception,), {"retry_after": each}) for each in (*valid, *invalid, None, 10**12)]
-    *retried, too_late = await failing_with(jobs, errors)
+    *retried, too_late = await failing_with(jobs, errors, max_age=timedelta(days=1))
     await run_due(jobs)
     assert [((await each.get()).due_at - clock.now()) / SECOND for each in retried] == [7200] * 3 + [10] * 5
     assert await state_of(too_late) == ("expired", 1)
@@ -141,7 +141,8 @@ async def test_what_ends_loops_is_only_a_failure_of_its_job(jobs):
 async def test_a_pause_beyond_the_maximum_age_is_healthy_and_leaves_each_job_one_attempt(jobs, clock):
     """JC-35, JC-66"""
     good = await jobs.enqueue_many([jobs.task("good")(lambda: None).call()] * 50)
-    bad, since, pause = await failing_with(jobs, [OSError] * 50, retry=AT_ONCE), clock.now(), timedelta(days=2)
+    bad = await failing_with(jobs, [OSError] * 50, retry=AT_ONCE, max_age=timedelta(days=1))
+    since, pause = clock.now(), timedelta(days=2)
     await jobs.queues.pause("default", by="amy")
     await clock.advance(pause)
     (queue,) = await jobs.queues.all()

@@ -1,5 +1,6 @@
 """Each limit at its edge and one step beyond. A refused call does not reach the store, not even to open it."""
 
+import asyncio
 import inspect
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -8,6 +9,7 @@ import pytest
 import sqlalchemy as sa
 
 from acemq import (
+    BlockingJobs,
     Breaker,
     ConfigurationError,
     DbJobStore,
@@ -228,3 +230,26 @@ async def test_long_notes_and_errors_are_cut_in_the_middle(sim, more):
     for text, limit in ((note, 255), ((await handle.get()).last_error, 4_000)):
         assert (text[0], text[-1], "…[cut]" in text) == ("a", "z", bool(more))
         assert len(text) <= limit
+
+
+@pytest.mark.parametrize(
+    ("use", "limit"),
+    [
+        (lambda jobs, task, items: jobs.enqueue_many(task.call() for _ in items), 10_000),
+        (lambda jobs, task, items: asyncio.to_thread(enqueue_blocking, jobs, (task.call() for _ in items)), 10_000),
+        (lambda jobs, task, items: task.options(after=items), 10_000),
+        (lambda jobs, task, items: task.options(tags=items), 16),
+        (lambda jobs, task, items: jobs.dead.purge(items, by="amy"), 1_000),
+        (lambda jobs, task, items: jobs.dead.requeue_many(items, by="amy"), 1_000),
+    ],
+)
+async def test_an_iterable_is_read_only_one_item_beyond_its_limit(sim, use, limit):
+    items = map(str, range(20_000))
+    with pytest.raises(REFUSED, match="too many"):
+        await use(sim.jobs, sim.jobs.task("t")(lambda: None), items)
+    assert next(items) == str(limit + 1)
+
+
+def enqueue_blocking(jobs, calls):
+    with BlockingJobs(jobs) as plain:
+        plain.enqueue_many(calls)

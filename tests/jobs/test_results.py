@@ -79,6 +79,8 @@ async def result_of(jobs, function):
         ("\0é", str),
         ((1, "a"), tuple[int, str]),
         ({"a": [1]}, ...),
+        (Decimal("1.10"), ...),
+        (b"\xff", ...),
     ],
 )
 async def test_a_result_has_the_type_of_the_return_annotation(codec, value, annotation):
@@ -111,6 +113,7 @@ async def test_the_largest_result_is_kept(jobs):
         (returning(object(), ...), "fatal", "task 't' cannot be encoded"),
         (returning("one", int), "unreadable", "task 't' does not fit the return annotation"),
         (returning(BALANCE, ...), "unreadable", "give the function a return annotation"),
+        (returning(b"one", str), "unreadable", "`result` is bytes, and would arrive as base64"),
         (returning(Ack.reject("closed"), Ack | int), "rejected", "closed"),
     ],
 )

@@ -5,8 +5,20 @@ from itertools import pairwise
 
 import pytest
 
-from acemq import Ack, Breaker, FatalError, JobContext, JobIdempotency, RetryPolicy, ThrottledError
+from acemq import (
+    Ack,
+    Breaker,
+    FatalError,
+    JobContext,
+    JobIdempotency,
+    Jobs,
+    MemoryJobStore,
+    RetryPolicy,
+    ThrottledError,
+)
+from acemq.testing import JobsHarness
 
+DAY = timedelta(days=1)
 BY_ORDER = JobIdempotency(key=lambda order: order, retention=timedelta(days=1))
 
 
@@ -26,6 +38,43 @@ async def test_a_series_of_delays_survives_a_restart(sim):
     assert (await sim.state(handle), len(await sim.jobs.read.attempts(handle.id))) == (("transient", 5), 5)
 
 
+@pytest.mark.parametrize(
+    ("policy", "days", "reason"),
+    [
+        (RetryPolicy.delays(2 * DAY, 5 * DAY), [3, 5, 10], "transient"),
+        (RetryPolicy.fixed(3, 7 * DAY), [3, 10, 17], "transient"),
+        (RetryPolicy.forever(), [3], "expired"),
+    ],
+)
+async def test_the_default_age_limits_only_a_policy_without_a_limit_of_attempts(policy, days, reason):
+    jobs, starts = Jobs(MemoryJobStore()), []
+
+    @jobs.task("collect", retry=policy)
+    async def collect():
+        starts.append(harness.clock.now())
+        raise ConnectionError("declined")
+
+    async with JobsHarness(jobs) as harness:
+        await jobs.queues.pause("default", by="amy")
+        handle, begin = await collect.enqueue(), harness.clock.now()
+        await harness.advance(3 * DAY)
+        await jobs.queues.resume("default", by="amy")
+        job = await harness.run(handle, 30 * DAY)
+    assert ([(at - begin).days for at in starts], job.reason) == (days, reason)
+
+
+async def test_a_wait_without_an_end_is_ten_years(sim):
+    handle = await sim.jobs.task("t", retry=RetryPolicy.fixed(2, timedelta.max))(lambda: None).enqueue()
+
+    async def fail(job, proceed):
+        raise OSError
+
+    sim.jobs.use(fail)
+    await sim.jobs.work("default")
+    await sim.advance()
+    assert (await handle.get()).due_at - sim.clock.now() == 3_653 * DAY
+
+
 async def test_a_retry_beyond_the_maximum_age_is_reported_as_dead(sim):
     @sim.jobs.task("call", max_age=timedelta(hours=1))
     async def call():
@@ -39,7 +88,7 @@ async def test_a_retry_beyond_the_maximum_age_is_reported_as_dead(sim):
 
 
 async def test_after_two_days_of_waiting_each_job_has_one_attempt_and_a_requeue_gives_all(sim):
-    @sim.jobs.task("take")
+    @sim.jobs.task("take", max_age=timedelta(days=1))
     async def take(fails: bool):
         return Ack.retry("down") if fails else None
 

@@ -5,11 +5,12 @@ import sys
 import threading
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
+from uuid import UUID, uuid4
 
 import pytest
 
-from acemq import JobContext, LeaseLostError, current_job
+from acemq import JobContext, JobHandle, LeaseLostError, current_job
 from tests.jobs.cluster import end_of, on
 from tests.jobs.program import AT_ONCE, times
 from tests.waiting import until
@@ -166,7 +167,7 @@ async def test_an_unreadable_step_is_not_repeated_after_its_annotation_is_correc
     def wrong() -> int:
         return bank()
 
-    versions = iter((lambda: bank(), wrong, bank))
+    versions = iter((lambda: bank(), lambda: bank(), wrong, bank))
 
     @jobs.task("t")
     async def task(job: JobContext):
@@ -174,10 +175,61 @@ async def test_an_unreadable_step_is_not_repeated_after_its_annotation_is_correc
 
     handle = await task.enqueue()
     await jobs.work("default")
-    for _ in range(2):
+    for _ in range(3):
         assert await end_of(handle) == ("unreadable", 1)
         await jobs.dead.requeue(handle.id, by="amy")
     assert (await end_of(handle), bank.steps) == (("succeeded", 1), ["a"])
+
+
+async def test_a_step_with_changed_data_is_refused_in_each_run_until_its_annotation_fits(jobs):
+    def as_text() -> list[str]:
+        return [b"\xff"]
+
+    def as_bytes() -> list[bytes]:
+        pytest.fail("the step has run again")
+
+    versions, seen = iter((as_text, as_text, as_bytes)), []
+
+    @jobs.task("t")
+    async def task(job: JobContext):
+        seen.append(await job.step("a", next(versions)))
+
+    handle = await task.enqueue()
+    await jobs.work("default")
+    for _ in range(2):
+        assert await end_of(handle) == ("unreadable", 1)
+        await jobs.dead.requeue(handle.id, by="amy")
+    assert (await end_of(handle), seen) == (("succeeded", 1), [[b"\xff"]])
+
+
+async def test_a_random_id_and_the_time_need_no_annotation(jobs):
+    seen = []
+
+    async def handler(job: JobContext):
+        seen.append((await job.step("id", uuid4), await job.step("now", datetime.now, UTC)))
+        raise OSError("again")
+
+    await run(jobs, handler)
+    assert seen == [seen[0]] * 3
+    assert [type(each) for each in seen[0]] == [UUID, datetime]
+
+
+async def test_a_step_enqueues_a_job_once_and_returns_its_handle(jobs):
+    follow, seen = jobs.task("follow", queue="later")(lambda: None), []
+
+    async def annotated() -> JobHandle[None]:
+        return await follow.enqueue()
+
+    async def handler(job: JobContext):
+        for name, call in {"a": follow.enqueue, "b": lambda: follow.enqueue(), "c": annotated}.items():
+            handle = await job.step(name, call)
+            seen.append(((await handle.get()).id, handle.task, handle.queue, handle.was_new))
+        raise OSError("again")
+
+    await run(jobs, handler)
+    assert seen == seen[:3] * 3
+    assert {each[1:] for each in seen} == {("follow", "later", True)}
+    assert (await jobs.read.count("active")).value == 3
 
 
 async def enqueue_two_steps(sim, bank, **options):

@@ -54,6 +54,15 @@ def test_without_a_ceiling_of_its_own_a_policy_waits_a_day_at_most() -> None:
     assert all(earlier <= later for earlier, later in pairwise(waits))
 
 
+def test_a_default_ceiling_never_shortens_the_first_wait() -> None:
+    week = 168 * HOUR
+    assert RetryPolicy.fixed(3, week).schedule() == (week, week)
+    assert RetryPolicy.fixed(3, week).with_jitter(0.1).jittered(week) > 150 * HOUR
+    assert RetryPolicy.exponential(2, first=week).schedule() == (week,)
+    assert RetryPolicy.forever(first=5 * MINUTE).rungs() == (5 * MINUTE,)
+    assert RetryPolicy.forever().wait_after(99) == MINUTE
+
+
 @given(DELAYS, FACTORS, DELAYS, ATTEMPTS)
 def test_no_wait_is_zero_or_above_its_ceiling(
     first: timedelta, factor: float, ceiling: timedelta, attempt: int

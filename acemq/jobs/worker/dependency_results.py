@@ -23,7 +23,7 @@ class DependencyResults(Mapping[str, Any]):
             )
         kept = self._kept[job_id]
         task = self._runtime.tasks.get(kept.task)
-        codec = (task and task.result_codec) or ResultCodec(lambda: None, self._runtime.codecs)  # without a type
+        codec = (task and task.result_codec) or ResultCodec(Any, self._runtime.codecs)
         return codec.decode(kept.value, f"the result of job {job_id}")
 
     def __contains__(self, job_id: object) -> bool:

@@ -141,8 +141,8 @@ def _retry(
     policy = task.defaults.retry
     if policy.max_attempts is not None and attempt >= policy.max_attempts:
         return Bury(job=job, reason=reason, failure=failure)
-    delay = policy.jittered(policy.wait_after(attempt)) if asked is None else min(asked, LONGEST_DELAY)
-    return Retry(job=job, delay=delay, reason=reason, failure=failure)
+    delay = min(policy.wait_after(attempt) if asked is None else asked, LONGEST_DELAY)
+    return Retry(job=job, delay=policy.jittered(delay) if asked is None else delay, reason=reason, failure=failure)
 
 
 # Classes of failures

@@ -21,8 +21,8 @@ from acemq.errors import (
     LeaseLostError,
     StoreUnavailableError,
 )
-from acemq.jobs.results import ResultCodec
 from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.step_codec import StepCodec
 from acemq.stores.job_values import EncodedResult
 
 if TYPE_CHECKING:
@@ -56,7 +56,7 @@ class RecordedSteps:
     async def run(self, name: str, call: Callable[[], Any]) -> Any:
         with self._step(name, call) as codec, self._running():
             if recorded := await self._find(name):
-                return codec.decode(recorded, _result_of(name))
+                return codec.decode(recorded)
             returned = call() if is_async(call) else await self._call_in_thread(name, call, codec)
             # A lambda or a plain decorator around an `async def` has not done the work yet.
             return await self._record(name, await returned if inspect.isawaitable(returned) else returned, codec)
@@ -66,7 +66,7 @@ class RecordedSteps:
             raise FatalError(f"step {name!r}: step_sync() would block the event loop; use `await job.step(…)`")
         with self._step(name, call) as codec, self._running_in_thread():
             if recorded := self._in_loop(self._find, name):
-                return codec.decode(recorded, _result_of(name))
+                return codec.decode(recorded)
             return self._in_loop(self._record, name, call(), codec)
 
     async def close(self) -> None:
@@ -121,11 +121,11 @@ class RecordedSteps:
         _end(end)
 
     @contextmanager
-    def _step(self, name: str, call: Callable[[], Any]) -> Generator[ResultCodec]:
+    def _step(self, name: str, call: Callable[[], Any]) -> Generator[StepCodec]:
         if self._run.transaction is not None:
             raise FatalError(f"step {name!r} comes after finish_in(), which has ended the job; call that last")
         try:
-            codec = ResultCodec(call, self._worker.runtime.codecs)
+            codec = StepCodec(name, call, self._worker.runtime)
         except HandlerTypeError as error:
             raise FatalError(f"step {name!r} cannot be recorded: {error}") from error
         with self._names_lock:
@@ -157,7 +157,7 @@ class RecordedSteps:
                 raise FatalError(f"step {name!r}: a job has at most {MAX_STEPS_PER_JOB:,} steps; split it into jobs")
         return None
 
-    async def _call_in_thread(self, name: str, call: Callable[[], Any], codec: ResultCodec) -> Any:
+    async def _call_in_thread(self, name: str, call: Callable[[], Any], codec: StepCodec) -> Any:
         """Nothing can cancel a thread, so a cancellation waits for it and records its result."""
         thread = self._worker.threads.start(call)
         self._threads.add(thread)
@@ -171,14 +171,14 @@ class RecordedSteps:
         self._check_not_lost()
         return thread.result()
 
-    async def _record(self, name: str, value: object, codec: ResultCodec) -> Any:
+    async def _record(self, name: str, value: object, codec: StepCodec) -> Any:
         try:
             return await self._write(name, value, codec)
         except asyncio.CancelledError:
             await self._record_cancelled(name, value, codec)
             raise
 
-    async def _record_cancelled(self, name: str, value: object, codec: ResultCodec) -> None:
+    async def _record_cancelled(self, name: str, value: object, codec: StepCodec) -> None:
         """Keep the record of a step that has had its effect."""
 
         async def write() -> None:
@@ -191,16 +191,16 @@ class RecordedSteps:
         finally:
             writing.cancel()
 
-    async def _write(self, name: str, value: object, codec: ResultCodec) -> Any:
+    async def _write(self, name: str, value: object, codec: StepCodec) -> Any:
         if self._run.transaction is not None:  # the step has ended the job, whose row is locked or archived
             return value
-        encoded = codec.encode(value, _result_of(name))
+        encoded = codec.encode(value)
         if not await self._ask(name, lambda: self._worker.store.record_step(self._job, name, encoded)):
             self._is_lost = True
         self._check_not_lost()
         self._recorded[name] = encoded
         # After the write: once a wrong annotation is corrected, the requeued job does not repeat the step.
-        return codec.read_back(value, encoded, _result_of(name))
+        return codec.decode(encoded)
 
     async def _ask(self, name: str, call: Callable[[], Awaitable[T]]) -> T:
         """Repeat a call of the store until the run is cancelled. To give up earlier would repeat a finished step."""
@@ -229,7 +229,3 @@ class RecordedSteps:
 def _end(wait: asyncio.Future[None]) -> None:
     if not wait.done():
         wait.set_result(None)
-
-
-def _result_of(name: str) -> str:
-    return f"the result of step {name!r}"

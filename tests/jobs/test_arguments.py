@@ -1,0 +1,104 @@
+"""An argument arrives with all its data, or the call is refused."""
+
+from dataclasses import dataclass
+from datetime import date
+from typing import Any, TypedDict
+from uuid import UUID
+
+import attrs
+import msgspec
+import pydantic
+import pytest
+
+from acemq import JobRefusedError, Jobs, MemoryJobStore
+
+
+@dataclass
+class User:
+    name: str
+
+
+@dataclass
+class Admin(User):
+    rights: str
+
+
+class Named(TypedDict):
+    name: str
+
+
+class Event(msgspec.Struct, tag=True, rename="camel", omit_defaults=True):
+    user_name: str
+    tries: int = 0
+
+
+@attrs.define
+class Label:
+    text: str = attrs.field(converter=lambda text: text + "!" if isinstance(text, str) else text)
+
+
+class File(pydantic.BaseModel):
+    content: bytes = pydantic.Field(alias="data")
+
+
+class SignedFile(File):
+    signature: str
+
+
+class Tree(pydantic.BaseModel):
+    children: list["Tree"] = []
+    parent: Any = pydantic.Field(None, exclude=True)
+
+    def model_post_init(self, _):
+        for child in self.children:
+            child.parent = self
+
+
+def call(annotation, value):
+    def take(value): ...
+
+    take.__annotations__ = {"value": annotation}
+    return Jobs(MemoryJobStore()).task("take")(take).call(value)
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value", "text"),
+    [
+        (str, b"hunter2", "`value` is bytes, and would arrive as base64"),
+        (Any, b"hunter2", "`value` is bytes"),
+        (bytes, "hunter22", "`value` is text"),
+        (list[User], (User("a"), User(b"hunter2")), r"`value\[…\].name` is bytes"),
+        (dict[str, int], {b"hunter2": 1}, "is bytes"),
+        (dict[str, str], {1: b"hunter2"}, "is bytes"),
+        (set[str], {b"hunter2"}, "is bytes"),
+        (Event, Event(b"hunter2"), "`value.userName` is bytes"),
+        (Label, Label(b"hunter2"), "`value.text` is bytes"),
+        (User, Admin("a", "hunter2"), "`value.rights` would be lost"),
+        (Event, {"userName": "a", "trys": 1}, "`value.trys` would be lost"),
+        (Named, {"name": "a", "rights": "hunter2"}, "would be lost"),
+        (File, SignedFile(data=b"", signature="hunter2"), "`value.signature` would be lost"),
+    ],
+)
+def test_an_argument_that_would_lose_data_is_refused_without_its_value(annotation, value, text):
+    with pytest.raises(JobRefusedError, match=text) as refused:
+        call(annotation, value)
+    assert "hunter2" not in str(refused.value)
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value"),
+    [
+        (Any, (User("a"), date(2027, 1, 1), {1: {2}}, Event("a"), File(data=b"text"))),
+        (str, UUID(int=1)),
+        (date, "2027-01-01"),
+        (list[bytes], (b"\xff", bytearray(b"a"))),
+        (dict[int, str], {"1": "a"}),
+        (User, {"name": "a"}),
+        (Event, {"type": "Event", "userName": "a", "tries": 0}),
+        (File, {"data": "text"}),
+        (Label, Label("a")),
+        (Tree, Tree(children=[Tree()])),
+    ],
+)
+def test_another_form_of_the_same_data_is_accepted(annotation, value):
+    assert call(annotation, value).task == "take"
