@@ -134,6 +134,14 @@ DIAGNOSTICS = {
         "Occurrences of a schedule got no job, as no worker saw them in time. Trigger the schedule if needed.",
     ),
     telemetry.JOB_SCHEDULE_SKIPPED: ("info", "An occurrence got no job, as an earlier job of its schedule is active."),
+    telemetry.JOB_SCHEDULE_STALLED: (
+        "error",
+        "A worker cannot make the jobs of a schedule. [Remove the cause](../jobs/schedules.md#when-it-fails).",
+    ),
+    telemetry.JOB_SCHEDULE_UNDECLARED: (
+        "warning",
+        "A worker runs a schedule that only another build or program declares. Remove it if it is obsolete.",
+    ),
     telemetry.JOB_WORKER_STARTED: ("info", "A worker has begun to fetch jobs."),
     telemetry.JOB_WORKER_STOPPED: ("info", "A worker has drained."),
     telemetry.MOVE_FAILED: (

@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 
 from acemq._urls import without_secrets
 from acemq.connection.health import PROBE_LIMIT, Health, HealthPart, Status
-from acemq.errors import ScheduleError, StoreError
+from acemq.errors import StoreError
 from acemq.jobs.lag import lag_of
 from acemq.jobs.limits import DEFAULT_LAG
 from acemq.jobs.runtime import JobRuntime
@@ -29,7 +29,7 @@ async def health_of(runtime: JobRuntime, workers: Collection[Worker], declared: 
         async with asyncio.timeout(PROBE_LIMIT.total_seconds()):
             store = await runtime.opened()
             queues, breakers, now = await store.queues(), await store.breakers(), await store.now()
-            schedules = await declared.read_served()
+            schedules = [each for each in await declared.read_all() if declared.is_watched(each)]
     except (StoreError, TimeoutError) as error:
         text = without_secrets(str(error)) or f"no response within {PROBE_LIMIT.total_seconds():g} s"
         return Health("down", (HealthPart("jobs.store", "down", text), *parts))
@@ -42,7 +42,7 @@ async def health_of(runtime: JobRuntime, workers: Collection[Worker], declared: 
         if each.state == "open" and each.task in runtime.tasks
     ]
     if schedules:
-        parts.append(_schedules(schedules, now))
+        parts.append(_schedules(schedules, declared, now))
     return Health(max(parts, key=lambda part: _ORDER.index(part.status)).status, tuple(parts))
 
 
@@ -56,19 +56,28 @@ def _queue(queue: QueueView, now: datetime, limits: tuple[timedelta, timedelta])
     return HealthPart(f"jobs.lag {queue.name}", status, detail)
 
 
-def _schedules(schedules: Collection[ScheduleRecord], now: datetime) -> HealthPart:
-    problems = [f"{each.name}: {problem}" for each in schedules if (problem := _schedule_problem(each, now))]
-    if (more := len(problems) - _MAX_NAMED_SCHEDULES) > 0:
-        problems[_MAX_NAMED_SCHEDULES:] = [f"and {more:,} more"]
-    return HealthPart("jobs.schedules", "degraded" if problems else "up", "; ".join(problems))
+def _schedules(schedules: Collection[ScheduleRecord], declared: DeclaredSchedules, now: datetime) -> HealthPart:
+    problems = [f"{each.name}: {problem}" for each in schedules if (problem := _schedule_problem(each, declared, now))]
+    # Another program may declare these, so they alone do not degrade the health.
+    notes = [f"{each.name}: not declared in this program" for each in schedules if each.name in declared.left_over]
+    named = problems or notes
+    if (more := len(named) - _MAX_NAMED_SCHEDULES) > 0:
+        named[_MAX_NAMED_SCHEDULES:] = [f"and {more:,} more"]
+    return HealthPart("jobs.schedules", "degraded" if problems else "up", "; ".join(named))
 
 
-def _schedule_problem(schedule: ScheduleRecord, now: datetime) -> str:
-    try:
-        lag = now - next(cron_of(schedule).between(schedule.checked_until or now, now), now)
-    except ScheduleError as error:
-        return str(error)
-    return f"an occurrence has waited {lag.total_seconds():.0f} s for a worker" if lag > _SCHEDULE_LAG else ""
+def _schedule_problem(schedule: ScheduleRecord, declared: DeclaredSchedules, now: datetime) -> str | None:
+    if obstacle := declared.obstacle(schedule):
+        return obstacle
+    lag = now - next(cron_of(schedule).between(schedule.checked_until or now, now), now)
+    revision, stall = declared.stalled.get(schedule.name, (None, ""))
+    if lag and revision == schedule.revision:
+        return without_secrets(stall)
+    if lag > _SCHEDULE_LAG:
+        return f"an occurrence has waited {lag.total_seconds():.0f} s for a worker"
+    if twin := declared.twin_of(schedule):
+        return f"not declared in this program, and has the same call as {twin!r}; remove it if it was renamed"
+    return None
 
 
 def as_one_part(health: Health) -> HealthPart:

@@ -148,7 +148,7 @@ class Schedules:
             raise NodeIdRequiredError(name)
         if record.scope is Scope.CLUSTER and node is not None:
             raise ConfigurationError(f"schedule {name!r} does not run per node; leave out the node")
-        run = plan_manual_run(record, target, await store.now(), actor.by)
+        run = plan_manual_run(self._declared.with_task_options(record), target, await store.now(), actor.by)
         job, overlap = run.job, Overlap.ALLOW if force else record.overlap
         assert job is not None
         try:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Iterable
 from datetime import datetime, timedelta
 from hashlib import sha256
 from weakref import WeakSet
@@ -13,10 +14,18 @@ from msgspec.structs import replace
 from acemq._checks import check_count, check_kind
 from acemq.clock import InterruptibleSleep
 from acemq.cron import Cron
-from acemq.errors import ConfigurationError, DecodeError, NodeIdRequiredError, ScheduleConflictError, ScheduleError
+from acemq.errors import (
+    ConfigurationError,
+    DecodeError,
+    NodeIdRequiredError,
+    ScheduleConflictError,
+    ScheduleError,
+    StoreError,
+)
 from acemq.jobs.limits import check_all, check_choice, check_job_name, check_span
 from acemq.jobs.runtime import JobRuntime
-from acemq.jobs.task import Call
+from acemq.jobs.schedules.planning import cron_of
+from acemq.jobs.task import REDACT_HEADER, Call
 from acemq.stores.job_values.schedules import Misfire, Overlap, ScheduleChange, ScheduledCall, ScheduleRecord, Scope
 from acemq.stores.jobs.rules import PAGE_LIMIT, check_new_jobs
 
@@ -36,6 +45,10 @@ class DeclaredSchedules:
         """Number of this program's declarations and edits."""
         self.pauses: WeakSet[InterruptibleSleep] = WeakSet()
         """The pauses of its tickers, which a change ends."""
+        self.stalled: dict[str, tuple[int, str]] = {}
+        """Revision and reason of each schedule that a ticker has reported as stalled, until its next tick."""
+        self.left_over: set[str] = set()
+        """Schedules that a ticker has reported as not declared."""
         self._outdated: set[str] = set()
 
     def call_of(self, call: Call) -> ScheduledCall:
@@ -65,14 +78,20 @@ class DeclaredSchedules:
 
     async def apply(self, declared: ScheduleRecord) -> None:
         """Store a declaration, unless the store has this version or a higher one."""
-        store, name = self._runtime.store, declared.name
+        while change := await self.change_for(declared):
+            if await self._runtime.store.save_schedule(change):
+                return
+
+    async def change_for(self, declared: ScheduleRecord) -> ScheduleChange | None:
+        """Return the change that stores a declaration, if it needs one. Refuses a declaration that cannot be stored."""
+        name = declared.name
         if declared.scope is Scope.NODE and not self.node:
             raise NodeIdRequiredError(name)
-        while (stored := await store.schedule(name)) is None or stored.version < declared.version:
-            if await store.save_schedule(change_of(stored, declared)):
-                return
+        stored = await self._runtime.store.schedule(name)
+        if stored is None or stored.version < declared.version:
+            return change_of(stored, declared)
         if stored.unreadable is not None:  # there is nothing to compare; the ticker and the health report it
-            return
+            return None
         if stored.version == declared.version:
             if stored.declared != declared.declared or not self._have_same_arguments(stored.call, declared.call):
                 raise ScheduleConflictError(name, declared.version)
@@ -80,6 +99,7 @@ class DeclaredSchedules:
             self._outdated.add(name)
             text = "schedule %r has version %d in the store; version %d of this program is ignored"
             log.warning(text, name, stored.version, declared.version)
+        return None
 
     def _have_same_arguments(self, one: ScheduledCall, other: ScheduledCall) -> bool:
         """Equal arguments can differ as text: a set has no order, and encryption is random."""
@@ -91,18 +111,89 @@ class DeclaredSchedules:
         except DecodeError:
             return False
 
-    def is_served(self, record: ScheduleRecord) -> bool:
-        """Whether workers of this program tick a stored schedule. It need not be declared here."""
-        has_scope = record.scope is Scope.CLUSTER or bool(self.node)
-        return record.enabled and has_scope and record.call.task in self._runtime.tasks
+    def is_watched(self, record: ScheduleRecord) -> bool:
+        """Whether this program has to run a stored schedule, or to say why it cannot. It need not be declared here."""
+        own = self.records.get(record.name)
+        is_served = record.call.task in self._runtime.tasks and (record.scope is Scope.CLUSTER or bool(self.node))
+        return record.enabled and (is_served or (own is not None and own.enabled))
+
+    def obstacle(self, record: ScheduleRecord) -> str | None:
+        """Return why this program cannot run a stored schedule, and what to do. `None`: it can."""
+        try:
+            cron_of(record)
+        except ScheduleError as error:  # for example a zone that only the host of the editor has
+            return str(error)
+        call, task = record.call, self._runtime.tasks.get(record.call.task)
+        if task is None:
+            cause = f"names task {call.task!r}, which this program lacks"
+        elif record.scope is Scope.NODE and not self.node:
+            cause = "runs on each node, and this program has no node name"
+        else:
+            try:
+                task.arguments.decode(call.payload, call.content_type)
+            except DecodeError as error:
+                cause = f"has arguments that do not fit task {call.task!r}: {error}"
+            else:
+                return None
+        advice = (
+            f"after a rollback, declare it with version={record.version + 1}" if record.declared else "save it anew"
+        )
+        return f"its stored version {cause}; {advice}"
+
+    def is_left_over(self, record: ScheduleRecord) -> bool:
+        """Whether a stored schedule comes from a declaration that this program does not have."""
+        return bool(record.declared) and record.name not in self.records
+
+    def twin_of(self, record: ScheduleRecord) -> str | None:
+        """Return the name of a declared schedule whose call a left-over one repeats, as it does after a rename."""
+        if not self.is_left_over(record):
+            return None
+        task = self._runtime.tasks.get(record.call.task)
+        same = (own for own in self.records.values() if own.enabled and self._runtime.tasks[own.call.task] is task)
+        return next((own.name for own in same if self._have_same_arguments(record.call, own.call)), None)
+
+    def with_task_options(self, record: ScheduleRecord) -> ScheduleRecord:
+        """Return the record with the options that its task has now.
+
+        Redacted names are only added. Otherwise two builds would undo each other's changes during a deploy.
+        """
+        call, task = record.call, self._runtime.tasks.get(record.call.task)
+        if task is None:
+            return record
+        options, headers = task.defaults, call.headers
+        if redacted := dict.fromkeys((*headers.get(REDACT_HEADER, "").split(), *options.redact)):
+            headers = {**headers, REDACT_HEADER: " ".join(redacted)}
+        call = replace(
+            call,
+            headers=headers,
+            max_attempts=options.retry.max_attempts,
+            max_age=options.max_age,
+            retry_after_crash=options.retry_after_crash,
+        )
+        return replace(record, call=call)
+
+    async def store_redaction(self, records: Iterable[ScheduleRecord]) -> bool:
+        """Store the names that tasks have begun to redact, for programs without these tasks, such as the commands.
+
+        Returns whether any record lacked one.
+        """
+        lacking = [
+            change_of(record, current)
+            for record in records
+            if record.unreadable is None
+            and (current := self.with_task_options(record)).call.headers != record.call.headers
+        ]
+        try:
+            for change in lacking:
+                await self._runtime.store.save_schedule(change)
+        except (StoreError, ConfigurationError) as error:  # one locked row must not stop all schedules
+            log.warning("the worker could not store redact= in a schedule, and keeps trying: %s", error)
+        return bool(lacking)
 
     async def was_removed(self, name: str) -> bool:
         """Whether the store's audit shows a removal of the schedule."""
         page = await self._runtime.store.audit(None, PAGE_LIMIT, name)
         return any(each.action == "remove_schedule" for each in page.rows)
-
-    async def read_served(self) -> list[ScheduleRecord]:
-        return [record for record in await self.read_all() if self.is_served(record)]
 
     async def read_all(self) -> list[ScheduleRecord]:
         records: list[ScheduleRecord] = []

@@ -21,7 +21,7 @@ from acemq.stores.job_values import (
     Snooze,
     Succeed,
 )
-from acemq.stores.job_values.schedules import Occurrence, ScheduledCall
+from acemq.stores.job_values.schedules import Occurrence, ScheduledCall, ScheduleRecord
 from acemq.telemetry import Diagnostic
 from acemq.telemetry.diagnostics import Level
 from acemq.telemetry.spans import end_span, fail_span
@@ -111,6 +111,16 @@ class JobReporter:
             case "missed":
                 text = f"schedule {name} has missed {occurrence.count:,} of its occurrences, from {utc_timestamp(at)}"
                 self._report(Diagnostic(names.JOB_SCHEDULE_MISSED, "warning", text, call.queue))
+
+    def schedule_stalled(self, schedule: ScheduleRecord, text: str) -> None:
+        self._report(Diagnostic(names.JOB_SCHEDULE_STALLED, "error", text, schedule.call.queue))
+
+    def schedule_undeclared(self, schedule: ScheduleRecord) -> None:
+        text = (
+            f"this worker continues schedule {schedule.name!r}, which its program does not declare; "
+            f"if it was renamed or deleted, run: acemq schedules remove {schedule.name}"
+        )
+        self._report(Diagnostic(names.JOB_SCHEDULE_UNDECLARED, "warning", text, schedule.call.queue))
 
     def breaker_opened(self, breaker: BreakerState) -> None:
         self._count("breaker", task=breaker.task, event="opened")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime, timedelta
 from math import inf
 
@@ -11,7 +12,7 @@ from msgspec.structs import replace
 
 from acemq._aio import Pauses
 from acemq.clock import InterruptibleSleep
-from acemq.errors import ConfigurationError, ScheduleError, StoreError
+from acemq.errors import ConfigurationError, StoreError
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.schedules.planning import next_tick, plan_tick
 from acemq.jobs.worker.context import WorkerContext
@@ -41,8 +42,6 @@ class Ticker:
         self._applied = set[str]()
         self._stored = set[str]()
         """Declarations that the store has accepted, and that no operator has removed since."""
-        self._warned = set[str]()
-        """Schedules whose problem is in the log, until their next tick succeeds."""
         self._changes_seen, self._read_at = -1, -inf
         self._sleep, self._is_stopped = InterruptibleSleep(self._clock), False
         declared.pauses.add(self._sleep)
@@ -58,27 +57,36 @@ class Ticker:
 
     async def refresh(self) -> None:
         """Apply the program's new declarations, and read the schedules."""
-        changes = self._declared.changes
-        for name in sorted(self._declared.records.keys() - self._applied):
-            try:
-                await self._declared.apply(self._declared.records[name])
-            except ConfigurationError:
-                self._applied.add(name)  # a worker that runs already goes on with the others
-                raise
-            self._applied.add(name)
-            self._stored.add(name)
-        found = await self._declared.read_all()
-        if await self._restore_lost(found):
-            found = await self._declared.read_all()
-        records = [record for record in found if self._declared.is_served(record)]
+        declared, changes = self._declared, self._declared.changes
+        await self._apply_new()
+        found = await declared.read_all()
+        if await self._restore_lost(found) or await declared.store_redaction(found):
+            found = await declared.read_all()
+        records = {record.name: record for record in found if declared.is_watched(record)}
         known, self._due = self._due, {}
-        for record in records:
-            if (entry := known.get(record.name)) and entry[1] == record:  # thousands would block the event loop
-                self._due[record.name] = entry
+        for name, record in records.items():
+            if (entry := known.get(name)) and entry[1] == record:  # thousands would block the event loop
+                self._due[name] = entry
             else:
                 self._remember(record)
-        self._warned.intersection_update(record.name for record in records)
+        declared.stalled = {name: stall for name, stall in declared.stalled.items() if name in records}
+        declared.left_over.intersection_update(records)
         self._changes_seen, self._read_at = changes, self._clock.monotonic()
+
+    async def _apply_new(self) -> None:
+        """Check all declarations before any is stored: a build that cannot start must not change the running one."""
+        new = sorted(self._declared.records.keys() - self._applied)
+        for name in [name for name in new if await self._with_declaration(name, self._declared.change_for)]:
+            await self._with_declaration(name, self._declared.apply)
+        self._applied.update(new)
+        self._stored.update(new)
+
+    async def _with_declaration(self, name: str, call: Callable[[ScheduleRecord], Awaitable[object]]) -> object:
+        try:
+            return await call(self._declared.records[name])
+        except ConfigurationError:
+            self._applied.add(name)  # a worker that runs already goes on with the others
+            raise
 
     async def _restore_lost(self, found: list[ScheduleRecord]) -> bool:
         """Apply the declarations again that an emptied or replaced server lacks. Returns whether there were any."""
@@ -104,13 +112,13 @@ class Ticker:
                 await self._tick(record, now)
 
     async def _tick(self, record: ScheduleRecord, now: datetime) -> None:
-        tick = plan_tick(record, self._declared.node, now)
+        tick = plan_tick(self._declared.with_task_options(record), self._declared.node, now)
         try:
             recorded = await self._store.tick(tick)
         except (StoreError, ConfigurationError) as error:
             await self._postpone(record, error)
             return
-        self._warned.discard(record.name)
+        self._declared.stalled.pop(record.name, None)
         if recorded is not None:
             self._remember(replace(record, checked_until=tick.until))
             for occurrence in recorded:
@@ -119,7 +127,7 @@ class Ticker:
         # Another worker has won, or the schedule was changed.
         current = await self._store.schedule(record.name, self._declared.node)
         del self._due[record.name]
-        if current is not None and self._declared.is_served(current):
+        if current is not None and self._declared.is_watched(current):
             self._remember(current)
 
     async def _postpone(self, record: ScheduleRecord, error: Exception) -> None:
@@ -127,19 +135,23 @@ class Ticker:
         now = await self._store.now()  # raises in an outage, so that not every schedule waits for its own failure
         late = now - next_tick(record, record.checked_until or now)
         self._due[record.name] = now + min(max(late, _SHORTEST_RETRY), _LONGEST_RETRY), record
-        if record.name not in self._warned:
-            self._warned.add(record.name)
-            log.warning("this worker could not tick schedule %r, and keeps trying: %s", record.name, error)
+        self._report_stall(record, f"this worker could not tick schedule {record.name!r}, and keeps trying: {error}")
 
     def _remember(self, record: ScheduleRecord) -> None:
-        try:
-            due = next_tick(record, record.checked_until or self._clock.now())
-        except ScheduleError as error:  # for example a zone that only the host of the editor has
-            if record.name not in self._warned:
-                self._warned.add(record.name)
-                log.warning("this worker leaves out schedule %r: %s", record.name, error)
-        else:
-            self._due[record.name] = _AT_ONCE if record.checked_until is None else due, record
+        if obstacle := self._declared.obstacle(record):
+            self._report_stall(record, f"this worker leaves out schedule {record.name!r}: {obstacle}")
+            return
+        due = _AT_ONCE if record.checked_until is None else next_tick(record, record.checked_until)
+        self._due[record.name] = due, record
+        if self._declared.is_left_over(record) and record.name not in self._declared.left_over:
+            self._declared.left_over.add(record.name)
+            self._reporter.schedule_undeclared(record)
+
+    def _report_stall(self, record: ScheduleRecord, text: str) -> None:
+        reported = self._declared.stalled.get(record.name)
+        self._declared.stalled[record.name] = record.revision, text
+        if reported is None or reported[0] != record.revision:
+            self._reporter.schedule_stalled(record, text)
 
     def stop(self) -> None:
         """Begin no further tick, and let `run` return."""

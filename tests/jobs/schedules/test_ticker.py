@@ -219,7 +219,10 @@ async def test_a_tick_that_the_store_refuses_stops_no_other_schedule(sim, note, 
     sim.jobs.schedule("a", "1 * * * *", note.call())
     sim.jobs.schedule("b", "* * * * *", note.call())
     await sim.jobs.work("default")
-    await sim.advance(230)
+    await sim.advance(70)
+    assert str(error) in (await sim.jobs.health()).parts[-1].detail
+    await sim.advance(160)
+    assert (len(sim.said("schedule.stalled")), (await sim.jobs.health()).status) == (1, "up")
     assert ran == [(1, 60), (2, 120), (3, 180), (1, 212)]
     assert caplog.text.count("could not tick schedule 'a'") == 1
 

@@ -1,0 +1,133 @@
+"""Stored schedules that another build has left behind."""
+
+import pytest
+from msgspec.structs import replace
+
+from acemq import RetryPolicy, ScheduleConflictError, Scope
+from acemq.jobs.schedules.declaring import change_of
+
+
+async def plain() -> None: ...
+async def with_token(token: str = "") -> None: ...
+
+
+def build(sim, *names, task="bill", function=plain, arguments=(), node="", redact=(), **options):
+    jobs = sim.program(node=node)
+    call = jobs.task(task, redact=redact)(function).call(*arguments)
+    for name in names:
+        jobs.schedule(name, "* * * * *", call, **options)
+    return jobs
+
+
+async def deploy_and_stop(jobs):
+    await (await jobs.work("default")).drain()
+
+
+async def health(jobs):
+    return next((part.status, part.detail) for part in (await jobs.health()).parts if part.name == "jobs.schedules")
+
+
+async def made(jobs, name):
+    return sum(each.outcome == "made" for each in (await jobs.schedules.occurrences(name)).rows)
+
+
+@pytest.mark.parametrize(
+    ("change", "cause"),
+    [
+        ({"task": "bill.v2"}, "names task 'bill.v2', which this program lacks"),
+        ({"function": with_token, "arguments": ["t"]}, "has arguments that do not fit task 'bill'"),
+        ({"scope": Scope.NODE, "node": "web-1"}, "this program has no node name"),
+    ],
+)
+async def test_a_schedule_that_a_rollback_has_stopped_is_reported_once(sim, caplog, change, cause):
+    await deploy_and_stop(build(sim, "s", version=2, **change))
+    old = build(sim, "s", "other")
+    await old.work("default")
+    await old.work("default")
+    status, detail = await health(old)
+    assert (status, cause in detail, detail.endswith("declare it with version=3")) == ("degraded", True, True)
+    await sim.advance(120)
+    assert [cause in text for text in sim.said("schedule.stalled")] == [True]
+    assert caplog.text.count(cause) == 1
+    assert (await made(old, "s"), await made(old, "other"), sim.said("dead")) == (0, 2, [])
+
+    await build(sim, "s", version=3).work("default")
+    await sim.advance(60)
+    assert (await health(old), await made(old, "s") > 0) == (("up", ""), True)
+
+
+async def test_a_build_that_cannot_start_stores_none_of_its_schedules(sim):
+    await deploy_and_stop(build(sim, "b", "c"))
+    new = sim.program()
+    call = new.task("bill")(plain).call()
+    for name, version in {"a": 1, "b": 2, "c": 1}.items():
+        new.schedule(name, "@daily", call, version=version)
+    with pytest.raises(ScheduleConflictError, match="'c'"):
+        await new.work("default")
+    assert [(each.name, each.version) for each in await new.schedules.all()] == [("b", 1), ("c", 1)]
+
+
+async def test_a_conflict_after_the_start_stops_no_other_declaration(sim):
+    await deploy_and_stop(build(sim, "a"))
+    call = sim.jobs.task("bill")(plain).call()
+    await sim.jobs.work("default")
+    sim.jobs.schedule("a", "@daily", call)
+    sim.jobs.schedule("b", "* * * * *", call)
+    await sim.advance(60)
+    assert await made(sim.jobs, "b") == 1
+
+
+async def test_a_stored_expression_that_is_refused_now_stops_nothing_else(sim):
+    jobs = build(sim, "s")
+    saved = await jobs.schedules.save("aws", "@daily", jobs.task("other")(plain).call(), by="amy")
+    await sim.store.save_schedule(change_of(saved, replace(saved, cron="0 6 * * ? *")))
+    await jobs.work("default")
+    await sim.advance(120)
+    (text,) = sim.said("schedule.stalled")
+    assert "'aws'" in text
+    assert "'?' only in a day field" in text
+    assert ((await health(jobs))[0], await made(jobs, "s")) == ("degraded", 2)
+    await jobs.schedules.edit("aws", revision=2, by="amy", cron="* * * * *")
+    await sim.advance(60)
+    assert (await health(jobs), await made(jobs, "aws")) == (("up", ""), 1)
+
+
+@pytest.mark.parametrize(("names", "status"), [(["new"], "degraded"), ([], "up")], ids=["renamed", "deleted"])
+async def test_a_schedule_without_its_declaration_is_reported_once(sim, names, status):
+    await deploy_and_stop(build(sim, "old"))
+    jobs = build(sim, *names)
+    await jobs.schedules.save("saved", "* * * * *", jobs.task("other")(plain).call(), by="amy")
+    await jobs.work("default")
+    await sim.advance(120)
+    (text,) = sim.said("schedule.undeclared")
+    assert text.endswith("acemq schedules remove old")
+    found, detail = await health(jobs)
+    assert (found, detail.startswith("old: not declared in this program")) == (status, True)
+    await jobs.schedules.remove("old", revision=1, by="amy")
+    assert await health(jobs) == ("up", "")
+
+
+@pytest.mark.parametrize("enabled", [True, False])
+async def test_a_new_redact_reaches_the_stored_schedule_and_an_old_build_does_not_undo_it(sim, enabled):
+    options = {"function": with_token, "arguments": ["hunter2"], "enabled": enabled}
+    await build(sim, "s", **options).work("default")
+    await build(sim, "s", redact=["token"], **options).work("default")
+    await sim.advance(120)
+    operator = sim.program()
+    await operator.schedules.trigger("s", by="amy", unchecked=True, force=True)
+    await sim.advance(5)
+    done, schedule = (await operator.read.page("done")).rows, await operator.schedules.get("s")
+    assert (len(done), schedule.revision) == (3 if enabled else 1, 2)
+    assert "hunter2" not in repr((done, schedule))
+
+
+async def test_jobs_have_the_options_of_their_task_also_if_the_schedule_cannot_be_changed(sim):
+    await deploy_and_stop(build(sim, "s", function=with_token, arguments=["hunter2"]))
+    task = sim.jobs.task("bill", redact=["token"], retry=RetryPolicy.none())(with_token)
+    sim.jobs.schedule("s", "* * * * *", task.call("hunter2"))
+    sim.link.refused.add("save_schedule")
+    await sim.jobs.work("elsewhere")
+    await sim.advance(60)
+    await sim.jobs.schedules.trigger("s", by="amy", force=True)
+    waiting = (await sim.program().read.page("active")).rows
+    assert [(job.arguments, job.max_attempts) for job in waiting] == [({"token": "•••"}, 1)] * 2
