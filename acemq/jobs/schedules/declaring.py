@@ -85,7 +85,7 @@ class DeclaredSchedules:
     async def change_for(self, declared: ScheduleRecord) -> ScheduleChange | None:
         """Return the change that stores a declaration, if it needs one. Refuses a declaration that cannot be stored."""
         name = declared.name
-        if declared.scope is Scope.NODE and not self.node:
+        if not self._has_scope(declared):
             raise NodeIdRequiredError(name)
         stored = await self._runtime.store.schedule(name)
         if stored is None or stored.version < declared.version:
@@ -114,8 +114,11 @@ class DeclaredSchedules:
     def is_watched(self, record: ScheduleRecord) -> bool:
         """Whether this program has to run a stored schedule, or to say why it cannot. It need not be declared here."""
         own = self.records.get(record.name)
-        is_served = record.call.task in self._runtime.tasks and (record.scope is Scope.CLUSTER or bool(self.node))
-        return record.enabled and (is_served or (own is not None and own.enabled))
+        is_wanted = own is not None and own.enabled and self._has_scope(own)
+        return record.enabled and (is_wanted or (record.call.task in self._runtime.tasks and self._has_scope(record)))
+
+    def _has_scope(self, record: ScheduleRecord) -> bool:
+        return record.scope is Scope.CLUSTER or bool(self.node)
 
     def obstacle(self, record: ScheduleRecord) -> str | None:
         """Return why this program cannot run a stored schedule, and what to do. `None`: it can."""
@@ -126,7 +129,7 @@ class DeclaredSchedules:
         call, task = record.call, self._runtime.tasks.get(record.call.task)
         if task is None:
             cause = f"names task {call.task!r}, which this program lacks"
-        elif record.scope is Scope.NODE and not self.node:
+        elif not self._has_scope(record):
             cause = "runs on each node, and this program has no node name"
         else:
             try:
@@ -135,10 +138,8 @@ class DeclaredSchedules:
                 cause = f"has arguments that do not fit task {call.task!r}: {error}"
             else:
                 return None
-        advice = (
-            f"after a rollback, declare it with version={record.version + 1}" if record.declared else "save it anew"
-        )
-        return f"its stored version {cause}; {advice}"
+        advice = f"after a rollback, declare it with version={record.version + 1}"
+        return f"its stored version {cause}; {advice if record.declared else 'save it anew'}"
 
     def is_left_over(self, record: ScheduleRecord) -> bool:
         """Whether a stored schedule comes from a declaration that this program does not have."""

@@ -56,6 +56,11 @@ async def test_a_schedule_that_a_rollback_has_stopped_is_reported_once(sim, capl
     assert (await health(old), await made(old, "s") > 0) == (("up", ""), True)
 
 
+async def test_a_program_without_a_node_name_leaves_schedules_of_nodes_to_the_workers(sim):
+    await deploy_and_stop(build(sim, "s", scope=Scope.NODE, node="worker-1"))
+    assert (await build(sim, "s", scope=Scope.NODE).health()).status == "up"
+
+
 async def test_a_build_that_cannot_start_stores_none_of_its_schedules(sim):
     await deploy_and_stop(build(sim, "b", "c"))
     new = sim.program()
@@ -116,7 +121,7 @@ async def test_a_new_redact_reaches_the_stored_schedule_and_an_old_build_does_no
     operator = sim.program()
     await operator.schedules.trigger("s", by="amy", unchecked=True, force=True)
     await sim.advance(5)
-    done, schedule = (await operator.read.page("done")).rows, await operator.schedules.get("s")
+    done, schedule = (await operator.read.page("archive")).rows, await operator.schedules.get("s")
     assert (len(done), schedule.revision) == (3 if enabled else 1, 2)
     assert "hunter2" not in repr((done, schedule))
 
