@@ -72,7 +72,7 @@ def _schedule_problem(schedule: ScheduleRecord, declared: DeclaredSchedules, now
     lag = now - next(cron_of(schedule).between(schedule.checked_until or now, now), now)
     revision, stall = declared.stalled.get(schedule.name, (None, ""))
     if lag and revision == schedule.revision:
-        return without_secrets(stall)
+        return f"a worker could not tick it: {without_secrets(stall)}"
     if lag > _SCHEDULE_LAG:
         return f"an occurrence has waited {lag.total_seconds():.0f} s for a worker"
     if twin := declared.twin_of(schedule):

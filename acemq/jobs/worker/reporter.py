@@ -112,7 +112,12 @@ class JobReporter:
                 text = f"schedule {name} has missed {occurrence.count:,} of its occurrences, from {utc_timestamp(at)}"
                 self._report(Diagnostic(names.JOB_SCHEDULE_MISSED, "warning", text, call.queue))
 
-    def schedule_stalled(self, schedule: ScheduleRecord, text: str) -> None:
+    def schedule_left_out(self, schedule: ScheduleRecord, obstacle: str) -> None:
+        text = f"this worker leaves out schedule {schedule.name!r}: {obstacle}"
+        self._report(Diagnostic(names.JOB_SCHEDULE_STALLED, "error", text, schedule.call.queue))
+
+    def tick_refused(self, schedule: ScheduleRecord, error: Exception) -> None:
+        text = f"this worker could not tick schedule {schedule.name!r}, and keeps trying: {error}"
         self._report(Diagnostic(names.JOB_SCHEDULE_STALLED, "error", text, schedule.call.queue))
 
     def schedule_undeclared(self, schedule: ScheduleRecord) -> None:

@@ -135,11 +135,13 @@ class Ticker:
         now = await self._store.now()  # raises in an outage, so that not every schedule waits for its own failure
         late = now - next_tick(record, record.checked_until or now)
         self._due[record.name] = now + min(max(late, _SHORTEST_RETRY), _LONGEST_RETRY), record
-        self._report_stall(record, f"this worker could not tick schedule {record.name!r}, and keeps trying: {error}")
+        if self._note_stall(record, str(error)):
+            self._reporter.tick_refused(record, error)
 
     def _remember(self, record: ScheduleRecord) -> None:
         if obstacle := self._declared.obstacle(record):
-            self._report_stall(record, f"this worker leaves out schedule {record.name!r}: {obstacle}")
+            if self._note_stall(record, obstacle):
+                self._reporter.schedule_left_out(record, obstacle)
             return
         due = _AT_ONCE if record.checked_until is None else next_tick(record, record.checked_until)
         self._due[record.name] = due, record
@@ -147,11 +149,11 @@ class Ticker:
             self._declared.left_over.add(record.name)
             self._reporter.schedule_undeclared(record)
 
-    def _report_stall(self, record: ScheduleRecord, text: str) -> None:
-        reported = self._declared.stalled.get(record.name)
-        self._declared.stalled[record.name] = record.revision, text
-        if reported is None or reported[0] != record.revision:
-            self._reporter.schedule_stalled(record, text)
+    def _note_stall(self, record: ScheduleRecord, cause: str) -> bool:
+        """Return whether no worker of this program has reported it yet."""
+        known = self._declared.stalled.get(record.name)
+        self._declared.stalled[record.name] = record.revision, cause
+        return known is None or known[0] != record.revision
 
     def stop(self) -> None:
         """Begin no further tick, and let `run` return."""
