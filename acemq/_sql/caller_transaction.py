@@ -30,8 +30,12 @@ def is_autocommit(connection: Connection) -> bool:
 def is_outside_transaction(connection: Any) -> bool:
     """Whether a driver's connection is in no transaction, and the next statement will not begin one. Call it in a
     greenlet if the driver is asynchronous."""
-    package = type(connection).__module__.partition(".")[0]
+    package = driver_name(connection)
     return _IS_OUTSIDE_TRANSACTION[package](connection) if package in _IS_OUTSIDE_TRANSACTION else True
+
+
+def driver_name(connection: object) -> str:
+    return type(connection).__module__.partition(".")[0]
 
 
 def _is_sqlite_outside_transaction(connection: Any) -> bool:
@@ -73,6 +77,7 @@ _IS_OUTSIDE_TRANSACTION: dict[str, Callable[[Any], bool]] = {
     "sqlite3": _is_sqlite_outside_transaction,
     "asyncmy": lambda connection: connection.get_autocommit() and not connection.get_transaction_status(),
     "pymysql": lambda connection: connection.get_autocommit() and not connection.server_status & 1,
+    "MySQLdb": lambda connection: connection.get_autocommit(),  # it does not show a transaction begun by hand
 }
 """Whether a connection is outside a transaction, by the package of its class."""
 

@@ -5,82 +5,126 @@ from __future__ import annotations
 import warnings
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeAlias, TypeVar, cast
+from typing import Any, Protocol, TypeAlias, TypeVar, cast
 
 from sqlalchemy import Connection, Engine
 from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
 from sqlalchemy.orm import Session, scoped_session
+from sqlalchemy.util import greenlet_spawn
 
 from acemq.errors import ConfigurationError
 
-from .caller_transaction import is_autocommit, may_lose_savepoint
+from .borrowed_connection import borrow, is_async_driver, is_borrowed, is_driver_connection
+from .caller_transaction import driver_name, is_autocommit, is_outside_transaction, may_lose_savepoint
+from .commits import Committer
 from .dialects import DIALECTS
+from .errors import error_text
+
+
+class DriverConnection(Protocol):
+    """A connection of a driver. The drivers are optional and share little more than this method."""
+
+    def cursor(self, *args: Any, **options: Any) -> Any: ...
+
 
 R = TypeVar("R")
-AsyncTransaction: TypeAlias = AsyncSession | AsyncConnection | async_scoped_session[Any]
-SyncTransaction: TypeAlias = Session | Connection | scoped_session[Any]
+AsyncTransaction: TypeAlias = AsyncSession | AsyncConnection | async_scoped_session[Any] | DriverConnection
+SyncTransaction: TypeAlias = Session | Connection | scoped_session[Any] | DriverConnection
+CallerWork: TypeAlias = Callable[[Connection, Committer], R]
 
-_TRANSACTION_ADVICE = "give the session or connection that your transaction runs in"
+_ASYNC_KINDS = "an AsyncSession, an AsyncConnection, nor an async connection of asyncpg, psycopg, aiosqlite or asyncmy"
+_SYNC_KINDS = "a Session, a Connection, nor a connection of psycopg, sqlite3, PyMySQL or mysqlclient"
+_ADVICE = "give the session or connection that your transaction runs in"
+_DJANGO_ADVICE = "in Django, give connection.connection"
+GIVEN = "the transaction given"
+"""Names the transaction in the errors of calls that take it by position."""
 
 
 class CallerTransactions:
-    """Joins transactions that are given as `within=`."""
+    """Runs work in a caller's transaction, and begins that if SQLAlchemy would. It never commits or rolls back.
 
-    def __init__(self, check_engine: Callable[[Engine], None] = lambda engine: None) -> None:
-        """`check_engine` raises if a transaction on that engine cannot be joined."""
-        self._check_engine = check_engine
-        self._has_warned_of_savepoints = False
+    Raises `ConfigurationError` for an object that has no transaction to join.
+    """
 
-    async def join(self, within: object, work: Callable[[Connection, Session | None], R]) -> R:
-        """Run `work` in the caller's transaction, and begin that if necessary. It is never committed or rolled back
-        here."""
+    def __init__(
+        self,
+        check_engine: Callable[[Engine], None] = lambda engine: None,
+        *,
+        argument: str = GIVEN,
+        warn: Callable[[Connection], None] | None = None,
+    ) -> None:
+        """`check_engine` raises if the engine leads to a wrong database. `warn` warns of SQLite's savepoints."""
+        self._check_engine, self._argument, self._warn = check_engine, argument, warn or self._warn_once
+        self._has_warned = False
+
+    async def join(self, within: object, work: CallerWork[R]) -> R:
         given = cast("object", within()) if isinstance(within, async_scoped_session) else within
-        if isinstance(given, AsyncSession):
-            return await given.run_sync(lambda session: self.join_sync(session, work))
-        if isinstance(given, AsyncConnection):
-            return await given.run_sync(lambda connection: self.join_sync(connection, work))
-        synchronous = isinstance(given, Session | Connection | scoped_session)
-        advice = "use the method whose name ends in _sync" if synchronous else _TRANSACTION_ADVICE
-        raise ConfigurationError(
-            f"within={type(given).__name__} is neither an AsyncSession nor an AsyncConnection; {advice}"
-        )
+        if not _is_async(given):
+            is_sync = _is_sync(given) or issubclass(type(given), scoped_session)
+            advice = "use the method whose name ends in _sync" if is_sync else _ADVICE
+            raise self._wrong_type(given, _ASYNC_KINDS, advice)
+        return await self.join_either(given, work)
 
-    def join_sync(self, within: object, work: Callable[[Connection, Session | None], R]) -> R:
-        kind = type(within).__name__
+    def join_sync(self, within: object, work: CallerWork[R]) -> R:
         given = cast("object", within()) if isinstance(within, scoped_session) else within
+        if not _is_sync(given):
+            advice = "await the method without _sync" if _is_async(given) else f"{_ADVICE}; {_DJANGO_ADVICE}"
+            raise self._wrong_type(given, _SYNC_KINDS, advice)
+        return self._run(given, work)
+
+    async def join_either(self, given: object, work: CallerWork[R]) -> R:
+        """Take asynchronous and synchronous objects. No scoped session: this may not be the caller's thread."""
+        if isinstance(given, AsyncSession | AsyncConnection):
+            return await given.run_sync(self._run, work)
+        if _is_async(given):
+            return await greenlet_spawn(self._run, given, work)
+        if not _is_sync(given):
+            raise self._wrong_type(given, f"{_ASYNC_KINDS}, nor {_SYNC_KINDS}", _ADVICE)
+        return self._run(given, work)
+
+    def _wrong_type(self, given: object, kinds: str, advice: str) -> ConfigurationError:
+        return ConfigurationError(f"{self._argument} is of type {type(given).__name__}: neither {kinds}; {advice}")
+
+    def _run(self, given: object, work: CallerWork[R]) -> R:
         if not isinstance(given, Session | Connection):
-            raise ConfigurationError(f"within={kind} is neither a Session nor a Connection; {_TRANSACTION_ADVICE}")
-        session = given if isinstance(given, Session) else None
+            return work(self._borrow(given), None)
         connection = self._connection_of(given)
-        self._check_transaction(connection)
-        return work(connection, session)
+        if is_autocommit(connection):
+            advice = "make the engine with acemq.with_savepoints(engine)"
+            raise ConfigurationError(
+                f"{self._argument} is in autocommit mode, where each statement is committed at once; "
+                + (advice if connection.dialect.name == "sqlite" else "give a session or connection with a transaction")
+            )
+        self._warn(connection)
+        return work(connection, given)
 
     def _connection_of(self, given: Session | Connection) -> Connection:
-        if isinstance(given, Connection):
-            if given.closed:
-                raise ConfigurationError("within= is a connection that is closed; give the one your transaction is on")
-            bind: Engine | Connection = given
-        else:
-            try:
-                bind = given.get_bind()
-            except UnboundExecutionError as error:
-                raise ConfigurationError(
-                    f"within= is a session without one engine for all its objects: {error}"
-                ) from error
-        self._check_engine(bind.engine)
+        if isinstance(given, Connection) and given.closed:
+            raise ConfigurationError(f"{self._argument} is a connection that is closed; {_ADVICE}")
+        try:
+            self._check_engine((given if isinstance(given, Connection) else given.get_bind()).engine)
+        except UnboundExecutionError as error:
+            text = f"{self._argument} is a session without one engine for all its objects: {error}"
+            raise ConfigurationError(text) from error
         # `Session.execute` could flush objects that the caller has not finished.
         return given if isinstance(given, Connection) else given.connection()
 
-    def _check_transaction(self, connection: Connection) -> None:
-        if is_autocommit(connection):
-            advice = "; make the engine with acemq.with_savepoints(engine)"
+    def _borrow(self, given: object) -> Connection:
+        try:
+            connection = None if is_outside_transaction(given) else borrow(given)
+        except Exception as error:  # drivers have different errors for a closed connection
+            raise ConfigurationError(f"{self._argument} cannot be used: {error_text(error)}") from error
+        if connection is None:
             raise ConfigurationError(
-                "within= is in autocommit mode: it has no transaction that a record could join"
-                + (advice if connection.dialect.name == "sqlite" else "")
+                f"no transaction is in progress on the {driver_name(given)} connection; begin one first"
             )
-        if not self._has_warned_of_savepoints and may_lose_savepoint(connection):
-            self._has_warned_of_savepoints = True
+        self._check_engine(connection.engine)
+        return connection
+
+    def _warn_once(self, connection: Connection) -> None:
+        if not self._has_warned and may_lose_savepoint(connection):
+            self._has_warned = True
             warnings.warn(
                 "this SQLite driver begins transactions by itself, and late: a savepoint that is rolled back may leave "
                 "its records. acemq.with_savepoints(engine) prevents that",
@@ -88,23 +132,39 @@ class CallerTransactions:
             )
 
 
+def _is_async(given: object) -> bool:
+    return isinstance(given, AsyncSession | AsyncConnection) or (is_driver_connection(given) and is_async_driver(given))
+
+
+def _is_sync(given: object) -> bool:
+    return isinstance(given, Session | Connection) or (is_driver_connection(given) and not is_async_driver(given))
+
+
 def check_same_database(engine: Engine, own: Engine, what: str) -> None:
-    """Refuse an engine of another database than that of a store, by their addresses."""
-    if engine.pool is not own.pool and database_identity(engine) != database_identity(own):
+    """Refuse an engine of another database than that of a store."""
+    if not is_same_database(engine, own):
         raise ConfigurationError(
             f"{what} {_name_of(engine)}, and the store on {_name_of(own)}: one transaction cannot be on both. Create "
             "the store with the engine of the session"
         )
 
 
-def database_identity(engine: Engine) -> object:
+def is_same_database(engine: Engine, own: Engine) -> bool:
+    """Compare the addresses. For a driver's connection, leave out the server: a URL may name that in other words."""
+    if engine.pool is own.pool:
+        return True
+    parts = 2 if is_borrowed(engine) else None
+    return database_identity(engine)[:parts] == database_identity(own)[:parts]
+
+
+def database_identity(engine: Engine) -> tuple[object, ...]:
     """Return what two engines of one database have in common, whatever their drivers."""
     url, dialect = engine.url, DIALECTS.get(engine.dialect.name)
     kind = None if dialect is None else dialect.kind
     if kind == "sqlite":
         return kind, Path(url.database or "").resolve()
     host = "localhost" if url.host in (None, "127.0.0.1", "::1") else url.host
-    return kind, host, url.port or {"postgresql": 5432, "mysql": 3306}.get(kind or ""), url.database
+    return kind, url.database, host, url.port or {"postgresql": 5432, "mysql": 3306}.get(kind or "")
 
 
 def _name_of(engine: Engine) -> str:

@@ -31,9 +31,8 @@ from acemq.stores.jobs import JobStore, TransactionalJobWriter
 
 if TYPE_CHECKING:
     import typing_extensions
-    from sqlalchemy import Connection
-    from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
-    from sqlalchemy.orm import Session
+
+    from acemq._sql.joining import AsyncTransaction, SyncTransaction
 
     R_co = typing_extensions.TypeVar("R_co", covariant=True, default=Any)  # `typing` has defaults from Python 3.13
 else:
@@ -139,12 +138,12 @@ class Enqueuer:
                 stored = [by_id[job.id] for job in jobs]
             return self._handles(jobs, stored)
 
-    async def enqueue_in(self, within: AsyncSession | AsyncConnection, call: Call) -> JobHandle:
+    async def enqueue_in(self, within: AsyncTransaction, call: Call) -> JobHandle:
         with self._span(call):
             writer, jobs = self._transactional("enqueue_in"), self._jobs((call,))
             return self._handles(jobs, await writer.insert_in(within, jobs))[0]
 
-    def enqueue_in_sync(self, within: Session | Connection, call: Call) -> JobHandle:
+    def enqueue_in_sync(self, within: SyncTransaction, call: Call) -> JobHandle:
         with self._span(call):
             writer, jobs = self._transactional("enqueue_in_sync"), self._jobs((call,))
             return self._handles(jobs, writer.insert_in_sync(within, jobs))[0]

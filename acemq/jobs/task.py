@@ -34,10 +34,7 @@ from acemq.retry import RetryPolicy
 from acemq.stores.job_values import Breaker, Dedupe, KeptResult, NewJob, RateLimit
 
 if TYPE_CHECKING:
-    from sqlalchemy import Connection
-    from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
-    from sqlalchemy.orm import Session
-
+    from acemq._sql.joining import AsyncTransaction, SyncTransaction
     from acemq.jobs.enqueueing import Enqueuer, JobHandle
 
 P = ParamSpec("P")
@@ -207,30 +204,24 @@ class ConfiguredTask(Generic[P, R_co]):
     @overload
     async def enqueue_in(
         self: ConfiguredTask[P, Awaitable[R]],
-        within: AsyncSession | AsyncConnection,
+        within: AsyncTransaction,
         /,
         *args: P.args,
         **kwargs: P.kwargs,
     ) -> JobHandle[R]: ...
     @overload
-    async def enqueue_in(
-        self, within: AsyncSession | AsyncConnection, /, *args: P.args, **kwargs: P.kwargs
-    ) -> JobHandle[R_co]: ...
-    async def enqueue_in(
-        self, within: AsyncSession | AsyncConnection, /, *args: P.args, **kwargs: P.kwargs
-    ) -> JobHandle:
+    async def enqueue_in(self, within: AsyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R_co]: ...
+    async def enqueue_in(self, within: AsyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """Store a call in your own transaction. The job exists once that commits."""
         return await self._enqueuer.enqueue_in(within, self.call(*args, **kwargs))
 
     @overload
     def enqueue_in_sync(
-        self: ConfiguredTask[P, Awaitable[R]], within: Session | Connection, /, *args: P.args, **kwargs: P.kwargs
+        self: ConfiguredTask[P, Awaitable[R]], within: SyncTransaction, /, *args: P.args, **kwargs: P.kwargs
     ) -> JobHandle[R]: ...
     @overload
-    def enqueue_in_sync(
-        self, within: Session | Connection, /, *args: P.args, **kwargs: P.kwargs
-    ) -> JobHandle[R_co]: ...
-    def enqueue_in_sync(self, within: Session | Connection, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
+    def enqueue_in_sync(self, within: SyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R_co]: ...
+    def enqueue_in_sync(self, within: SyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """The same for a synchronous session. It needs no event loop."""
         return self._enqueuer.enqueue_in_sync(within, self.call(*args, **kwargs))
 

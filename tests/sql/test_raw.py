@@ -26,6 +26,7 @@ DATABASE_OF = {
     "aiosqlite": "sqlite",
     "sqlite3": "sqlite",
     "asyncmy": "mariadb",
+    "pymysql": "mariadb",
 }
 """Of each driver whose connections are taken."""
 
@@ -41,7 +42,7 @@ class Handle:
             async with self.raw.cursor() as cursor:
                 await cursor.execute(sql)
             return
-        done = self.raw.execute(sql)
+        done = (self.raw.cursor() if self.driver == "pymysql" else self.raw).execute(sql)
         if inspect.isawaitable(done):
             await done
 
@@ -71,7 +72,7 @@ async def dial(driver: str, url: str) -> Any:
             return sqlite3.connect(plain.removeprefix("sqlite:///"), isolation_level=None)
         case _:
             parts = make_url(plain)
-            return await import_module("asyncmy").connect(
+            made = import_module(driver).connect(
                 host=parts.host,
                 port=parts.port,
                 user=parts.username,
@@ -79,6 +80,7 @@ async def dial(driver: str, url: str) -> Any:
                 database=parts.database,
                 autocommit=True,
             )
+            return await made if driver == "asyncmy" else made
 
 
 @pytest.fixture(params=DATABASE_OF)

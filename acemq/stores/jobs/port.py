@@ -61,6 +61,8 @@ if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
     from sqlalchemy.orm import Session
 
+    from acemq._sql.joining import AsyncTransaction, SyncTransaction
+
 
 class JobStore(Protocol):
     """Keeps jobs until they have succeeded or are dead."""
@@ -293,8 +295,8 @@ class JobStore(Protocol):
 class TransactionalJobWriter(Protocol):
     """Methods of stores with the capability `transactional`. They write in a transaction that the caller ends."""
 
-    async def insert_in(self, within: AsyncSession | AsyncConnection, jobs: Sequence[NewJob]) -> list[Inserted]: ...
-    def insert_in_sync(self, within: Session | Connection, jobs: Sequence[NewJob]) -> list[Inserted]: ...
+    async def insert_in(self, within: AsyncTransaction, jobs: Sequence[NewJob]) -> list[Inserted]: ...
+    def insert_in_sync(self, within: SyncTransaction, jobs: Sequence[NewJob]) -> list[Inserted]: ...
     async def finish_in(self, within: AsyncSession | AsyncConnection, done: Succeed) -> bool: ...
     def finish_in_sync(self, within: Session | Connection, done: Succeed) -> bool: ...
 

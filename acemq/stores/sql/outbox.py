@@ -12,10 +12,9 @@ from sqlalchemy import Connection, Engine, MetaData, Row, Table, TextClause
 from sqlalchemy.dialects import registry
 from sqlalchemy.exc import DataError, IntegrityError
 from sqlalchemy.ext.asyncio import AsyncEngine
-from sqlalchemy.orm import Session
 
 from acemq._checks import check_range
-from acemq._sql.commits import CommitNotifier
+from acemq._sql.commits import CommitNotifier, Committer
 from acemq._sql.ddl import TableLocation, creating, script
 from acemq._sql.dialects import find_dialect
 from acemq._sql.errors import is_duplicate_key
@@ -130,9 +129,7 @@ class DbOutboxStore:
         With a key, it waits until the transaction that added the same key before has ended.
         """
         _check_record(record)
-        return await self._engine.callers.join(
-            within, lambda connection, session: self._add(record, connection, session)
-        )
+        return await self._engine.callers.join(within, functools.partial(self._add, record))
 
     def add_sync(self, record: OutboxRecord, within: SyncTransaction, /) -> bool:
         """Like `add`, for synchronous sessions and connections."""
@@ -156,7 +153,7 @@ class DbOutboxStore:
 
         return self._insert(_check_record(record), run)
 
-    def _add(self, record: OutboxRecord, connection: Connection, session: Session | None) -> bool:
+    def _add(self, record: OutboxRecord, connection: Connection, committer: Committer) -> bool:
         def execute(statement: TextClause, given: dict[str, Any]) -> bool | None:
             with self._engine.translate_errors(self._table):
                 try:
@@ -169,7 +166,7 @@ class DbOutboxStore:
 
         added = self._insert(record, execute)
         if added:
-            self._commits.notify_after_commit(connection if session is None else session)
+            self._commits.notify_after_commit(committer)
         return added
 
     def _insert(self, record: OutboxRecord, execute: Callable[[TextClause, dict[str, Any]], bool | None]) -> bool:

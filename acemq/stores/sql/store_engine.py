@@ -22,7 +22,7 @@ from acemq._sql.dialects import MYSQL, POSTGRESQL, SQLITE, DatabaseKind, ErrorKi
 from acemq._sql.errors import error_code, is_rolled_back
 from acemq._sql.install_lock import install_lock, lock_of
 from acemq._sql.isolation import begin_at
-from acemq._sql.joining import CallerTransactions, check_same_database, database_identity
+from acemq._sql.joining import GIVEN, CallerTransactions, check_same_database, database_identity
 from acemq.errors import ConfigurationError, TopologyError
 
 R = TypeVar("R")
@@ -52,7 +52,7 @@ class StoreEngine:
                 "work. Use a file: sqlite+aiosqlite:///orders.db"
             )
         self.identity = database_identity(self.sync_engine)
-        self.callers = CallerTransactions(lambda engine: self.check_same(engine, "within= is on"))
+        self.callers = CallerTransactions(lambda engine: self.check_same(engine, f"{GIVEN} is on"))
         self.engine = engine
 
     async def run(self, work: Work[R], isolation: IsolationLevel | None = None) -> R:

@@ -4,29 +4,24 @@ from __future__ import annotations
 
 import asyncio
 import warnings
-from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, TypeVar, cast
+from collections.abc import Sequence
+from functools import partial
+from typing import TYPE_CHECKING
 
 import sqlalchemy as sa
 from sqlalchemy import event, exc
-from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
-from sqlalchemy.orm import Session
-from sqlalchemy.util import greenlet_spawn
 
-from acemq._sql.caller_transaction import is_autocommit, is_outside_transaction, may_lose_savepoint
+from acemq._sql.caller_transaction import may_lose_savepoint
 from acemq._sql.commits import Committer, wake_after_commit
 from acemq._sql.dialects import DIALECTS, ErrorKind
-from acemq._sql.driver_connection import DriverConnection, find_driver
-from acemq._sql.errors import error_text
-from acemq.errors import CapabilityError
+from acemq._sql.joining import CallerTransactions
+from acemq.errors import CapabilityError, ConfigurationError
 from acemq.transport import Published, PublishResult, TransportError
 
-from .publish import PreparedMessage, WriteResult, split_batch, write_messages
+from .publish import PreparedMessage, split_batch, write_messages
 
 if TYPE_CHECKING:
     from .operations import SqlOperations
-
-T = TypeVar("T")
 
 
 async def publish_in_transaction(
@@ -37,90 +32,50 @@ async def publish_in_transaction(
     `ROUTED` means that a message is written and exists once the caller commits. This function never commits, rolls back
     or changes settings.
     """
-    results: list[PublishResult] = []
     database = operations.database
 
-    def work(connection: sa.Connection) -> list[WriteResult]:
-        _check_same(connection, operations)
-        if not isinstance(connection, DriverConnection):
-            _check_begun(connection)
-        return [
-            write_messages(
+    def work(connection: sa.Connection, committer: Committer) -> list[PublishResult]:
+        results: list[PublishResult] = []
+        notice = operations.caller_notification()
+        for portion in split_batch(batch):
+            written = write_messages(
                 connection, operations.now(), database.dialect, database.statements, operations.routes, portion,
-                notice=operations.caller_notification(),
-            )
-            for portion in split_batch(batch)
-        ]  # fmt: skip
+                notice=notice,
+            )  # fmt: skip
+            results += written.results
+            if notice is None:  # the consumers of other processes poll
+                for queue in written.queue_ids:
+                    wake_after_commit(committer, operations.loop, operations.wake_consumers, queue)
+        return results
 
+    callers = CallerTransactions(partial(_check_same, operations), argument="transaction=", warn=_warn_of_savepoint)
     try:
         async with asyncio.timeout(within):
-            everything = await _run(transaction, work)
+            return await callers.join_either(transaction, work)
     except TimeoutError:
-        return [PublishResult(Published.FAILED, TransportError("no answer within the time"))] * len(batch)
+        failure = PublishResult(Published.FAILED, TransportError("no answer within the time"))
     except (TransportError, CapabilityError) as error:
-        return [PublishResult(Published.REFUSED, error)] * len(batch)
+        failure = PublishResult(Published.REFUSED, error)
+    except ConfigurationError as error:
+        failure = PublishResult(Published.REFUSED, TransportError(str(error)))
     except (exc.SQLAlchemyError, ValueError, OverflowError) as error:
         outcome = Published.FAILED if _may_be_written(error, operations, batch) else Published.REFUSED
-        return [PublishResult(outcome, _translate(error, operations))] * len(batch)
-    queue_ids: set[int] = set()
-    for written in everything:
-        results.extend(written.results)
-        queue_ids |= written.queue_ids
-    if operations.caller_notification() is None:  # the consumers of other processes poll
-        for queue in queue_ids:
-            wake_after_commit(_committer(transaction), operations.loop, operations.wake_consumers, queue)
-    return results
+        failure = PublishResult(outcome, _translate(error, operations))
+    return [failure] * len(batch)
 
 
-async def _run(transaction: object, work: Callable[[sa.Connection], T]) -> T:
-    match transaction:
-        case AsyncSession():
-            return await transaction.run_sync(lambda session: work(session.connection()))
-        case AsyncConnection():
-            return await transaction.run_sync(work)
-        case Session():
-            return work(transaction.connection())
-        case sa.Connection():
-            return work(transaction)
-        case _:
-            return await _run_raw(transaction, work)
-
-
-async def _run_raw(transaction: object, work: Callable[[sa.Connection], T]) -> T:
-    driver = find_driver(transaction)
-    if driver is None:
-        raise TransportError(
-            f"transaction= is of type {type(transaction).__name__}; give SQLAlchemy's AsyncSession, AsyncConnection, "
-            "Session or Connection, or a connection of asyncpg, psycopg, aiosqlite, sqlite3 or asyncmy"
-        )
-    try:
-        idle = await greenlet_spawn(is_outside_transaction, transaction)
-    except Exception as error:  # drivers have different errors for a closed connection
-        raise TransportError(f"the connection given cannot be used: {error_text(error)}") from error
-    if idle:
-        raise TransportError(
-            f"no transaction is in progress on the {type(transaction).__module__} connection: begin one first"
-        )
-    return await greenlet_spawn(work, cast("sa.Connection", DriverConnection(driver, transaction)))
-
-
-def _check_same(connection: sa.Connection, operations: SqlOperations) -> None:
+def _check_same(operations: SqlOperations, engine: sa.Engine) -> None:
     """Refuse a transaction on another kind of database. Another database of the same kind lacks the table or the
     queue."""
-    dialect = DIALECTS.get(connection.dialect.name)
+    dialect = DIALECTS.get(engine.dialect.name)
     if dialect is None or dialect.kind != operations.database.dialect.kind:
         raise TransportError(
-            f"the transaction is on {connection.dialect.name}, and the messages are in "
+            f"the transaction is on {engine.dialect.name}, and the messages are in "
             f"{operations.database.address.endpoint}: give one on the same database"
         )
 
 
-def _check_begun(connection: sa.Connection) -> None:
-    if is_autocommit(connection):
-        raise TransportError(
-            "the transaction given is in autocommit mode, where each statement is committed at once: give a session or "
-            "connection with a transaction"
-        )
+def _warn_of_savepoint(connection: sa.Connection) -> None:
     if connection.in_nested_transaction() and connection.info.get(_BEGUN_BY_SAVEPOINT):
         warnings.warn(
             "this savepoint was begun before any transaction, since Python's SQLite driver begins one at the first "
@@ -158,8 +113,3 @@ def _translate(error: Exception, operations: SqlOperations) -> TransportError:
             f"{operations.database.address.endpoint}?"
         )
     return translated
-
-
-def _committer(transaction: object) -> Committer:
-    given = getattr(transaction, "sync_session", None) or getattr(transaction, "sync_connection", transaction)
-    return given if isinstance(given, Session | sa.Connection) else None

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
 from acemq._sql.dialects import SQLITE, ErrorKind
-from acemq._sql.joining import database_identity
+from acemq._sql.joining import GIVEN, is_same_database
 from acemq.errors import WrongDatabaseError
 from acemq.stores.sql.jobs import schema
 from acemq.stores.sql.jobs.tables import JobTables
@@ -34,7 +34,7 @@ class CallerCheck:
         found = schema.find(connection, self._tables)
         if not self._is_same_database(connection.engine, found):
             raise WrongDatabaseError(
-                "within= is a transaction on another database than that of the job store; one transaction cannot be on "
+                f"{GIVEN} is on another database than that of the job store; one transaction cannot be on "
                 "both. Create the store with the engine of the session"
             )
         if is_file and self._creates and self.installation is None:
@@ -45,7 +45,7 @@ class CallerCheck:
 
     def _is_same_database(self, engine: sa.Engine, found: schema.Found) -> bool:
         if self.installation is None or engine.dialect.name == "sqlite":  # the copy of a file has the same id
-            return database_identity(engine) == database_identity(self._engine)
+            return is_same_database(engine, self._engine)
         return engine.pool is self._engine.pool or found.installation == self.installation
 
     def _lock_file(self, connection: sa.Connection) -> None:

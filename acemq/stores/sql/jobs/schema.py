@@ -60,7 +60,8 @@ def new_meta_rows() -> list[dict[str, str]]:
 
 def find(connection: sa.Connection, tables: JobTables) -> Found:
     """Look for the tables. Raises `SchemaMissingError` if they belong to a newer acemq."""
-    there = set(sa.inspect(connection).get_table_names(schema=tables.meta.schema))
+    columns = _columns(connection, tables)
+    there = {table for table, _ in columns}
     rows = connection.execute(sa.select(tables.meta)) if tables.meta.name in there else ()
     meta: dict[str, str] = {row.name: row.value for row in rows}
     if (version := int(meta.get(_VERSION, VERSION))) > VERSION:
@@ -68,11 +69,12 @@ def find(connection: sa.Connection, tables: JobTables) -> Found:
             f"the tables of {tables.jobs.fullname!r} have version {version}, and this acemq knows {VERSION}; upgrade it"
         )
     missing = [table for table in tables.all if table.name not in there]
-    return Found(missing, _missing_columns(connection, tables), version, meta.get(_INSTALLATION))
+    lacked = [c for table in tables.all if table.name in there for c in table.c if (table.name, c.name) not in columns]
+    return Found(missing, lacked, version, meta.get(_INSTALLATION))
 
 
-def _missing_columns(connection: sa.Connection, tables: JobTables) -> list[Column]:
-    """In one statement: SQLAlchemy's reflection would take several for each table, at every open."""
+def _columns(connection: sa.Connection, tables: JobTables) -> set[tuple[str, str]]:
+    """Return pairs of table and column. SQLAlchemy's reflection would take several statements for each table."""
     if connection.dialect.name == "sqlite":
         text = "SELECT t.name, c.name FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.name IN :names"
     elif connection.dialect.name in MYSQL:
@@ -84,9 +86,7 @@ def _missing_columns(connection: sa.Connection, tables: JobTables) -> list[Colum
             WHERE relname IN :names AND COALESCE(nspname = :schema, pg_table_is_visible(t.oid))"""
     names: sa.BindParameter[list[str]] = sa.bindparam("names", [table.name for table in tables.all], expanding=True)
     rows = connection.execute(sa.text(text).bindparams(names), {"schema": tables.meta.schema})
-    columns = {(decode_text(row[0]), decode_text(row[1])) for row in rows}
-    there = {table for table, _ in columns}
-    return [c for table in tables.all if table.name in there for c in table.c if (table.name, c.name) not in columns]
+    return {(decode_text(row[0]), decode_text(row[1])) for row in rows}
 
 
 def create(connection: sa.Connection, tables: JobTables) -> bool:

@@ -8,7 +8,9 @@ from typing import Literal
 
 import sqlalchemy as sa
 
+from acemq._sql.borrowed_connection import is_borrowed
 from acemq._sql.caught_errors import refuse_commit_after_rollback
+from acemq.errors import ConfigurationError
 from acemq.stores.job_values import (
     Bury,
     CompletedKey,
@@ -38,6 +40,10 @@ def settle(tx: JobTransaction, outcomes: Sequence[JobOutcome]) -> list[bool]:
 
 def finish(tx: JobTransaction, done: Succeed) -> bool:
     """Settle a run in the caller's transaction, which may stay open for long."""
+    if is_borrowed(tx.connection.engine):
+        raise ConfigurationError(
+            "finish_in cannot see whether a connection of a driver commits; give a SQLAlchemy session or connection"
+        )
     if not _runs(tx, done.job):  # so that a run that has lost its job locks nothing
         return False
     rows = [row for row in lock_runs(tx, [done.job.id]) if row["fence"] == done.job.fence]

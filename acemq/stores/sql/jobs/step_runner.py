@@ -10,8 +10,8 @@ from typing import TypeVar
 import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
-from sqlalchemy.orm import Session
 
+from acemq._sql.commits import Committer
 from acemq._sql.database import retry_transaction
 from acemq._sql.dialects import ErrorKind
 from acemq._sql.joining import AsyncTransaction, CallerTransactions, SyncTransaction
@@ -179,10 +179,10 @@ class Runner:
             raise translate(self.dialect, error) from error
 
     def _work_for_caller(
-        self, work: Callable[[JobTransaction], R], connection: sa.Connection, session: Session | None
+        self, work: Callable[[JobTransaction], R], connection: sa.Connection, committer: Committer
     ) -> R:
         self._caller_check.prepare(connection)
         result, wakes = self._work(work, connection, is_callers=True)
         if wakes:
-            self.notifications.commits.notify_after_commit(session or connection)
+            self.notifications.commits.notify_after_commit(committer)
         return result
