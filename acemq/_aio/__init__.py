@@ -4,6 +4,7 @@ from acemq._aio.cancellation import is_cancelled, run_to_end, shield_from_anyio,
 from acemq._aio.deadline import Deadline
 from acemq._aio.eager import start_eagerly
 from acemq._aio.log_thread import LogThread, report
+from acemq._aio.loop_watch import LoopWatch
 from acemq._aio.opening import Closable, Opening, described
 from acemq._aio.own_loop import OwnLoop
 from acemq._aio.pauses import Pauses
@@ -17,6 +18,7 @@ __all__ = [
     "Deadline",
     "LogThread",
     "LoopThread",
+    "LoopWatch",
     "Opening",
     "OwnLoop",
     "Pauses",

@@ -13,7 +13,7 @@ import msgspec
 
 from acemq._urls import without_secrets
 from acemq.clock import Clock
-from acemq.connection.loop_watch import LoopWatch
+from acemq.connection.blocked_loop import BlockedLoop
 from acemq.connection.stats import DepthCache
 from acemq.consuming.any_consumer import AnyConsumer
 from acemq.consuming.consumer import Consumer
@@ -74,10 +74,10 @@ class Checks:
         clock: Clock,
         consumers: Iterable[AnyConsumer],
         progress: StallDetector,
-        loop_watch: LoopWatch,
+        blocked_loop: BlockedLoop,
     ) -> None:
         self._transport, self._depths, self._clock, self._consumers = transport, depths, clock, consumers
-        self._progress, self._loop_watch = progress, loop_watch
+        self._progress, self._blocked_loop = progress, blocked_loop
         self._own: dict[str, Check] = {}
         self._waiting_since: dict[AnyConsumer, float] = {}
         """Times since when messages were seen waiting without a fetch."""
@@ -135,7 +135,7 @@ class Checks:
             if error.code is None:
                 return _status("down", f"the broker could not be asked: {error}")
             # An error from the broker is an answer, too.
-        blocked = self._loop_watch.recent
+        blocked = self._blocked_loop.recent
         return _status("up") if blocked is None else _status("degraded", blocked)
 
     # Consumers

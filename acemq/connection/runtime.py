@@ -16,9 +16,9 @@ from acemq._inspection import implements
 from acemq.ack import Ack
 from acemq.clock import SYSTEM, Clock, check_duration
 from acemq.codec import Codecs, Payload, Reader
+from acemq.connection.blocked_loop import BlockedLoop
 from acemq.connection.health import Checks
 from acemq.connection.job_workers import JobWorker, drain_workers
-from acemq.connection.loop_watch import LoopWatch
 from acemq.connection.options import ConnectOptions, check_connect
 from acemq.connection.postponed import Postponed
 from acemq.connection.stats import Statistics
@@ -124,9 +124,9 @@ class Runtime:
 
         self.statistics = Statistics(self.transport, self.producer, self.consumers, self.telemetry, self.clock)
         progress = StallDetector(self.consumers, self.transport, self.report)
-        self._loop_watch = LoopWatch(self.report, progress.check)
+        self._blocked_loop = BlockedLoop(self.report, progress.check)
         self.checks = Checks(
-            self.transport, self.statistics.depths, self.clock, self.consumers, progress, self._loop_watch
+            self.transport, self.statistics.depths, self.clock, self.consumers, progress, self._blocked_loop
         )
 
         self._connect_timeout = options.get("connect_timeout", timedelta(seconds=30))
@@ -368,7 +368,7 @@ class Runtime:
                 if not call.is_async:
                     drain_at_program_end(consumer)
                 await begin()
-                self._loop_watch.begin()
+                self._blocked_loop.begin()
 
             if may_postpone and self.is_postponing:
                 self.consumers.add(consumer)  # also while its start is tried
@@ -472,7 +472,7 @@ class Runtime:
             for each in closing:
                 each.cancel()
             Gauges.unregister(self)
-            self._loop_watch.end()
+            self._blocked_loop.end()
             self.statistics.depths.close()
             for task in self._background:
                 if not task.cancelling():  # started while the connection closed

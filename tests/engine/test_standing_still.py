@@ -25,7 +25,7 @@ from acemq import (
     PayloadStore,
     Topology,
 )
-from acemq.connection import loop_watch
+from acemq.connection import blocked_loop
 from acemq.transports.memory import MemoryBroker
 from acemq.transports.memory.faults import delay
 from tests.waiting import until
@@ -35,7 +35,7 @@ HOUR, SOON = timedelta(hours=1), timedelta(seconds=0.5)
 
 @pytest.fixture(autouse=True)
 def looks_often(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(loop_watch, "CHECK_SECONDS", 0.02)
+    monkeypatch.setattr(blocked_loop, "CHECK_SECONDS", 0.02)
 
 
 @pytest.fixture
@@ -175,3 +175,18 @@ async def test_a_partition_that_waits_without_a_halt_names_its_message(name, sai
             await store.release("ledger:e-1", claim.token)
             await until(lambda: ledger.counters.handled)
             assert (await mq.health()).status == "up"
+
+
+async def test_connections_on_one_event_loop_log_each_block_once(said: Callable[[str], list[str]]) -> None:
+    told: list[Diagnostic] = []
+    async with (
+        acemq.connect("memory://", on_diagnostic=told.append) as one,
+        acemq.connect("memory://", on_diagnostic=told.append) as other,
+    ):
+        for mq in (one, other):
+            await mq.declare(Topology().queue("idle"))
+            await mq.consume("idle", int, lambda message: None)
+        for blocks in (1, 2):
+            threading.Event().wait(0.6)
+            await until(lambda: len(told) == 2 * blocks)  # noqa: B023
+            assert len(said("acemq.loop.blocked")) == blocks

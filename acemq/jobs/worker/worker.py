@@ -23,6 +23,7 @@ from acemq.jobs.context import CURRENT_JOB, Middleware
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.telemetry import WorkerGauges
+from acemq.jobs.worker.blocked_loop import BlockedLoop
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.fetcher import JobFetcher, OnIdle
 from acemq.jobs.worker.heartbeats import Heartbeats
@@ -31,7 +32,6 @@ from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.jobs.worker.runs import Runs
 from acemq.jobs.worker.ticker import Ticker
-from acemq.jobs.worker.watchdog import Watchdog
 from acemq.stores.job_values import Retention, WorkerRecord
 
 log = logging.getLogger("acemq")
@@ -97,7 +97,7 @@ class Worker(Closable):
         self._runs, self._heartbeats, self._fetcher, self._ticker = worker_parts(context, schedules, on_idle)
         self._maintenance = Maintenance(context, self._heartbeats, retention)
         self._reporter = JobReporter(runtime)
-        self._watchdog = Watchdog(runtime.report, self._runs.task_names)
+        self._blocked_loop = BlockedLoop(runtime.report, self._runs.task_names)
         self._interrupted, self._abandoned = set[str](), set[str]()
         self._drain_limit, self._drained_by = settings.drain, 0.0
         """End of the time limit of the drain, by the worker's clock."""
@@ -111,7 +111,7 @@ class Worker(Closable):
         if self._settings.until_idle:
             await self._ticker.tick()  # otherwise the first fetch could stop the worker before the first tick
         await self._heartbeats.send()
-        self._watchdog.begin()
+        self._blocked_loop.watch.begin()
         self._start_loops()
         self._life = asyncio.create_task(self._live(), name="acemq worker")
         self._context.life = self._life
@@ -187,7 +187,7 @@ class Worker(Closable):
             in_flight=self.in_flight,
             state="draining" if self._told_to_stop.is_set() else "working",
             started_at=self._started_at,
-            longest_block=self._watchdog.longest_block,
+            longest_block=self._blocked_loop.longest,
         )
 
     def _gauges(self) -> WorkerGauges:
@@ -255,7 +255,7 @@ class Worker(Closable):
             self._start_loops()
             await self._drain()
         finally:
-            self._watchdog.end()
+            self._blocked_loop.watch.end()
             self._runtime.telemetry.workers.pop(self.id, None)
             self._on_end(self)
         unsettled = self._runs.close()
