@@ -9,6 +9,7 @@ import time
 import traceback
 from collections.abc import Callable, Collection
 from contextlib import suppress
+from datetime import timedelta
 from types import FrameType
 
 
@@ -20,7 +21,7 @@ class LoopWatch:
         interval: float,
         thresholds: Collection[int],
         on_block: Callable[[FrameType, float], object],
-        on_answer: Callable[[float], object],
+        on_answer: Callable[[float], object] = lambda seconds: None,
     ) -> None:
         """`thresholds` count checks without an answer instead of time, as the whole process may be suspended.
 
@@ -31,6 +32,7 @@ class LoopWatch:
         self.loop, self._thread_id = asyncio.get_running_loop(), threading.get_ident()
         self._is_over = threading.Event()
         self._is_answered = True
+        self.longest_block = timedelta()
 
     def begin(self) -> None:
         with suppress(RuntimeError):  # the program ends, and starts no more threads
@@ -54,9 +56,11 @@ class LoopWatch:
         try:
             if frame is not None:
                 self._on_block(frame, seconds)
-        except Exception:
-            traceback.print_exc()  # an error in a log filter of the program must not end the thread
+        except Exception:  # an error in a log filter of the program must not end the thread
+            if not self.loop.is_closed():
+                traceback.print_exc()
 
     def _answer(self, asked_at: float) -> None:
         self._is_answered = True
-        self._on_answer(time.monotonic() - asked_at)
+        self.longest_block = max(self.longest_block, timedelta(seconds=(seconds := time.monotonic() - asked_at)))
+        self._on_answer(seconds)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, Unpack
 from acemq._aio import Opening
 from acemq._inspection import signature_of
 from acemq.ack import Ack
-from acemq.app.program import Program, Registered
+from acemq.app.program import JobWork, Program, Registered
 from acemq.codec import Payload, PayloadType
 from acemq.connection.options import ConnectOptions, check_connect
 from acemq.consuming.annotations import check_handler
@@ -42,7 +42,10 @@ class App:
     """
 
     def __init__(self, url: str | None = None, **options: Unpack[ConnectOptions]) -> None:
-        """`url` and `options` are those of `connect()`. Default URL: the variable `ACEMQ_URL`, read at each start."""
+        """`url` and `options` are those of `connect()`. Default URL: the variable `ACEMQ_URL`, read at each start.
+
+        An `App` that has only job workers and services needs no URL.
+        """
         check_connect(options)
         self._program = Program(url, options)
 
@@ -92,12 +95,13 @@ class App:
         )
 
     def work(self, jobs: Jobs, *queues: str, **options: Unpack[WorkerOptions]) -> None:
-        """Run the jobs of these queues while the `App` runs. The arguments are those of `Jobs.work`."""
+        """Run the jobs of these queues while the `App` runs. The arguments are those of `Jobs.work`.
+
+        A stop has one time limit: `close_timeout` if you give it, otherwise 20 s or a longer `drain`.
+        """
         jobs.work(*queues, **options).drop()  # refuses bad arguments here
         self._program.check_open("a worker for jobs")
-        if jobs not in self._program.jobs:
-            self._program.jobs.append(jobs)
-        self._program.workers.append(lambda: jobs.work(*queues, **options))
+        self._program.workers.append(JobWork(jobs, queues, options))
 
     def running(self, service: Callable[[AceMQ], AsyncIterator[None]]) -> Callable[[AceMQ], AsyncIterator[None]]:
         """Decorate a service: an async generator function with one `yield`, for resources, patterns and relays.

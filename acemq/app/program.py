@@ -1,4 +1,4 @@
-"""What an `App` has collected, and how a run of it begins."""
+"""The declarations of an `App`, and the start of a run."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ from typing import TYPE_CHECKING, Any, TypeAlias, cast
 import msgspec
 
 from acemq._aio import Opening
+from acemq.app.no_broker import NO_BROKER_URL
 from acemq.app.supervisor import Run
 from acemq.codec import AnyCodec, Payload
-from acemq.connection.options import ConnectOptions
+from acemq.connection.options import CLOSE_TIMEOUT, ConnectOptions
 from acemq.consuming.shutdown import DrainResult
 from acemq.errors import CapabilityError, ConfigurationError
 from acemq.message import callable_name
@@ -25,7 +26,7 @@ from acemq.topology import Topology, merge_latest, union
 from acemq.transport import ApplyMode
 
 if TYPE_CHECKING:
-    from acemq.jobs import Jobs, Worker
+    from acemq.jobs import Jobs, Worker, WorkerOptions
 
 Service: TypeAlias = Callable[[AceMQ], AsyncIterator[None]]
 Hook: TypeAlias = Callable[[AceMQ], Awaitable[None]]
@@ -33,6 +34,7 @@ Hook: TypeAlias = Callable[[AceMQ], Awaitable[None]]
 log = logging.getLogger("acemq")
 
 URL_VARIABLE = "ACEMQ_URL"
+_LONGEST_DRAIN = timedelta(days=365)
 
 
 class Registered(msgspec.Struct, frozen=True, eq=False):
@@ -52,6 +54,22 @@ class Registered(msgspec.Struct, frozen=True, eq=False):
     replies: bool = False
 
 
+class JobWork(msgspec.Struct, frozen=True):
+    """The arguments of `App.work`."""
+
+    jobs: Jobs
+    queues: tuple[str, ...]
+    options: WorkerOptions
+
+    def opening(self, limit: timedelta) -> Opening[Worker]:
+        """Make its worker, for an `App` that stops within `limit`."""
+        if (drain := self.options.get("drain", limit)) > limit:
+            text = "drain=%s is longer than close_timeout=%s, which limits the stop; raise close_timeout or remove it"
+            log.warning(text, drain, limit)
+        options: WorkerOptions = {"drain": min(max(limit, CLOSE_TIMEOUT), _LONGEST_DRAIN), **self.options}
+        return self.jobs.work(*self.queues, **options)
+
+
 class Program:
     """Everything that an `App` has collected, and its current run."""
 
@@ -60,10 +78,7 @@ class Program:
         self.name = options.get("name", "acemq")
         self.topologies: list[tuple[Topology, ApplyMode]] = []
         self.handlers: list[Registered] = []
-        self.workers: list[Callable[[], Opening[Worker]]] = []
-        """Each makes a worker for jobs."""
-        self.jobs: list[Jobs] = []
-        """What they work for, closed at each stop."""
+        self.workers: list[JobWork] = []
         self.services: list[Service] = []
         self.start_hooks: list[Hook] = []
         self.stop_hooks: list[Hook] = []
@@ -74,6 +89,16 @@ class Program:
     def is_empty(self) -> bool:
         """Whether it has nothing to run."""
         return not (self.handlers or self.workers or self.services)
+
+    @property
+    def needs_broker(self) -> bool:
+        """An `App` with nothing to run needs one, too: it exists to publish."""
+        return bool(self.handlers or self.topologies) or self.is_empty
+
+    @property
+    def jobs(self) -> list[Jobs]:
+        """The `Jobs` of its workers, which each stop closes."""
+        return list(dict.fromkeys(each.jobs for each in self.workers))
 
     @property
     def topology(self) -> Topology:
@@ -113,12 +138,16 @@ class Program:
         `consume` and `wait` are those of `App.lifespan`.
         """
         options = cast("ConnectOptions", {**self.options})
-        if close_timeout is not None:
-            options["close_timeout"] = close_timeout
-        url = url or self.url or os.environ.get(URL_VARIABLE)
-        if not url:
+        drains = [each.options.get("drain", CLOSE_TIMEOUT) for each in self.workers if consume]
+        limit = options["close_timeout"] = close_timeout or options.get("close_timeout", max([CLOSE_TIMEOUT, *drains]))
+        url = url or self.url or os.environ.get(URL_VARIABLE) or NO_BROKER_URL
+        if url != NO_BROKER_URL:
+            run = self.start_on(connection_to(url, options, wait=wait), consume=consume, wait=wait)
+        elif self.needs_broker:
             raise ConfigurationError(f"this App has no URL of a broker; write App(url), or set {URL_VARIABLE}")
-        run = self.start_on(connection_to(url, options, wait=wait), consume=consume, wait=wait)
+        else:
+            run = self.start_on(AceMQ("memory://", close_timeout=limit), consume=consume, wait=wait)
+            run.hide_connection()
         for each in self.handlers if consume else ():
             if each.time_limit is not None and each.time_limit > run.time_left:
                 log.warning(

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, cast
 from acemq._aio import Deadline, is_cancelled, wait_until_done
 from acemq._reasons import reason_text
 from acemq._urls import without_secrets
+from acemq.app.no_broker import NoBroker
 from acemq.connection import opening, runtime_of
 from acemq.connection.job_workers import drain_workers
 from acemq.consuming.consumer import Consumer
@@ -41,7 +42,7 @@ class Run:
 
     def __init__(self, program: Program, mq: AceMQ, *, consume: bool, wait: bool, may_join: bool = False) -> None:
         self.loop = loop = asyncio.get_running_loop()
-        self.mq, self.may_join = mq, may_join
+        self.mq, self._connection, self.may_join = mq, mq, may_join
         self.is_open = False
         self.has_handlers = False
         """Whether the handlers were started. Until then a module may define more of them."""
@@ -51,13 +52,15 @@ class Run:
         self.why_failed = ""
         self.failed_in_program = False
         """Whether a function of the program has raised the failure, so that its traceback helps."""
+        self.is_opening_workers = False
+        """Stays true if a worker for jobs could not be opened."""
         self.is_alone = not wait
         """Whether no caller sees the error of a failed start, so that it has to be logged."""
         self.left_running: Callable[[], Collection[asyncio.Task[Any]]] = tuple
         """Gives the tasks that handlers have started and not awaited. A stop waits for them."""
         self._program, self._runtime, self._consume, self._wait = program, runtime_of(mq), consume, wait
         self._consumers: list[Consumer] = []
-        self._workers: list[Worker] = []
+        self.workers: list[Worker] = []
         self._services: list[_Service] = []
         self._are_start_hooks_done = self._ran_out_of_time = False
         self._opened: asyncio.Future[None] = loop.create_future()
@@ -65,6 +68,14 @@ class Run:
         self._told_to_stop: asyncio.Future[None] = loop.create_future()
         self._deadline, self._deadline_of_handlers = Deadline(), Deadline()
         self.task = asyncio.create_task(self._live(), name=f"{program.name} App")
+
+    def hide_connection(self) -> None:
+        """Keep the program from using the connection, which then only has the time limit and the health."""
+        self.mq = cast("AceMQ", NoBroker(self._connection))
+
+    @property
+    def has_only_workers(self) -> bool:
+        return bool(self.workers) and not (self._consumers or self._services)
 
     @property
     def is_started(self) -> bool:
@@ -82,7 +93,7 @@ class Run:
             return "stopping"
         if self._wait and not self.is_started:
             return "starting"
-        parts = (worker.health() for worker in (*self._workers, *self._runtime.workers))
+        parts = (worker.health() for worker in (*self.workers, *self._runtime.workers))
         return next((part.detail for part in parts if part.status == "down"), "")
 
     @property
@@ -122,7 +133,7 @@ class Run:
         self._runtime.limit_stops(limit)
         for consumer in self._consumers:
             consumer.within(of_handlers)
-        for worker in self._workers:
+        for worker in self.workers:
             worker.within(of_handlers)
 
     # Starting
@@ -152,11 +163,11 @@ class Run:
         if not starting.done() or starting.cancelled():
             self.stop()
         elif (error := starting.exception()) is not None:
-            self._fail(error, "it could not start:")
+            self.fail(error, "it could not start:")
 
     async def _start(self) -> None:
         program, mq = self._program, self.mq
-        await opening(mq)
+        await opening(self._connection)
         self.is_open = True
         self._runtime.on_close(self._connection_closes)
         self._opened.set_result(None)
@@ -177,8 +188,10 @@ class Run:
                 self._consumers.append(await handler.opening(mq))
             for jobs in program.jobs:
                 jobs.add_health_to(self._runtime)
-            for worker in program.workers:
-                self._workers.append(await worker())
+            self.is_opening_workers = True
+            for work in program.workers:
+                self.workers.append(await work.opening(self.time_left))
+            self.is_opening_workers = False
         self._started.set_result(None)
         queues = ", ".join(each.source for each in program.handlers) if self._consume else ""
         log.info("%s has started%s", program.name, f" and consumes {queues}" if queues else "")
@@ -191,10 +204,10 @@ class Run:
             if is_cancelled():
                 raise
             error = AcemqError(f"{name} was cancelled, though nothing stopped it")
-            self._fail(error, "it could not start:", in_program=True)
+            self.fail(error, "it could not start:", in_program=True)
             raise error from cancelled
         except Exception as error:
-            self._fail(error, f"{name} raised", in_program=True)
+            self.fail(error, f"{name} raised", in_program=True)
             raise
 
     def _service_ended(self, service: _Service) -> Callable[[asyncio.Task[None]], None]:
@@ -204,11 +217,11 @@ class Run:
             error = None if task.cancelled() else task.exception()
             if error is None:
                 error = AcemqError(f"{service.name} has ended, though nothing stopped it")
-            self._fail(error, f"{service.name} raised", in_program=True)
+            self.fail(error, f"{service.name} raised", in_program=True)
 
         return ended
 
-    def _fail(self, error: BaseException, why: str, *, in_program: bool = False) -> None:
+    def fail(self, error: BaseException, why: str, *, in_program: bool = False) -> None:
         """Stop because of this error, unless another one was first."""
         if error is self.failure:
             return
@@ -235,11 +248,11 @@ class Run:
             return DrainResult()
         consumers = tuple(self._runtime.consumers)  # those of services, too
         log.info("%s stops, within %.0f s", self._program.name, self._deadline.left.total_seconds())
-        workers = {*self._workers, *self._runtime.workers}
+        workers = {*self.workers, *self._runtime.workers}
         try:
             for stage in Stage:
                 stops = [each.drain(self._deadline_of_handlers.left) for each in self._consumers if each.stage is stage]
-                await asyncio.gather(*stops, drain_workers(self._workers), return_exceptions=True)
+                await asyncio.gather(*stops, drain_workers(self.workers), return_exceptions=True)
             await self._wait_for_tasks_of_handlers()
             for service in reversed(self._services):
                 service.leave()
@@ -256,6 +269,9 @@ class Run:
         drained += await drain_workers(workers)
         if self._ran_out_of_time:
             drained += DrainResult(finished=False)
+        if self.mq is not self._connection:
+            log.info("%s has stopped", self._program.name)
+            return drained
         log.info(
             "%s has stopped; meanwhile %d messages were settled, %d returned to their queues, %d handlers cut off",
             self._program.name, drained.handled, drained.given_back, drained.abandoned,
@@ -283,7 +299,7 @@ class Run:
             task.cancel()
             await asyncio.wait((task,), timeout=MAX_CANCEL_SECONDS)
         if task.done() and not task.cancelled() and (error := task.exception()) is not None:
-            self._fail(error, f"{name} raised", in_program=True)
+            self.fail(error, f"{name} raised", in_program=True)
 
 
 async def _call(hook: Callable[[AceMQ], Awaitable[None]], mq: AceMQ) -> None:

@@ -15,15 +15,12 @@ from acemq.errors import MissingExtraError
 
 def main() -> None:
     """The console script. It is installed with the package, and what it needs with the extra `cli`."""
-    words, name = sys.argv[1:], "acemq"
     try:
-        if words[:1] == ["run"]:
-            # Loaded alone, because workers are started often and need no tables.
-            from acemq.cli.run.command import run as app
+        if sys.argv[1:2] == ["run"]:
+            from acemq.cli.run.command import run_plainly  # alone, as workers are started often and need no tables
 
-            name = f"{name} {words.pop(0)}"
-        else:
-            from acemq.cli.commands import app
+            run_plainly(sys.argv[2:])
+        from acemq.cli.commands import app
     except ModuleNotFoundError as missing:
         if (missing.name or "").partition(".")[0] not in ("typer", "rich", "click"):
             raise
@@ -32,8 +29,4 @@ def main() -> None:
     from acemq.cli.exit_codes import prepare_process
 
     prepare_process()
-    if sys.argv[1:2] == ["run"]:
-        from acemq.cli.run.command import run_plainly
-
-        run_plainly(words)
-    app(words, prog_name=name)
+    app(sys.argv[1:], prog_name="acemq")

@@ -9,10 +9,10 @@ from typing import Annotated
 import msgspec
 import typer
 
-from acemq.app.app import program_of
+from acemq.app.app import App, program_of
 from acemq.app.asyncapi import describe
 from acemq.cli.exit_codes import StandardError, exit_on_error
-from acemq.cli.programs import ImportFailed, load_app
+from acemq.cli.programs import ImportFailed, load_object
 from acemq.errors import AcemqError
 
 EPILOG = "Example: acemq asyncapi shop.app:app > asyncapi.json.  Exit codes: 0, 1, 2."
@@ -29,7 +29,7 @@ def print_asyncapi(
     """Print the AsyncAPI 3 document of an App: its queues, exchanges and payload classes. It connects to no broker."""
     with exit_on_error(StandardError()), redirect_stdout(sys.stderr):  # a program may print while it is imported
         try:
-            declared = program_of(load_app(program))
+            declared = program_of(load_object(program, App))
         except ImportFailed as failure:
             raise AcemqError(str(failure)) from failure.error
         document = describe(declared, title=title or declared.name, version=api_version, url=url or declared.url)

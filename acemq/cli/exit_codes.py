@@ -134,13 +134,13 @@ def exit_on_error(output: ErrorOutput) -> Generator[None]:
         raise typer.Exit(ExitCode.PARTLY) from None
     except AcemqError as error:
         output.error(type(error).__name__, without_secrets(str(error)))
-        raise typer.Exit(_exit_code(error)) from None
+        raise typer.Exit(exit_code_of(error)) from None
     except KeyboardInterrupt:
         output.error("Interrupted", "interrupted; nothing was done")
         raise typer.Exit(ExitCode.INTERRUPTED) from None
 
 
-def _exit_code(error: AcemqError) -> ExitCode:
+def exit_code_of(error: AcemqError) -> ExitCode:
     match error:
         case ReplayError():
             return ExitCode.PARTLY

@@ -1,4 +1,4 @@
-"""The log of `acemq run`, for programs that do not set up logging by themselves."""
+"""The log of a worker, for programs that do not set up logging by themselves."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The program of `acemq run`: finds its `App` by `module:name`, and tells a wrong name from an error in a module."""
+"""Finds an object of a program by `module:name`, and tells a wrong name from an error in a module."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ from importlib import import_module
 from typing import TypeVar
 
 from acemq._urls import without_secrets
-from acemq.app import App
 from acemq.errors import ConfigurationError
 from acemq.telemetry import own_traceback, text_of
 
@@ -17,7 +16,7 @@ T = TypeVar("T")
 
 
 class ImportFailed(Exception):
-    """The program has raised `error` while it was imported, or while its `App` was looked up."""
+    """The program has raised `error` while it was imported, or while the object was looked up."""
 
     def __init__(self, what: str, error: BaseException) -> None:
         self.error = error
@@ -25,13 +24,8 @@ class ImportFailed(Exception):
         super().__init__(f"{what} cannot be imported: {type(error).__name__}: {text}{_place(error)}")
 
 
-def load_app(where: str) -> App:
-    """Import an `App`. Raises `ConfigurationError` if there is none of this name, and `ImportFailed`."""
-    return load_object(where, App)
-
-
 def load_object(where: str, kind: type[T]) -> T:
-    """Import an object of a class, in the same way."""
+    """Import an object of a class. Raises `ConfigurationError` if there is none of this name, and `ImportFailed`."""
     name, colon, attribute = where.partition(":")
     if meant := _module_of_file(name):
         raise ConfigurationError(f"{name!r} is a path and not a module; write {meant}:{attribute or 'app'}")

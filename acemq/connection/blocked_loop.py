@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from math import inf
 from types import FrameType
 from weakref import WeakKeyDictionary
@@ -61,9 +60,8 @@ class BlockedLoop:
         )
         diagnostic = Diagnostic(LOOP_BLOCKED, "error", text)
         is_first = _logged_by.setdefault(loop, diagnostic) is diagnostic
-        with suppress(RuntimeError):  # the loop has just been closed
-            loop.call_soon_threadsafe(_logged_by.pop, loop, None)
-            loop.call_soon_threadsafe(self._report.tell, diagnostic)  # `on_diagnostic` expects its own loop
+        loop.call_soon_threadsafe(_logged_by.pop, loop, None)
+        loop.call_soon_threadsafe(self._report.tell, diagnostic)  # `on_diagnostic` expects its own loop
         if is_first:
             self._report.log(diagnostic)
 

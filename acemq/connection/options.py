@@ -18,6 +18,8 @@ from acemq.security import CredentialsSource, Tls
 from acemq.telemetry import Diagnostic
 from acemq.topology import TopologyMode
 
+CLOSE_TIMEOUT = timedelta(seconds=20)
+
 
 class ConnectOptions(TypedDict, total=False):
     """Options of a connection. All are optional."""

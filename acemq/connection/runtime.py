@@ -19,7 +19,7 @@ from acemq.codec import Codecs, Payload, Reader
 from acemq.connection.blocked_loop import BlockedLoop
 from acemq.connection.health import Checks
 from acemq.connection.job_workers import JobWorker, drain_workers
-from acemq.connection.options import ConnectOptions, check_connect
+from acemq.connection.options import CLOSE_TIMEOUT, ConnectOptions, check_connect
 from acemq.connection.postponed import Postponed
 from acemq.connection.stats import Statistics
 from acemq.connection.topology import BrokerTopology
@@ -135,7 +135,7 @@ class Runtime:
         self._loop: asyncio.AbstractEventLoop | None = None
         self._lost = False
         self._counted_state = self.transport.state
-        self._close_timeout = options.get("close_timeout", timedelta(seconds=20))
+        self._close_timeout = options.get("close_timeout", CLOSE_TIMEOUT)
         self._background = TaskSet(
             lambda name, error: log.critical("%s: ended by a bug in acemq", name, exc_info=error)
         )

@@ -52,7 +52,7 @@ from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.task import Call, JobIdempotency, Register, Task, TaskOptions
 from acemq.jobs.worker.failures import Failure
 from acemq.jobs.worker.options import WorkerOptions, WorkerSettings
-from acemq.jobs.worker.signals import check_kill_after, run_until_signal
+from acemq.jobs.worker.until_signal import check_kill_after, run_until_signal
 from acemq.jobs.worker.worker import Worker, WorkerDrainResult
 from acemq.message import callable_name
 from acemq.retry import RetryPolicy, check_retry
@@ -368,6 +368,8 @@ class Jobs:
         self, *queues: str, kill_after: timedelta | None = None, **options: Unpack[WorkerOptions]
     ) -> WorkerDrainResult:
         """Run the jobs of these queues until SIGTERM or Ctrl-C. A second signal shortens the drain to 2 s.
+
+        It never ends the process, and restores the earlier signal handlers. Only the main thread receives signals.
 
         `kill_after` is the time after which the system that runs the program kills it, such as Kubernetes after
         `terminationGracePeriodSeconds`. It must be at least 5 s longer than `drain`.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import signal
 import subprocess
@@ -22,6 +23,8 @@ from tests.crash.recording import Recorder
 from tests.leftovers import nothing_left_behind as nothing_left_behind
 from tests.waiting import until
 
+ONE_REQUEST_SECONDS = 0.8
+"""Signals within this time count as one."""
 ROOT = Path(__file__).parents[2]
 GREETER = """
 from datetime import timedelta
@@ -103,6 +106,11 @@ class Command:
         waited = max((latest[pid] - before[pid] for pid in before), default=0)
         return self.process.returncode, time.monotonic() - began - waited
 
+    async def ends_on_second(self, number: signal.Signals) -> tuple[int, float]:
+        """The same for a second request, once the process has shown that it has the first."""
+        await asyncio.sleep(ONE_REQUEST_SECONDS)
+        return await self.ends_on(number)
+
     def __enter__(self) -> Self:
         return self
 
@@ -132,11 +140,12 @@ class Start:
         url: str | None = None,
         folder: Path | None = None,
         before: Sequence[str] = (),
+        name: str = "run",
         **environment: str,
     ) -> Command:
-        """`before`: words in front of the command, which start it."""
+        """`before`: words in front of the command, which start it. `name`: another command than `run`."""
         self._number += 1
-        command = [*before, sys.executable, "-m", "acemq.cli", "run", program, *words]
+        command = [*before, sys.executable, "-m", "acemq.cli", *name.split(), program, *words]
         given = {"RECORD": self.record, **({"ACEMQ_URL": url} if url else {}), **environment}
         output = self.folder / f"output-{self._number}"
         return self._all.enter_context(Command(command, folder or self.folder, output, given))

@@ -20,7 +20,7 @@ import pytest
 
 from acemq import AceMQ, Message
 from acemq.cli.exit_codes import ExitCode
-from tests.app.conftest import GREETER, Command, Start, shop, write
+from tests.app.conftest import GREETER, ONE_REQUEST_SECONDS, Command, Start, shop, write
 from tests.app.test_health import WORKER, answers, asked
 from tests.app.test_run import AS_PID_1
 from tests.cli.terminal import CTRL_C, Pty
@@ -232,7 +232,7 @@ async def test_a_second_signal_shortens_the_stop_and_one_to_all_processes_does_n
     await until(lambda: len(start.recorder.ids("began")) == 2)
     worker.send(signal.SIGINT)
     await worker.shows("stops, within 60 s")
-    code, took = await worker.ends_on(signal.SIGINT)
+    code, took = await worker.ends_on_second(signal.SIGINT)
     assert (code, took < 3.5) == (ExitCode.PARTLY, True), worker.output
     assert (await mq.depth(queue)).ready == 1
 
@@ -286,6 +286,7 @@ async def test_a_second_ctrl_c_returns_the_messages_of_all_processes(
     await until(lambda: len(start.recorder.ids("began")) >= 5)
     worker.press(CTRL_C)
     await until(lambda: "stops, within 60 s" in worker.output)
+    await asyncio.sleep(ONE_REQUEST_SECONDS)
     began = time.monotonic()
     worker.press(CTRL_C)
     code = await asyncio.to_thread(worker.ended)

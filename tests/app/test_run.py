@@ -15,7 +15,7 @@ import typer
 from acemq import AceMQ, Message
 from acemq.cli.exit_codes import ExitCode
 from acemq.cli.run.arguments import READERS, parse_run_arguments
-from acemq.cli.run.command import run, run_app
+from acemq.cli.run.command import run_app
 from tests.app.conftest import GREETER, Start, shop, write
 from tests.services import free_ports
 from tests.waiting import until
@@ -93,7 +93,7 @@ async def test_a_second_ctrl_c_leaves_handlers_two_seconds(start: Start, mq: Ace
     await until(lambda: len(start.recorder.ids("began")) == 1)
     worker.send(signal.SIGINT)
     await worker.shows("stops, within 60 s")
-    code, took = await worker.ends_on(signal.SIGINT)
+    code, took = await worker.ends_on_second(signal.SIGINT)
     assert (code, took < 2.5) == (ExitCode.PARTLY, True), worker.output
     assert (await mq.depth(queue)).ready == 1
 
@@ -136,7 +136,7 @@ async def test_a_second_signal_shortens_the_wait_for_such_tasks(start, mq, url, 
     await until(lambda: len(start.recorder.ids("began")) == 1)
     worker.send(signal.SIGINT)
     await worker.shows("waits for 1 tasks")
-    await worker.ends_on(signal.SIGINT)
+    await worker.ends_on_second(signal.SIGINT)
     assert "1 tasks that handlers have started are cancelled" in worker.output
 
 
@@ -191,15 +191,15 @@ async def test_it_loads_no_library_that_only_checks_its_words(start: Start) -> N
 
 
 def test_every_option_is_read_as_typer_reads_it() -> None:
-    options = {name for each in typer.main.get_command(run).params for name in each.opts if name.startswith("--")}
+    read: list[dict[str, object]] = []
+    app = typer.Typer(add_completion=False)
+    app.command()(functools.wraps(run_app)(lambda **given: read.append(given)))
+    options = {name for each in typer.main.get_command(app).params for name in each.opts if name.startswith("--")}
     assert options - {"--help"} == {*READERS, "--reload"}
     words = [
         *("--url", "memory://", "--close-timeout=5s", "--log-format", "json", "--health-port", "1"),
         *("--metrics-port=2", "--processes", "3", "--parent=4", "--number=5", "--reload", "--", "shop:app"),
     ]
-    read: list[dict[str, object]] = []
-    app = typer.Typer()
-    app.command()(functools.wraps(run_app)(lambda **given: read.append(given)))
     app(words, standalone_mode=False)
     assert read == [parse_run_arguments(words)]
 

@@ -1,10 +1,12 @@
 """Workers that are told to stop, and builds that replace each other."""
 
+import asyncio
 import os
 import signal
 
 from acemq import DbJobStore
 from acemq.jobs import Jobs
+from tests.app.conftest import ONE_REQUEST_SECONDS
 from tests.jobs.cluster import SERVERS, end_of, on, state_of
 from tests.jobs.program import times
 from tests.waiting import until_async
@@ -54,6 +56,7 @@ async def test_a_second_signal_ends_the_process_although_a_thread_never_ends(clu
 
     os.kill(worker.pid, signal.SIGINT)
     await until_draining(cluster)
+    await asyncio.sleep(ONE_REQUEST_SECONDS)
     os.kill(worker.pid, signal.SIGINT)
 
     assert await worker.ended() == 5, worker.last_words()

@@ -83,6 +83,20 @@ async def test_an_app_runs_jobs_and_has_their_health(jobs):
     assert await jobs.workers.all() == []
 
 
+async def test_an_app_with_only_jobs_needs_no_url_and_refuses_to_publish(jobs, monkeypatch):
+    monkeypatch.delenv("ACEMQ_URL", raising=False)
+    take, app = jobs.task("take")(lambda: None), App()
+    app.work(jobs, "default")
+    async with app.lifespan():
+        assert (await (await take.enqueue()).wait(LIMIT)).state == "succeeded"
+        assert [part.name for part in (await app.mq.health()).parts] == ["jobs"]
+        with pytest.raises(acemq.ConfigurationError, match=r"no broker, which mq\.send needs"):
+            await app.mq.send("orders", 1)
+    app.declare(acemq.Topology().queue("orders"))
+    with pytest.raises(acemq.ConfigurationError, match="no URL of a broker"):
+        await app.run()
+
+
 async def test_without_error_texts_the_diagnostics_of_jobs_have_only_the_class(told, caplog):
     async with acemq.connect("memory://", error_text=False, on_diagnostic=told.append) as mq:
         jobs = mq.jobs(retry=RetryPolicy.none())
@@ -148,7 +162,7 @@ async def test_plain_functions_share_their_threads(jobs):
     assert len(set(threads)) <= 2
 
 
-async def test_ten_hanging_threads_stop_plain_functions_until_they_return(sim):
+async def test_ten_hanging_threads_stop_plain_functions_until_they_return(sim, caplog):
     """JC-25"""
     released = threading.Event()
     hang = sim.jobs.task("hang", timeout=timedelta(seconds=1))(lambda: released.wait(60))
@@ -162,6 +176,7 @@ async def test_ten_hanging_threads_stop_plain_functions_until_they_return(sim):
     states = [await sim.state(each) for each in handles]
     assert states == [("timeout", 1)] * 10 + [("ready", 0)] * 2 + [("succeeded", 1)]
     assert "10 threads hang in hang" in worker.health().detail
+    assert caplog.text.count("10 threads hang in hang") == 1
     released.set()
     await until(lambda: worker.health().status == "up")
 

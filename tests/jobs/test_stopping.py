@@ -222,3 +222,70 @@ async def test_the_limit_of_a_close_shortens_the_drain_of_a_worker():
     handle, _ = await running(jobs := mq.jobs(), for_ever, drain=timedelta(hours=1))
     await mq.close(timedelta(seconds=5))
     assert await state_of(jobs, handle) == ("pending", 0)
+
+
+async def test_ctrl_c_drains_a_run_where_event_loops_have_no_signal_handlers(jobs, monkeypatch):
+    def as_on_windows(*_):
+        raise NotImplementedError
+
+    @jobs.task("report")
+    async def report():
+        signal.raise_signal(signal.SIGINT)
+        signal.raise_signal(signal.SIGTERM)  # the same request
+        await asyncio.sleep(0.05)
+
+    monkeypatch.setattr(asyncio.get_running_loop(), "add_signal_handler", as_on_windows)
+    handle = await report.enqueue()
+    assert (await jobs.run("default")).is_clean
+    assert await state_of(jobs, handle) == ("succeeded", 1)
+
+
+async def test_the_signal_handler_of_an_event_loop_works_again_after_a_run(jobs):
+    loop, told = asyncio.get_running_loop(), asyncio.Event()
+    loop.add_signal_handler(signal.SIGTERM, told.set)
+    try:
+        await jobs.run("default", until_idle=True)
+        signal.raise_signal(signal.SIGTERM)
+        await until(told.is_set)
+    finally:
+        loop.remove_signal_handler(signal.SIGTERM)
+
+
+async def test_a_signal_ends_a_run_whose_store_does_not_respond_at_its_start(sim):
+    sim.link.slow.add("heartbeat")
+    run = asyncio.create_task(sim.jobs.run("default"))
+    await until(lambda: sim.link.calls["heartbeat"])
+    signal.raise_signal(signal.SIGTERM)
+    assert (await run).is_clean
+
+
+MINUTE = timedelta(minutes=1)
+
+
+@pytest.mark.parametrize(
+    ("of_app", "of_worker"), [({}, {"drain": 5 * MINUTE}), ({"close_timeout": 5 * MINUTE}, {})], ids=["drain", "close"]
+)
+async def test_either_option_gives_the_jobs_of_an_app_a_longer_stop(sim, of_app, of_worker):
+    app, stop, began, may_end = App("memory://", **of_app), asyncio.Event(), asyncio.Event(), asyncio.Event()
+
+    @sim.jobs.task("export")
+    async def export():
+        began.set()
+        await may_end.wait()
+
+    app.work(sim.jobs, "default", **of_worker)
+    handle = await export.enqueue()
+    run = asyncio.create_task(app.run(until=stop))
+    await began.wait()
+    stop.set()
+    await sim.advance(120)
+    may_end.set()
+    await run
+    assert await state_of(sim.jobs, handle) == ("succeeded", 1)
+
+
+async def test_a_drain_longer_than_a_given_close_timeout_is_named_at_the_start(jobs, caplog):
+    app = App("memory://", close_timeout=MINUTE)
+    app.work(jobs, "default", drain=5 * MINUTE)
+    async with app.lifespan():
+        assert "drain=0:05:00 is longer than close_timeout=0:01:00" in caplog.text

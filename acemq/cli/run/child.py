@@ -1,4 +1,4 @@
-"""A process that runs the `App` for `acemq run --processes` or `--reload`, as its parent sees it."""
+"""A process that runs the `App` for `--processes` or `--reload`, as its parent sees it."""
 
 from __future__ import annotations
 
@@ -9,18 +9,16 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import AsyncGenerator, Sequence
-from contextlib import asynccontextmanager, suppress
+from contextlib import suppress
 from typing import ClassVar
 
-from acemq.cli.run.parent import HEALTH, READY, STOP, STOPPING, TURNED
+from acemq.cli.run.parent import HEALTH, STOP
 from acemq.cli.run.probes import ANSWER_LIMIT, TURN_SECONDS, Answer, answer
 
 MAX_LINE_BYTES = 2**20
 MAX_READ_SECONDS = 0.5
 """Longest wait for the last lines of a process that has ended. One that it forked may keep the connection open."""
 REAP_SECONDS = 1.0
-"""Pause between two calls of `Child.reap_others`."""
 KILL_SECONDS = 5.0
 """Time to end after a second signal. A process whose event loop stands still does not notice it, and is killed."""
 
@@ -39,11 +37,8 @@ class Child:
         self, process: asyncio.subprocess.Process, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
         self.pid = process.pid
-        self.ready_at: float | None = None
-        self.is_stopping = False
-        """Whether it was told to stop, by its parent or by a signal of its own."""
-        self.turned_at: float | None = None
-        """When its event loop has last turned."""
+        self.said: dict[str, float] = {}
+        """When it has last sent each word, such as `READY`."""
         self._process, self._writer = process, writer
         self._own.add(self.pid)
         self._killing: asyncio.TimerHandle | None = None
@@ -51,18 +46,18 @@ class Child:
         self._reading = asyncio.create_task(self._read(reader), name=f"process {self.pid}")
 
     @classmethod
-    async def start(cls, words: Sequence[str]) -> Child:
-        """Start `acemq run` with these words, by the same interpreter and options as this process."""
-        itself = sys.orig_argv[1 : len(sys.orig_argv) - len(sys.argv) + 1]
+    async def start(cls, number: int = 0) -> Child:
+        """Start the command line of this process again, by the same interpreter."""
+        words = sys.orig_argv[1:]
+        end = words.index("--") if "--" in words else len(words)
         ours, theirs = socket.socketpair()
         reader, writer = await asyncio.open_unix_connection(sock=ours, limit=MAX_LINE_BYTES)
         cls._starting += 1
         try:
             with theirs:
-                number = theirs.fileno()
                 process = await asyncio.create_subprocess_exec(
-                    sys.executable, *itself, "run", f"--parent={number}", *words,
-                    stdin=subprocess.DEVNULL, pass_fds=(number,), start_new_session=True,
+                    sys.executable, *words[:end], f"--parent={theirs.fileno()}", f"--number={number}", *words[end:],
+                    stdin=subprocess.DEVNULL, pass_fds=(theirs.fileno(),), start_new_session=True,
                 )  # fmt: skip
         except BaseException:
             writer.close()
@@ -72,18 +67,19 @@ class Child:
         return cls(process, reader, writer)
 
     @classmethod
-    def reap_others(cls) -> None:
-        """Reap ended processes that `start` has not started. Process 1 of a container inherits them."""
-        with suppress(ChildProcessError):
-            while not cls._starting:
-                found = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
-                if found is None or found.si_pid in cls._own:
-                    return
-                os.waitpid(found.si_pid, 0)
+    async def reap_others(cls) -> None:
+        """As process 1 of a container, reap the processes that programs leave behind. Elsewhere the system does it."""
+        while os.getpid() == 1:
+            await asyncio.sleep(REAP_SECONDS)
+            with suppress(ChildProcessError):
+                while not cls._starting:
+                    found = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)  # noqa: ASYNC222
+                    if found is None or found.si_pid in cls._own:
+                        break
+                    os.waitpid(found.si_pid, 0)  # noqa: ASYNC222  # it has ended
 
     def stop(self, signals: int) -> None:
         """Tell the process to stop, as after this number of signals."""
-        self.is_stopping = True
         self._writer.write(f"{STOP} {signals}\n".encode())
         if signals > 1 and self._killing is None:
             self._killing = asyncio.get_running_loop().call_later(KILL_SECONDS, self._process.kill)
@@ -113,13 +109,8 @@ class Child:
         try:
             async for line in reader:
                 what, _, text = line.decode().strip().partition(" ")
-                if what == READY:
-                    self.ready_at = time.monotonic()
-                elif what == STOPPING:
-                    self.is_stopping = True
-                elif what == TURNED:
-                    self.turned_at = time.monotonic()
-                elif what == HEALTH:
+                self.said[what] = time.monotonic()
+                if what == HEALTH:
                     is_well, facts = json.loads(text)
                     for answered in self._answers:
                         if not answered.done():
@@ -127,20 +118,3 @@ class Child:
                     self._answers.clear()
         except ConnectionResetError:
             pass  # killed
-
-
-@asynccontextmanager
-async def reaping() -> AsyncGenerator[None]:
-    """As process 1 of a container, reap the processes that programs leave behind. Elsewhere the system does it."""
-
-    async def reap() -> None:
-        while True:
-            await asyncio.sleep(REAP_SECONDS)
-            Child.reap_others()
-
-    task = asyncio.create_task(reap(), name="reap") if os.getpid() == 1 else None
-    try:
-        yield
-    finally:
-        if task is not None:
-            task.cancel()

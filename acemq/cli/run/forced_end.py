@@ -6,6 +6,7 @@ import logging
 import os
 import sys
 import threading
+import time
 from datetime import timedelta
 
 from acemq.cli.exit_codes import ExitCode
@@ -23,27 +24,29 @@ class ForcedEnd:
     """A thread that ends the process, even if the event loop is blocked or functions still run in threads."""
 
     def __init__(self) -> None:
-        self._latest: threading.Timer | None = None
+        self.code: ExitCode | None = None
+        """Exit code of the `App`, once it has ended. Then only functions in threads can hold the process up."""
+        self._extra = timedelta()
 
-    def within(self, limit: timedelta, code: ExitCode = ExitCode.PARTLY, *, has_run: bool = False) -> None:
-        """End the process after this time. The latest call counts. It may come from a signal handler or a thread.
-
-        `has_run`: the `App` has ended, and only functions in threads can hold the process up.
-        """
-
-        def end() -> None:
-            if timer is not self._latest:
-                return
-            try:
-                saying = threading.Thread(target=_say_why, args=(has_run,), daemon=True)
-                saying.start()
-                saying.join(LOG_SECONDS)
-            finally:
-                os._exit(code or ExitCode.PARTLY)
-
-        self._latest = timer = threading.Timer(limit.total_seconds() + EXIT_SECONDS, end)
+    def within(self, limit: timedelta) -> None:
+        """End the process after this time. The earliest end counts. Safe in a signal handler or a thread."""
+        timer = threading.Timer(limit.total_seconds() + EXIT_SECONDS, self._end)
         timer.daemon = True
         timer.start()
+
+    def postpone(self, extra: timedelta) -> None:
+        """Give an `App` that has not ended this much more time, once."""
+        self._extra = extra
+
+    def _end(self) -> None:
+        if self.code is None:
+            time.sleep(self._extra.total_seconds())
+        try:
+            saying = threading.Thread(target=_say_why, args=(self.code is not None,), daemon=True)
+            saying.start()
+            saying.join(LOG_SECONDS)
+        finally:
+            os._exit(self.code or ExitCode.PARTLY)
 
 
 def _say_why(has_run: bool) -> None:

@@ -1,4 +1,4 @@
-"""The health checks of `acemq run` over HTTP, from a thread: they are answered while a module or a handler computes."""
+"""The health checks of a worker over HTTP, from a thread: they are answered while a module or a handler computes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The metrics of `acemq run` for Prometheus. They need the extra `metrics`."""
+"""The metrics of a worker for Prometheus. They need the extra `metrics`."""
 
 from __future__ import annotations
 

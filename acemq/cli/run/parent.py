@@ -1,4 +1,4 @@
-"""The parent of a process that `acemq run --processes` or `--reload` has started, as that process sees it."""
+"""The parent of a process that `--processes` or `--reload` has started, as that process sees it."""
 
 from __future__ import annotations
 
@@ -6,22 +6,20 @@ import json
 import socket
 import threading
 from contextlib import suppress
-from functools import partial
 
+from acemq._aio.signals import StopSignals
 from acemq.cli.run.probes import RunProbes
-from acemq.cli.run.signals import StopSignals
 
-READY, STOPPING, TURNED, HEALTH, STOP = "ready", "stopping", "turned", "health", "stop"
-"""First words of the lines that parent and child send each other."""
+READY, STOPPING, FINISHED, TURNED, HEALTH, STOP = "ready", "stopping", "finished", "turned", "health", "stop"
+"""First words of the lines between parent and child. `FINISHED`: it has no more work, as with `--until-idle`."""
 
 
 class Parent:
     """Tells the parent of this process how its run goes, and stops it when the parent says so or is gone."""
 
-    def __init__(self, descriptor: int, signals: StopSignals) -> None:
-        self._socket, self._signals = socket.socket(fileno=descriptor), signals
+    def __init__(self, descriptor: int, signals: StopSignals, probes: RunProbes) -> None:
+        self._socket, self._signals, self._probes = socket.socket(fileno=descriptor), signals, probes
         self._socket.set_inheritable(False)  # by processes that the program starts
-        self.probes = RunProbes(on_turn=partial(self.tell, TURNED))
         threading.Thread(target=self._listen, name="acemq parent", daemon=True).start()
 
     def tell(self, what: str, text: str = "") -> None:
@@ -43,4 +41,4 @@ class Parent:
             self._signals.pass_on(1)  # the parent was killed, and no one else would stop this process
 
     def _tell_health(self) -> None:
-        self.tell(HEALTH, json.dumps(self.probes.health()))
+        self.tell(HEALTH, json.dumps(self._probes.health()))

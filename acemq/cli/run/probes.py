@@ -1,13 +1,12 @@
-"""The health checks of `acemq run`: is it live, is it ready, and can it handle messages?"""
+"""The health checks of a worker: is it live, is it ready, and can it do its work?"""
 
 from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Mapping
-from concurrent.futures import TimeoutError as NoAnswer
+from collections.abc import Callable, Coroutine, Mapping
 from datetime import timedelta
-from typing import Protocol, TypeAlias
+from typing import Any, Protocol, TypeAlias
 
 from acemq.app import Run
 
@@ -32,7 +31,7 @@ class Probes(Protocol):
 class RunProbes:
     """The checks of this process, from before the import of the program to its end."""
 
-    def __init__(self, on_turn: Callable[[], object] = lambda: None) -> None:
+    def __init__(self, on_turn: Callable[[], object]) -> None:
         """`on_turn` is called on the event loop, once a second while that turns."""
         self._run: Run | None = None
         self._turned_at: float | None = None
@@ -60,12 +59,21 @@ class RunProbes:
         run = self._run
         if run is None or not run.is_open or run.task.done():
             return answer("not connected")
-        try:
-            asked = asyncio.run_coroutine_threadsafe(run.mq.health(timeout=ANSWER_LIMIT), run.loop)
-            health = asked.result(ANSWER_LIMIT.total_seconds() + TURN_SECONDS)
-        except (NoAnswer, RuntimeError):
-            return answer("the event loop does not answer")
-        return health.status != "down", health.as_dict()
+        return ask_loop(run.loop, _health_of(run), "the event loop", more_seconds=TURN_SECONDS)
+
+
+async def _health_of(run: Run) -> Answer:
+    health = await run.mq.health(timeout=ANSWER_LIMIT)
+    return health.status != "down", health.as_dict()
+
+
+def ask_loop(
+    loop: asyncio.AbstractEventLoop, ask: Coroutine[Any, Any, Answer], who: str, more_seconds: float
+) -> Answer:
+    try:
+        return asyncio.run_coroutine_threadsafe(ask, loop).result(ANSWER_LIMIT.total_seconds() + more_seconds)
+    except (TimeoutError, RuntimeError):
+        return answer(f"{who} does not answer")
 
 
 def standstill(turned_at: float | None) -> str:

@@ -1,4 +1,4 @@
-"""`acemq run --processes`: the parent starts the processes that run the `App`, replaces them, and stops them."""
+"""The parent of `--processes` and `--reload`: it starts the processes of a worker, replaces them, and stops them."""
 
 from __future__ import annotations
 
@@ -6,15 +6,15 @@ import asyncio
 import logging
 import signal
 import time
-from collections.abc import Sequence
-from concurrent.futures import TimeoutError as NoAnswer
 from contextlib import suppress
 
 from acemq._aio import Pauses
+from acemq._aio.signals import StopSignals
 from acemq.cli.exit_codes import ExitCode
-from acemq.cli.run.child import NOT_STARTED, Child, reaping
-from acemq.cli.run.probes import ANSWER_LIMIT, TURN_SECONDS, Answer, answer, standstill
-from acemq.cli.run.signals import StopSignals
+from acemq.cli.run.child import NOT_STARTED, Child
+from acemq.cli.run.parent import FINISHED, READY, STOPPING, TURNED
+from acemq.cli.run.probes import TURN_SECONDS, Answer, answer, ask_loop, standstill
+from acemq.cli.run.reload import SourceFiles
 
 log = logging.getLogger("acemq")
 
@@ -22,39 +22,47 @@ FIRST_PAUSE_SECONDS = 1.0
 MAX_PAUSE_SECONDS = 30.0
 """The pause before a process that has failed is replaced. It doubles, until one has worked for the longest pause."""
 
-KILLED_BY_SIGTERM = 128 + signal.SIGTERM
+ENDED_BY_SIGNAL = (128 + signal.SIGTERM, ExitCode.INTERRUPTED)
 
 
 class Processes:
     """The parent. It imports nothing of the program. Its `live`, `ready` and `health` answer for all processes."""
 
-    def __init__(self, commands: Sequence[Sequence[str]]) -> None:
-        """`commands`: the words after `acemq run` for each process."""
-        self._commands = commands
-        self._children: list[Child | None] = [None] * len(commands)
+    def __init__(self, count: int, signals: StopSignals, files: SourceFiles | None = None) -> None:
+        """`files`: replace the process when one of them changes, and only then."""
+        self._signals, self._files = signals, files
+        self._children: list[Child | None] = [None] * count
         self._was_ready = False
         """Whether a process that has ended was ready."""
         self._failure: int | None = None
         """Exit code of a process that failed before any was ready."""
         self._last_codes: list[int] = []
-        self._signals = 0
-        self._stopping = asyncio.Event()
+        self._told = asyncio.Event()
+        """Set when the processes are to stop, for good or because a file has changed."""
         self._loop: asyncio.AbstractEventLoop | None = None
 
-    async def run(self, signals: StopSignals) -> int:
+    async def run(self) -> int:
         """Return the exit code of the command when all processes have ended."""
         self._loop = loop = asyncio.get_running_loop()
-        signals.react_by(lambda: loop.call_soon_threadsafe(self._stop, signals))
-        async with reaping(), asyncio.TaskGroup() as tasks:
-            for number in range(len(self._children)):
-                tasks.create_task(self._keep(number), name=f"process {number}")
+        self._signals.react_by(lambda: loop.call_soon_threadsafe(self._stop_children))
+        async with asyncio.TaskGroup() as tasks:
+            helpers = [tasks.create_task(Child.reap_others(), name="reap")]
+            if self._files is not None:
+                helpers.append(tasks.create_task(self._files.watch(self._stop_children), name="reload"))
+            await asyncio.wait([tasks.create_task(self._keep(number)) for number in range(len(self._children))])
+            for helper in helpers:
+                helper.cancel()
         return max(self._last_codes, default=ExitCode.DONE) if self._failure is None else self._failure
 
-    def _stop(self, signals: StopSignals | None = None) -> None:
-        self._signals = max(1, 0 if signals is None else signals.count)
-        self._stopping.set()
+    def _stop_children(self) -> None:
+        self._told.set()
         for child in self._running:
-            child.stop(self._signals)
+            # After a change of a file, the process gets the time of a second signal.
+            child.stop(max(self._signals.count, 1) if self._is_stopping else 2)
+
+    @property
+    def _is_stopping(self) -> bool:
+        return self._signals.count > 0 or self._failure is not None
 
     @property
     def _running(self) -> list[Child]:
@@ -63,33 +71,39 @@ class Processes:
     async def _keep(self, number: int) -> None:
         """Run one process after the other, until the command stops."""
         pauses = Pauses(FIRST_PAUSE_SECONDS, MAX_PAUSE_SECONDS)
-        while not self._stopping.is_set():
+        while not self._is_stopping:
+            self._told.clear()
             try:
-                child = self._children[number] = await Child.start(self._commands[number])
+                child = self._children[number] = await Child.start(number)
             except NOT_STARTED as error:
                 pause = pauses.next()
                 log.warning("process %d cannot be started, and is tried again in %.0f s: %s", number, pause, error)
                 await self._pause(pause)
                 continue
-            if self._stopping.is_set():
-                child.stop(self._signals)
+            if self._told.is_set():
+                self._stop_children()
             code = await child.ended()
-            self._children[number] = None
-            if child.ready_at is None and code == KILLED_BY_SIGTERM:
+            self._children[number], ready_at = None, child.said.get(READY)
+            self._was_ready |= ready_at is not None
+            if ready_at is None and code in ENDED_BY_SIGNAL:
                 code = ExitCode.DONE  # it came before the process could handle it, and nothing ran yet
-            if self._stopping.is_set():
+            if self._is_stopping or (FINISHED in child.said and self._files is None):
                 self._last_codes.append(code)
                 return
-            if child.ready_at is not None:
-                self._was_ready = True
-                if child.is_stopping and code in (ExitCode.DONE, ExitCode.PARTLY):
+            if self._files is not None:
+                if not self._told.is_set():
+                    log.error("the program ended with code %d, and starts again when a .py file changes", code)
+                await self._told.wait()
+                continue
+            if ready_at is not None:
+                if STOPPING in child.said and code in (ExitCode.DONE, ExitCode.PARTLY):
                     log.info("process %d (%d) was told to stop, and is replaced", number, child.pid)
                     continue
-                if time.monotonic() - child.ready_at > MAX_PAUSE_SECONDS:
+                if time.monotonic() - ready_at > MAX_PAUSE_SECONDS:
                     pauses.reset()
-            elif code and not self._was_ready and not any(each.ready_at for each in self._running):
+            elif code and not self._was_ready and not any(READY in each.said for each in self._running):
                 self._failure = code
-                self._stop()
+                self._stop_children()
                 return
             pause = pauses.next()
             log.error("process %d (%d) ended with code %d, and is replaced in %.0f s", number, child.pid, code, pause)
@@ -98,28 +112,24 @@ class Processes:
     async def _pause(self, seconds: float) -> None:
         """Wait for this time, or until the command stops."""
         with suppress(TimeoutError):
-            await asyncio.wait_for(self._stopping.wait(), seconds)
+            await asyncio.wait_for(self._told.wait(), seconds)
 
     # Each in a thread of its own
 
     def live(self) -> Answer:
         """Each event loop that has started turns. A process that has failed is replaced, and needs no restart."""
-        return answer(next(filter(None, (standstill(child.turned_at) for child in self._running)), ""))
+        return answer(next(filter(None, (standstill(child.said.get(TURNED)) for child in self._running)), ""))
 
     def ready(self) -> Answer:
-        if self._stopping.is_set():
+        if self._is_stopping:
             return answer("stopping")
-        ready = sum(child.ready_at is not None and not child.is_stopping for child in self._running)
+        ready = sum(READY in child.said and STOPPING not in child.said for child in self._running)
         return answer("" if ready == len(self._children) else f"{ready} of {len(self._children)} processes are ready")
 
     def health(self) -> Answer:
         if self._loop is None:
             return answer("starting")
-        try:
-            asked = asyncio.run_coroutine_threadsafe(self._health(), self._loop)
-            return asked.result(ANSWER_LIMIT.total_seconds() + 2 * TURN_SECONDS)
-        except (NoAnswer, RuntimeError):
-            return answer("the parent process does not answer")
+        return ask_loop(self._loop, self._health(), "the parent process", more_seconds=2 * TURN_SECONDS)
 
     async def _health(self) -> Answer:
         answers = await asyncio.gather(*(_health_of(child) for child in self._children))

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
+import traceback
 from collections.abc import Sequence
+from types import FrameType
 
 import msgspec
 
@@ -27,6 +30,7 @@ from acemq.telemetry.diagnostics import Level
 from acemq.telemetry.spans import end_span, fail_span
 
 _IDS_PER_LINE = 20
+_MAX_FRAMES = 30
 _OUTCOMES: dict[type, str] = {
     Succeed: "succeeded",
     Retry: "retried",
@@ -87,6 +91,19 @@ class JobReporter:
     def abandoned(self, run: JobRun) -> None:
         self._count("abandoned", task=run.job.task)
         self._event(names.JOB_ABANDONED, "error", "the handler ignores its cancellation, and still runs", run)
+
+    def loop_blocked(
+        self, loop: asyncio.AbstractEventLoop, at: FrameType, seconds: float, tasks: Sequence[str]
+    ) -> None:
+        """Name the call that blocks the loop, from another thread. The first warning has only one frame."""
+        stack = reversed(traceback.extract_stack(at, 1 if seconds <= 1 else _MAX_FRAMES))
+        where = ", called by ".join(f"{call.name} ({call.filename}:{call.lineno})" for call in stack)
+        text = (
+            f"the event loop is blocked for {seconds:g} s, so no heartbeat is sent for the jobs of {', '.join(tasks)}. "
+            f"Make calls that block in a plain `def` task. It is in {where}"
+        )
+        self._report.log(diagnostic := Diagnostic(names.JOB_LOOP_BLOCKED, "warning", text))
+        loop.call_soon_threadsafe(self._report.tell, diagnostic)
 
     def heartbeat_failed(self, tasks: Sequence[str]) -> None:
         for task in tasks or ("",):

@@ -22,6 +22,7 @@ class HandlerThreads:
         self._idle: list[SingleThreadExecutor] = []
         self._abandoned: dict[asyncio.Future[object], str] = {}
         self._is_closed = False
+        self.on_limit: Callable[[str], None] = lambda problem: None
 
     def start(self, call: Callable[[], object]) -> asyncio.Future[object]:
         """Make the call in the context of the caller."""
@@ -44,6 +45,8 @@ class HandlerThreads:
         """Count a call whose run is over, until it returns."""
         if not result.done():
             self._abandoned[result] = task
+            if len(self._abandoned) == MAX_ABANDONED_THREADS:
+                self.on_limit(self.problem)
 
     @property
     def problem(self) -> str:

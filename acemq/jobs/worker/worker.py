@@ -9,11 +9,13 @@ import socket
 import sys
 from collections.abc import Callable, Coroutine, Sequence
 from datetime import timedelta
+from types import FrameType
 from typing import Any
 
 import msgspec
 
-from acemq._aio import Closable, shielded, supervise, wait_until_done
+from acemq._aio import Closable, LoopWatch, shielded, supervise, wait_until_done
+from acemq._aio.signals import HURRIED_LIMIT
 from acemq._checks import check_count
 from acemq._urls import without_secrets
 from acemq.clock import InterruptibleSleep, check_duration
@@ -23,7 +25,6 @@ from acemq.jobs.context import CURRENT_JOB, Middleware
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.telemetry import WorkerGauges
-from acemq.jobs.worker.blocked_loop import BlockedLoop
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.fetcher import JobFetcher, OnIdle
 from acemq.jobs.worker.heartbeats import Heartbeats
@@ -36,8 +37,8 @@ from acemq.stores.job_values import Retention, WorkerRecord
 
 log = logging.getLogger("acemq")
 
-HURRIED_LIMIT = timedelta(seconds=2)
-"""Time limit of a drain after a second signal or a cancellation."""
+_LOOP_CHECK_SECONDS = 0.25
+_CHECKS_UNTIL_WARNINGS = (4, 20)
 _FLUSH_SECONDS = 2.0
 """Time to record the last outcomes, after the time limit of a drain."""
 _CANCEL_SECONDS = 0.1
@@ -97,7 +98,10 @@ class Worker(Closable):
         self._runs, self._heartbeats, self._fetcher, self._ticker = worker_parts(context, schedules, on_idle)
         self._maintenance = Maintenance(context, self._heartbeats, retention)
         self._reporter = JobReporter(runtime)
-        self._blocked_loop = BlockedLoop(runtime.report, self._runs.task_names)
+        self._loop_watch = LoopWatch(_LOOP_CHECK_SECONDS, _CHECKS_UNTIL_WARNINGS, self._loop_blocked)
+        self.on_stuck: Callable[[str], object] = lambda problem: log.error("worker %s: %s", self.id, problem)
+        """Called with the reason when so many threads hang that only a restart helps."""
+        context.threads.on_limit = self._threads_hang
         self._interrupted, self._abandoned = set[str](), set[str]()
         self._drain_limit, self._drained_by = settings.drain, 0.0
         """End of the time limit of the drain, by the worker's clock."""
@@ -111,7 +115,7 @@ class Worker(Closable):
         if self._settings.until_idle:
             await self._ticker.tick()  # otherwise the first fetch could stop the worker before the first tick
         await self._heartbeats.send()
-        self._blocked_loop.watch.begin()
+        self._loop_watch.begin()
         self._start_loops()
         self._life = asyncio.create_task(self._live(), name="acemq worker")
         self._context.life = self._life
@@ -174,6 +178,14 @@ class Worker(Closable):
             problem = "the worker has stopped"
         return HealthPart(f"jobs.worker {self.id}", "down" if problem else "up", without_secrets(problem))
 
+    def _loop_blocked(self, frame: FrameType, seconds: float) -> None:
+        if tasks := self._runs.task_names():
+            self._reporter.loop_blocked(self._context.loop, frame, seconds, tasks)
+
+    def _threads_hang(self, problem: str) -> None:
+        if not self._told_to_stop.is_set():  # a drain leaves threads behind, too
+            self.on_stuck(problem)
+
     def _describe(self) -> WorkerRecord:
         return WorkerRecord(
             id=self.id,
@@ -187,7 +199,7 @@ class Worker(Closable):
             in_flight=self.in_flight,
             state="draining" if self._told_to_stop.is_set() else "working",
             started_at=self._started_at,
-            longest_block=self._blocked_loop.longest,
+            longest_block=self._loop_watch.longest_block,
         )
 
     def _gauges(self) -> WorkerGauges:
@@ -255,7 +267,7 @@ class Worker(Closable):
             self._start_loops()
             await self._drain()
         finally:
-            self._blocked_loop.watch.end()
+            self._loop_watch.end()
             self._runtime.telemetry.workers.pop(self.id, None)
             self._on_end(self)
         unsettled = self._runs.close()

@@ -1,0 +1,108 @@
+"""Starts the process of `acemq run` or `acemq jobs work`: its ports, its children, and the import of the program."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import socket
+import sys
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
+from typing import NoReturn, TypeVar
+
+import msgspec
+import typer
+
+from acemq.app import App, Run
+from acemq.cli.exit_codes import ExitCode, StandardError, exit_on_error
+from acemq.cli.logs import LogFormat, set_up_logging
+from acemq.cli.programs import ImportFailed, load_object
+from acemq.cli.run.lifetime import Lifetime
+from acemq.cli.run.probes import Probes
+from acemq.errors import AcemqError, ConfigurationError
+from acemq.telemetry import own_traceback
+
+T = TypeVar("T")
+
+log = logging.getLogger("acemq")
+
+
+class Launcher(msgspec.Struct, frozen=True):
+    """The options that both commands share. A child gets the command line of its parent, and the last two."""
+
+    log_format: LogFormat | None
+    health_port: int | None
+    metrics_port: int | None
+    processes: int
+    reload: bool
+    parent: int | None
+    number: int
+
+    def run(self, program: str, kind: type[T], prepare: Callable[[T], Callable[[], Run]]) -> NoReturn:
+        """Import `program`, and run it to its end. `prepare` checks it, and returns the call that starts its `App`."""
+        with exit_on_error(StandardError()):
+            try:
+                lifetime = Lifetime(self.parent)
+                if self.parent is None and (self.reload or self.processes > 1):
+                    raise typer.Exit(self._run_children(lifetime))
+                if self.processes == 1:
+                    self._serve_health(lifetime.probes)
+                start = prepare(self._load(program, kind))
+                if kind is not App:  # modules with tasks may install handlers for other programs that import them
+                    lifetime.signals.begin()
+                if self.metrics_port is not None:
+                    from acemq.cli.run.metrics import serve_metrics  # which needs an extra
+
+                    port = self.metrics_port + (self.number if self.processes > 1 else 0)
+                    with _using_port("--metrics-port", port):
+                        serve_metrics(port)
+                raise typer.Exit(asyncio.run(lifetime.run(start)))
+            except KeyboardInterrupt:  # by a signal before anything has started
+                raise typer.Exit(ExitCode.DONE) from None
+
+    def _run_children(self, lifetime: Lifetime) -> int:
+        from acemq.cli.run.processes import Processes  # which a single process does not need
+        from acemq.cli.run.reload import SourceFiles
+
+        if sys.platform == "win32":
+            raise ConfigurationError("--processes and --reload do not work on Windows")
+        if self.reload and self.processes > 1:
+            raise ConfigurationError("--reload runs one process; leave out --processes")
+        set_up_logging(self.log_format)
+        if self.reload:
+            return asyncio.run(Processes(1, lifetime.signals, SourceFiles()).run())
+        processes = Processes(self.processes, lifetime.signals)
+        self._serve_health(processes)
+        for port in () if self.metrics_port is None else range(self.metrics_port, self.metrics_port + self.processes):
+            with _using_port("--metrics-port", port), socket.socket() as free:
+                free.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                free.bind(("", port))  # before any of them consumes
+        return asyncio.run(processes.run())
+
+    def _load(self, program: str, kind: type[T]) -> T:
+        try:
+            found = load_object(program, kind)
+        except ImportFailed as failure:
+            set_up_logging(self.log_format)
+            error = failure.error
+            log.critical("%s", failure, exc_info=(type(error), error, own_traceback(error)))
+            raise typer.Exit(ExitCode.ATTENTION) from None
+        set_up_logging(self.log_format, is_first=self.number == 0)
+        return found
+
+    def _serve_health(self, probes: Probes) -> None:
+        if self.health_port is not None:
+            from acemq.cli.run.health import HealthServer  # which needs HTTP
+
+            with _using_port("--health-port", self.health_port):
+                HealthServer(self.health_port, probes)
+
+
+@contextmanager
+def _using_port(option: str, port: int) -> Generator[None]:
+    if not 1 <= port <= 65_535:
+        raise ConfigurationError(f"{option}={port} must lie between 1 and 65535")
+    try:
+        yield
+    except OSError as error:
+        raise AcemqError(f"{option}={port} cannot be used: {error.strerror or error}") from error

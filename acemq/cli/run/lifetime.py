@@ -1,0 +1,95 @@
+"""The life of a worker's process: signals stop its `App` within one time limit, and the result is its exit code."""
+
+from __future__ import annotations
+
+import signal
+import threading
+from collections.abc import Callable
+from datetime import timedelta
+from functools import partial
+
+from acemq._aio import Deadline
+from acemq._aio.signals import HURRIED_LIMIT, StopSignals
+from acemq.app import Run
+from acemq.cli.exit_codes import ExitCode, exit_code_of
+from acemq.cli.run.forced_end import ForcedEnd
+from acemq.cli.run.handler_tasks import HandlerTasks
+from acemq.cli.run.parent import FINISHED, READY, STOPPING, TURNED, Parent
+from acemq.cli.run.probes import RunProbes
+from acemq.errors import AcemqError, ConnectionFailedError, StoreUnavailableError
+
+TURN_LIMIT = timedelta(seconds=1)
+"""Time by which a stop may exceed its limit. Then the event loop must be blocked, and the process is ended."""
+LAST_WRITES_LIMIT = timedelta(seconds=1.5)
+"""Further time for a job store to record the last outcomes, if the event loop is not blocked."""
+
+
+class Lifetime:
+    """Handles signals from before the import of the program to the end of the process."""
+
+    def __init__(self, socket_of_parent: int | None) -> None:
+        self._deadline, self._forced_end = Deadline(), ForcedEnd()
+        self.signals = StopSignals(self._interrupt_import)
+        self.signals.begin()
+        self.probes = RunProbes(on_turn=partial(self._tell_parent, TURNED))
+        self._parent = None if socket_of_parent is None else Parent(socket_of_parent, self.signals, self.probes)
+
+    async def run(self, start: Callable[[], Run]) -> ExitCode:
+        run = start()
+        run.is_alone = True
+        run.left_running = HandlerTasks(run.loop).running
+        self.probes.watch(run)
+        self.signals.react_by(partial(self._told_to_stop, run))
+        try:
+            code = await self._until_ended(run)
+        except Exception as error:
+            is_away = isinstance(error, ConnectionFailedError) and not run.failed_in_program
+            code = ExitCode.UNREACHABLE if is_away else ExitCode.ATTENTION
+            if run.is_opening_workers and isinstance(error, AcemqError):
+                code = ExitCode.UNREACHABLE if isinstance(error, StoreUnavailableError) else exit_code_of(error)
+        self._forced_end.code, before = code, self.signals.count
+        self.signals.react_by(lambda: self._forced_end.within(HURRIED_LIMIT) if self.signals.count > before else None)
+        self._forced_end.within(run.time_left)
+        return code
+
+    async def _until_ended(self, run: Run) -> ExitCode:
+        await run.started()
+        if not run.task.done():
+            self._tell_parent(READY)
+        for worker in run.workers:
+            worker.on_stuck = lambda problem: run.fail(AcemqError(problem), "a worker is stuck:")
+        if run.has_only_workers:
+            for worker in run.workers:
+                await worker.stopped()
+            if not run.is_stopping:
+                self._tell_parent(FINISHED)
+                run.stop()
+        drained = await run.ended()
+        is_cut_short = self.signals.count > 1 and any([(await each.stopped()).interrupted for each in run.workers])
+        return ExitCode.DONE if drained.finished and not is_cut_short else ExitCode.PARTLY
+
+    def _interrupt_import(self) -> None:
+        main = threading.main_thread()
+        if threading.current_thread() is main:
+            raise KeyboardInterrupt
+        self._forced_end.within(HURRIED_LIMIT)  # a module may ignore the interruption
+        signal.pthread_kill(main.ident or 0, signal.SIGTERM)
+
+    def _told_to_stop(self, run: Run) -> None:
+        """Start the time limit here, as a blocked event loop calls `_stop` late or never."""
+        self._deadline.within(run.time_left)
+        if self.signals.count > 1:
+            self._deadline.within(HURRIED_LIMIT)
+        self._forced_end.within(self._deadline.left + TURN_LIMIT)
+        run.loop.call_soon_threadsafe(self._stop, run)
+
+    def _stop(self, run: Run) -> None:
+        self._tell_parent(STOPPING)
+        run.within(left := self._deadline.left)
+        run.stop()
+        if run.workers:
+            run.loop.call_later(left.total_seconds(), self._forced_end.postpone, LAST_WRITES_LIMIT)
+
+    def _tell_parent(self, what: str) -> None:
+        if self._parent is not None:
+            self._parent.tell(what)

@@ -1,0 +1,213 @@
+"""`acemq jobs work`, and `acemq run` with an `App` that has only jobs: one process, one way to stop."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import signal
+import urllib.request
+
+import pytest
+
+from acemq.cli.exit_codes import ExitCode
+from acemq.jobs import Jobs
+from tests.app.conftest import write
+from tests.app.test_health import answers, asked
+from tests.services import free_ports
+from tests.waiting import until
+
+PROGRAM = """
+import asyncio, multiprocessing, os, pathlib, signal, time
+from datetime import timedelta
+from acemq import App, Jobs
+
+jobs = Jobs(os.environ.get("STORE", "sqlite:///jobs.db"))
+app = App()
+app.work(jobs, "default")
+if "OWN_HANDLER" in os.environ:
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
+
+def wait():
+    print("it runs", flush=True)
+    while not pathlib.Path("go").exists():
+        time.sleep(0.01)
+
+jobs.task("plain")(wait)
+jobs.task("hangs", timeout=timedelta(seconds=0.1))(wait)
+
+@jobs.task("blocks")
+async def blocks():
+    wait()
+
+@jobs.task("hides")
+async def hides():
+    await asyncio.to_thread(wait)
+
+@jobs.task("waits")
+async def waits():
+    print("it runs", flush=True)
+    await asyncio.Event().wait()
+
+@jobs.task("forks")
+def forks():
+    codes = set()
+    for _ in range(10):
+        child = multiprocessing.get_context("fork").Process(target=time.sleep, args=(5,))
+        child.start()
+        child.terminate()
+        child.join()
+        codes.add(child.exitcode)
+    print("children ended with", codes, flush=True)
+"""
+
+both = pytest.mark.parametrize("command", ["run", "jobs work"])
+
+
+@pytest.fixture
+def worker(start):
+    write(start.folder, PROGRAM)
+
+    def worker(command, *words, **environment):
+        program = ("shop:app",) if command == "run" else ("shop:jobs", "default")
+        return start(*program, *words, name=command, **environment)
+
+    return worker
+
+
+@pytest.fixture
+async def enqueue(start):
+    async with Jobs(f"sqlite:///{start.folder}/jobs.db") as jobs:
+        tasks = {
+            name: jobs.task(name)(lambda: None) for name in ("plain", "hangs", "blocks", "hides", "waits", "forks")
+        }
+        yield lambda name: tasks[name].enqueue()
+
+
+@both
+async def test_two_signals_end_a_process_whose_event_loop_is_blocked(worker, enqueue, command):
+    await enqueue("blocks")
+    process = worker(command)
+    await process.shows("it runs")
+    process.send(signal.SIGTERM)
+    await process.shows("the event loop is blocked")
+    code, took = await process.ends_on_second(signal.SIGTERM)
+    assert (code, took < 4) == (ExitCode.PARTLY, True), process.output
+    assert "main thread is blocked in 'wait'" in process.output
+
+
+@pytest.mark.slow
+async def test_further_signals_do_not_put_off_the_end(worker, enqueue):
+    await enqueue("blocks")
+    process = worker("jobs work")
+    await process.shows("it runs")
+    for _ in range(20):
+        process.process.terminate()
+        await asyncio.sleep(0.3)
+    assert process.process.poll() == ExitCode.PARTLY, process.output
+
+
+@pytest.mark.parametrize("processes", [1, pytest.param(2, marks=pytest.mark.slow)])
+async def test_one_stop_that_arrives_as_several_signals_cancels_no_job(start, worker, enqueue, processes):
+    handle = await enqueue("hides")
+    process = worker("jobs work", f"--processes={processes}", OWN_HANDLER="1")
+    await until(lambda: "it runs" in process.output and process.output.count("acemq has started") == processes)
+    for _ in range(2):  # from systemd, and from a launcher that passes its own on
+        for pid in (*process.children, process.process.pid):
+            os.kill(pid, signal.SIGTERM)
+        await asyncio.sleep(0.05)
+    await process.shows("stops, within 20 s")
+    (start.folder / "go").touch()
+    assert await process.ended() == ExitCode.DONE, process.output
+    assert (await handle.get()).state == "succeeded"
+
+
+@pytest.mark.slow
+@both
+async def test_a_second_signal_gives_jobs_back_and_says_so_by_the_exit_code(worker, enqueue, command):
+    handle = await enqueue("waits")
+    process = worker(command)
+    await process.shows("it runs")
+    process.send(signal.SIGINT)
+    await process.shows("stops, within")
+    assert (await process.ends_on_second(signal.SIGINT))[0] == ExitCode.PARTLY, process.output
+    assert (await handle.get()).state == "pending"
+
+
+@pytest.mark.slow
+async def test_a_thread_of_a_job_that_was_given_back_ends_with_the_drain(worker, enqueue):
+    handle = await enqueue("hides")
+    process = worker("jobs work", "--drain=3s")
+    await process.shows("it runs")
+    code, took = await process.ends_on()
+    assert (code, took < 4.5) == (ExitCode.PARTLY, True), process.output
+    assert (await handle.get()).state == "pending"
+
+
+async def test_a_job_ends_its_forked_children_and_its_worker_goes_on(worker, enqueue):
+    await enqueue("forks")
+    process = worker("jobs work", "--until-idle")
+    assert await process.ended() == ExitCode.DONE, process.output
+    assert "children ended with {-15}" in process.output
+
+
+@pytest.mark.slow
+async def test_ten_hanging_threads_end_the_process_with_a_failure(worker, enqueue):
+    for _ in range(10):
+        await enqueue("hangs")
+    process = worker("jobs work", "--drain=1s")
+    assert await process.ended() == ExitCode.ATTENTION, process.output
+    assert process.output.count("10 threads hang in hangs") == 1
+
+
+@pytest.mark.slow
+async def test_ten_threads_that_a_drain_leaves_behind_are_no_failure(worker, enqueue):
+    for _ in range(10):
+        await enqueue("plain")
+    process = worker("jobs work", "--drain=1s")
+    await until(lambda: process.output.count("it runs") == 10)
+    assert (await process.ends_on())[0] == ExitCode.PARTLY, process.output
+    assert "threads hang" not in process.output
+
+
+async def test_a_worker_for_jobs_has_health_and_metrics_and_connects_to_no_broker(start, worker, enqueue):
+    pytest.importorskip("opentelemetry.exporter.prometheus")
+    health, metrics, closed = free_ports(3)
+    (start.folder / "go").touch()
+    await enqueue("plain")
+    worker("jobs work", f"--health-port={health}", f"--metrics-port={metrics}", url=f"amqp://127.0.0.1:{closed}")
+    await until(answers(health, 200, 200, 200))
+    assert [part["name"] for part in asked(health, "/health")[1]["parts"]] == ["jobs"]
+
+    def counted():
+        with urllib.request.urlopen(f"http://127.0.0.1:{metrics}/metrics", timeout=10) as answer:
+            return b'outcome="succeeded"' in answer.read()
+
+    await until(counted)
+
+
+@pytest.mark.slow
+async def test_processes_that_are_idle_are_not_replaced(start, worker, enqueue):
+    (start.folder / "go").touch()
+    handle = await enqueue("plain")
+    process = worker("jobs work", "--until-idle", "--processes=2")
+    assert await process.ended() == ExitCode.DONE, process.output
+    assert (process.output.count("acemq has started"), (await handle.get()).state) == (2, "succeeded")
+
+
+@pytest.mark.slow
+async def test_a_changed_file_starts_a_worker_for_jobs_again(start, worker):
+    pytest.importorskip("watchfiles")
+    process = worker("jobs work", "--reload")
+    await process.shows("acemq has started")
+    write(start.folder, f"{PROGRAM}\nprint('second build', flush=True)\n")
+    await process.shows("second build")
+    assert (await process.ends_on())[0] == ExitCode.DONE, process.output
+
+
+@pytest.mark.slow
+@both
+async def test_a_job_store_that_is_away_has_the_exit_code_of_a_broker_that_is_away(worker, command):
+    (closed,) = free_ports(1)
+    process = worker(command, STORE=f"postgresql://shop@127.0.0.1:{closed}/shop")
+    assert await process.ended() == ExitCode.UNREACHABLE, process.output
+    assert "Traceback" not in process.output
