@@ -66,6 +66,7 @@ nav:
       - Overview: transports/index.md
       - URLs and options: transports/options.md
       - Databases: transports/databases.md
+      - Database URLs and tables: transports/database-urls.md
       - SQLite: transports/sqlite.md
       - PostgreSQL: transports/postgresql.md
       - MariaDB and MySQL: transports/mariadb.md

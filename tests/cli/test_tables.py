@@ -20,7 +20,7 @@ def acemq_url():
     return "memory://"
 
 
-@pytest.fixture(params=["sqlite", "postgres_url", "mariadb_url"])
+@pytest.fixture(params=["sqlite", "postgres_url", pytest.param("mariadb_url", marks=pytest.mark.slow)])
 def url(request, tmp_path):
     plain = f"sqlite:///{tmp_path}/shop.db" if request.param == "sqlite" else request.getfixturevalue(request.param)
     return f"{plain}?prefix=shop_&create_schema=false{'&schema=mq' if request.param == 'postgres_url' else ''}"
@@ -118,3 +118,11 @@ async def test_a_program_gets_its_own_tables_in_its_own_databases(run, program, 
 async def test_a_failure_has_its_exit_code(run, words, code, says):
     ended = await run("tables", "create", *words.format(port=free_ports(1)[0]).split())
     assert (ended.code, says in ended.err, "secret" in ended.err) == (code, True, False), ended.err
+
+
+async def test_the_outbox_commands_use_the_driver_that_the_application_has(run, mariadb_url, monkeypatch):
+    url = mariadb_url.replace("://", "+pymysql://")
+    with monkeypatch.context() as patch:
+        patch.setitem(sys.modules, "asyncmy", None)
+        ended = await run("outbox", "status", "--database", f"{url}?prefix=shop_&ssl_disabled=true")
+    assert "there is no table 'shop_outbox'" in ended.err
