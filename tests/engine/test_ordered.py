@@ -535,6 +535,25 @@ async def test_a_message_that_kills_its_process_halts_its_partition_in_its_place
 # Several processes
 
 
+async def test_a_skip_ends_when_another_process_takes_the_partition(name: str, book: Book) -> None:
+    url, broker = f"memory://{name}", MemoryBroker.named(name)
+    async with acemq.connect(url, name="first") as first, acemq.connect(url) as second:
+        ledger = await keyed(first, name).partitions(1).declare()
+        standby = await keyed(second, name).partitions(1).declare()
+        book.fails = lambda entry: True
+        async with ledger.consume(book.apply), standby.consume(book.apply):
+            await ledger.send(Entry("a", 1))
+            await until(halted(ledger, 0))
+            broker.block("low on memory")
+            skipping = asyncio.create_task(ledger.skip(0))
+            await until(lambda: not ledger.halted_partitions)
+            broker.disconnect("the network has failed", client="first")
+            await until(skipping.done)
+            with pytest.raises(ClosedError, match="was released before it was skipped"):
+                await skipping
+            await until(halted(standby, 0))
+
+
 async def test_of_two_processes_one_serves_and_the_other_takes_over_when_it_closes(
     url: str,
     mq: AceMQ,

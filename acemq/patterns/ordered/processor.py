@@ -129,6 +129,8 @@ class PartitionProcessor(Processor):
     def subscription_changed(self, state: SubscriptionState) -> None:
         phase = state.phase
         self.owns = phase in (SubscriptionPhase.ACTIVE, SubscriptionPhase.PAUSED)
+        if phase is SubscriptionPhase.WAITING and self._blocked is not None and self._blocked.skipping is not None:
+            self._unblock()  # the message may never come back to this process
         if self.owns == self._reported_ownership or not (self.owns or phase is SubscriptionPhase.WAITING):
             return
         self._reported_ownership = self.owns
