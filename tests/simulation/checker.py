@@ -19,6 +19,7 @@ DOUBTS = {"lost_confirm", "slow_confirm", "slow_ack", "failed_ack"}
 FAILED_PUBLISHES = {"lost_confirm", "refused_confirm", "slow_confirm", "block", "broker_restart", "cut"}
 
 MAX_DELIVERIES = 15
+RABBITMQ_DELIVERY_LIMIT = 20
 RECORD_SECONDS = 1
 """Longest time from the end of a handler to the record of its success, if nothing fails."""
 RECOVERY_SECONDS = 35
@@ -50,7 +51,7 @@ def nothing_is_lost(scenario, history):
     """
     kept = {label for label, _ in history.waiting} | {each.label for each in history.dead_letters if each.is_final}
     for sent in history.confirmed():
-        if sent.label not in kept and not _is_handled(scenario, history, sent):
+        if sent.label not in kept and not _is_handled(scenario, history, sent) and not _may_delete(scenario, history):
             yield f"{sent.label} was confirmed, and is neither handled nor in a queue"
     for letter in history.dead_letters:
         results = {run.result for run in history.runs_of(letter.label, letter.stage)}
@@ -75,6 +76,15 @@ def _is_handled(scenario, history, sent):
     # If a sender tried again after a deploy, either route may have been taken.
     ends = {each.route for each in history.sent_of(sent.label)}
     return any(run.result == "ok" and _route_so_far(run) in ends for run in history.runs_of(sent.label))
+
+
+def _may_delete(scenario, history):
+    """Whether a message can have had the 20 deliveries of RabbitMQ 4, and no copy was accepted at the last three."""
+    # transports/rabbitmq.md: "If it can publish no copy at all, the broker's rule applies."
+    returns = history.happened({"stop", *LOST_DELIVERIES}) if scenario.broker == "rabbitmq4" else []
+    refusals = {"refused_confirm", "block"}
+    without_copy = [each for each in returns if history.happened(refusals, each.began - RECORD_SECONDS, each.ended)]
+    return len(returns) >= RABBITMQ_DELIVERY_LIMIT and len(without_copy) >= 3
 
 
 def _route_so_far(run):
@@ -165,6 +175,8 @@ def order_is_kept(scenario, history):
 def _has_left(scenario, history, label, by):
     """Whether a message had given up its place in the partition by this time."""
     if any(run.result in ("ok", "reject", "park") and run.ended <= by for run in history.runs_of(label)):
+        return True
+    if all(run.began < by for run in history.runs_of(label)) and _may_delete(scenario, history):
         return True
     if scenario.flow_of(label).on_failure == "SKIP":
         return any(letter.label == label for letter in history.dead_letters)
