@@ -50,13 +50,17 @@ class Incident:
     process: str | None = None
     """`None`: it concerns all processes."""
     label: str | None = None
-    """The message that an operator has skipped or rewound."""
+    """The message, job, queue or call of the store that it concerns."""
     limit: float = inf
-    """The time limit of a stop."""
+    """The time limit of a stop, or the size of a step of the clock."""
 
     def touches(self, since, until, process=None):
         concerns = process is None or self.process in (None, process)
         return concerns and self.began <= until and self.ended >= since
+
+    def __str__(self):
+        until = f"until {self.ended:.3f}" if self.ended > self.began else None
+        return " ".join(filter(None, (self.kind.upper(), self.process, self.label, until)))
 
 
 @dataclass
@@ -119,7 +123,6 @@ def _described(entry):
             step = f" at step {entry.step}" if entry.step else ""
             return f"{entry.process} handles {entry.label}{step} until {entry.ended:.3f}: {entry.result}"
         case Incident():
-            until = f"until {entry.ended:.3f}" if entry.ended > entry.began else None
-            return " ".join(filter(None, (entry.kind.upper(), entry.process, entry.label, until)))
+            return str(entry)
         case DeadLetter():
             return f"{entry.label} is in {entry.queue}: {entry.how}"

@@ -5,8 +5,8 @@ Each default is the most ordinary choice. A scenario prints only what differs fr
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields
-from typing import Literal
+from dataclasses import dataclass, fields, replace
+from typing import ClassVar, Literal
 
 Broker = Literal["memory", "leased", "rabbitmq3", "rabbitmq4"]
 
@@ -45,15 +45,20 @@ TIMEOUT_SECONDS = 10
 """The `handler_timeout` of a flow that has one."""
 
 
-class _Brief:
+class Brief:
+    NEEDED: ClassVar = ()
+    """Fields that shrinking must leave as they are, because other parts of the scenario rely on them."""
+
     def __repr__(self):
         changed = [each.name for each in fields(self) if getattr(self, each.name) != each.default]
         return f"{type(self).__name__}({', '.join(f'{name}={getattr(self, name)!r}' for name in changed)})"
 
 
 @dataclass(frozen=True, repr=False)
-class Flow(_Brief):
+class Flow(Brief):
     """Queues and their handlers. Each process runs all flows."""
+
+    NEEDED: ClassVar = ("steps", "has_outbox")
 
     name: str
     attempts: int = 3
@@ -89,7 +94,7 @@ class Pipeline(Flow):
 
 
 @dataclass(frozen=True, repr=False)
-class Send(_Brief):
+class Send(Brief):
     """A message, and what its handler does with it."""
 
     flow: str
@@ -115,7 +120,7 @@ class Send(_Brief):
 
 
 @dataclass(frozen=True, repr=False)
-class Event(_Brief):
+class Event(Brief):
     kind: EventKind
     at: float = 0
     process: int = 0
@@ -132,7 +137,9 @@ class Event(_Brief):
 
 
 @dataclass(frozen=True, repr=False)
-class Scenario(_Brief):
+class Scenario(Brief):
+    PARTS: ClassVar = ("flows", "sends", "events")
+
     seed: int = 0
     """For the choices of a run: jitter, and which process goes first."""
     broker: Broker = "memory"
@@ -154,6 +161,23 @@ class Scenario(_Brief):
 
     def send_of(self, label):
         return next(send for send in self.sends if send.label == label)
+
+    def reductions(self):
+        """Yield the scenario without one of its parts, and without what needs that part."""
+        for flow in self.flows:
+            sends = tuple(send for send in self.sends if send.flow != flow.name)
+            yield replace(self, flows=without(self.flows, flow), sends=sends)
+        for part in ("events", "sends"):
+            for entry in getattr(self, part):
+                yield replace(self, **{part: without(getattr(self, part), entry)})
+        if self.processes > 1:
+            yield replace(self, processes=self.processes - 1)
+        if self.broker != "memory":
+            yield replace(self, broker="memory")
+
+
+def without(entries, entry):
+    return tuple(each for each in entries if each is not entry)
 
 
 def is_once(flow):

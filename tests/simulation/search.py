@@ -2,42 +2,57 @@
 
 from __future__ import annotations
 
-from tests.simulation.checker import check
-from tests.simulation.drawing import draw
-from tests.simulation.memory import run
+from collections.abc import Callable
+from dataclasses import dataclass, fields
+
+from tests.simulation import checker, drawing, memory
+from tests.simulation.jobs import checker as jobs_checker
+from tests.simulation.jobs import drawing as jobs_drawing
+from tests.simulation.jobs import runner as jobs_runner
 from tests.simulation.shrinking import shrink
 
 
-def violations_of(scenario):
-    return check(scenario, run(scenario))
+@dataclass(frozen=True)
+class Simulation:
+    name: str
+    draw: Callable
+    run: Callable
+    check: Callable
+
+    def violations_of(self, scenario):
+        return self.check(scenario, self.run(scenario))
+
+    def failure_of(self, seed):
+        """Return the report on a seed that fails, with the smallest scenario that breaks the same rule. Else `None`."""
+        scenario = self.draw(seed)
+        violations = self.violations_of(scenario)
+        if not violations:
+            return None
+        rule = violations[0].rule
+        smallest = shrink(scenario, lambda smaller: any(each.rule == rule for each in self.violations_of(smaller)))
+        history = self.run(smallest)
+        lines = [
+            f"Seed {seed} breaks {violations[0]}",
+            f'To run it again: make simulate ARGS="--of {self.name} --seed {seed}"',
+            "",
+            "The smallest scenario that still fails:",
+            *_source(smallest),
+            "",
+            *history.timeline(),
+            "",
+            *map(str, self.check(smallest, history)),
+        ]
+        return "\n".join(lines)
 
 
-def failure_of(seed):
-    """Return the report on a seed that fails, with the smallest scenario that breaks the same rule. Else `None`."""
-    scenario = draw(seed)
-    violations = violations_of(scenario)
-    if not violations:
-        return None
-    rule = violations[0].rule
-    smallest = shrink(scenario, lambda smaller: any(each.rule == rule for each in violations_of(smaller)))
-    history = run(smallest)
-    lines = [
-        f"Seed {seed} breaks {violations[0]}",
-        f'To run it again: make simulate ARGS="--seed {seed}"',
-        "",
-        "The smallest scenario that still fails:",
-        *_source(smallest),
-        "",
-        *history.timeline(),
-        "",
-        *map(str, check(smallest, history)),
-    ]
-    return "\n".join(lines)
+MESSAGES = Simulation("messages", drawing.draw, memory.run, checker.check)
+JOBS = Simulation("jobs", jobs_drawing.draw, jobs_runner.run, jobs_checker.check)
 
 
 def _source(scenario):
-    yield f"Scenario({scenario.seed}, {scenario.broker!r}, processes={scenario.processes},"
-    for part in ("flows", "sends", "events"):
+    settings = [each.name for each in fields(scenario) if each.name not in scenario.PARTS]
+    yield f"Scenario({', '.join(f'{name}={getattr(scenario, name)!r}' for name in settings)},"
+    for part in scenario.PARTS:
         yield f"    {part}=("
         yield from (f"        {entry!r}," for entry in getattr(scenario, part))
         yield "    ),"

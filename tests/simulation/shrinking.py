@@ -25,31 +25,15 @@ def shrink(scenario, fails):
 
 
 def _simpler(scenario):
-    for flow in scenario.flows:
-        sends = tuple(send for send in scenario.sends if send.flow != flow.name)
-        yield replace(scenario, flows=_without(scenario.flows, flow), sends=sends)
-    for part in ("events", "sends"):
-        for entry in getattr(scenario, part):
-            yield replace(scenario, **{part: _without(getattr(scenario, part), entry)})
-    if scenario.processes > 1:
-        yield replace(scenario, processes=scenario.processes - 1)
-    if scenario.broker != "memory":
-        yield replace(scenario, broker="memory")
-    for part in ("events", "sends", "flows"):
+    yield from scenario.reductions()
+    for part in reversed(scenario.PARTS):
         entries = getattr(scenario, part)
         for index, entry in enumerate(entries):
             for plainer in _with_one_default(entry):
                 yield replace(scenario, **{part: (*entries[:index], plainer, *entries[index + 1 :])})
 
 
-def _without(entries, entry):
-    return tuple(each for each in entries if each is not entry)
-
-
 def _with_one_default(entry):
     for field in fields(entry):
-        if field.default not in (MISSING, getattr(entry, field.name)) and field.name not in _NEEDED_BY_SENDS:
+        if field.default not in (MISSING, getattr(entry, field.name)) and field.name not in entry.NEEDED:
             yield replace(entry, **{field.name: field.default})
-
-
-_NEEDED_BY_SENDS = ("steps", "has_outbox")

@@ -5,7 +5,6 @@ import re
 import subprocess
 import sys
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
 
@@ -16,18 +15,19 @@ from acemq.consuming.poison import PoisonDetector
 from acemq.patterns.ordered import processor
 from acemq.publishing.producer import Producer
 from acemq.transport import ROUTED
-from tests.simulation import checker, search
+from tests.simulation import checker
 from tests.simulation.drawing import draw
 from tests.simulation.memory import run
+from tests.simulation.quotes import ROOT, missing_quotes
 from tests.simulation.scenario import Event, Ordered, Pipeline, Queue, Scenario, Send
+from tests.simulation.search import MESSAGES
 
-ROOT = Path(__file__).parents[2]
 SEEDS = range(50)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_guarantees_hold(seed):
-    if failure := search.failure_of(seed):
+    if failure := MESSAGES.failure_of(seed):
         pytest.fail(failure, pytrace=False)
 
 
@@ -35,7 +35,7 @@ def test_offers_of_a_partition_do_not_hide_a_message_that_crashes_its_process():
     crashing = Send(flow="ledger", number=4, key="m", trouble="crash", times=1_000_000)
     ledger = Ordered(name="ledger", partitions=4, share=1)
     scenario = Scenario(363049890483, "memory", processes=1, flows=(ledger,), sends=(crashing,), events=())
-    assert search.violations_of(scenario) == []
+    assert MESSAGES.violations_of(scenario) == []
 
 
 def test_a_run_that_crashes_its_process_does_not_multiply_at_the_steps_before():
@@ -47,15 +47,12 @@ def test_a_run_that_crashes_its_process_does_not_multiply_at_the_steps_before():
 
 
 def test_the_rules_quote_the_manual():
-    quotes = re.findall(r'(\S+\.md): "(.+)"', Path(checker.__file__).read_text())
-    missing = [quote for page, quote in quotes if quote not in " ".join((ROOT / "docs" / page).read_text().split())]
-    assert missing == []
-    assert all('.md: "' in rule.__doc__ for rule in checker.RULES.values())
+    assert missing_quotes(checker) == []
 
 
 def test_a_seed_has_the_same_history_in_another_process():
     seeds = range(4)
-    program = f"from tests.simulation.search import draw, run; print([run(draw(seed)) for seed in {seeds}])"
+    program = f"from tests.simulation.search import MESSAGES as m; print([m.run(m.draw(seed)) for seed in {seeds}])"
     environment = {**os.environ, "PYTHONHASHSEED": "1"}
     there = subprocess.run([sys.executable, "-c", program], cwd=ROOT, env=environment, capture_output=True, text=True)
     assert there.stdout == f"{[run(draw(seed)) for seed in seeds]}\n", there.stderr
@@ -105,7 +102,7 @@ def test_the_fixed_seeds_find_a_deliberate_fault(monkeypatch, rule, fault, conce
     fault(monkeypatch)
     # To save time, scenarios are left out that need a database or lack the faulty feature.
     scenarios = (each for each in map(draw, SEEDS) if any(map(concerns, each.flows)) and not each.has_database)
-    assert any(violation.rule == rule for each in scenarios for violation in search.violations_of(each))
+    assert any(violation.rule == rule for each in scenarios for violation in MESSAGES.violations_of(each))
 
 
 def test_a_failure_shows_its_seed_and_the_smallest_scenario(monkeypatch):
@@ -113,8 +110,7 @@ def test_a_failure_shows_its_seed_and_the_smallest_scenario(monkeypatch):
     flows = (Queue("orders", prefetch=3), Ordered("ledger"))
     sends = (Send("orders", 0, at=1), Send("orders", 1, at=2, trouble="fatal"), Send("ledger", 0))
     scenario = Scenario(0, "leased", 2, flows, sends, (Event("cut", at=1),))
-    monkeypatch.setattr(search, "draw", lambda seed: replace(scenario, seed=seed))
-    failure = search.failure_of(7)
+    failure = replace(MESSAGES, draw=lambda seed: replace(scenario, seed=seed)).failure_of(7)
     assert failure.startswith("Seed 7 breaks rule 1: orders/1 was confirmed, and is neither handled nor in a queue\n")
     source = re.search(r"^Scenario\(.*?^\)", failure, re.DOTALL | re.MULTILINE)[0]
     assert eval(source) == Scenario(7, flows=(Queue("orders"),), sends=(Send("orders", 1, trouble="fatal"),))

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import heapq
 import itertools
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from math import inf
 
@@ -80,6 +81,21 @@ class Scheduler:
             for loop in ready:
                 loop.take_turn()
         raise NoRestError
+
+    def dispose(self):
+        """End all tasks. Otherwise the garbage collector would run their `finally` blocks during another run."""
+        for loop in self.loops:
+            loop.is_frozen = False
+            loop.set_exception_handler(lambda loop, context: None)
+        while tasks := [task for loop in self.loops for task in asyncio.all_tasks(loop)]:
+            for task in tasks:
+                task.cancel()
+            until = self._elapsed + 1
+            with suppress(NoRestError):
+                self.run_until(lambda until=until: self._elapsed > until, max_rounds=1_000)
+        for loop in self.loops:
+            loop.close()
+        self.loops.clear()
 
 
 class Loop(asyncio.BaseEventLoop):

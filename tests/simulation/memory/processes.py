@@ -18,14 +18,13 @@ OVERRUN_SECONDS = 10
 """Time by which a stop may exceed its limit."""
 
 
-class Process:
-    """One life of the service. Its methods are called from the loop of the runner."""
+class BareProcess:
+    """An event loop that can be killed. Its methods are called from the loop of the runner."""
 
-    def __init__(self, world, name, *, is_deployed):
+    def __init__(self, world, name):
         self._world, self.name = world, name
         self._loop = Loop(world.clock)
         self._loop.set_exception_handler(self._note_error)
-        self.service = Service(world, name, Handlers(world, name, self._crash), is_deployed=is_deployed)
         self.is_serving = False
         self.ended = asyncio.get_running_loop().create_future()
         self._calls = set()
@@ -42,6 +41,40 @@ class Process:
         task.add_done_callback(lambda _: answer.cancelled() or answer.set_result(None))
         await asyncio.wait((answer, self.ended), return_when=asyncio.FIRST_COMPLETED)
         return task.result() if task.done() and not task.cancelled() else None
+
+    def _leftovers(self):
+        tasks = sorted(task.get_coro().__qualname__ for task in asyncio.all_tasks(self._loop))
+        return [f"{self.name} has stopped and left the task {name}" for name in tasks]
+
+    def kill(self, kind="kill"):
+        if not self.ended.done():
+            self._world.note(kind, self.name)
+            self._end()
+
+    async def _crash(self):
+        self._loop.call_soon(self.kill, "crash")
+        await self._loop.create_future()
+
+    def _end(self):
+        world = self._world
+        self._loop.is_frozen, self.is_serving = True, False
+        for run in world.history.runs:
+            if run.process == self.name and run.ended > world.clock.monotonic():
+                run.result, run.ended = "crash" if run.result == "crash" else "killed", world.clock.stamp()
+        self.ended.set_result(None)
+
+    def _note_error(self, loop, context):
+        error = context.get("exception")
+        details = "".join(traceback.format_exception(error)) if error else ""
+        self._world.history.errors.append(f"{self.name}: {context['message']}\n{details}")
+
+
+class Process(BareProcess):
+    """One life of the service."""
+
+    def __init__(self, world, name, *, is_deployed):
+        super().__init__(world, name)
+        self.service = Service(world, name, Handlers(world, name, self._crash), is_deployed=is_deployed)
 
     async def start(self):
         try:
@@ -79,35 +112,14 @@ class Process:
         return is_finished and not interrupted
 
     def _leftovers(self):
-        tasks = sorted(task.get_coro().__qualname__ for task in asyncio.all_tasks(self._loop))
         claims = [key for key, (_, loop) in self._world.claims.open.items() if loop is self._loop]
-        left = [f"the task {name}" for name in tasks] + [f"the claim {key}" for key in claims]
-        return [f"{self.name} has stopped and left {each}" for each in left]
-
-    def kill(self, kind="kill"):
-        if not self.ended.done():
-            self._world.note(kind, self.name)
-            self._end()
-
-    async def _crash(self):
-        self._loop.call_soon(self.kill, "crash")
-        await self._loop.create_future()
+        return super()._leftovers() + [f"{self.name} has stopped and left the claim {key}" for key in claims]
 
     def _end(self):
-        world = self._world
-        self._loop.is_frozen, self.is_serving = True, False
-        for run in world.history.runs:
-            if run.process == self.name and run.ended > world.clock.monotonic():
-                run.result, run.ended = "crash" if run.result == "crash" else "killed", world.clock.stamp()
-        world.broker.disconnect("the process has ended", client=self.name)
-        if world.database:
-            world.database.disconnect(self._loop)
-        self.ended.set_result(None)
-
-    def _note_error(self, loop, context):
-        error = context.get("exception")
-        details = "".join(traceback.format_exception(error)) if error else ""
-        self._world.history.errors.append(f"{self.name}: {context['message']}\n{details}")
+        super()._end()
+        self._world.broker.disconnect("the process has ended", client=self.name)
+        if self._world.database:
+            self._world.database.disconnect(self._loop)
 
 
 class Supervisor:

@@ -6,7 +6,7 @@ import asyncio
 import copy
 import tempfile
 import threading
-from contextlib import nullcontext, suppress
+from contextlib import nullcontext
 from itertools import groupby
 from random import Random
 
@@ -52,7 +52,9 @@ def _run(world, scheduler):
         history.leftovers += [f"the thread {each.name} is left" for each in set(threading.enumerate()) - threads]
         return _copy(history)  # what the tasks of killed processes do while they are ended must not count
     finally:
-        _dispose(world, scheduler)
+        scheduler.dispose()
+        if world.database:
+            world.database.close()
 
 
 def _copy(history):
@@ -136,26 +138,3 @@ async def _inspect(world, mq):
     if world.database:
         history.committed = world.database.effects()
         history.announced = [each.payload for each in await mq.pull_many(ANNOUNCEMENTS, str, most=1_000)]
-
-
-def _dispose(world, scheduler):
-    """End all tasks. Otherwise the garbage collector would run their `finally` blocks during another run."""
-    loops = list(scheduler.loops)
-    for loop in loops:
-        loop.is_frozen = False
-        loop.set_exception_handler(lambda loop, context: None)
-    while tasks := _unfinished(loops):
-        for task in tasks:
-            task.cancel()
-        until = scheduler.monotonic() + 1
-        with suppress(NoRestError):
-            scheduler.run_until(lambda until=until: scheduler.monotonic() > until, max_rounds=1_000)
-    for loop in loops:
-        loop.close()
-    scheduler.loops.clear()
-    if world.database:
-        world.database.close()
-
-
-def _unfinished(loops):
-    return [task for loop in loops for task in asyncio.all_tasks(loop)]

@@ -41,9 +41,30 @@ class Outage:
         self._switch(self.is_on)
 
 
-class World:
+class Recorder:
+    """Writes incidents into a history."""
+
+    def __init__(self, history, clock):
+        self.history, self.clock = history, clock
+
+    def note(self, kind, process=None, *, seconds=0, label=None):
+        now = self.clock.stamp()
+        self.history.incidents.append(incident := Incident(kind, now, now + seconds, process, label))
+        return incident
+
+    @contextmanager
+    def during(self, kind, process=None, *, label=None):
+        incident = self.note(kind, process, seconds=inf, label=label)
+        try:
+            yield incident
+        finally:
+            incident.ended = self.clock.stamp()
+
+
+class World(Recorder):
     def __init__(self, scenario, history, clock, folder):
-        self.scenario, self.history, self.clock = scenario, history, clock
+        super().__init__(history, clock)
+        self.scenario = scenario
         name = f"simulation-{next(_broker_numbers)}"
         self.url = f"memory://{name}"
         self.broker = broker = MemoryBroker.named(name, clock=clock, **BROKERS[scenario.broker])
@@ -53,16 +74,3 @@ class World:
         self.claims = SharedClaims(clock, self.store_away)
         self.database = Database(folder, clock, self.store_away) if scenario.has_database else None
         self.is_repaired = False
-
-    def note(self, kind, process=None, *, seconds=0, label=None):
-        now = self.clock.stamp()
-        self.history.incidents.append(incident := Incident(kind, now, now + seconds, process, label))
-        return incident
-
-    @contextmanager
-    def during(self, kind, process=None):
-        incident = self.note(kind, process, seconds=inf)
-        try:
-            yield incident
-        finally:
-            incident.ended = self.clock.stamp()

@@ -1,0 +1,465 @@
+"""The rules for jobs. Each reads only the scenario and the history, and quotes the sentences that it checks.
+
+An exception to a rule is allowed only if the manual states it as a limit.
+"""
+
+from __future__ import annotations
+
+from itertools import combinations, groupby, pairwise, permutations
+from math import inf
+
+from tests.simulation.checker import Violation
+from tests.simulation.jobs import scenario as times
+from tests.simulation.jobs.history import ACTIVE, ENDED
+from tests.simulation.jobs.scenario import Job
+
+DEATHS = {"kill", "crash", "forced_stop", "unsettled_stop"}
+SILENCES = {"cut", "freeze", "slow_call", "slow_answer"}
+"""These keep one worker from the store, while others may reach it."""
+DELAYS = {*SILENCES, "store_away", "lost_answer"}
+STOPS = {"stop", "forced_stop", "unsettled_stop"}
+
+SLACK_SECONDS = 0.01
+"""Time of a few turns of the event loops."""
+
+
+def check(scenario, history):
+    """Return what the history violates."""
+    return [Violation(number, text) for number, rule in RULES.items() for text in rule(scenario, history)]
+
+
+def each_job_ends_as_its_handler_says(scenario, history):
+    """Each enqueued job is stored once, and ends as succeeded, or as dead with a true reason.
+
+    jobs/guide.md: "An enqueued job ends as succeeded, or as dead with a reason."
+    jobs/guide.md: "A job that was fetched and never started returns to its queue."
+    jobs/guide.md: "A worker that has lost a job cannot change it"
+    jobs/guide.md: "has succeeded, even after the time limit or during a stop"
+    jobs/guide.md: "is retried, and is dead after the last attempt"
+    jobs/guide.md: "is dead as `zombie`, since its work may be half done; with `retry_after_crash=True` it runs again"
+    jobs/results.md: "the return value is stored together with the success of the job"
+    """
+    for label in dict.fromkeys([*(each.job for each in history.enqueued), *history.labels()]):
+        if (state := history.state_of(label)) not in ENDED:
+            yield f"{label} is {state or 'not in the store'} at the end"
+        elif state == "succeeded" and history.results.get(label) != label:
+            yield f"{label} has succeeded, and its result is {history.results.get(label)}"
+        for before, change in pairwise(history.changes_of(label)):
+            outcome = change.reason or change.state
+            if before.state == "running":
+                allowed = _outcomes_of_run(scenario, history, before, change)
+            elif before.state == "pending":
+                allowed = {"running", "dependency"} | _cancellation(history, label, before.at, change.at)
+            else:
+                allowed = {"pending", "dependency"} if before.state == "dead" and change.call == "requeue" else set()
+            if outcome not in allowed:
+                yield f"{label} is {outcome} at {change.at:.3f}, and should be {' or '.join(sorted(allowed))}"
+
+
+def _outcomes_of_run(scenario, history, start, end):
+    """Return the states, or the reasons of death, that may follow a start."""
+    task, run = scenario.task_of(start.label), history.run_of(start.label, start.fence)
+    cancelled = _cancellation(history, start.label, start.at, end.at)
+    again = {"pending"} | cancelled | ({"expired"} if _may_expire(scenario, history, end) else set())
+
+    def retried(last_reason):
+        return again if start.attempt < task.attempts else {last_reason} | cancelled
+
+    if end.call == "recover":
+        return retried("exhausted") if task.retry_after_crash else {"zombie"} | cancelled
+    if run is None:  # its idempotency key, the results of its dependencies or a stop have kept the handler from running
+        timed_out = retried("timeout") if task.has_timeout and end.at - start.at >= times.TIMEOUT_SECONDS else set()
+        return again | timed_out | ({"duplicate"} if task.is_idempotent else set())
+    if run.ended > end.at or _is_abandoned(scenario, run):
+        abandoned = retried("timeout") if task.retry_after_crash else {"timeout"}
+        return cancelled | (abandoned if task.has_timeout else set()) | ({"succeeded"} if run.ended < end.at else set())
+    match run.result, run.cancelled:
+        case "ok", _:
+            return {"succeeded"}
+        case "reject", _:
+            return {"rejected"}
+        case "fatal", _:
+            return {"fatal"} | cancelled
+        case ("snooze", _) | (_, "shutdown"):
+            return again
+        case _, "cancelled":
+            return cancelled
+        case _, "timeout":
+            return retried("timeout") if task.has_timeout else set()
+        case "throttle", _:
+            return retried("throttled")
+        case "fail", _:
+            return retried("transient")
+    return set()
+
+
+def _cancellation(history, label, since, until):
+    cancels = history.happened({"cancel_done", "cancel_requested"}, since, until)
+    return {"cancelled" for each in cancels if each.label == label}
+
+
+def _may_expire(scenario, history, end):
+    task, changes = scenario.task_of(end.label), history.changes_of(end.label)
+    since = [each for each in changes if each.at <= end.at and (each is changes[0] or each.call == "requeue")][-1]
+    longest_delay = max(task.retry_seconds, times.THROTTLE_SECONDS, 5)
+    return task.has_max_age and _elapsed(history, since.at, end.at) + longest_delay > times.MAX_AGE_SECONDS
+
+
+def _is_abandoned(scenario, run):
+    """Whether the handler has ignored a cancellation."""
+    return run.cancelled and run.result == "ok" and _is_deaf(scenario, run)
+
+
+def _elapsed(history, since, until):
+    """Return the most that the store's clock can have advanced between two moments."""
+    return until - since + sum(each.limit for each in history.happened({"clock_ahead"}, since, until)) + SLACK_SECONDS
+
+
+def attempts_are_counted_and_on_time(scenario, history):
+    """Only a failure or a lost worker costs an attempt. No run begins before its time, or without a start in the store.
+
+    jobs/guide.md: "No crash loses it, its count of attempts or its due time."
+    operations/deployment.md: "They run again from their beginning, which costs no attempt."
+    jobs/guide.md: "The outage costs no attempt."
+    jobs/guide.md: "The job is due later, by the store's clock"
+    jobs/guide.md: "runs again after that time, if it has an attempt left"
+    jobs/operating.md: "After this time without a heartbeat, other workers recover its jobs."
+    """
+    starts = {(start.label, start.fence): start for start in history.starts()}
+    for run in history.runs:
+        start = starts.pop((run.label, run.fence), None)
+        if start is None or (start.process, start.attempt) != (run.process, run.attempt):
+            yield f"{run.label} runs at {run.began:.3f} as attempt {run.attempt}, which the store has not started"
+    for label in history.labels():
+        task, changes = scenario.task_of(label), history.changes_of(label)
+        used, since, wait = 0, changes[0].at, getattr(scenario.source_of(label), "delay", 0)
+        for before, change in pairwise(changes):
+            if change.state == "running":
+                if change.attempt != used + 1:
+                    yield f"{label} starts attempt {change.attempt} at {change.at:.3f}, after {used} that count"
+                if _elapsed(history, since, change.at) < wait:
+                    yield f"{label} starts at {change.at:.3f}, before its delay of {wait} s has passed"
+            elif before.state == "dead":
+                used, wait = 0, 0
+            elif before.state == "running":
+                if change.call == "recover" and not _has_lost_worker(history, before, change):
+                    yield f"{label} is taken from the live worker {before.process} at {change.at:.3f}"
+                run = history.run_of(label, before.fence)
+                used, since, wait = before.attempt, change.at, 0
+                if change.call == "recover":
+                    continue
+                if run is None:
+                    used = change.attempt if task.has_timeout else used - 1
+                elif run.result == "snooze" or run.cancelled == "shutdown":
+                    used -= 1
+                else:
+                    wait = times.THROTTLE_SECONDS if run.result == "throttle" else task.retry_seconds
+
+
+def _has_lost_worker(history, start, recovery):
+    def happened(kinds):
+        return history.happened(kinds, start.at - times.LEASE_SECONDS, recovery.at, start.process)
+
+    silent = sum(each.ended - each.began for each in happened({*SILENCES, "store_away"}))
+    # Its last heartbeat can be one interval old when the silence begins, and the next one can follow as late.
+    is_silent_for_long = silent > times.LEASE_SECONDS - 2.5 * times.HEARTBEAT_SECONDS
+    return bool(happened(DEATHS) or (happened(SILENCES) and is_silent_for_long))
+
+
+def _overlaps(scenario, history, labels):
+    """Yield each run of these jobs that begins beside another one, unless the manual names that as a limit."""
+    for one, other in combinations([run for run in history.runs if run.label in labels], 2):
+        if other.began < one.ended and not any(_may_linger(scenario, history, run) for run in (one, other)):
+            yield f"{other.label} runs at {other.began:.3f} beside {one.label}"
+
+
+def _may_linger(scenario, history, run):
+    end = history.end_of(run.label, run.fence)
+    if end is None or end.at > run.ended:
+        return False
+    if end.call == "recover":
+        return bool(history.happened(SILENCES, run.began - times.LEASE_SECONDS, end.at, run.process))
+    return _is_deaf(scenario, run)
+
+
+def locks_keep_jobs_in_order(scenario, history):
+    """The jobs of a lock run one at a time, in the order of their enqueue.
+
+    jobs/order.md: "A job with a **lock** runs when the older jobs with that lock have ended."
+    jobs/order.md: "Jobs run in the order of their enqueue, whatever their priority."
+    jobs/order.md: "A job keeps its lock until it succeeds or is dead, also while it is delayed, paused, or waits"
+    jobs/order.md: "A requeued job takes its old place, behind the job that has the lock by then."
+    jobs/order.md: "A worker that is frozen or cut off from the store can still write after the next job has begun."
+    jobs/order.md: "So can a handler that ignores its cancellation."
+    jobs/order.md: "After the store's clock has stepped back, a newer job can get the lock first."
+    """
+    for lock in sorted({scenario.source_of(label).lock for label in history.labels()} - {None}):
+        labels = [label for label in history.labels() if scenario.source_of(label).lock == lock]
+        for text in _overlaps(scenario, history, labels):
+            yield f"{text}, with the lock {lock}"
+        for label, other in permutations(labels, 2):
+            for start in [each for each in history.starts() if each.label == label]:
+                if _comes_first(history, other, start):
+                    yield f"{label} starts at {start.at:.3f}, while {other} is ahead of it at the lock {lock}"
+
+
+def _comes_first(history, label, start):
+    changes = [each for each in history.changes_of(label) if each.at < start.at]
+    if not changes or changes[-1].state in ENDED:
+        return False
+    deaths = [each.at for each in changes if each.state == "dead"]
+    if any(each.state == "running" and each.at > max(deaths, default=0) for each in changes):
+        return True
+    one, other = changes[0], history.changes_of(start.label)[0]
+    return not deaths and one.at < other.at and not history.happened({"clock_back"}, until=other.at)
+
+
+def dependencies_come_first(scenario, history):
+    """A job runs after its dependencies and has their results. It is dead for them only while one of them is dead.
+
+    jobs/order.md: "A job with `after=` runs when the named jobs, its **dependencies**, have succeeded."
+    jobs/order.md: "With `after_end=True`, they may also be dead."
+    jobs/order.md: "If a dependency is a duplicate by its dedupe key, the job waits for the original."
+    jobs/order.md: "The jobs that wait for it, directly or through others, are dead with the reason `dependency`."
+    jobs/order.md: "Requeue the dead dependencies, and those jobs wait again, unless another job has taken their dedupe"
+    """
+    for job in scenario.jobs:
+        needed = [history.job_of(label) for label in job.after]
+        enough = ENDED if job.after_end else ("succeeded", "duplicate")
+        for run in [run for run in history.runs if run.label == job.label]:
+            for label in needed:
+                if not any(each.state in enough and each.at < run.began for each in history.changes_of(label)):
+                    yield f"{job.label} runs at {run.began:.3f}, before its dependency {label}"
+                elif not job.after_end and run.results.get(label) != history.results.get(label):
+                    yield f"{job.label} has {run.results.get(label)} as the result of {label}"
+        changes = history.changes_of(job.label)
+        for death in [each for each in changes if each.reason == "dependency"]:
+            moments = [death.at + 1e-9]
+            if death is changes[-1] and not scenario.task_of(job.label).dedupe:
+                moments.append(inf)
+            for at in moments:
+                if job.after_end or all(history.state_of(label, at) != "dead" for label in needed):
+                    yield f"{job.label} is dead for a dependency at {at:.3f}, and waits for none that is dead"
+
+
+def steps_are_not_repeated(scenario, history):
+    """A step that is recorded does not run again, and each attempt gets its result.
+
+    jobs/results.md: "calls the function, and returns after the store has committed its result"
+    jobs/results.md: "Recorded steps outlast retries, stops and requeues."
+    jobs/results.md: "**A step can run twice** if its worker is lost between the effect and the record."
+    jobs/results.md: "Steps are found by name, so a deploy may add, remove or reorder them."
+    jobs/results.md: "A cancelled run records the steps that have returned, and begins no others."
+    jobs/results.md: "tries again each second, until the job is cancelled or times out"
+    """
+    for one, later in combinations(history.steps, 2):
+        if (one.label, one.name) != (later.label, later.name):
+            continue
+        what = f"step {one.name} of {one.label}"
+        if one.kind == later.kind == "returned" and one.value != later.value:
+            yield f"{what} returns {one.value}, and then {later.value}"
+        is_repeated = later.kind == "began" and later.fence > one.fence
+        if is_repeated and (one.kind == "returned" or (one.kind == "worked" and not _may_lose_record(history, one))):
+            yield f"{what} runs again at {later.at:.3f}, after it {one.kind} at {one.at:.3f}"
+
+
+def _may_lose_record(history, step):
+    run, end = history.run_of(step.label, step.fence), history.end_of(step.label, step.fence)
+    if end is None or end.call == "recover":
+        return True
+    return bool(run.cancelled and history.happened(DELAYS, step.at, end.at, run.process))
+
+
+def one_job_of_a_key_does_the_work(scenario, history):
+    """Of the jobs with one idempotency key, one succeeds. Of those with one dedupe key, one is stored at a time.
+
+    jobs/guide.md: "one job of each key does the work. The others wait, then end as `duplicate`"
+    jobs/guide.md: "Effects outside the store's database can happen twice: after a crash or a timeout"
+    jobs/results.md: "A duplicate by idempotency key gets the first job's result, if that is still kept."
+    jobs/guide.md: "While a job of this task holds the key, nothing is stored, and the handle's `was_new` is `False`."
+    jobs/guide.md: "The key is free again at `Until.STARTED`, at `Until.DONE`, or a `timedelta` after the enqueue."
+    jobs/guide.md: "If you rename the task, keep the old name in `aliases=` until its jobs are gone."
+    """
+    for task in scenario.tasks:
+        for key in sorted({job.key for job in scenario.jobs}):
+            labels = [job.label for job in scenario.jobs if (job.task, job.key) == (task.name, key)]
+            if task.is_idempotent:
+                yield from _repeated_work(scenario, history, labels)
+            if task.dedupe:
+                yield from _wrong_duplicates(history, task.dedupe, labels)
+
+
+def _repeated_work(scenario, history, labels):
+    for text in _overlaps(scenario, history, labels):
+        yield f"{text}, with the same idempotency key"
+    for step in [each for each in history.steps if each.label in labels and each.kind == "returned"]:
+        until = next(
+            (each.at for each in history.changes_of(step.label) if each.at > step.at and each.state in ENDED), 0
+        )
+        for run in [run for run in history.runs if run.label in labels and run.label != step.label]:
+            if step.at < run.began < until and step.fence == step.value:
+                yield f"{run.label} runs at {run.began:.3f}, while {step.label} has done half the work of its key"
+    ends = [each for each in history.changes if each.label in labels]
+    first = next((each for each in ends if each.state == "succeeded"), None)
+    for start in history.starts():
+        run = history.run_of(start.label, start.fence)
+        if run and run.label in labels and first and start.at > first.at:
+            yield f"{run.label} runs at {run.began:.3f}, after {first.label} has done the work of its key"
+    for end in [each for each in ends if each.state == "duplicate"]:
+        if first is None or first.at > end.at:
+            yield f"{end.label} is a duplicate, and no job has done the work of its key"
+        elif history.results.get(end.label) != first.label:
+            yield f"{end.label} is a duplicate of {first.label}, and has the result {history.results.get(end.label)}"
+
+
+def _wrong_duplicates(history, until, labels):
+    stored = [label for label in history.labels() if label in labels]
+    for holder, label in combinations(stored, 2):
+        first, insert = history.changes_of(holder)[0], history.changes_of(label)[0]
+        states = [each.state for each in history.changes_of(holder) if each.at < insert.at]
+        is_held = {
+            "started": states == ["pending"],
+            "done": states[-1] in ACTIVE,
+            "window": _elapsed(history, first.at, insert.at) < times.DEDUPE_SECONDS,
+        }[until]
+        if is_held:
+            yield f"{label} is stored at {insert.at:.3f}, while {holder} holds its dedupe key"
+    for call in [each for each in history.enqueued if each.label in labels and not each.was_new]:
+        changes = history.changes_of(call.job)
+        if call.job not in stored or call.label in stored:
+            yield f"{call.label} is called a duplicate of {call.job}"
+        elif until == "window":
+            steps_back = sum(each.limit for each in history.happened({"clock_back"}))
+            if call.began - changes[0].at - steps_back > times.DEDUPE_SECONDS:
+                yield f"{call.label} is refused after the dedupe key of {call.job} has expired"
+        elif history.state_of(call.job, call.began) in ENDED and changes[-1].at < call.began:
+            yield f"{call.label} is refused after {call.job} has ended"
+
+
+def each_occurrence_is_recorded_once(scenario, history):
+    """Each occurrence makes one job at its time, or is recorded as skipped or missed for a true reason.
+
+    jobs/schedules.md: "Any number of workers makes at most one job for an occurrence, also when they are killed."
+    jobs/schedules.md: "An occurrence is late after `tolerance`"
+    jobs/schedules.md: "The others are recorded as `missed`."
+    jobs/schedules.md: "`Misfire.ALL` runs all within `window`"
+    jobs/schedules.md: "an occurrence is `skipped` until the schedule's earlier job has succeeded or is dead"
+    jobs/schedules.md: "each node gets and runs its own job for each occurrence"
+    jobs/schedules.md: "A lower one is ignored with a warning, so an old build cannot undo the change."
+    jobs/schedules.md: "Other changes lose no occurrence."
+    """
+    for schedule in scenario.schedules:
+        own = [each for each in history.occurrences if each.schedule == schedule.name]
+        for _, group in groupby(sorted(own, key=lambda each: each.scope), lambda each: each.scope):
+            occurrences = list(group)
+            yield from _gaps(history, schedule, occurrences)
+            for occurrence in occurrences:
+                yield from _wrong_outcome(scenario, history, schedule, occurrence, occurrences)
+
+
+def _gaps(history, schedule, occurrences):
+    every = schedule.every
+    if schedule.new_every and (deploys := history.happened({"new_build"})):
+        # Earlier times are not made up, so only the occurrences after the change must be complete.
+        since = deploys[0].began + sum(each.limit for each in history.happened({"clock_ahead"}))
+        every, occurrences = schedule.new_every, [each for each in occurrences if each.due > since]
+    for occurrence, following in pairwise(occurrences):
+        if occurrence.due % every or following.due != occurrence.due + occurrence.count * every:
+            yield f"{schedule.name} is due every {every} s, and goes from {occurrence.due} to {following.due}"
+    for last in occurrences[-1:]:
+        due = last.due + last.count * every
+        if due + times.TOLERANCE_SECONDS < history.schedules_ended and not history.happened({"crash"}, since=last.due):
+            yield f"{schedule.name} has no occurrence from {due} on"
+
+
+def _wrong_outcome(scenario, history, schedule, occurrence, occurrences):
+    what = f"the occurrence of {schedule.name} at {occurrence.due} is {occurrence.outcome}"
+    if occurrence.outcome == "missed":
+        is_late = occurrence.recorded - occurrence.due > times.TOLERANCE_SECONDS
+        causes = history.happened({*DELAYS, *DEATHS, *STOPS, "down", "clock_ahead", "clock_back"})
+        if schedule.misfire == "all" or not is_late or not causes:
+            yield f"{what} without a reason"
+    elif occurrence.outcome == "skipped":
+        changes = history.changes_of(occurrence.label)
+        has_ended = not changes or (changes[-1].state in ENDED and changes[-1].store_time < occurrence.due)
+        if schedule.may_overlap or (has_ended and not history.happened({"clock_back"})):
+            yield f"{what}, although no job was in its way"
+    elif not (changes := history.changes_of(occurrence.label)):
+        yield f"{what}, and has no job"
+    else:
+        if changes[0].store_time < occurrence.due:
+            yield f"{what} before its time"
+        earlier = [each.label for each in occurrences if each.outcome == "made" and each.due < occurrence.due]
+        if not schedule.may_overlap and any(history.state_of(label, changes[0].at) in ACTIVE for label in earlier):
+            yield f"{what}, although an earlier job has not ended"
+        for run in [run for run in history.runs if run.label == occurrence.label and schedule.is_on_each_node]:
+            if occurrence.scope != f"node/{run.process.partition('.')[0]}":
+                yield f"{what} for {occurrence.scope}, and runs on {run.process}"
+
+
+def operators_are_obeyed(scenario, history):
+    """A pause, a cap and a cancellation keep jobs from starting.
+
+    jobs/guide.md: "No job starts while its queue is paused or has reached its cap of running jobs."
+    jobs/guide.md: "A new cap holds from the next fetch."
+    jobs/operating.md: "a waiting job is dead at once; a running one is cancelled within about a second"
+    """
+    for start in history.starts():
+        queue = scenario.task_of(start.label).queue
+        if any(pause.label == queue for pause in history.happened({"pause"}, start.at, start.at)):
+            yield f"{start.label} starts at {start.at:.3f}, while its queue is paused"
+        if any(cap.label == queue and cap.began < start.fetched for cap in history.happened({"cap"}, start.at)):
+            others = [
+                each for each in history.labels() if each != start.label and scenario.task_of(each).queue == queue
+            ]
+            if any(history.state_of(label, start.at + 1e-9) == "running" for label in others):
+                yield f"{start.label} starts at {start.at:.3f}, while its queue has reached its cap"
+    for cancel in history.happened({"cancel_done", "cancel_requested"}):
+        end = next((each for each in history.changes_of(cancel.label) if each.at > cancel.began), None)
+        if end is None or end.state not in ENDED or (cancel.kind == "cancel_done" and end.call != "cancel"):
+            yield f"{cancel.label} goes on after it was cancelled at {cancel.began:.3f}"
+        elif cancel.kind == "cancel_requested" and (run := history.run_of(cancel.label, end.fence)):
+            since = max(cancel.began, run.began)
+            is_late = run.ended > since + 1.5 + 3 * scenario.round_trip and run.result != "killed"
+            is_delayed = history.happened(DELAYS, since - times.HEARTBEAT_SECONDS, run.ended, run.process)
+            if is_late and not is_delayed and not _is_deaf(scenario, run):
+                yield f"{run.label} runs until {run.ended:.3f}, after it was cancelled at {cancel.began:.3f}"
+
+
+def _is_deaf(scenario, run):
+    source = scenario.source_of(run.label)
+    return isinstance(source, Job) and source.trouble == "deaf"
+
+
+def stops_are_orderly(scenario, history):
+    """A stop gives handlers their time, keeps its limit, and leaves no task. No error escapes from acemq.
+
+    operations/deployment.md: "The worker cancels running jobs 5 s before it."
+    operations/deployment.md: "Give a worker for jobs at least 5 s more than its limit"
+    """
+    yield from history.errors
+    yield from history.leftovers
+    for stop in history.happened(STOPS):
+        is_frozen = history.happened({"freeze"}, stop.began, stop.ended, stop.process)
+        if stop.ended - stop.began > times.DRAIN_SECONDS + 5 and not is_frozen:
+            yield f"{stop.process} takes {stop.ended - stop.began:.1f} s to stop"
+        runs = [run for run in history.runs if run.process == stop.process]
+        for run in [run for run in runs if run.cancelled == "shutdown"]:
+            if run.ended < stop.began + times.DRAIN_SECONDS - times.GRACE_SECONDS - SLACK_SECONDS:
+                yield f"{run.label} is cancelled {run.ended - stop.began:.1f} s after the stop began"
+        is_delayed = history.happened(DELAYS, stop.began - times.HEARTBEAT_SECONDS, stop.ended, stop.process)
+        if stop.kind != "stop" and not is_delayed and not any(_is_deaf(scenario, run) for run in runs):
+            yield f"{stop.process} leaves jobs behind at its stop, although nothing has hindered it"
+
+
+RULES = {
+    1: each_job_ends_as_its_handler_says,
+    2: attempts_are_counted_and_on_time,
+    3: locks_keep_jobs_in_order,
+    4: dependencies_come_first,
+    5: steps_are_not_repeated,
+    6: one_job_of_a_key_does_the_work,
+    7: each_occurrence_is_recorded_once,
+    8: operators_are_obeyed,
+    9: stops_are_orderly,
+}

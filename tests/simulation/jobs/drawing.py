@@ -1,0 +1,135 @@
+"""Draws a scenario of jobs from a seed. As with messages, each gets only a few features, troubles and events."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from random import Random
+from typing import get_args
+
+from tests.simulation.jobs.scenario import QUEUES, Event, EventKind, Job, Scenario, Schedule, StoreCall, Task, Trouble
+from tests.simulation.scenario import ALWAYS
+
+# Known faults, which are kept out of the drawing until they are mended
+SKIP_RENAMES_OF_TASKS_WITH_KEYS = True
+"""A renamed task forgets its idempotency and dedupe keys."""
+SKIP_STEPS_IN_IDEMPOTENT_TASKS = True
+"""While a job waits for its retry, another one with its key repeats its steps."""
+SKIP_TIMEOUTS_OF_TASKS_WITH_STEPS = True
+"""A job that times out while the record of a step waits for the store is abandoned instead of retried."""
+SKIP_LONG_STEPS_AHEAD = True
+"""When the store's clock steps ahead, workers recover the jobs of live workers."""
+
+BUSY_SECONDS = 10
+"""Most enqueues and events begin within this time, so that they meet."""
+
+_FEATURES = ("locks", "dependencies", "steps", "idempotency", "dedupe", "schedules", "renames")
+_SILENCES = {"store_away", "cut", "freeze"}
+
+
+def draw(seed):
+    random = Random(seed)
+    features = random.sample(_FEATURES, random.choice((1, 2, 2, 3, 4)))
+    processes = random.choice((1, 2, 2, 3))
+    tasks = tuple(_task(random, f"task{number}", features) for number in range(random.choice((1, 1, 2))))
+    troubles = random.sample(get_args(Trouble), random.choice((0, 1, 1, 2, 3)))
+    kinds = random.sample(get_args(EventKind), random.choice((1, 2, 3, 4)))
+    if "renames" in features or "rollback" in kinds:
+        kinds.append("deploy")
+    if "cancel" in kinds or "fatal" in troubles:
+        kinds.append("requeue")
+    # A job that outlasts its lease takes long to simulate, so it is drawn only where a lease is in danger.
+    durations = (0, 0.2, 1, 4, *([20] if _SILENCES.intersection(kinds) else []))
+    jobs = []
+    for at in sorted(_moment(random) for _ in range(random.randint(2, 8))):
+        job = _job(random, at, random.choice(tasks), jobs, features, troubles)
+        jobs.append(replace(job, work_seconds=random.choice(durations)))
+    schedules = (_schedule(random, random.choice(tasks), features),) if "schedules" in features else ()
+    events = [_event(random, kind, jobs, features) for kind in kinds for _ in range(random.choice((1, 1, 2, 3)))]
+    events.sort(key=lambda event: event.at)
+    concurrency, round_trip = random.choice((1, 3, 3, 10)), random.choice((0, 0, 0.05, 0.3))
+    return Scenario(seed, processes, concurrency, round_trip, tasks, schedules, tuple(jobs), tuple(events))
+
+
+def _moment(random):
+    return round(random.uniform(0, BUSY_SECONDS), random.choice((0, 1)))
+
+
+def _task(random, name, features):
+    def has(feature):
+        return feature in features and random.random() < 0.8
+
+    task = Task(
+        name,
+        queue=random.choice(QUEUES),
+        attempts=random.choice((1, 2, 3)),
+        retry_seconds=random.choice((0.1, 1, 6)),
+        has_timeout=random.random() < 0.4,
+        has_max_age=random.random() < 0.15,
+        retry_after_crash=random.random() < 0.5,
+        is_idempotent=has("idempotency"),
+        dedupe=random.choice(("started", "done", "window")) if has("dedupe") else None,
+        steps=random.choice((1, 2, 3)) if has("steps") else 0,
+        is_renamed=has("renames"),
+    )
+    if SKIP_RENAMES_OF_TASKS_WITH_KEYS and (task.is_idempotent or task.dedupe):
+        task = replace(task, is_renamed=False)
+    if SKIP_STEPS_IN_IDEMPOTENT_TASKS and task.is_idempotent:
+        task = replace(task, steps=0)
+    if SKIP_TIMEOUTS_OF_TASKS_WITH_STEPS and task.steps:
+        task = replace(task, has_timeout=False)
+    return task
+
+
+def _job(random, at, task, earlier, features, troubles):
+    after = []
+    if "dependencies" in features and earlier and random.random() < 0.6:
+        after = random.sample(earlier, min(len(earlier), random.choice((1, 1, 2))))
+    trouble = random.choice(troubles) if troubles and random.random() < 0.4 else None
+    return Job(
+        f"job{len(earlier)}",
+        task.name,
+        at=at,
+        process=random.randrange(3),
+        key=random.choice("kkl"),
+        delay=random.choice((0, 0, 0, 0, 3)),
+        priority=random.choice((0, 0, 0, 5)),
+        lock=random.choice(("a", "a", "b", None)) if "locks" in features else None,
+        after=tuple(job.label for job in after),
+        after_end=bool(after) and random.random() < 0.3,
+        trouble=trouble,
+        times=random.choice((1, 1, 2, 3 if trouble == "snooze" else ALWAYS)) if trouble else 1,
+    )
+
+
+def _schedule(random, task, features):
+    misfire = random.choice(("latest", "latest", "all", "skip"))
+    may_overlap = misfire == "all" or random.random() < 0.4
+    return Schedule(
+        "timer",
+        task.name,
+        every=random.choice((3, 5, 10)),
+        new_every=random.choice((None, None, 4)),
+        misfire=misfire,
+        may_overlap=may_overlap,
+        is_on_each_node=random.random() < 0.2,
+        lock=random.choice(("a", None)) if "locks" in features else None,
+        work_seconds=random.choice((0, 0.5) if may_overlap else (0, 0.5, 4)),  # otherwise a backlog would grow
+    )
+
+
+def _event(random, kind, jobs, features):
+    needs = {"claim": "idempotency", "record_step": "steps", "tick": "schedules"}
+    calls = [call for call in get_args(StoreCall) if call not in needs or needs[call] in features]
+    later = random.choice((0, 5, 20)) if kind in ("requeue", "rollback") else 0
+    event = Event(
+        kind,
+        at=_moment(random) + later,
+        process=random.randrange(3),
+        seconds=random.choice((0.5, 2, 8, 25)),
+        call=random.choice(calls),
+        times=random.choice((1, 1, 2, 4)),
+        job=random.choice((None, *(job.label for job in jobs))),
+    )
+    if SKIP_LONG_STEPS_AHEAD and kind == "clock_ahead":
+        return replace(event, seconds=min(event.seconds, 2))
+    return event

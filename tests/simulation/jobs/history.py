@@ -1,0 +1,154 @@
+"""What happened in a run of jobs, recorded outside acemq. A job is named by its label, or by its occurrence."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from math import inf
+from typing import Literal
+
+from tests.simulation.history import Incident
+
+ENDED = ("succeeded", "duplicate", "dead")
+ACTIVE = ("pending", "running")
+
+
+@dataclass
+class Enqueued:
+    """An enqueue that has returned, or whose job its caller has found after an error."""
+
+    label: str
+    began: float
+    ended: float
+    job: str
+    """The job of its handle. It is another one if that has the dedupe key."""
+    was_new: bool
+
+
+@dataclass
+class Change:
+    """A job as the store showed it after a call that changed it. A fetched job counts as pending."""
+
+    label: str
+    at: float
+    store_time: float
+    call: str
+    process: str
+    state: Literal["pending", "running", "succeeded", "duplicate", "dead"]
+    reason: str | None
+    attempt: int
+    fence: int
+    fetched: float | None
+
+
+@dataclass
+class Run:
+    """One call of a handler."""
+
+    label: str
+    process: str
+    began: float
+    attempt: int
+    fence: int
+    results: dict[str, str]
+    """The results of its dependencies."""
+    ended: float = inf
+    result: str = "running"
+    """`ok`, `killed`, `stopped` for a cancellation or an error of a step, or the trouble of its job."""
+    cancelled: str | None = None
+    """Its `job.cancelled` at its end."""
+
+
+@dataclass
+class Step:
+    """One call of the function of a step, or one return of `job.step`."""
+
+    label: str
+    name: str
+    at: float
+    kind: Literal["began", "worked", "returned"]
+    fence: int
+    value: int | None = None
+    """The function returns the fencing token of its run."""
+
+
+@dataclass
+class Occurrence:
+    schedule: str
+    scope: str
+    due: float
+    """By the store's clock, as is `recorded`."""
+    recorded: float
+    outcome: Literal["made", "skipped", "missed"]
+    count: int
+    label: str
+
+
+@dataclass
+class History:
+    enqueued: list[Enqueued] = field(default_factory=list)
+    changes: list[Change] = field(default_factory=list)
+    runs: list[Run] = field(default_factory=list)
+    steps: list[Step] = field(default_factory=list)
+    incidents: list[Incident] = field(default_factory=list)
+
+    # The state at the end
+    occurrences: list[Occurrence] = field(default_factory=list)
+    """The oldest first."""
+    schedules_ended: float = inf
+    """The store's time at which the schedules were disabled."""
+    results: dict[str, str] = field(default_factory=dict)
+    """What `handle.result()` returns for each succeeded job."""
+    leftovers: list[str] = field(default_factory=list)
+    errors: list[str] = field(default_factory=list)
+
+    def labels(self):
+        """Return the jobs in the order in which they were stored."""
+        return list(dict.fromkeys(change.label for change in self.changes))
+
+    def changes_of(self, label):
+        return [change for change in self.changes if change.label == label]
+
+    def state_of(self, label, before=inf):
+        """`None`: the job was not stored yet."""
+        return next((each.state for each in reversed(self.changes_of(label)) if each.at < before), None)
+
+    def starts(self):
+        return [change for change in self.changes if change.state == "running"]
+
+    def end_of(self, label, fence):
+        """Return the change with which the store has ended a run."""
+        later = (each for each in self.changes_of(label) if each.fence >= fence)
+        return next((each for each in later if each.state != "running"), None)
+
+    def run_of(self, label, fence):
+        return next((run for run in self.runs if (run.label, run.fence) == (label, fence)), None)
+
+    def job_of(self, label):
+        """Return the job that stands for an enqueue."""
+        return next((each.job for each in self.enqueued if each.label == label), label)
+
+    def happened(self, kinds, since=0, until=inf, process=None):
+        return [each for each in self.incidents if each.kind in kinds and each.touches(since, until, process)]
+
+    def timeline(self):
+        """Return one line for each thing that happened, in order, and then the occurrences."""
+        timed = [(each.at, each) for each in (*self.changes, *self.steps)]
+        timed += [(each.began, each) for each in (*self.enqueued, *self.runs, *self.incidents)]
+        lines = [f"{at:9.3f}  {_described(each)}" for at, each in sorted(timed, key=lambda pair: pair[0])]
+        return lines + [f"{'':9}  {each}" for each in self.occurrences]
+
+
+def _described(entry):
+    match entry:
+        case Enqueued():
+            return f"enqueue {entry.label} until {entry.ended:.3f}: {'new' if entry.was_new else entry.job}"
+        case Change():
+            reason = f" as {entry.reason}" if entry.reason else ""
+            return f"{entry.call} of {entry.process}: {entry.label} is {entry.state}{reason}, attempt {entry.attempt}"
+        case Run():
+            cancelled = f" ({entry.cancelled})" if entry.cancelled else ""
+            return f"{entry.process} handles {entry.label} until {entry.ended:.3f}: {entry.result}{cancelled}"
+        case Step():
+            return f"step {entry.name} of {entry.label} {entry.kind}"
+        case Incident():
+            return str(entry)

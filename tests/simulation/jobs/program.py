@@ -1,0 +1,151 @@
+"""The program that each process runs, in an old and a new build: its tasks, their handlers, and its schedules."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from datetime import timedelta
+
+from acemq import Ack, FatalError, RetryPolicy, StoreUnavailableError, ThrottledError
+from acemq.jobs import Dedupe, JobContext, JobIdempotency, Jobs, Misfire, Overlap, Scope, Until
+from tests.simulation.jobs import scenario as times
+from tests.simulation.jobs.history import Enqueued, Run, Step
+from tests.simulation.jobs.scenario import Job
+from tests.simulation.jobs.world import label_of
+
+DAY = timedelta(days=1)
+DEDUPE_UNTIL = {"started": Until.STARTED, "done": Until.DONE, "window": timedelta(seconds=times.DEDUPE_SECONDS)}
+
+
+class Program:
+    def __init__(self, world, link, process, *, is_new, node=None, crash=None):
+        self._world, self._history, self._clock = world, world.history, world.clock
+        self._process, self._is_new, self._crash = process, is_new, crash
+        self.jobs = Jobs(link, node=node, clock=world.clock)
+        self.tasks = {task.name: self._declare(task) for task in world.scenario.tasks}
+
+    def _declare(self, task):
+        is_renamed = task.is_renamed and self._is_new
+        return self.jobs.task(
+            f"{task.name}.v2" if is_renamed else task.name,
+            aliases=[task.name] if is_renamed else [],
+            queue=task.queue,
+            retry=RetryPolicy.fixed(task.attempts, timedelta(seconds=task.retry_seconds)),
+            timeout=timedelta(seconds=times.TIMEOUT_SECONDS) if task.has_timeout else None,
+            max_age=timedelta(seconds=times.MAX_AGE_SECONDS) if task.has_max_age else DAY,
+            retry_after_crash=task.retry_after_crash,
+            idempotency=JobIdempotency(key=lambda key: key, retention=DAY) if task.is_idempotent else None,
+            keep_result=DAY,
+        )(self._handle)
+
+    async def work(self):
+        """Declare the schedules, and return a running worker."""
+        for schedule in self._world.scenario.schedules:
+            self.jobs.schedule(
+                schedule.name,
+                f"@every {(self._is_new and schedule.new_every) or schedule.every}s",
+                self.tasks[schedule.task].options(lock=schedule.lock).call(""),
+                misfire=Misfire(schedule.misfire),
+                tolerance=timedelta(seconds=times.TOLERANCE_SECONDS),
+                overlap=Overlap.ALLOW if schedule.may_overlap else Overlap.SKIP,
+                scope=Scope.NODE if schedule.is_on_each_node else Scope.CLUSTER,
+                version=2 if self._is_new else 1,
+            )
+        heartbeat = timedelta(seconds=times.HEARTBEAT_SECONDS)
+        return await self.jobs.work(
+            *times.QUEUES,
+            concurrency=self._world.scenario.concurrency,
+            drain=timedelta(seconds=times.DRAIN_SECONDS),
+            stop_grace=timedelta(seconds=times.GRACE_SECONDS),
+            heartbeat=heartbeat,
+            heartbeat_timeout=timedelta(seconds=times.LEASE_SECONDS),
+            fetch_lease=1.5 * heartbeat,
+            recovery_interval=1.5 * heartbeat,
+            poll=1.5 * heartbeat,
+        )
+
+    async def enqueue(self, job, after):
+        """Store a job, and return its id. After an error, do what the guide says."""
+        until = DEDUPE_UNTIL.get(self._world.scenario.task_of(job.label).dedupe)
+        task = self.tasks[job.task].options(
+            tags=[job.label],
+            delay=timedelta(seconds=job.delay) if job.delay else None,
+            priority=job.priority,
+            dedupe=until and Dedupe(job.key, until),
+            lock=job.lock,
+            after=after,
+            after_end=job.after_end and bool(after),
+        )
+        began, job_id, was_new = self._clock.stamp(), None, True
+        while job_id is None:
+            try:
+                handle = await task.enqueue(job.key)
+                job_id, was_new = handle.id, handle.was_new
+            except StoreUnavailableError as error:
+                job_id = await self._find(error.job_ids)
+        label = self._world.labels.get(job_id, job.label)
+        self._history.enqueued.append(Enqueued(job.label, began, self._clock.stamp(), label, was_new))
+        return job_id
+
+    async def _find(self, job_ids):
+        while True:
+            await asyncio.sleep(2)
+            with suppress(StoreUnavailableError):
+                return job_ids[0] if job_ids and await self.jobs.get(job_ids[0]) else None
+
+    async def _handle(self, job: JobContext, key: str) -> str:
+        results = {self._world.labels[job_id]: result for job_id, result in job.results.items()}
+        run = Run(label_of(job), self._process, self._clock.stamp(), job.attempt, job.fence, results)
+        self._history.runs.append(run)
+        source = self._world.scenario.source_of(run.label)
+        try:
+            names = [f"s{number}" for number in range(self._world.scenario.task_of(run.label).steps)]
+            for name in reversed(names) if self._is_new else names:
+                value = await job.step(name, self._step, run, name, source.work_seconds / len(names))
+                self._note(run, name, "returned", value)
+            await asyncio.sleep(source.work_seconds)
+            return await self._end(run, self._trouble_of(source))
+        finally:
+            run.ended, run.cancelled = self._clock.stamp(), job.cancelled and job.cancelled.value
+            if run.result == "running":
+                run.result = "stopped"
+
+    async def _step(self, run, name, seconds) -> int:
+        self._note(run, name, "began")
+        await asyncio.sleep(seconds)
+        self._note(run, name, "worked", run.fence)
+        return run.fence
+
+    def _note(self, run, name, kind, value=None):
+        self._history.steps.append(Step(run.label, name, self._clock.stamp(), kind, run.fence, value))
+
+    def _trouble_of(self, source):
+        if not isinstance(source, Job):
+            return None
+        troubled = [run for run in self._history.runs if run.label == source.label]
+        return source.trouble if len(troubled) <= source.times else None
+
+    async def _end(self, run, trouble):
+        if trouble == "hang":
+            await asyncio.sleep(times.HANG_SECONDS)
+        elif trouble == "deaf":
+            end = self._clock.monotonic() + times.HANG_SECONDS
+            while (left := end - self._clock.monotonic()) > 0:
+                with suppress(asyncio.CancelledError):
+                    await asyncio.sleep(left)
+        elif trouble == "crash":
+            await self._crash()
+        run.result = "ok" if trouble in (None, "hang", "deaf") else trouble
+        delay = timedelta(seconds=times.THROTTLE_SECONDS)
+        match trouble:
+            case "fail":
+                raise ConnectionError("the service is away")
+            case "fatal":
+                raise FatalError("the order is wrong")
+            case "throttle":
+                raise ThrottledError(retry_after=delay)
+            case "reject":
+                return Ack.reject("the order is refused")
+            case "snooze":
+                return Ack.in_progress(delay)
+        return run.label

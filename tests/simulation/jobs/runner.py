@@ -1,0 +1,126 @@
+"""The course of a run: enqueues and events, then a calm time in which all jobs must end, then an orderly stop."""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import time
+from contextlib import suppress
+from random import Random
+from unittest.mock import patch
+
+from tests.simulation.jobs.events import OPERATOR, Events
+from tests.simulation.jobs.history import History, Occurrence
+from tests.simulation.jobs.links import FaultyLink, Link
+from tests.simulation.jobs.processes import Supervisor
+from tests.simulation.jobs.program import Program
+from tests.simulation.jobs.scenario import HEARTBEAT_SECONDS
+from tests.simulation.jobs.world import MAX_JOBS, World, seconds_of
+from tests.simulation.memory.isolation import isolated
+from tests.simulation.memory.loops import Loop, NoRestError, Scheduler
+
+CALM_SECONDS = 900
+"""Bound for the work that is left after the events. Eight jobs with one lock may hang in each of their attempts."""
+SETTLING_SECONDS = 3 * HEARTBEAT_SECONDS
+"""Time in which workers learn the store's time, and read the schedules again."""
+POLL_SECONDS = 2
+MAX_ROUNDS = 100_000
+
+
+def run(scenario):
+    """Run a scenario and return its history."""
+    scheduler, history = Scheduler(Random(scenario.seed)), History()
+    with (
+        isolated(scheduler, scenario.seed, history.errors),
+        # Ids are made of the time and of chance, and decide between jobs of the same age.
+        patch("os.urandom", Random(scenario.seed).randbytes),
+        patch("time.time_ns", lambda: int(time.time() * 1e9)),
+        patch("acemq.jobs.ids._last", 0),
+    ):
+        main = Loop(scheduler).create_task(_conduct(World(scenario, history, scheduler)))
+        try:
+            try:
+                scheduler.run_until(main.done, max_rounds=MAX_ROUNDS)
+                main.result()
+            except NoRestError:
+                history.errors.append(f"the processes are still busy after {MAX_ROUNDS:,} turns")
+            return copy.deepcopy(history)  # what the tasks of killed processes do while they are ended must not count
+        finally:
+            scheduler.dispose()
+
+
+async def _conduct(world):
+    supervisors = [Supervisor(world, number) for number in range(world.scenario.processes)]
+    operator = Program(world, Link(world, OPERATOR), OPERATOR, is_new=True)
+    async with operator.jobs:
+        async with asyncio.TaskGroup() as group:
+            supervising = [group.create_task(supervisor.supervise()) for supervisor in supervisors]
+            await _disturb(world, supervisors, operator.jobs)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(CALM_SECONDS):
+                    await _calm_down(world, supervisors, operator.jobs)
+            for task in supervising:
+                task.cancel()
+        await asyncio.gather(*(supervisor.process.stop() for supervisor in supervisors))
+        await _inspect(world, operator)
+
+
+async def _disturb(world, supervisors, operator):
+    await asyncio.sleep(0)  # the supervisors make their processes
+    events, link = Events(world, supervisors, operator), FaultyLink(world, "client")
+    clients = {is_new: Program(world, link, "client", is_new=is_new) for is_new in (False, True)}
+    enqueues = {}
+
+    async def enqueue(job):
+        await asyncio.sleep(job.at)
+        after = [await enqueues[label] for label in job.after]
+        return await clients[supervisors[job.process % len(supervisors)].is_new].enqueue(job, after)
+
+    async with asyncio.TaskGroup() as group:
+        for job in world.scenario.jobs:
+            enqueues[job.label] = group.create_task(enqueue(job))
+        for event in world.scenario.events:
+            group.create_task(events.happen(event))
+
+
+async def _calm_down(world, supervisors, operator):
+    """Finish a deploy, let the schedules catch up, disable them, and wait until all jobs have ended."""
+    await _until(lambda: not world.history.happened({"slow_call", "slow_answer"}, since=world.clock.monotonic()))
+    if not world.scenario.schedules:
+        await _until(lambda: not (world.has_active_jobs and world.traps), at_most=SETTLING_SECONDS)
+    world.traps.clear()
+    if any(event.kind == "deploy" for event in world.scenario.events):
+        for supervisor in supervisors:
+            supervisor.is_new = True
+            if not supervisor.process.is_new:
+                await supervisor.process.stop()
+    await _until(lambda: all(supervisor.process.is_serving for supervisor in supervisors))
+    for schedule in world.scenario.schedules:
+        await asyncio.sleep(SETTLING_SECONDS)
+        record = await operator.schedules.get(schedule.name)
+        await operator.schedules.edit(schedule.name, revision=record.revision, by=OPERATOR, enabled=False)
+        world.history.schedules_ended = seconds_of(world.store_clock.now())
+    await _until(lambda: not world.has_active_jobs)
+
+
+async def _until(is_so, at_most=CALM_SECONDS):
+    for _ in range(0, at_most, POLL_SECONDS):
+        if is_so():
+            return
+        await asyncio.sleep(POLL_SECONDS)
+
+
+async def _inspect(world, operator):
+    history = world.history
+    for job_id, label in world.labels.items():
+        if history.state_of(label) in ("succeeded", "duplicate"):
+            with suppress(LookupError):
+                task = operator.tasks[world.scenario.task_of(label).name]
+                history.results[label] = await task.handle(job_id).result()
+    for schedule in world.scenario.schedules:
+        for each in reversed((await operator.jobs.schedules.occurrences(schedule.name, most=MAX_JOBS)).rows):
+            due, recorded = seconds_of(each.due_at), seconds_of(each.made_at)
+            label = world.labels.get(each.job_id, "")
+            history.occurrences.append(
+                Occurrence(each.name, each.scope, due, recorded, each.outcome, each.count, label)
+            )

@@ -1,0 +1,171 @@
+"""A scenario of jobs as plain data. Times are seconds since its start, and each default is the most ordinary choice."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import ClassVar, Literal
+
+from tests.simulation.scenario import Brief, without
+
+Trouble = Literal["fail", "fatal", "reject", "throttle", "snooze", "hang", "deaf", "crash"]
+"""A `deaf` handler hangs, and ignores its cancellation."""
+
+StoreCall = Literal["insert", "fetch", "start", "heartbeat", "settle", "claim", "record_step", "tick"]
+
+EventKind = Literal[
+    # Of the store
+    "store_away",
+    "clock_ahead",
+    "clock_back",
+    # Of the next calls of the store, by any process
+    "lost_answer",
+    "slow_call",
+    "slow_answer",
+    "kill_at_answer",
+    # Of a process
+    "cut",  # it alone cannot reach the store
+    "freeze",
+    "stop",
+    "kill",
+    "deploy",
+    "rollback",
+    # Of an operator
+    "pause",
+    "cap",
+    "cancel",
+    "requeue",
+]
+
+QUEUES = ("default", "other")
+
+# All times are shorter than the defaults, because each virtual second of a worker takes real time.
+HEARTBEAT_SECONDS = 3
+LEASE_SECONDS = 12
+"""The `heartbeat_timeout`."""
+DRAIN_SECONDS = 4
+GRACE_SECONDS = 1
+TIMEOUT_SECONDS = 6
+"""The `timeout` of a task that has a short one."""
+HANG_SECONDS = 20
+MAX_AGE_SECONDS = 10
+THROTTLE_SECONDS = 4
+"""The delay that the troubles `throttle` and `snooze` ask for."""
+DEDUPE_SECONDS = 5
+TOLERANCE_SECONDS = 4
+
+
+@dataclass(frozen=True, repr=False)
+class Task(Brief):
+    """Each process runs all tasks."""
+
+    name: str
+    queue: str = "default"
+    attempts: int = 3
+    retry_seconds: float = 1
+    has_timeout: bool = False
+    has_max_age: bool = False
+    retry_after_crash: bool = False
+    is_idempotent: bool = False
+    dedupe: Literal["started", "done", "window"] | None = None
+    steps: int = 0
+    """The new build runs them in the opposite order."""
+    is_renamed: bool = False
+    """The new build has another name for it, and the old one as an alias."""
+
+
+@dataclass(frozen=True, repr=False)
+class Job(Brief):
+    """An enqueue, and what the handler does with its job."""
+
+    label: str
+    task: str
+    at: float = 0
+    process: int = 0
+    """It is enqueued with the build that this process has."""
+    key: str = "k"
+    """For idempotency and dedupe."""
+    delay: float = 0
+    priority: int = 0
+    lock: str | None = None
+    after: tuple[str, ...] = ()
+    after_end: bool = False
+    work_seconds: float = 0
+    """Time of the handler after its steps. These take as long together."""
+    trouble: Trouble | None = None
+    times: int = 1
+    """Runs that end in the trouble. Later ones succeed."""
+
+
+@dataclass(frozen=True, repr=False)
+class Schedule(Brief):
+    name: str
+    task: str
+    every: int = 5
+    """Its interval divides a day, so that the start of a scenario is a multiple of it."""
+    new_every: int | None = None
+    """The interval in the new build, if that has another."""
+    misfire: Literal["latest", "all", "skip"] = "latest"
+    may_overlap: bool = False
+    is_on_each_node: bool = False
+    lock: str | None = None
+    work_seconds: float = 0
+
+
+@dataclass(frozen=True, repr=False)
+class Event(Brief):
+    kind: EventKind
+    at: float = 0
+    process: int = 0
+    seconds: float = 1
+    """How long it lasts, how long the process stays down, or how far the clock steps."""
+    call: StoreCall = "settle"
+    times: int = 1
+    """How many calls it hits."""
+    job: str | None = None
+    """The job of an operator's call. `None`: all jobs."""
+
+
+@dataclass(frozen=True, repr=False)
+class Scenario(Brief):
+    PARTS: ClassVar = ("tasks", "schedules", "jobs", "events")
+
+    seed: int = 0
+    processes: int = 1
+    concurrency: int = 3
+    round_trip: float = 0
+    """Time of each call of the store."""
+    tasks: tuple[Task, ...] = ()
+    schedules: tuple[Schedule, ...] = ()
+    jobs: tuple[Job, ...] = ()
+    events: tuple[Event, ...] = ()
+
+    def source_of(self, label):
+        """Return the enqueue or the schedule that has made a job."""
+        name = label.partition(":")[0]
+        made = [job for job in self.jobs if job.label == name] + [each for each in self.schedules if each.name == name]
+        return made[0]
+
+    def task_of(self, label):
+        name = self.source_of(label).task
+        return next(task for task in self.tasks if task.name == name)
+
+    def reductions(self):
+        """Yield the scenario without one of its parts, and without what needs that part."""
+        for task in self.tasks:
+            jobs = [job for job in self.jobs if job.task != task.name]
+            schedules = tuple(each for each in self.schedules if each.task != task.name)
+            yield replace(self._with_only(jobs), tasks=without(self.tasks, task), schedules=schedules)
+        for part in ("schedules", "events"):
+            for entry in getattr(self, part):
+                yield replace(self, **{part: without(getattr(self, part), entry)})
+        for job in self.jobs:
+            yield self._with_only(without(self.jobs, job))
+        if self.processes > 1:
+            yield replace(self, processes=self.processes - 1)
+        if self.round_trip:
+            yield replace(self, round_trip=0)
+
+    def _with_only(self, jobs):
+        labels = {job.label for job in jobs}
+        jobs = tuple(replace(job, after=tuple(each for each in job.after if each in labels)) for job in jobs)
+        return replace(self, jobs=jobs)
