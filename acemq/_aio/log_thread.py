@@ -7,6 +7,7 @@ lock meanwhile. A line that the loop's thread logs itself would wait for the loc
 from __future__ import annotations
 
 import logging
+import os
 import threading
 import traceback
 from collections.abc import Callable
@@ -22,6 +23,9 @@ _LOOP_LOGGERS = frozenset({"acemq", "aiormq", "asyncio", "opentelemetry", "psyco
 
 _current = threading.local()
 log = logging.getLogger("acemq")
+
+if hasattr(os, "register_at_fork"):  # a child of the loop's thread has no log thread
+    os.register_at_fork(after_in_child=lambda: vars(_current).clear())
 
 
 class LogThread:

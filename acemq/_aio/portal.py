@@ -7,6 +7,7 @@ import os
 import threading
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
+from contextlib import suppress
 from contextvars import Context
 from functools import partial
 from typing import TypeVar
@@ -18,6 +19,8 @@ T = TypeVar("T")
 
 _LOOP_CHECK_SECONDS = 1.0
 """How often a waiting call checks that its event loop still runs."""
+_BETWEEN_RUNS_SECONDS = 0.1
+"""`asyncio.run` stops its loop for a moment between the steps of its end."""
 _STOP_SECONDS = 5.0
 """Longest wait for the remaining tasks of a loop that stops."""
 _GREENLETS_TEXT = (
@@ -52,7 +55,7 @@ class Portal:
         def start() -> None:
             task = self._loop.create_task(run())
             tasks.append(task)
-            task.add_done_callback(lambda task: self._hand_over(task, done))
+            task.add_done_callback(partial(_hand_over, done, self._closed))
 
         def cancel() -> None:
             for task in tasks:
@@ -81,14 +84,6 @@ class Portal:
             else:
                 return done.result()
 
-    def _hand_over(self, task: asyncio.Task[T], done: Future[T]) -> None:
-        if task.cancelled():
-            done.set_exception(self._closed())
-        elif (error := task.exception()) is not None:
-            done.set_exception(error)
-        else:
-            done.set_result(task.result())
-
     def _check(self) -> None:
         if self.is_of_parent:
             raise LoopError(f"{self._what} was opened before this process was forked; connect again after the fork")
@@ -110,6 +105,63 @@ def _is_in_a_loop() -> bool:
     except RuntimeError:
         return False
     return True
+
+
+class LoopEndedError(Exception):
+    """The other event loop has stopped, or has cancelled the call."""
+
+
+async def call_in(loop: asyncio.AbstractEventLoop, work: Callable[[], Awaitable[T]]) -> T:
+    """Await `work` in that loop, in the context of the caller. Cancelling the caller cancels `work`."""
+    if loop is asyncio.get_running_loop():
+        return await work()
+    outcome: Future[T] = Future()
+
+    async def run() -> T:
+        return await work()
+
+    def start() -> None:
+        def cancel(_: object) -> None:
+            if outcome.cancelled():
+                with suppress(RuntimeError):  # the loop is closed
+                    loop.call_soon_threadsafe(task.cancel)
+
+        if not outcome.cancelled():
+            task = loop.create_task(run())
+            task.add_done_callback(partial(_hand_over, outcome, LoopEndedError))
+            outcome.add_done_callback(cancel)
+
+    try:
+        loop.call_soon_threadsafe(start)
+    except RuntimeError:
+        raise LoopEndedError from None
+    waiting = asyncio.wrap_future(outcome)
+    try:
+        while not waiting.done():
+            await asyncio.wait((waiting,), timeout=_LOOP_CHECK_SECONDS)
+            if not outcome.done() and await has_stopped(loop) and not outcome.done():
+                raise LoopEndedError
+        return waiting.result()
+    finally:
+        outcome.cancel()
+        waiting.cancel()
+
+
+async def has_stopped(loop: asyncio.AbstractEventLoop) -> bool:
+    """Whether the loop is closed, or has not run for a moment."""
+    if not (loop.is_running() or loop.is_closed()):
+        await asyncio.sleep(_BETWEEN_RUNS_SECONDS)
+    return not loop.is_running()
+
+
+def _hand_over(outcome: Future[T], if_cancelled: Callable[[], Exception], task: asyncio.Task[T]) -> None:
+    error = if_cancelled() if task.cancelled() else task.exception()
+    if not outcome.set_running_or_notify_cancel():
+        return
+    if error is None:
+        outcome.set_result(task.result())
+    else:
+        outcome.set_exception(error)
 
 
 class LoopThread:
@@ -158,8 +210,12 @@ class LoopThread:
     def stop(self) -> None:
         """Cancel the remaining tasks and end the loop, within 10 s. Idempotent."""
         if self._thread is not None and self._thread.is_alive() and not self._loop.is_closed():
-            self._loop.call_soon_threadsafe(self._over.set)
+            self.begin_stop()
             self.join()
+
+    def begin_stop(self) -> None:
+        """Let the running loop end, and return at once."""
+        self._loop.call_soon_threadsafe(self._over.set)
 
     def stop_after(self, last: Callable[[], Awaitable[object]]) -> None:
         """Stop once `last` has ended. Returns at once."""

@@ -9,11 +9,13 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import Literal, TypeAlias, TypeVar, cast
 
 import sqlalchemy as sa
 
 from acemq._aio import SingleThreadExecutor
+from acemq._sql.file_forks import close_during_forks
 
 log = logging.getLogger("acemq.sql")
 
@@ -89,26 +91,28 @@ class FileThread:
     async def call(self, work: Callable[[SqliteFile], T], *, reopen: bool = False) -> T:
         if self._thread is None:
             self._thread = SingleThreadExecutor(self._name)
+            close_during_forks(self._thread, partial(_close_file, self._local))
         return await asyncio.get_running_loop().run_in_executor(self._thread, self._call, work, reopen)
 
     async def close(self, within: float) -> None:
         thread, self._thread = self._thread, None
         if thread is not None:
             # The last process that closes the file moves the write-ahead log into it, so that it can be copied.
-            closed = asyncio.wrap_future(thread.submit(self._close_file))
+            closed = asyncio.wrap_future(thread.submit(_close_file, self._local))
             thread.shutdown()
             await asyncio.wait({closed}, timeout=within)
 
     def _call(self, work: Callable[[SqliteFile], T], reopen: bool) -> T:
         if reopen:
-            self._close_file()
+            _close_file(self._local)
         if not hasattr(self._local, "file"):
             self._local.file = self._open_file()
         return work(self._local.file)
 
-    def _close_file(self) -> None:
-        if (file := vars(self._local).pop("file", None)) is not None:
-            file.close()
+
+def _close_file(local: threading.local) -> None:
+    if (file := vars(local).pop("file", None)) is not None:
+        file.close()
 
 
 def _retry_while_locked(call: Callable[[], T]) -> T:

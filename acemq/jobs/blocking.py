@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Awaitable, Callable, Iterable
 from datetime import timedelta
 from typing import ParamSpec, Self, TypeVar, overload
 
-from acemq._aio import LoopThread, Portal
+from acemq._aio import Portal
 from acemq._checks import check_kind
 from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.jobs import Jobs
@@ -22,15 +21,14 @@ T = TypeVar("T")
 class BlockingJobs:
     """Enqueues and reads jobs with plain calls, from any thread: `with BlockingJobs(jobs) as plain:`.
 
-    The first call opens the store on an event loop in a thread of its own. Make that call after a fork, not before.
-    If the jobs are open already, as in a handler that is a plain function, calls use their event loop.
+    Calls run in the event loop of a worker or of `async with jobs`, and otherwise in a background thread.
+    A worker in that thread drains at the normal end of the program.
     """
 
     def __init__(self, jobs: Jobs) -> None:
         check_kind("jobs", jobs, Jobs)
-        self._jobs, self._thread, self._lock = jobs, LoopThread("acemq jobs loop"), threading.Lock()
-        self._runtime = jobs._runtime  # pyright: ignore[reportPrivateUsage]
-        self._portal: Portal | None = None
+        self._jobs, self._runtime = jobs, jobs._runtime  # pyright: ignore[reportPrivateUsage]
+        self._has_opened = False
 
     @overload
     def enqueue(self, task: ConfiguredTask[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
@@ -64,20 +62,20 @@ class BlockingJobs:
 
     def run(self, work: Callable[[Jobs], Awaitable[T]]) -> T:
         """Make any other call: `plain.run(lambda jobs: jobs.queues.all())`."""
-        if (portal := self._runtime.portal) is None:
-            with self._lock:
-                portal = self._portal = self._portal or Portal(self._thread.start(), repr(self._jobs))
-        return portal.call(lambda: work(self._jobs))
+        if not self._runtime.is_open or self._runtime.store_loop.is_in_program_loop:
+            self._has_opened = True
+        return self._call(lambda: work(self._jobs))
 
     def close(self) -> None:
-        """Close the store and end the thread, if this object has opened them. Safe to repeat."""
-        with self._lock:
-            portal, self._portal = self._portal, None
-            if portal is not None and not portal.is_of_parent:
-                try:
-                    portal.call(self._jobs.close)
-                finally:
-                    self._thread.stop()
+        """Drain workers and close the store, if this object has opened it in the background. Safe to repeat."""
+        has_opened, self._has_opened = self._has_opened, False
+        store_loop = self._runtime.store_loop
+        if has_opened and store_loop.has_background and not store_loop.is_in_program_loop:
+            self._call(self._jobs.close)
+
+    def _call(self, work: Callable[[], Awaitable[T]]) -> T:
+        with self._runtime.store_loop.loop_for_thread() as loop:
+            return Portal(loop, f"the job store {self._runtime.store.name}").call(work)
 
     def __enter__(self) -> Self:
         return self

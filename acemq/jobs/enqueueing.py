@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import AbstractContextManager
 from datetime import timedelta
 from itertools import count
@@ -27,7 +27,7 @@ from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.task import Call
 from acemq.stores.job_values import CancelResult, Inserted, JobRecord, JobState, NewJob
-from acemq.stores.jobs import JobStore, TransactionalJobWriter
+from acemq.stores.jobs import JobStateReader, JobStore, TransactionalJobWriter
 
 if TYPE_CHECKING:
     import typing_extensions
@@ -38,6 +38,9 @@ if TYPE_CHECKING:
 else:
     R_co = TypeVar("R_co", covariant=True)
 
+T = TypeVar("T")
+
+_ENDED = (JobState.SUCCEEDED, JobState.DEAD)
 _POLL_SECONDS = (0.02, 1.0)
 """First and longest pause between two reads of a job for which a caller waits."""
 
@@ -62,19 +65,11 @@ class JobHandle(Generic[R_co]):
         return await self._runtime.cancel(self.id, by, note)
 
     async def wait(self, timeout: timedelta | None = None) -> JobRecord:
-        """Return the job once it has succeeded or is dead, also after retries. Raises `TimeoutError`."""
+        """Return the job once it has succeeded or is dead, also after retries and outages. Raises `TimeoutError`."""
         if timeout is not None:
             check_duration("timeout", timeout)
         async with asyncio.timeout(None if timeout is None else timeout.total_seconds()):
-            pause, longest = _POLL_SECONDS
-            while True:
-                record = await self.get()
-                if record is None:
-                    raise LookupError(f"job {self.id} is not in the store; ended jobs are deleted after a time")
-                if record.state in (JobState.SUCCEEDED, JobState.DEAD):
-                    return record
-                await sleep(self._runtime.clock, pause)
-                pause = min(pause * 1.5, longest)
+            return await self._poll(self._read_if_ended)
 
     async def result(self, timeout: timedelta | None = None) -> R_co:
         """Wait for the end of the job, and return what its handler has returned. The task needs `keep_result`.
@@ -92,13 +87,33 @@ class JobHandle(Generic[R_co]):
                 raise LookupError(f"job {self.id} belongs to task {record.task!r}, not to {self.task!r}")
             if record.state is JobState.DEAD and record.reason is not None:
                 raise JobFailedError(self.id, record.reason, record.last_error)
-            found = await (await self._runtime.opened()).results([self.id])
+            found = await self._poll(lambda store: store.results([self.id]))
         if not found:
             raise LookupError(
                 f"job {self.id} has succeeded, but the store has no result: keep_result={task.defaults.keep_result} "
                 "is over, or the run kept none"
             )
         return cast("R_co", task.result_codec.decode(found[self.id].value, f"the result of job {self.id}"))
+
+    async def _poll(self, read: Callable[[JobStore], Awaitable[T | None]]) -> T:
+        """Repeat a read until it returns a value, also while the store is away."""
+        pause, longest = _POLL_SECONDS
+        while True:
+            try:
+                if (found := await read(await self._runtime.opened())) is not None:
+                    return found
+            except StoreUnavailableError as error:
+                if not error.transient:
+                    raise
+            await sleep(self._runtime.clock, pause)
+            pause = min(pause * 1.5, longest)
+
+    async def _read_if_ended(self, store: JobStore) -> JobRecord | None:
+        if implements(store, JobStateReader) and await store.state_of_job(self.id) not in (None, *_ENDED):
+            return None
+        if (record := await self.get()) is None:
+            raise LookupError(f"job {self.id} is not in the store; ended jobs are deleted after a time")
+        return record if record.state in _ENDED else None
 
     def __repr__(self) -> str:
         return f"<job {self.id} of {self.task!r}>"

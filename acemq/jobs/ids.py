@@ -10,6 +10,10 @@ _lock = threading.Lock()
 _last = 0
 
 
+if hasattr(os, "register_at_fork"):  # another thread may have the lock at the fork
+    os.register_at_fork(before=_lock.acquire, after_in_parent=_lock.release, after_in_child=_lock.release)
+
+
 def new_job_id() -> str:
     return new_job_ids(1)[0]
 

@@ -15,6 +15,8 @@ from typing import Any, Self, TypedDict, Unpack, cast
 from msgspec import UNSET, UnsetType
 
 from acemq._aio import Opening
+from acemq._aio.forks import after_fork
+from acemq._aio.portal import call_in
 from acemq._checks import check_count, check_kind, check_option_kinds, check_option_names
 from acemq._inspection import check_plain_function
 from acemq.clock import SYSTEM, Clock
@@ -54,6 +56,7 @@ from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.task import Call, JobIdempotency, Register, Task, TaskOptions
 from acemq.jobs.worker.failures import Failure
 from acemq.jobs.worker.options import WorkerOptions, WorkerSettings
+from acemq.jobs.worker.program_end import drain_at_program_end
 from acemq.jobs.worker.until_signal import check_kill_after, run_until_signal
 from acemq.jobs.worker.worker import Worker, WorkerDrainResult
 from acemq.message import callable_name
@@ -75,6 +78,8 @@ from acemq.stores.registry import job_store_at
 from acemq.telemetry import Diagnostic, Reporter
 
 log = logging.getLogger("acemq")
+
+_CLOSED_WHILE_OPENING = "these jobs were closed while the worker opened; open it again"
 
 
 class JobsOptions(TypedDict, total=False):
@@ -135,7 +140,8 @@ class Jobs:
         self.schedules: Schedules = Schedules(self._runtime, self._declared)
         self._tasks = self._runtime.tasks
         self._middlewares: list[Middleware] = []
-        self._workers: list[Worker] = []
+        self._workers: dict[Worker, asyncio.AbstractEventLoop] = {}
+        after_fork(self, lambda jobs: jobs._workers.clear())
         self._connection: Runtime | None = None
         self._health_name: str | None = None
         """Name in the health of the connection, while these jobs are attached to it."""
@@ -338,6 +344,9 @@ class Jobs:
         return Opening(what, lambda: self._open_worker(names, settings), Worker.drain)
 
     async def _open_worker(self, queues: Sequence[str], settings: WorkerSettings) -> Worker:
+        await self._runtime.opened(hold=True)
+        if not self._runtime.is_open:
+            raise ClosedError(_CLOSED_WHILE_OPENING)
         worker = Worker(
             self._runtime,
             tuple(dict.fromkeys(queues)),
@@ -349,10 +358,11 @@ class Jobs:
             on_end=self._worker_ended,
         )
         await worker.open()
-        self._workers.append(worker)
+        self._workers[worker] = asyncio.get_running_loop()
+        drain_at_program_end(worker)
         try:
             if not self._runtime.is_open:
-                raise ClosedError("these jobs were closed while the worker opened; open it again")
+                raise ClosedError(_CLOSED_WHILE_OPENING)
             if self._connection is not None:
                 self._connection.add_worker(worker)
         except AcemqError:
@@ -361,7 +371,7 @@ class Jobs:
         return worker
 
     def _worker_ended(self, worker: Worker) -> None:
-        self._workers.remove(worker)
+        self._workers.pop(worker, None)
         if self._connection is not None:
             self._connection.workers.discard(worker)
 
@@ -386,7 +396,7 @@ class Jobs:
 
     async def health(self) -> Health:
         """Ask the store and the workers of this `Jobs` how they are."""
-        return await health_of(self._runtime, self._workers, self._declared)
+        return await health_of(self._runtime, list(self._workers), self._declared)
 
     def add_health_to(self, runtime: Runtime) -> str:
         """Make the health of these jobs the part `jobs` of a connection's. Return the name of the part."""
@@ -401,18 +411,22 @@ class Jobs:
 
     @property
     def store(self) -> JobStore:
-        return self._runtime.store
+        """The store itself. Unlike `Jobs`, it takes calls only in the event loop in which it is open."""
+        return self._runtime.store_loop.store
 
     async def close(self) -> None:
         """Drain open workers, and close the store unless other open `Jobs` use it. The next call opens it again."""
-        for worker in self._workers:
-            worker.stop()
-        if any(worker.runs_caller for worker in self._workers):  # which cannot wait for its own end
+        workers = self._workers.copy()
+        for worker, loop in workers.items():
+            if loop is asyncio.get_running_loop():
+                worker.stop()
+        if any(worker.runs_caller for worker in workers):  # which cannot wait for its own end
             self._closing = asyncio.create_task(self.close(), context=Context())
             return
         try:
-            while self._workers:
-                await asyncio.gather(*(worker.drain() for worker in self._workers), return_exceptions=True)
+            while workers := {each: loop for each, loop in self._workers.copy().items() if loop.is_running()}:
+                drains = (call_in(loop, worker.drain) for worker, loop in workers.items())
+                await asyncio.gather(*drains, return_exceptions=True)
         finally:
             await self._runtime.close()
         if not self._runtime.is_open:  # another task may have opened it again
@@ -420,7 +434,7 @@ class Jobs:
 
     async def __aenter__(self) -> Self:
         try:
-            await self._runtime.opened()
+            await self._runtime.opened(hold=True)
         except AcemqError:
             await self.close()  # a store that refuses its server has connected to it
             raise

@@ -3,78 +3,101 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 from collections.abc import AsyncGenerator, Callable
 from contextlib import asynccontextmanager
-from typing import Any
-from weakref import WeakSet, WeakValueDictionary
+from functools import partial
+from typing import Any, cast
 
-from acemq._aio import Portal, shielded
+from acemq._aio.forks import after_fork
 from acemq.clock import Clock
 from acemq.codec import Codecs
-from acemq.errors import LoopError
+from acemq.errors import StoreUnavailableError
 from acemq.jobs.limits import JobLimits, actor_of, check_id, check_note
 from acemq.jobs.records import readable
+from acemq.jobs.store_loop import StoreLoop
 from acemq.jobs.task import Task
 from acemq.jobs.telemetry import JobTelemetry
-from acemq.stores.job_values import Actor, CancelResult, JobRecord, RateLimit
+from acemq.stores.job_values import Actor, CancelResult, JobRecord, JobStoreCapabilities, RateLimit
 from acemq.stores.jobs import JobStore
 from acemq.telemetry import Reporter
 
-_shared_by_id: WeakValueDictionary[int, _SharedStore] = WeakValueDictionary()
+_IN_LOOP_OF_CALLER = frozenset({"insert_in", "finish_in"})
+"""These calls use only the connection of their caller."""
+_READS = frozenset({
+    "attempts", "audit", "breakers", "count", "faults", "get", "now", "occurrences", "page", "queues", "results",
+    "schedule", "schedules", "series", "state_of_job", "steps", "wait", "watch", "workers",
+})  # fmt: skip
 
 
 class JobRuntime:
     """Store, clock, codecs and tasks. It opens the store at its first use."""
 
     def __init__(self, store: JobStore, codecs: Codecs, limits: JobLimits, clock: Clock, report: Reporter) -> None:
-        self.store, self.codecs, self.limits, self.clock, self.report = store, codecs, limits, clock, report
+        self.codecs, self.limits, self.clock, self.report = codecs, limits, clock, report
         self.telemetry = JobTelemetry()
         self.tasks: dict[str, Task[..., Any]] = {}
         """Tasks by name and by alias."""
         self.rates: dict[str, RateLimit] = {}
         """Rate limits of tasks, by the same names."""
         self.on_open: Callable[[], None] = lambda: None
-        self._opening: asyncio.Task[None] | None = None
-        self._shared: _SharedStore = _SharedStore.of(store)
-        self.portal: Portal | None = None
-        """Makes the calls of other threads on the event loop in which the store is open."""
+        self.is_open = False
+        self._closed_in: asyncio.AbstractEventLoop | None = None
+        self._use(StoreLoop.of(store))
+        after_fork(self, JobRuntime._forget_parent)
 
-    @property
-    def is_open(self) -> bool:
-        return self._opening is not None
+    def _use(self, store_loop: StoreLoop) -> None:
+        self.store_loop = store_loop
+        self.store = cast("JobStore", _StoreInAnyLoop(store_loop, self._rejoin))
+        """Takes calls from any event loop."""
 
-    async def opened(self) -> JobStore:
-        """Return the store, open."""
-        opening = self._opening
-        if opening is None or (opening.done() and (opening.cancelled() or opening.exception() is not None)):
-            self.on_open()
-            self.telemetry.begin()
-            self._shared = _SharedStore.of(self.store)
-            self._shared.users.add(self)
-            self.portal = Portal(asyncio.get_running_loop(), f"the job store {self.store.name}")
-            opening = self._opening = asyncio.ensure_future(self._shared.open())
-        elif opening.get_loop() is not asyncio.get_running_loop():
-            raise LoopError("these jobs are open in another event loop; close them there first: `async with jobs:`")
-        if not opening.done():
-            await shielded(opening)
+    async def opened(self, *, hold: bool = False) -> JobStore:
+        """Return the store, open. `hold`: keep it in the caller's event loop, unless another one holds it."""
+        stay = self.store_loop.stay
+        if hold or not self.is_open or stay is None or stay.ready is None:
+            self._join()
+            await self.store_loop.call(_nothing, can_repeat=True, hold=hold)
         return self.store
 
+    def store_for_worker(self) -> JobStore:
+        """Return the store itself if the caller's loop holds it, as it then stays there until workers have drained."""
+        stay = self.store_loop.stay
+        is_here = stay is not None and stay.is_held and stay.loop is asyncio.get_running_loop()
+        return self.store_loop.store if is_here else self.store
+
+    def _join(self) -> None:
+        if not self.is_open:
+            self.on_open()
+            self.telemetry.begin()
+            self.is_open, self._closed_in = True, None
+            self.store_loop.join(self)
+
+    def _rejoin(self) -> None:
+        """Let work that is under way outlast a `close()` of another loop, but not one of its own."""
+        if self._closed_in is asyncio.get_running_loop():
+            raise StoreUnavailableError("the job store is closed; open it again", transient=False)
+        self._join()
+
     async def close(self) -> None:
-        self._opening = self.portal = None
-        await self._shared.leave(self)
+        self.is_open, self._closed_in = False, asyncio.get_running_loop()
+        await self.store_loop.leave(self)
+
+    def _forget_parent(self) -> None:
+        self.is_open = False
 
     @asynccontextmanager
     async def replaced(self, store: JobStore, clock: Clock) -> AsyncGenerator[None]:
         """Use another store and clock within the block. The own store stays as it is, open or closed."""
-        own = self.store, self.clock, self._opening, self._shared, self.portal
-        shared = _SharedStore.of(store)
-        self.store, self.clock, self._opening = store, clock, None
+        own, state, other = self.store_loop, (self.clock, self.is_open), StoreLoop.of(store)
+        self._use(other)
+        self.clock, self.is_open = clock, False
         try:
-            await self.opened()
+            await self.opened(hold=True)
             yield
         finally:
-            self.store, self.clock, self._opening, self._shared, self.portal = own
-            await shared.leave(self)
+            self._use(own)
+            self.clock, self.is_open = state
+            await other.leave(self)
 
     async def get(self, job_id: str) -> JobRecord | None:
         check_id(job_id)
@@ -86,29 +109,36 @@ class JobRuntime:
         return await (await self.opened()).cancel(*checked)
 
 
-class _SharedStore:
-    """Keeps a store open until the last `Jobs` that uses it is closed."""
+class _StoreInAnyLoop:
+    """Has the members of a store, and makes each call in the loop in which the store is open."""
 
-    def __init__(self, store: JobStore) -> None:
-        self._store = store
-        self.users: WeakSet[object] = WeakSet()
-        self._closing: asyncio.Task[None] | None = None
+    def __init__(self, store_loop: StoreLoop, before_opening: Callable[[], None]) -> None:
+        self._store_loop, self._store, self._before_opening = store_loop, store_loop.store, before_opening
 
-    @classmethod
-    def of(cls, store: JobStore) -> _SharedStore:
-        """Return the one for this store. It lasts while a caller keeps it."""
-        return _shared_by_id.setdefault(id(store), cls(store))
+    @property
+    def capabilities(self) -> JobStoreCapabilities:
+        return self._store.capabilities
 
-    async def open(self) -> None:
-        if self._closing is not None and not self._closing.done():
-            await asyncio.wait((self._closing,))
-        await self._store.open()
+    def __getattr__(self, name: str) -> object:
+        member = getattr(self._store, name)
+        if name in _IN_LOOP_OF_CALLER or not inspect.iscoroutinefunction(getattr(JobStore, name, member)):
+            return member
+        store, store_loop, before_opening = self._store, self._store_loop, self._before_opening
 
-    async def leave(self, user: object) -> None:
-        """Safe to repeat. A cancelled caller only stops waiting: half a close would leave connections and threads."""
-        if user in self.users:
-            self.users.remove(user)
-            if not self.users:
-                self._closing = asyncio.create_task(self._store.close())
-        if self._closing is not None and not self._closing.done():
-            await shielded(self._closing)
+        async def call(*args: object, **kwargs: object) -> object:
+            stay = store_loop.stay
+            if stay is None or (ready := stay.ready) is None or not ready.is_current():
+                before_opening()
+                work = partial(getattr(store, name), *args, **kwargs)
+                return await store_loop.call(work, can_repeat=name in _READS)
+            stay.calls += 1
+            try:
+                return await getattr(store, name)(*args, **kwargs)
+            finally:
+                stay.calls -= 1
+
+        setattr(self, name, call)
+        return call
+
+
+async def _nothing() -> None: ...

@@ -133,7 +133,7 @@ class JobsHarness:
     async def _opened(self) -> SteppedWorker:
         if self._worker is None:
             raise ClosedError("this harness is not open; use it within `async with JobsHarness(jobs) as h:`")
-        await self._runtime.opened()  # the program may have closed its jobs
+        await self._runtime.opened(hold=True)  # the program may have closed its jobs
         return self._worker
 
     def _after(self, option: str, span: timedelta) -> datetime:

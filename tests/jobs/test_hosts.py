@@ -15,7 +15,6 @@ from acemq import (
     DbJobStore,
     JobContext,
     Jobs,
-    LoopError,
     MemoryJobStore,
     RetryPolicy,
     StoreUnavailableError,
@@ -106,16 +105,6 @@ async def test_without_error_texts_the_diagnostics_of_jobs_have_only_the_class(t
             await handle.wait(LIMIT)
     assert "ValueError" in caplog.text
     assert "card-4111" not in caplog.text + repr(told)
-
-
-async def test_another_event_loop_may_use_jobs_once_they_are_closed():
-    """JC-70"""
-    jobs = Jobs(MemoryJobStore())
-    take = jobs.task("take")(lambda: None)
-    async with jobs:
-        with pytest.raises(LoopError, match="close them there"):
-            await asyncio.to_thread(asyncio.run, take.enqueue())
-    assert (await asyncio.to_thread(asyncio.run, take.enqueue())).was_new
 
 
 def test_a_program_without_an_event_loop_enqueues_waits_and_cancels(tmp_path):

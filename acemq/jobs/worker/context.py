@@ -29,7 +29,7 @@ class WorkerContext:
         describe: Callable[[], WorkerRecord],
         stop: Callable[[], object],
     ) -> None:
-        self.runtime, self.store, self.clock = runtime, runtime.store, runtime.clock
+        self.runtime, self.store, self.clock = runtime, runtime.store_for_worker(), runtime.clock
         self.middlewares, self.settings, self.describe, self.stop = middlewares, settings, describe, stop
         self.loop, self.loop_thread = asyncio.get_running_loop(), threading.get_ident()
         self.outages = Outages(self.store.name, self.clock, runtime.report)

@@ -37,6 +37,7 @@ from acemq.stores.job_values import (
     JobFilter,
     JobOutcome,
     JobRecord,
+    JobState,
     JobStoreCapabilities,
     NewJob,
     Page,
@@ -299,6 +300,25 @@ class TransactionalJobWriter(Protocol):
     def insert_in_sync(self, within: SyncTransaction, jobs: Sequence[NewJob]) -> list[Inserted]: ...
     async def finish_in(self, within: AsyncSession | AsyncConnection, done: Succeed) -> bool: ...
     def finish_in_sync(self, within: Session | Connection, done: Succeed) -> bool: ...
+
+
+class RenewableJobStore(Protocol):
+    """An optional method. Without it, a process that was forked while the store was open cannot use the store."""
+
+    def forget_connections(self) -> None:
+        """Forget all connections and tasks without closing them: they belong to another event loop or process.
+
+        Later connections are the store's own, also if the program has given it a pool.
+        """
+        ...
+
+
+class JobStateReader(Protocol):
+    """An optional method. Without it, a caller that waits for a job polls with `get`."""
+
+    async def state_of_job(self, job_id: str) -> JobState | None:
+        """Return the state of a job, at a cost that does not grow with workers and tasks."""
+        ...
 
 
 class StartingFetches(Protocol):

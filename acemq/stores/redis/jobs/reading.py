@@ -46,6 +46,9 @@ class RedisJobReading:
     async def get(self, job_id: str) -> JobRecord | None:
         return next(map(job_record, await self._runner.step("get", ids=[job_id])), None)
 
+    async def state_of_job(self, job_id: str) -> JobState | None:
+        return next(map(JobState, await self._runner.step("state", id=job_id)), None)
+
     async def attempts(self, job_id: str) -> list[AttemptRecord]:
         return [from_lua(AttemptRecord, each) for each in await self._runner.step("attempts", id=job_id)]
 

@@ -6,7 +6,7 @@ import logging
 from collections import Counter
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any, Unpack
 
 from msgspec.structs import replace
@@ -78,8 +78,8 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
         """
         if type(max_active) is not int or not 0 < max_active < 2**53:
             raise ConfigurationError(f"max_active={max_active!r} must be a whole number, 1 or more")
-        self._runner = RedisJobRunner(url, clock, options)
-        self._insert = SharedInserts(self._insert_now)
+        self._make_runner = partial(RedisJobRunner, url, clock, options)
+        self.forget_connections()
         self.capabilities = JobStoreCapabilities(
             durable=True, shared=True, transactional=False, push=True, starts_at_fetch=True, max_active=max_active
         )
@@ -94,6 +94,11 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
 
     async def close(self) -> None:
         await self._runner.close()
+
+    def forget_connections(self) -> None:
+        """Forget all connections without closing them, as they belong to another event loop or process."""
+        self._runner = self._make_runner()
+        self._insert = SharedInserts(self._insert_now)
 
     async def create(self) -> bool:
         try:

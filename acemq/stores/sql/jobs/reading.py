@@ -9,17 +9,29 @@ from functools import cache
 import sqlalchemy as sa
 from msgspec.structs import replace
 
-from acemq.stores.job_values import AttemptRecord, DeadReason, JobRecord, JobView, Place, WorkerRecord
+from acemq.stores.job_values import AttemptRecord, DeadReason, JobRecord, JobState, JobView, Place, WorkerRecord
 from acemq.stores.jobs.rules import ATTEMPTS_KEPT
 from acemq.stores.jobs.transitions import StoredBreaker, Surroundings, view_of
 from acemq.stores.sql.jobs.fetching import CLOSED
 from acemq.stores.sql.jobs.rates import rate_holds
-from acemq.stores.sql.jobs.rows import DELAY_VIEWS, LOCKED, PENDING, WAITING, Row, maybe_time, to_record, to_time
+from acemq.stores.sql.jobs.rows import (
+    DELAY_VIEWS,
+    LOCKED,
+    PENDING,
+    STATES,
+    WAITING,
+    Row,
+    maybe_time,
+    to_record,
+    to_time,
+)
 from acemq.stores.sql.jobs.transaction import JobTransaction
 
 BREAKER_COLUMNS = ("generation", "probes", "forced_by", "failures", "ended", "good")
 """Columns that `StoredBreaker` has with the same name and type."""
 _BLOCKED_VIEWS = {LOCKED: JobView.LOCKED, WAITING: JobView.WAITING}
+_SUCCEEDED, _DEAD = 100, 101
+_ALL_STATES = {**STATES, _SUCCEEDED: JobState.SUCCEEDED, _DEAD: JobState.DEAD}
 
 
 def get(tx: JobTransaction, job_id: str) -> JobRecord | None:
@@ -38,6 +50,19 @@ def get(tx: JobTransaction, job_id: str) -> JobRecord | None:
         row = tx.first(sa.select(table).where(table.c.id == job_id))
         if row is not None:  # otherwise it has moved between the two
             return records(tx, Place(found), [row])[0]
+
+
+def state(tx: JobTransaction, job_id: str) -> JobState | None:
+    jobs, done, dead = tx.tables.jobs, tx.tables.done, tx.tables.dead
+    # One statement sees a job that moves exactly once.
+    found = tx.connection.scalar(
+        sa.union_all(
+            sa.select(jobs.c.state).where(jobs.c.id == job_id),
+            sa.select(sa.literal_column(str(_SUCCEEDED), sa.Integer)).where(done.c.id == job_id),
+            sa.select(sa.literal_column(str(_DEAD), sa.Integer)).where(dead.c.id == job_id),
+        )
+    )
+    return None if found is None else _ALL_STATES.get(found, JobState.PENDING)
 
 
 def attempts(tx: JobTransaction, job_id: str) -> list[AttemptRecord]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from copy import deepcopy
 from datetime import datetime, timedelta
@@ -11,8 +12,10 @@ import sqlalchemy as sa
 from msgspec.structs import replace
 from sqlalchemy.ext.asyncio import AsyncEngine
 
+from acemq._sql.database import drop_idle
 from acemq._sql.ddl import TableLocation
 from acemq._sql.joining import AsyncTransaction, SyncTransaction
+from acemq._sql.own_pool import with_own_pool
 from acemq._sql.sqlite_file import Durability
 from acemq.clock import SYSTEM, Clock
 from acemq.security import CredentialsSource, Tls
@@ -40,6 +43,7 @@ from acemq.stores.job_values import (
     JobFilter,
     JobOutcome,
     JobRecord,
+    JobState,
     JobStoreCapabilities,
     NewJob,
     Page,
@@ -129,13 +133,13 @@ class DbJobStore:
             durability=durability,
             listen=listen,
         )
-        self._runner = Runner(source.engine, is_own=source.is_own, clock=clock, **source.options)
+        self._make_runner = partial(Runner, is_own=source.is_own, clock=clock, **source.options)
+        self._first_engine, self._process = source.engine, os.getpid()
+        self._use(source.engine)
         self._prefix: str = source.options["prefix"]
         self.location = TableLocation(
             source.engine.url, source.options["schema"], self._runner.tables.jobs.name, source.engine
         )
-        self._insert = SharedInserts(self._insert_now)
-        self._notifications = self._runner.notifications
         self._used_up = UsedUpLimits(clock or SYSTEM)
         self._next_repair = 0
         self.name = self._runner.dialect
@@ -147,6 +151,11 @@ class DbJobStore:
             starts_at_fetch=self._runner.fast is not None or self.name == "sqlite",
         )
 
+    def _use(self, engine: AsyncEngine | sa.Engine) -> None:
+        self._runner = self._make_runner(engine=engine)
+        self._insert = SharedInserts(self._insert_now)
+        self._notifications = self._runner.notifications
+
     # Setup
 
     async def open(self) -> None:
@@ -155,6 +164,16 @@ class DbJobStore:
 
     async def close(self) -> None:
         await self._runner.close()
+        if (engine := self._runner.database.engine) is not self._first_engine:
+            await drop_idle(engine)
+
+    def forget_connections(self) -> None:
+        """Forget all connections without closing them, as they belong to another event loop or process.
+
+        The same holds for those of a given engine, so the store goes on with a pool of its own.
+        """
+        engine = self._first_engine
+        self._use(with_own_pool(engine) if isinstance(engine, AsyncEngine) or os.getpid() != self._process else engine)
 
     async def create(self) -> bool:
         """Create the tables that are missing. Safe from many processes at once."""
@@ -316,6 +335,9 @@ class DbJobStore:
 
     async def get(self, job_id: str) -> JobRecord | None:
         return await self._runner.read(partial(reading.get, job_id=job_id))
+
+    async def state_of_job(self, job_id: str) -> JobState | None:
+        return await self._runner.read(partial(reading.state, job_id=job_id))
 
     async def attempts(self, job_id: str) -> list[AttemptRecord]:
         return await self._runner.read(partial(reading.attempts, job_id=job_id))

@@ -15,12 +15,17 @@ end
 
 local live_workers
 
+local served_by = {}
+
+-- Reads the task lists of workers only until one has the task.
 local function is_served(job)
-  live_workers = live_workers
-    or map(Workers:get_all(map(index['live-workers']:after(stamp[now + 1], -1), after_time)), function(worker)
-      return { node = worker.node, queues = set_of(worker.queues), tasks = set_of(worker.tasks) }
-    end)
-  for _, worker in ipairs(live_workers) do
+  live_workers = live_workers or map(index['live-workers']:after(stamp[now + 1], -1), after_time)
+  for _, id in ipairs(live_workers) do
+    if not served_by[id] then
+      local record = Workers:get(id) or { queues = NONE, tasks = NONE }
+      served_by[id] = { node = record.node, queues = set_of(record.queues), tasks = set_of(record.tasks) }
+    end
+    local worker = served_by[id]
     if worker.queues[job.queue] and worker.tasks[job.task] and (job.node == '' or job.node == worker.node) then
       return true
     end
@@ -65,6 +70,10 @@ end
 
 function steps.get(request)
   return map(Jobs:get_all(request.ids), show_job)
+end
+
+function steps.state(request)
+  return { (Jobs:get(request.id) or NONE).state }
 end
 
 function steps.attempts(request)
