@@ -93,6 +93,7 @@ nav:
           - Codecs: reference/codecs.md
           - Errors: reference/errors.md
           - Testing: reference/testing.md
+      - Examples: reference/examples.md
       - Options of calls: reference/options.md
       - Outcomes and the drain: reference/outcomes.md
       - The outbox in each database: reference/outbox-databases.md
