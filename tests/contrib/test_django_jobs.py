@@ -1,56 +1,46 @@
-"""A Django program enqueues jobs in `transaction.atomic()`."""
+"""The jobs of the manual's Django project, on PostgreSQL and without a broker."""
 
+import os
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
-from tests.jobs.databases import DATABASES, execute, new_database
+from tests.services import PostgreSQL
 
-PROGRAM = """
-import asyncio, importlib.util, sys
-import django, pymysql, sqlalchemy
-from django.conf import settings
+ROOT = Path(__file__).parents[2]
+PROJECT = ROOT / "docs" / "snippets" / "django_project"
+
+REQUESTS = """
+from shop.jobs import place, plain
 from django.db import connection, transaction
-from acemq import ConfigurationError, DbJobStore, Jobs
+from shop.models import Order
 
-if importlib.util.find_spec("MySQLdb") is None:  # mysqlclient has to be compiled
-    pymysql.version_info = (2, 2, 8, "final", 0)
-    pymysql.install_as_MySQLdb()
-url = sqlalchemy.make_url(sys.argv[1])
-backend = {"sqlite": "sqlite3", "mariadb": "mysql"}.get(url.drivername, url.drivername)
-login = {"USER": url.username, "PASSWORD": url.password or "", "HOST": url.host, "PORT": url.port}
-settings.configure(DATABASES={"default": {"ENGINE": f"django.db.backends.{backend}", "NAME": url.database, **login}})
-django.setup()
-
-async def create():
-    async with Jobs(DbJobStore(sys.argv[1], create_schema=True)): ...
-asyncio.run(create())
-
-@Jobs(DbJobStore(sys.argv[1])).task("ship")
-def ship(order: str) -> None: ...
-
-for rolls_back in (True, False):
-    with transaction.atomic():
-        job = ship.enqueue_in_sync(connection.connection, "100 %")
-        transaction.set_rollback(rolls_back)
-print(job.id)
-for wrong in (connection.connection, connection):
-    try:
-        ship.enqueue_in_sync(wrong, "outside")
-    except ConfigurationError as error:
-        print(error)
+with connection.schema_editor() as schema:
+    schema.create_model(Order)
+place("o-1")
+with transaction.atomic():
+    place("o-2")
+    transaction.set_rollback(True)
+plain.close()
 """
 
 
-@pytest.mark.parametrize("database", DATABASES)
-def test_a_job_exists_if_the_atomic_block_commits(database, request):
-    url = new_database(request, database)
-    command = [sys.executable, "-c", PROGRAM, url]
-    done = subprocess.run(command, cwd=Path(__file__).parents[2], capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    committed, without_transaction, of_wrapper = done.stdout.splitlines()
-    assert execute(url, "SELECT id FROM acemq_jobs") == [committed]
-    assert "no transaction is in progress" in without_transaction
-    assert "in Django, give connection.connection" in of_wrapper
+@pytest.mark.slow
+def test_a_job_ships_what_was_committed(postgresql: PostgreSQL, postgres_url: str) -> None:
+    environment = {
+        **os.environ,
+        "DJANGO_SETTINGS_MODULE": "shop.settings",
+        "DATABASE_URL": postgres_url,
+        "PYTHONPATH": f"{ROOT}{os.pathsep}{PROJECT}",
+    }
+    for arguments in (
+        ["-m", "acemq", "jobs", "create", "--jobs", postgres_url],
+        ["-c", REQUESTS],
+        ["-m", "acemq", "jobs", "work", "shop.jobs:jobs", "default", "--until-idle"],
+    ):
+        subprocess.run([sys.executable, *arguments], env=environment, check=True, timeout=60)
+    database = postgres_url.rpartition("/")[2]
+    assert postgresql.execute("SELECT number FROM shop_order WHERE shipped", database).split() == ["o-1"]
+    assert postgresql.execute("SELECT count(*) FROM acemq_jobs_done", database).split() == ["1"]
