@@ -32,6 +32,13 @@ CALL_SECONDS = 30.0
 
 class JobDatabase:
     def __init__(self, engine: AsyncEngine | sa.Engine, durability: Durability, *, is_own: bool) -> None:
+        """Connects nowhere."""
+        if durability not in ("power", "process"):
+            raise ConfigurationError(f"durability={durability!r} must be 'power' or 'process'")
+        if find_dialect(engine.dialect.name) is SQLITE:
+            check_file(engine.url)
+        elif durability != "power":
+            raise ConfigurationError(f"durability={durability!r} is for SQLite; a server has a setting of its own")
         self.engine = engine
         self.sync_engine = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
         self.dialect = self.sync_engine.dialect.name
@@ -98,14 +105,3 @@ def _open_file(url: sa.URL, durability: Durability) -> SqliteFile:
     if not (folder := Path(url.database or "").parent).is_dir():
         raise ConfigurationError(f"there is no folder {str(folder)!r} for the SQLite file; make it first")
     return SqliteFile(url, durability)
-
-
-def open_database(engine: AsyncEngine | sa.Engine, durability: Durability, *, is_own: bool) -> JobDatabase:
-    """Return the database of an engine. Connects nowhere."""
-    if durability not in ("power", "process"):
-        raise ConfigurationError(f"durability={durability!r} must be 'power' or 'process'")
-    if find_dialect(engine.dialect.name) is SQLITE:
-        check_file(engine.url)
-    elif durability != "power":
-        raise ConfigurationError(f"durability={durability!r} is for SQLite; a server has a setting of its own")
-    return JobDatabase(engine, durability, is_own=is_own)

@@ -22,7 +22,7 @@ from acemq.stores.sql.jobs import followups
 from acemq.stores.sql.jobs import schema as versions
 from acemq.stores.sql.jobs.caller_check import CallerCheck
 from acemq.stores.sql.jobs.connecting import check_server
-from acemq.stores.sql.jobs.database import open_database
+from acemq.stores.sql.jobs.database import JobDatabase
 from acemq.stores.sql.jobs.errors import kind_of, translate
 from acemq.stores.sql.jobs.notifications import Notifications
 from acemq.stores.sql.jobs.postgresql import FastSteps, can_use
@@ -49,7 +49,7 @@ class Runner:
         for option, value in (("create_schema", create_schema), ("listen", listen)):
             if value not in (True, False, None):  # the text "false" would count as true
                 raise ConfigurationError(f"{option}={value!r} must be True or False")
-        self.database = open_database(engine, durability, is_own=is_own)
+        self.database = JobDatabase(engine, durability, is_own=is_own)
         self.dialect = self.database.dialect
         self.tables = JobTables(self.dialect, prefix, schema, sa.MetaData())
         self.notifications = Notifications(self.database, self.tables, clock, listen=listen)
