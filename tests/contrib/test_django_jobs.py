@@ -13,7 +13,7 @@ ROOT = Path(__file__).parents[2]
 PROJECT = ROOT / "docs" / "snippets" / "django_project"
 
 REQUESTS = """
-from shop.jobs import place, plain
+from shop.jobs import place
 from django.db import connection, transaction
 from shop.models import Order
 
@@ -23,7 +23,6 @@ place("o-1")
 with transaction.atomic():
     place("o-2")
     transaction.set_rollback(True)
-plain.close()
 """
 
 

@@ -4,14 +4,13 @@ import django
 
 django.setup()
 
-from django.db import transaction  # noqa: E402
+from django.db import connection, transaction  # noqa: E402
 
 from acemq.contrib.django import closing_old_connections  # noqa: E402
-from acemq.jobs import BlockingJobs, Jobs  # noqa: E402
+from acemq.jobs import Jobs  # noqa: E402
 from shop.models import Order  # noqa: E402
 
 jobs = Jobs(os.environ["DATABASE_URL"])
-plain = BlockingJobs(jobs)
 
 
 @jobs.task("order.ship", retry_after_crash=True)
@@ -23,4 +22,4 @@ def ship(number: str) -> None:
 @transaction.atomic
 def place(number: str) -> None:
     Order.objects.create(number=number)
-    transaction.on_commit(lambda: plain.enqueue(ship, number))
+    ship.enqueue_in_sync(connection.connection, number)
