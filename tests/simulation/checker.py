@@ -243,11 +243,11 @@ def _never_ends(flow, history, results):
     was_cut_off = results["killed"] or (isinstance(flow, Pipeline) and results["ok"])  # while it sent its result
     if was_cut_off and (len(crashed) > 1 or crashed.total() > 2 * MAX_DELIVERIES):
         return True
-    # guide/retries.md: "Crashes in that time count for good messages, too."
-    # guide/retries.md: "Its test takes longer than 30 s, as with an idempotency store that does not answer."
-    outages = history.happened({"block", "store_away"} if flow.is_idempotent else {"block"})
-    crashes = history.happened({"crash"})
-    if sum(any(outage.touches(crash.began, crash.began) for outage in outages) for crash in crashes) >= 3:
+    # guide/retries.md: "Crashes and lost leases in that time count for good messages, too."
+    # guide/retries.md: "It runs alone for longer than 30 s, as with an idempotency store that does not answer."
+    outages = {"block", "refused_confirm", *(["store_away"] if flow.is_idempotent else [])}
+    losses = history.happened({"crash", "expire_leases"})
+    if sum(bool(history.happened(outages, loss.began - RECORD_SECONDS, loss.began)) for loss in losses) >= 3:
         return True
     # A stop without any time can end a delivery between the idempotency claim and the handler.
     cut_short = [each for each in history.incidents if each.kind == "kill" or each.limit == 0]
