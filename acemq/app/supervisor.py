@@ -52,8 +52,6 @@ class Run:
         self.why_failed = ""
         self.failed_in_program = False
         """Whether a function of the program has raised the failure, so that its traceback helps."""
-        self.is_opening_workers = False
-        """Stays true if a worker for jobs could not be opened."""
         self.is_alone = not wait
         """Whether no caller sees the error of a failed start, so that it has to be logged."""
         self.left_running: Callable[[], Collection[asyncio.Task[Any]]] = tuple
@@ -72,10 +70,6 @@ class Run:
     def hide_connection(self) -> None:
         """Keep the program from using the connection, which then only has the time limit and the health."""
         self.mq = cast("AceMQ", NoBroker(self._connection))
-
-    @property
-    def has_only_workers(self) -> bool:
-        return bool(self.workers) and not (self._consumers or self._services)
 
     @property
     def is_started(self) -> bool:
@@ -188,10 +182,8 @@ class Run:
                 self._consumers.append(await handler.opening(mq))
             for jobs in program.jobs:
                 jobs.add_health_to(self._runtime)
-            self.is_opening_workers = True
             for work in program.workers:
                 self.workers.append(await work.opening(self.time_left))
-            self.is_opening_workers = False
         self._started.set_result(None)
         queues = ", ".join(each.source for each in program.handlers) if self._consume else ""
         log.info("%s has started%s", program.name, f" and consumes {queues}" if queues else "")

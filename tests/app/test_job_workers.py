@@ -123,13 +123,14 @@ async def test_one_stop_that_arrives_as_several_signals_cancels_no_job(start, wo
 
 @pytest.mark.slow
 @both
-async def test_a_second_signal_gives_jobs_back_and_says_so_by_the_exit_code(worker, enqueue, command):
+async def test_a_second_signal_gives_jobs_back_which_only_jobs_work_counts_as_cut_off(worker, enqueue, command):
     handle = await enqueue("waits")
     process = worker(command)
     await process.shows("it runs")
     process.send(signal.SIGINT)
     await process.shows("stops, within")
-    assert (await process.ends_on_second(signal.SIGINT))[0] == ExitCode.PARTLY, process.output
+    code, _ = await process.ends_on_second(signal.SIGINT)
+    assert code == {"run": ExitCode.DONE, "jobs work": ExitCode.PARTLY}[command], process.output
     assert (await handle.get()).state == "pending"
 
 
@@ -206,8 +207,27 @@ async def test_a_changed_file_starts_a_worker_for_jobs_again(start, worker):
 
 @pytest.mark.slow
 @both
-async def test_a_job_store_that_is_away_has_the_exit_code_of_a_broker_that_is_away(worker, command):
+async def test_each_command_has_its_exit_code_for_a_job_store_that_is_away(worker, command):
     (closed,) = free_ports(1)
     process = worker(command, STORE=f"postgresql://shop@127.0.0.1:{closed}/shop")
-    assert await process.ended() == ExitCode.UNREACHABLE, process.output
+    assert await process.ended() == {"run": 1, "jobs work": 4}[command], process.output
     assert "Traceback" not in process.output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+async def test_a_signal_during_the_import_interrupts_jobs_work(start, number):
+    write(start.folder, "import time\nprint('importing', flush=True)\ntime.sleep(30)\n")
+    process = start("shop:jobs", "default", name="jobs work")
+    await process.shows("importing")
+    assert (await process.ends_on(number))[0] == 130, process.output
+
+
+@pytest.mark.slow
+async def test_an_app_outlives_a_worker_that_has_become_idle(start):
+    write(start.folder, PROGRAM.replace('app.work(jobs, "default")', 'app.work(jobs, "default", until_idle=True)'))
+    (health,) = free_ports(1)
+    process = start("shop:app", f"--health-port={health}")
+    await process.shows("acemq has started")
+    await until(lambda: "the worker has stopped" in str(asked(health, "/ready")))
+    assert (await process.ends_on())[0] == ExitCode.DONE, process.output

@@ -40,15 +40,16 @@ class Launcher(msgspec.Struct, frozen=True):
 
     def run(self, program: str, kind: type[T], prepare: Callable[[T], Callable[[], Run]]) -> NoReturn:
         """Import `program`, and run it to its end. `prepare` checks it, and returns the call that starts its `App`."""
+        is_for_jobs = kind is not App
         with exit_on_error(StandardError()):
             try:
-                lifetime = Lifetime(self.parent)
+                lifetime = Lifetime(self.parent, is_for_jobs=is_for_jobs)
                 if self.parent is None and (self.reload or self.processes > 1):
                     raise typer.Exit(self._run_children(lifetime))
                 if self.processes == 1:
                     self._serve_health(lifetime.probes)
                 start = prepare(self._load(program, kind))
-                if kind is not App:  # modules with tasks may install handlers for other programs that import them
+                if is_for_jobs:  # modules with tasks may install handlers for other programs that import them
                     lifetime.signals.begin()
                 if self.metrics_port is not None:
                     from acemq.cli.run.metrics import serve_metrics  # which needs an extra
@@ -58,6 +59,8 @@ class Launcher(msgspec.Struct, frozen=True):
                         serve_metrics(port)
                 raise typer.Exit(asyncio.run(lifetime.run(start)))
             except KeyboardInterrupt:  # by a signal before anything has started
+                if is_for_jobs:
+                    raise
                 raise typer.Exit(ExitCode.DONE) from None
 
     def _run_children(self, lifetime: Lifetime) -> int:

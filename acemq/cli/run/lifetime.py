@@ -27,8 +27,9 @@ LAST_WRITES_LIMIT = timedelta(seconds=1.5)
 class Lifetime:
     """Handles signals from before the import of the program to the end of the process."""
 
-    def __init__(self, socket_of_parent: int | None) -> None:
-        self._deadline, self._forced_end = Deadline(), ForcedEnd()
+    def __init__(self, socket_of_parent: int | None, *, is_for_jobs: bool) -> None:
+        """`is_for_jobs`: it is `acemq jobs work`, which ends with its worker, and has exit codes of its own."""
+        self._is_for_jobs, self._deadline, self._forced_end = is_for_jobs, Deadline(), ForcedEnd()
         self.signals = StopSignals(self._interrupt_import)
         self.signals.begin()
         self.probes = RunProbes(on_turn=partial(self._tell_parent, TURNED))
@@ -45,7 +46,7 @@ class Lifetime:
         except Exception as error:
             is_away = isinstance(error, ConnectionFailedError) and not run.failed_in_program
             code = ExitCode.UNREACHABLE if is_away else ExitCode.ATTENTION
-            if run.is_opening_workers and isinstance(error, AcemqError):
+            if self._is_for_jobs and isinstance(error, AcemqError):
                 code = ExitCode.UNREACHABLE if isinstance(error, StoreUnavailableError) else exit_code_of(error)
         self._forced_end.code, before = code, self.signals.count
         self.signals.react_by(lambda: self._forced_end.within(HURRIED_LIMIT) if self.signals.count > before else None)
@@ -58,14 +59,13 @@ class Lifetime:
             self._tell_parent(READY)
         for worker in run.workers:
             worker.on_stuck = lambda problem: run.fail(AcemqError(problem), "a worker is stuck:")
-        if run.has_only_workers:
-            for worker in run.workers:
-                await worker.stopped()
+        is_cut_short = False
+        if self._is_for_jobs and run.workers:
+            is_cut_short = bool((await run.workers[0].stopped()).interrupted) and self.signals.count > 1
             if not run.is_stopping:
                 self._tell_parent(FINISHED)
                 run.stop()
         drained = await run.ended()
-        is_cut_short = self.signals.count > 1 and any([(await each.stopped()).interrupted for each in run.workers])
         return ExitCode.DONE if drained.finished and not is_cut_short else ExitCode.PARTLY
 
     def _interrupt_import(self) -> None:
