@@ -46,6 +46,8 @@ class Address(msgspec.Struct, frozen=True):
     """Path of the SQLite file."""
     may_change_driver: bool = False
     """Whether psycopg could serve this URL in place of asyncpg."""
+    as_libpq: bool = False
+    """Whether the URL names psycopg. Its options then mean what they mean to libpq, even if that is less safe."""
 
     @property
     def tls_mode(self) -> str:
@@ -95,13 +97,15 @@ def parse(url: object, *, lenient: bool = False) -> tuple[Address, dict[str, str
         query = asyncmy_driver.read_url_options(query)
         _check_keys(query, asyncmy_driver.URL_OPTIONS)
     elif not is_foreign:
-        query = postgresql_drivers.read_url_options(query)
+        query = postgresql_drivers.read_url_options(query, as_libpq=driver == "psycopg")
         chosen = _postgresql_driver(chosen, query)
     hosts = {"host": parsed.query["host"]} if "host" in query else {}  # the key is repeated for several hosts
     port = parsed.port or (_DEFAULT_PORTS[dialect.kind] if parsed.host and not lenient else None)
     parsed = parsed.set(drivername=f"{name}+{chosen or own[0]}", port=port, query={**query, **hosts})
     may_change = name == "postgresql" and not chosen and postgresql_drivers.ONLY_ASYNCPG.isdisjoint(query)
-    return Address(dialect, parsed, endpoint_of(parsed), may_change_driver=may_change), options
+    return Address(
+        dialect, parsed, endpoint_of(parsed), may_change_driver=may_change, as_libpq=driver == "psycopg"
+    ), options
 
 
 def endpoint_of(url: sa.URL) -> str:

@@ -23,7 +23,7 @@ from acemq.transport import NotConnected
 from . import asyncmy_driver
 from .address import Address, needing_driver
 from .driver_connection import is_ended_by_server
-from .postgresql_drivers import connect_asyncpg, connect_psycopg, has_psycopg
+from .postgresql_drivers import connect_asyncpg, connect_psycopg, has_psycopg, missing_file
 
 log = logging.getLogger("acemq.sql")
 
@@ -65,6 +65,10 @@ class Login:
         if tls is None and not (address.has_tls or self._has_warned or is_loopback(host)):
             self._has_warned = True
             log.warning("the connection to %s is not encrypted; to encrypt it, give tls=Tls()", host)
+        if option := missing_file(address.url.query, address.url.get_driver_name()):
+            if not address.as_libpq:
+                raise SecurityError(f"{option} of the URL is not a file; correct it", setting="tls")
+            log.warning("the certificate of %s cannot be checked: %s is not a file", address.endpoint, option)
         if tls is not None:
             if not tls.is_verified:
                 log.warning("the certificate of %s is not checked: %r", address.endpoint, tls)

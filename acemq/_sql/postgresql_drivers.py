@@ -34,8 +34,8 @@ def psycopg_options() -> Collection[str]:
     return {"autocommit", "prepare_threshold", *(each.keyword.decode() for each in of_libpq)}
 
 
-def read_url_options(given: Mapping[str, str]) -> dict[str, str]:
-    """Return the options with `ssl` as `sslmode`, and with the mode that a file for TLS implies."""
+def read_url_options(given: Mapping[str, str], *, as_libpq: bool) -> dict[str, str]:
+    """Return the options with `ssl` as `sslmode`. Unless `as_libpq`, a file for TLS implies the mode `require`."""
     query = dict(given)
     modes = {query.pop(key).replace("_", "-") for key in ("ssl", "sslmode") if key in query}
     if len(modes) > 1:
@@ -47,15 +47,14 @@ def read_url_options(given: Mapping[str, str]) -> dict[str, str]:
             raise ConfigurationError(f"sslmode={mode!r} must be one of {', '.join(_MODES)}")
     elif query.get("sslrootcert") == "system":
         query["sslmode"] = "verify-full"
-    elif query.keys() & _FILES and not (query.keys() & {"service", "dsn"} or "PGSSLMODE" in os.environ):
+    elif query.keys() & _FILES and not (as_libpq or query.keys() & {"service", "dsn"} or "PGSSLMODE" in os.environ):
         query["sslmode"] = "require"  # the drivers' default would also connect in the clear
-    if not query.get("connect_timeout", "0").lstrip("-").isdecimal():
+    if not (as_libpq or query.get("connect_timeout", "0").lstrip("-").isdecimal()):
         raise ConfigurationError(f"connect_timeout={query['connect_timeout']!r} must be a whole number of seconds")
     return query
 
 
 async def connect_asyncpg(parameters: dict[str, Any]) -> Any:
-    _check_files(parameters, _FILES)
     if parameters.get("sslrootcert") == "system":  # as libpq reads it
         parameters |= {"sslrootcert": ssl.get_default_verify_paths().cafile or "system", "sslmode": "verify-full"}
     if mode := parameters.pop("sslmode", None):
@@ -70,7 +69,6 @@ async def connect_asyncpg(parameters: dict[str, Any]) -> Any:
 
 async def connect_psycopg(parameters: dict[str, Any], tls: Tls | None) -> Any:
     """psycopg has its own OpenSSL, and takes no context."""
-    _check_files(parameters, ("sslrootcert",))  # programs name a missing sslcert to switch off the default one
     if tls is not None:
         options = {
             "sslmode": "verify-full" if tls.is_verified else "require",
@@ -84,8 +82,8 @@ async def connect_psycopg(parameters: dict[str, Any], tls: Tls | None) -> Any:
     return await import_module("psycopg").AsyncConnection.connect(**parameters)
 
 
-def _check_files(parameters: Mapping[str, Any], keys: Collection[str]) -> None:
-    """Without its authority, libpq would check no certificate. asyncpg would not say which file it misses."""
-    for key in keys if parameters.get("sslmode") not in _MODES[:3] else ():
-        if (path := parameters.get(key)) and path != "system" and not os.path.isfile(path):
-            raise SecurityError(f"{key}={path} of the URL is not a file; correct it", setting="tls")
+def missing_file(query: Mapping[str, Any], driver: str) -> str | None:
+    """Return the option for TLS that names no file. libpq would check no certificate, and asyncpg not name the file."""
+    keys = ("sslrootcert",) if driver == "psycopg" else _FILES  # a missing sslcert switches off libpq's default one
+    named = [key for key in keys if query.get(key, "system") != "system" and query.get("sslmode") not in _MODES[:3]]
+    return next((f"{key}={query[key]}" for key in named if not os.path.isfile(query[key])), None)

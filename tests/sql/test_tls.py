@@ -299,6 +299,19 @@ def by_psycopg(secured: Secured) -> str:
     return secured.url.replace("postgresql:", "postgresql+psycopg:")
 
 
+async def test_only_a_url_that_names_psycopg_may_have_an_authority_and_no_tls(postgres_url, tmp_path) -> None:
+    trustme.CA().cert_pem.write_to_path(ca := tmp_path / "ca.pem")
+    url, use = f"{postgres_url.partition('?')[0]}?sslrootcert={ca}&listen=false", through(DbJobStore)
+    await use(f"{url}&connect_timeout=9.5".replace("postgresql:", "postgresql+psycopg:"))
+    with pytest.raises(acemq.StoreUnavailableError, match="SSL was required"):
+        await use(url)
+
+
+async def test_psycopg_goes_on_without_its_authority_as_libpq_does_and_warns(secured_postgres, caplog) -> None:
+    await through(DbJobStore)(f"{by_psycopg(secured_postgres)}&sslmode=require&sslrootcert=/no/such.pem")
+    assert "cannot be checked: sslrootcert=/no/such.pem is not a file" in caplog.text
+
+
 async def test_psycopg_accepts_the_right_authority(secured_postgres: Secured) -> None:
     await uses_it(by_psycopg(secured_postgres), Tls(ca_file=secured_postgres.ca_file))
 
