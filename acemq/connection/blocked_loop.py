@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from math import inf
 from types import FrameType
-from weakref import WeakKeyDictionary
+from weakref import WeakValueDictionary
 
 from acemq._aio import LoopWatch
 from acemq.telemetry import LOOP_BLOCKED, Diagnostic, Reporter
@@ -19,8 +19,7 @@ REMEMBERED_SECONDS = 60.0
 
 _LIBRARIES = frozenset({"acemq", "asyncio", "uvloop"})
 """Top-level packages between an event loop and the program's own functions."""
-_logged_by = WeakKeyDictionary[asyncio.AbstractEventLoop, object]()
-"""Blocked event loops. Of the connections that share one, only the first logs it."""
+_watches: WeakValueDictionary[asyncio.AbstractEventLoop, _SharedWatch] = WeakValueDictionary()
 
 
 class BlockedLoop:
@@ -28,19 +27,19 @@ class BlockedLoop:
 
     def __init__(self, report: Reporter, look: Callable[[], None]) -> None:
         """`look`: called on the loop once a second."""
-        self._report, self._look = report, look
-        self._watch: LoopWatch | None = None
+        self.report, self._look = report, look
+        self._watch: _SharedWatch | None = None
         self._where, self._lasted, self._ended_at = "", 0.0, -inf
 
     def begin(self) -> None:
         """Watch the running loop. Idempotent."""
         if self._watch is None:
-            self._watch = LoopWatch(CHECK_SECONDS, [CHECKS_UNTIL_BLOCKED], self._blocked, self._answered)
-            self._watch.begin()
+            self._watch = _watches.get(asyncio.get_running_loop()) or _SharedWatch()
+            self._watch.connections += (self,)
 
     def end(self) -> None:
         if self._watch is not None:
-            self._watch.end()
+            self._watch.remove(self)
 
     @property
     def recent(self) -> str | None:
@@ -49,26 +48,46 @@ class BlockedLoop:
             return None
         return f"this program's event loop stood still for {self._lasted:.0f} s, {self._where}"
 
+    def blocked(self, where: str, seconds: float) -> None:
+        self._where, self._lasted, self._ended_at = where, seconds, inf
+
+    def answered(self, seconds: float) -> None:
+        if self._ended_at == inf:
+            self._lasted, self._ended_at = max(self._lasted, seconds), time.monotonic()
+        self._look()
+
+
+class _SharedWatch(LoopWatch):
+    """One thread for all connections of the running event loop. Only the first of them logs a block."""
+
+    def __init__(self) -> None:
+        super().__init__(CHECK_SECONDS, [CHECKS_UNTIL_BLOCKED], self._blocked, self._answered)
+        self.connections: tuple[BlockedLoop, ...] = ()
+        _watches[self.loop] = self
+        self.begin()
+
+    def remove(self, connection: BlockedLoop) -> None:
+        self.connections = tuple(each for each in self.connections if each is not connection)
+        if not self.connections and _watches.get(self.loop) is self:
+            _watches.pop(self.loop).end()
+
     def _blocked(self, frame: FrameType, seconds: float) -> None:
-        assert self._watch is not None
-        loop = self._watch.loop
-        self._where, self._lasted, self._ended_at = _place(frame, asyncio.current_task(loop)), seconds, inf
+        where, connections = _place(frame, asyncio.current_task(self.loop)), self.connections
         text = (
-            f"this program's event loop has stood still for {seconds:.0f} s, {self._where}. Until it continues, no "
+            f"this program's event loop has stood still for {seconds:.0f} s, {where}. Until it continues, no "
             "message is handled and no heartbeat sent. Make calls that block in a plain `def` handler, or with "
             "asyncio.to_thread"
         )
         diagnostic = Diagnostic(LOOP_BLOCKED, "error", text)
-        is_first = _logged_by.setdefault(loop, diagnostic) is diagnostic
-        loop.call_soon_threadsafe(_logged_by.pop, loop, None)
-        loop.call_soon_threadsafe(self._report.tell, diagnostic)  # `on_diagnostic` expects its own loop
-        if is_first:
-            self._report.log(diagnostic)
+        for each in connections:
+            each.blocked(where, seconds)
+            self.loop.call_soon_threadsafe(each.report.tell, diagnostic)  # `on_diagnostic` expects its own loop
+        if connections:
+            connections[0].report.log(diagnostic)
 
     def _answered(self, seconds: float) -> None:
-        if self._ended_at == inf:
-            self._lasted, self._ended_at = max(self._lasted, seconds), time.monotonic()
-        self._look()
+        for each in self.connections:
+            each.answered(seconds)
 
 
 def _place(frame: FrameType, task: asyncio.Task[object] | None) -> str:

@@ -186,6 +186,7 @@ async def test_connections_on_one_event_loop_log_each_block_once(said: Callable[
         for mq in (one, other):
             await mq.declare(Topology().queue("idle"))
             await mq.consume("idle", int, lambda message: None)
+        await until(lambda: [thread.name for thread in threading.enumerate()].count("acemq watch") == 1)
         for blocks in (1, 2):
             threading.Event().wait(0.6)
             await until(lambda: len(told) == 2 * blocks)  # noqa: B023
