@@ -183,7 +183,8 @@ class CountResets:
         if poison.progress(delivery):
             self._trials.progress_of[poison] = lambda: inf
         try:
-            yield
+            with self.turn_of(delivery):
+                yield
         finally:
             self._trials.progress_of.pop(poison, None)
 

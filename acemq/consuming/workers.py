@@ -120,7 +120,8 @@ class Workers:
                 if poison.isolated is None and not count_resets:
                     await processor.process(work, task)
                 elif await self._may_start_safely(work):
-                    with nullcontext() if poison.isolated is None else subscriber.count_resets.turn_of(poison.isolated):
+                    suspect = None if self._settler.in_place else poison.isolated  # a partition takes a turn per try
+                    with nullcontext() if suspect is None else subscriber.count_resets.turn_of(suspect):
                         await processor.process(work, task)
                         await settlements.wait_until_acknowledged()
             except (KeyboardInterrupt, GeneratorExit):

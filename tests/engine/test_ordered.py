@@ -532,6 +532,21 @@ async def test_a_message_that_kills_its_process_halts_its_partition_in_its_place
         assert (await mq.depth(f"{ledger.queues[partition]}.dlq")).ready == 1
 
 
+async def test_a_halted_suspect_holds_up_no_message_with_its_id_in_another_queue(name: str, book: Book) -> None:
+    book.fails = lambda entry: True
+    async with acemq.connect(f"memory://{name}") as mq:
+        first, second = [await keyed(mq, f"{name}-{each}").partitions(1).declare() for each in "ab"]
+        for ledger in (first, second):
+            await ledger.send(Entry("a", 1), message_id="e-1")
+            for _ in range(3):  # begun, and the process died
+                async with acemq.connect(f"memory://{name}") as dies:
+                    assert await runtime_of(dies).transport.pull(ledger.queues[0], most=1, wait=timedelta(seconds=30))
+        async with first.consume(book.apply):
+            await until(halted(first, 0))
+            async with second.consume(book.apply), asyncio.timeout(10):
+                await until(halted(second, 0))
+
+
 # Several processes
 
 
