@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, TypeAlias
+from typing import Any, TypeAlias, cast
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
@@ -23,21 +23,6 @@ RECONNECT_SECONDS = (0.5, 30.0)
 
 Notify: TypeAlias = Callable[[str | None], None]
 """Gets the payload of a notification. `None`: it listens from this moment, and there may be earlier work."""
-Connection: TypeAlias = tuple[Any, AsyncConnection | None]
-"""A driver's connection, and the one of SQLAlchemy that it was taken from and that must be closed after it."""
-
-
-async def connect_outside_pool(engine: AsyncEngine) -> Connection:
-    """Open a connection that the pool of the engine forgets, so that a pool of one still has one."""
-    connection = await engine.execution_options(isolation_level="AUTOCOMMIT").connect()
-    try:
-        pooled = await connection.get_raw_connection()
-        driver = pooled.driver_connection
-        pooled.detach()
-    except BaseException:
-        await shielded(connection.close(), expected=Exception)
-        raise
-    return driver, connection
 
 
 class PostgresListener:
@@ -45,13 +30,13 @@ class PostgresListener:
 
     def __init__(
         self,
-        connect: Callable[[], Awaitable[Connection]],
+        engine: Callable[[], AsyncEngine],
         channel: str,
         notify: Notify,
         on_lost: Callable[[], object] = lambda: None,
     ) -> None:
         """`on_lost` is called when a connection that has listened ends, but not by `stop`."""
-        self._connect, self._channel, self._notify, self._on_lost = connect, channel, notify, on_lost
+        self._engine, self._channel, self._notify, self._on_lost = engine, channel, notify, on_lost
         self._source: AsyncConnection | None = None
         self._task: asyncio.Task[None] | None = None
         self.connection: Any = None
@@ -68,7 +53,10 @@ class PostgresListener:
         await self.stop()
         try:
             async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
-                self.connection, self._source = await self._connect()
+                self._source = await self._engine().execution_options(isolation_level="AUTOCOMMIT").connect()
+                pooled = await self._source.get_raw_connection()
+                self.connection = cast("Any", pooled.driver_connection)
+                pooled.detach()  # so that a pool of one still has one
                 if hasattr(self.connection, "add_listener"):  # of asyncpg
                     await self.connection.add_listener(self._channel, self._on_notification)
                 else:

@@ -126,5 +126,4 @@ def _table_of(owner: TableOwner) -> str:
 
 
 def _message_tables(transport: Any) -> TableOwner:
-    tables: TableOwner = transport.message_tables
-    return tables
+    return cast("TableOwner", transport.message_tables)

@@ -132,7 +132,9 @@ class Once(Generic[T]):
             try:
                 return await self._run(message, key)
             except Exception as error:
-                if not _is_rolled_back(error):
+                from acemq._sql.errors import is_rolled_back
+
+                if not any(is_rolled_back(each) for each in flatten_errors(error)):
                     raise
         return Ack.in_progress(PUT_BACK_AFTER)
 
@@ -141,7 +143,9 @@ class Once(Generic[T]):
             try:
                 claim = await self._inbox.claim_within(key, session, retention=self._retention)
             except Exception as error:
-                if _is_lock_timeout(error):  # the transaction that was rolled back had only the claim
+                from acemq._sql.errors import is_lock_timeout
+
+                if is_lock_timeout(error):  # the transaction that was rolled back had only the claim
                     return Ack.in_progress(PUT_BACK_AFTER)
                 raise
             match claim.answer:
@@ -169,18 +173,6 @@ class Once(Generic[T]):
         # A crash before this leaves nothing. After it, or if the answer is lost, the redelivery finds the claim.
         await session.commit()
         return answer
-
-
-def _is_rolled_back(error: Exception) -> bool:
-    from acemq._sql.errors import is_rolled_back
-
-    return any(is_rolled_back(each) for each in flatten_errors(error))
-
-
-def _is_lock_timeout(error: Exception) -> bool:
-    from acemq._sql.errors import is_lock_timeout
-
-    return is_lock_timeout(error)
 
 
 _ENDED_TEXT = "ended the transaction of its unit by itself; leave commit and rollback to once(), and return or raise"

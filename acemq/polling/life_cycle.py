@@ -24,9 +24,6 @@ class PollingParts:
         await self._connect()
         self.is_connected = True
 
-    def open_at_once(self) -> None:
-        raise NotImplementedError  # a `PollingTransport` has no `open_at_once`
-
     async def close(self, grace: float, /) -> None:
         if self.is_connected:
             await self._close(grace)

@@ -101,14 +101,14 @@ async def test_a_listening_connection_that_could_not_be_replaced_at_once_is_repl
 ) -> None:
     refused = asyncio.Event()
 
-    async def refuse(server: ServerDatabase) -> None:
+    def refuse(server: ServerDatabase) -> None:
         refused.set()
         raise OSError("sorry, too many clients already")
 
     async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
         operations = operations_of(mq)
         with monkeypatch.context() as patch:
-            patch.setattr(ServerDatabase, "connect_listener", refuse)
+            patch.setattr(ServerDatabase, "listener_engine", refuse)
             listening(operations).terminate()
             await refused.wait()
         operations.request_cleanup()

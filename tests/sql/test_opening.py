@@ -126,10 +126,10 @@ async def test_a_database_that_is_not_there_is_named(postgresql: PostgreSQL) -> 
 async def test_a_server_that_does_not_let_us_listen_is_polled_and_said_so_once(
     postgres_url: str, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def refuse(self: ServerDatabase) -> object:
+    def refuse(self: ServerDatabase) -> object:
         raise OSError("LISTEN is not supported here")
 
-    monkeypatch.setattr(ServerDatabase, "connect_listener", refuse)
+    monkeypatch.setattr(ServerDatabase, "listener_engine", refuse)
     got: list[int] = []
 
     async def take(message: acemq.Message[int]) -> None:

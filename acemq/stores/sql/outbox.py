@@ -20,7 +20,7 @@ from acemq._sql.dialects import find_dialect
 from acemq._sql.errors import is_duplicate_key
 from acemq._sql.install_lock import stable_hash
 from acemq._sql.joining import AsyncTransaction, SyncTransaction
-from acemq._sql.notifications import PostgresListener, connect_outside_pool
+from acemq._sql.notifications import PostgresListener
 from acemq._sql.plans import TableSize
 from acemq.clock import check_duration
 from acemq.envelope import from_millis, to_millis
@@ -316,7 +316,7 @@ class DbOutboxStore:
         """Call `wake` after commits: on PostgreSQL those of all processes, through a connection of its own; elsewhere
         those of this process."""
         if self._channel is not None and isinstance(engine := self._engine.engine, AsyncEngine):
-            await PostgresListener(lambda: connect_outside_pool(engine), self._channel, lambda _: wake()).listen()
+            await PostgresListener(lambda: engine, self._channel, lambda _: wake()).listen()
         else:
             await self._commits.listen(wake)
 

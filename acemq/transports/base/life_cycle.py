@@ -24,9 +24,6 @@ class OpenParts(Protocol):
     async def open(self, within: float, /) -> None:
         """Return once connected; try until cancelled. Raises at once what waiting does not solve."""
 
-    def open_at_once(self) -> None:
-        """Connect in the background."""
-
     async def close(self, grace: float, /) -> None:
         """Finish outstanding work and disconnect. Closing may have interrupted `open`."""
 
@@ -34,9 +31,15 @@ class OpenParts(Protocol):
         """Clean up after an `open` that has failed or was cancelled."""
 
 
+class ReconnectingParts(OpenParts, Protocol):
+    def open_at_once(self) -> None:
+        """Connect in the background."""
+
+
 _ENDED_PHASES = (Phase.CLOSING, Phase.CLOSED)
 
 P = TypeVar("P", bound=OpenParts)
+R = TypeVar("R", bound=ReconnectingParts)
 
 
 class LifeCycle(ABC, Generic[P]):
@@ -84,7 +87,7 @@ class LifeCycle(ABC, Generic[P]):
                 self._enter_phase(Phase.NEW)
             raise
 
-    async def open_at_once(self) -> None:
+    async def open_at_once(self: LifeCycle[R]) -> None:
         self._begin().open_at_once()
 
     async def close(self, grace: timedelta = timedelta(seconds=5)) -> None:

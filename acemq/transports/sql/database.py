@@ -28,7 +28,6 @@ from acemq._sql.driver_connection import is_closed, is_ended_by_server, terminat
 from acemq._sql.engines import Login, connecting
 from acemq._sql.errors import advice_for, error_text
 from acemq._sql.isolation import isolation_level
-from acemq._sql.notifications import connect_outside_pool
 from acemq._sql.server import ServerInfo, read_server_info
 from acemq._sql.sqlite_file import FileThread, SqliteFile
 from acemq._sql.statements import Statements, TableNames
@@ -238,10 +237,9 @@ class ServerDatabase(Database):
             return False
         return self.options.engine is None or self.options.engine.dialect.driver == "asyncpg"
 
-    async def connect_listener(self) -> tuple[Any, AsyncConnection | None]:
-        """Open a connection for LISTEN outside of any pool. Also returns what must be closed after it."""
-        engine = self.options.engine or self._login.engine(keeps_session=True, poolclass=sa.NullPool)
-        return await connect_outside_pool(engine)
+    def listener_engine(self) -> AsyncEngine:
+        """Return an engine for LISTEN, which need not wait for the transport's own pool."""
+        return self.options.engine or self._login.engine(keeps_session=True, poolclass=sa.NullPool)
 
     def has_open_connection(self) -> bool:
         return not all(is_ended_by_server(raw) for raw in self._driver_connections)
@@ -267,10 +265,7 @@ class ServerDatabase(Database):
             await self._engine.dispose(close=False)
 
     def _make_engine(self) -> None:
-        engine: AsyncEngine
-        if self.options.engine is not None:
-            engine = self.options.engine
-        else:
+        if (engine := self.options.engine) is None:
             # One connection more than work can use at once. It is reserved for probes.
             engine = self._login.engine(
                 keeps_session=self.options.listen, pool_size=self.options.pool + 1, max_overflow=0

@@ -117,7 +117,7 @@ class PostgresNotifier:
     ) -> None:
         self._server, self._on_notification, self._instance_id = server, on_notification, instance_id
         self.listener = PostgresListener(
-            lambda: server.connect_listener(), channel_of(server.tables), self._on_payload, on_listener_lost
+            lambda: server.listener_engine(), channel_of(server.tables), self._on_payload, on_listener_lost
         )
         self._has_warned = False
 

@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._sql.commits import CommitNotifier
 from acemq._sql.install_lock import stable_hash
-from acemq._sql.notifications import PostgresListener, connect_outside_pool
+from acemq._sql.notifications import PostgresListener
 from acemq._sql.sqlite_file import FileThread, SqliteFile
 from acemq.clock import SYSTEM, Clock
 from acemq.stores.jobs.changes import ANY_QUEUE, Changes
@@ -37,7 +37,7 @@ class Notifications:
             # Without the schema: one process may name it, and another find it by its search path.
             self.channel = f"acemq_jobs_{abs(stable_hash(tables.jobs.name)):x}"
             if isinstance(engine := database.engine, AsyncEngine):
-                self._listener = PostgresListener(lambda: connect_outside_pool(engine), self.channel, self.wake)
+                self._listener = PostgresListener(lambda: engine, self.channel, self.wake)
         self.hears_other_processes = self._listener is not None or database.writer is not None
 
     def send(self, tx: JobTransaction) -> None:
