@@ -139,3 +139,39 @@ async def test_a_port_in_use_ends_it_before_it_imports(start: Start) -> None:
         worker = start("shop:app", "--health-port", str(port), url="memory://")
         assert await worker.ended() == ExitCode.ATTENTION
     assert worker.output == f"--health-port={port} cannot be used: Address already in use\n"
+
+
+BLOCKS_WHEN_TOLD = """
+import asyncio, time
+from pathlib import Path
+from acemq import App, Topology
+
+app = App(name="worker")
+app.declare(Topology().queue("blocks"))
+
+@app.on_start
+async def begin(mq):
+    await mq.send("blocks", 1)
+
+@app.consume("blocks", int)
+async def block(message):
+    while not Path("block").exists():
+        await asyncio.sleep(0.01)
+    print("blocking", flush=True)
+    while not Path("go on").exists():
+        time.sleep(0.01)
+"""
+
+
+async def test_a_signal_ends_readiness_while_the_event_loop_is_blocked(start: Start) -> None:
+    (port,) = free_ports(1)
+    (start.folder / "shop.py").write_text(BLOCKS_WHEN_TOLD)
+    worker = start("shop:app", "--health-port", str(port), url="memory://")
+    await worker.shows("worker has started")
+    (start.folder / "block").touch()
+    await worker.shows("blocking")
+    assert asked(port, "/ready") == (200, {"status": "up"})
+    worker.send(signal.SIGTERM)
+    await until(lambda: asked(port, "/ready") == (503, {"status": "down", "detail": "stopping"}))
+    (start.folder / "go on").touch()
+    assert await worker.ended() == ExitCode.DONE, worker.output

@@ -32,7 +32,7 @@ class Lifetime:
         self._is_for_jobs, self._deadline, self._forced_end = is_for_jobs, Deadline(), ForcedEnd()
         self.signals = StopSignals(self._interrupt_import)
         self.signals.begin()
-        self.probes = RunProbes(on_turn=partial(self._tell_parent, TURNED))
+        self.probes = RunProbes(self.signals, on_turn=partial(self._tell_parent, TURNED))
         self._parent = None if socket_of_parent is None else Parent(socket_of_parent, self.signals, self.probes)
 
     async def run(self, start: Callable[[], Run]) -> ExitCode:

@@ -8,6 +8,7 @@ from collections.abc import Callable, Coroutine, Mapping
 from datetime import timedelta
 from typing import Any, Protocol, TypeAlias
 
+from acemq._aio.signals import StopSignals
 from acemq.app import Run
 
 STANDSTILL_SECONDS = 30.0
@@ -31,11 +32,11 @@ class Probes(Protocol):
 class RunProbes:
     """The checks of this process, from before the import of the program to its end."""
 
-    def __init__(self, on_turn: Callable[[], object]) -> None:
+    def __init__(self, signals: StopSignals, on_turn: Callable[[], object]) -> None:
         """`on_turn` is called on the event loop, once a second while that turns."""
         self._run: Run | None = None
         self._turned_at: float | None = None
-        self._on_turn = on_turn
+        self._signals, self._on_turn = signals, on_turn
 
     def watch(self, run: Run) -> None:
         """Answer for this run from now on. Call this on its event loop."""
@@ -53,7 +54,8 @@ class RunProbes:
         return answer(standstill(self._turned_at) or failed)
 
     def ready(self) -> Answer:
-        return answer("starting" if self._run is None else self._run.why_not_ready)
+        problem = "starting" if self._run is None else self._run.why_not_ready
+        return answer("stopping" if self._signals.count else problem)  # a blocked event loop has not seen the signal
 
     def health(self) -> Answer:
         run = self._run
