@@ -68,6 +68,7 @@ class _JsonFormatter(logging.Formatter):
             "time": at.replace("+00:00", "Z"),
             "level": record.levelname.lower(),
             "logger": record.name,
+            "process": record.process,
             "message": record.getMessage(),
         }
         given = {name: value for name, value in vars(record).items() if name not in _OF_PYTHON}

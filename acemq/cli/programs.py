@@ -13,6 +13,7 @@ from acemq.errors import ConfigurationError
 from acemq.telemetry import own_traceback, text_of
 
 T = TypeVar("T")
+_PYTHON = (sys.prefix, sys.base_prefix)
 
 
 class ImportFailed(Exception):
@@ -71,8 +72,8 @@ def _place(error: BaseException) -> str:
     """Return file and line of the last call in the program itself that has led to the error."""
     if isinstance(error, SyntaxError) and error.filename:
         return f" ({error.filename}:{error.lineno})"
-    frames = traceback.extract_tb(own_traceback(error))
-    own = [frame for frame in frames if not (_is_of_python(frame.filename) or frame.filename.startswith("<"))]
+    foreign = ("<", *_PYTHON, os.path.dirname(os.path.dirname(__file__)) + os.sep)  # acemq may run from a clone
+    own = [frame for frame in traceback.extract_tb(own_traceback(error)) if not frame.filename.startswith(foreign)]
     return f" ({own[-1].filename}:{own[-1].lineno})" if own else ""
 
 
@@ -88,13 +89,9 @@ def _module_of_file(name: str) -> str:
 
 def _not_found(missing: str, module: str) -> str:
     # Not by `Path`, which raises an error for a name that is too long for a file.
-    searched = [path for path in dict.fromkeys(sys.path) if os.path.isdir(path) and not _is_of_python(path)]
+    searched = [path for path in dict.fromkeys(sys.path) if os.path.isdir(path) and not path.startswith(_PYTHON)]
     text = f"there is no module {missing!r} in {', '.join(searched)}, or among the installed packages"
     top = os.path.join("src", module.partition(".")[0])
     if os.path.isdir(top) or os.path.isfile(f"{top}.py"):
         text += ". It is in src: install it, or set PYTHONPATH=src"
     return text
-
-
-def _is_of_python(path: str) -> bool:
-    return path.startswith((sys.prefix, sys.base_prefix))

@@ -245,6 +245,11 @@ FAILURES = {
         "shop cannot be imported: ModuleNotFoundError: No module named 'nothing_of_this_name' ({folder}/shop.py:1)",
     ),
     "a library": ("import json\n\njson.loads('')\n", ExitCode.ATTENTION, "(char 0) ({folder}/shop.py:3)"),
+    "a wrong call of acemq": (
+        "from acemq import Topology\n\nTopology().exchange('orders', 'tropic')\n",
+        ExitCode.ATTENTION,
+        " ({folder}/shop.py:3)",
+    ),
     "a typing mistake": ("app = (\n", ExitCode.ATTENTION, "SyntaxError: '(' was never closed ({folder}/shop.py:1)"),
     "__getattr__": (
         "def __getattr__(name):\n    raise OSError('no licence')\n",
@@ -391,6 +396,7 @@ async def test_a_json_line_has_every_field_that_the_program_gives(start: Start, 
 
     lines = [json.loads(line, parse_constant=refuse) for line in worker.output.splitlines()]
     (marked,) = [line for line in lines if line["message"] == "marked"]
+    assert marked.pop("process") == worker.process.pid
     assert marked.pop("stack").startswith("Stack (most recent call last)")
     assert {name: marked[name] for name in marked.keys() - {"time", "level", "logger", "message"}} == {
         "none": 0,
