@@ -135,10 +135,10 @@ def _check_keys(query: Collection[str], of_driver: Collection[str]) -> None:
     for key in query:
         if key not in of_driver:
             similar = get_close_matches(key, [*ACEMQ_OPTIONS, *of_driver], n=1, cutoff=0.75)
-            hint = f", and the driver has {similar[0]}" if similar and similar[0] in of_driver else option_hint(key)
-            raise ConfigurationError(
-                f"query key {key!r} of the URL is unknown; known are {', '.join(ACEMQ_OPTIONS)}{hint}"
-            )
+            hint = option_hint(key) or (f". Did you mean {similar[0]}?" if similar else "")
+            hint = f", and the driver has {similar[0]}" if similar and similar[0] in of_driver else hint
+            known = ", ".join(ACEMQ_OPTIONS)
+            raise ConfigurationError(f"query key {key!r} of the URL is unknown; known are {known}{hint}")
 
 
 def _check_server(name: str, url: sa.URL) -> None:

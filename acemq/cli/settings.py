@@ -38,12 +38,12 @@ def broker_url(option: str | None, *, creates_tables: bool = False) -> str:
     return f"{where}?{'&'.join((*kept, 'create_schema=false'))}"
 
 
-def database_url(option: str | None) -> str:
+def database_url(option: str | None, flags: str = "--database") -> str:
     """Return the URL of the database. Raises `ConfigurationError` if none is given."""
     url = option or os.environ.get(DATABASE_VARIABLE) or _project_setting("database")
     if not url:
         raise ConfigurationError(
-            f"no database is named; give --database, set {DATABASE_VARIABLE}, or write database under [tool.acemq] in "
+            f"no database is named; give {flags}, set {DATABASE_VARIABLE}, or write database under [tool.acemq] in "
             "pyproject.toml"
         )
     return url

@@ -59,7 +59,7 @@ class TablesAccess:
             from acemq.ops.tables import parts_among, parts_at
         names = [each.name for each in PartName if each in self._only or not self._only]
         if self._app is None:
-            check_database_url(url := database_url(self._database), may_be_new=True)
+            check_database_url(url := database_url(self._database, "--database or --app"), may_be_new=True)
             return parts_at(url, names)
         if self._database is not None:
             raise ConfigurationError("--app has its own databases; leave out --database")

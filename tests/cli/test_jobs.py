@@ -125,5 +125,5 @@ async def test_a_drain_that_would_outlast_the_kill_is_refused_before_the_store_o
     words = ("jobs", "work", "shop:jobs", "default", "--drain", "30s", "--kill-after", "30s")
     with Pty(*words, url="", output=tmp_path / "output") as terminal:
         assert terminal.ended() != ExitCode.DONE
-    assert "0:00:35" in terminal.output
+    assert "a stop can take 35 s" in terminal.output
     assert not (tmp_path / "jobs.db").exists()

@@ -346,7 +346,7 @@ def test_a_worker_needs_a_queue(jobs):
 async def test_time_limits_that_do_not_nest_are_refused_before_the_store_opens(sim):
     """JC-19"""
     drain = timedelta(seconds=30)
-    with pytest.raises(ConfigurationError, match="longer than kill_after=0:00:30"):
+    with pytest.raises(ConfigurationError, match=r"can take 35 s.* kill comes after 30 s"):
         await sim.jobs.run("default", drain=drain, kill_after=drain)
     with pytest.raises(ConfigurationError, match="stop_grace"):
         await sim.jobs.run("default", drain=drain, stop_grace=drain)

@@ -40,7 +40,7 @@ def work(
     parent: arguments.ParentSocket = None,
     number: arguments.ProcessNumber = 0,
 ) -> None:
-    """Run jobs until SIGTERM or Ctrl-C. Running jobs finish; a second signal leaves them 2 s."""
+    """Run jobs until SIGTERM or Ctrl-C. Running jobs finish; a second signal cancels them."""
 
     def prepare(jobs: Jobs) -> Callable[[], Run]:
         if not (volatile or jobs.store.capabilities.durable):

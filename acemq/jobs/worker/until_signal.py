@@ -20,8 +20,8 @@ MARGIN = timedelta(seconds=5)
 def check_kill_after(kill_after: timedelta | None, drain: timedelta) -> None:
     if kill_after is not None and check_duration("kill_after", kill_after) < drain + MARGIN:
         raise ConfigurationError(
-            f"drain={drain} and {MARGIN} for the end of the program are {drain + MARGIN}, longer than "
-            f"kill_after={kill_after}: each deploy would cut off work. Shorten drain=, or let the system wait longer"
+            f"a stop can take {(drain + MARGIN).total_seconds():g} s, {MARGIN.seconds} s more than the drain, but the "
+            f"kill comes after {kill_after.total_seconds():g} s. Shorten the drain, or let the system wait longer"
         )
 
 
