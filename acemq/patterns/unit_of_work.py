@@ -171,7 +171,11 @@ class Once(Generic[T]):
             await session.rollback()
             return answer
         # A crash before this leaves nothing. After it, or if the answer is lost, the redelivery finds the claim.
-        await session.commit()
+        try:
+            await session.commit()
+        except Exception:
+            await session.rollback()  # SQLite keeps the transaction open, and the next attempt would find its claim
+            raise
         return answer
 
 

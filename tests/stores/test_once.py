@@ -86,6 +86,29 @@ async def test_a_second_delivery_changes_nothing(shop: Shop) -> None:
     assert made.envelope.causation_id == "m-7"
 
 
+async def test_a_commit_that_sqlite_refuses_does_not_make_the_next_attempt_a_duplicate(
+    mq: AceMQ, tmp_path: Path
+) -> None:
+    engine = create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db", pool_size=1, max_overflow=0)
+    event.listen(engine.sync_engine, "connect", lambda driver, _: driver.cursor().execute("PRAGMA foreign_keys = ON"))
+    inbox = DbIdempotencyStore(engine)
+    await inbox.create()
+    async with engine.begin() as connection:
+        await connection.execute(text("CREATE TABLE customer (n INTEGER PRIMARY KEY)"))
+        await connection.execute(text("CREATE TABLE invoice (n REFERENCES customer DEFERRABLE INITIALLY DEFERRED)"))
+
+    async def bill_nobody(message: Message[int], unit: UnitOfWork) -> None:
+        await unit.session.execute(text("INSERT INTO invoice VALUES (7)"))
+
+    await mq.declare(Topology().queue("orders"))
+    handler = mq.once(bill_nobody, session=async_sessionmaker(engine), inbox=inbox)
+    async with mq.consume("orders", int, handler, retry=AT_ONCE) as consumer:
+        await mq.send("orders", 7)
+        await until(lambda: consumer.counters.duplicates or consumer.counters.dead_lettered)
+    await engine.dispose()
+    assert (consumer.counters.duplicates, consumer.counters.dead_lettered) == (0, 1)
+
+
 async def test_an_event_for_two_queues_is_one_unit_in_each(shop: Shop) -> None:
     mq, topology = shop.mq, Topology().exchange("placed", "fanout").queue("orders").queue("invoices")
     await mq.declare(topology.bind("orders", "placed").bind("invoices", "placed"))
