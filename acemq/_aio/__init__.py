@@ -4,6 +4,7 @@ from acemq._aio.cancellation import is_cancelled, run_to_end, shield_from_anyio,
 from acemq._aio.deadline import Deadline
 from acemq._aio.eager import start_eagerly
 from acemq._aio.log_thread import LogThread, report
+from acemq._aio.lookups import own_lookups
 from acemq._aio.loop_watch import LoopWatch
 from acemq._aio.opening import Closable, Opening, described
 from acemq._aio.own_loop import OwnLoop
@@ -11,7 +12,7 @@ from acemq._aio.pauses import Pauses
 from acemq._aio.portal import LoopThread, Portal
 from acemq._aio.supervision import supervise
 from acemq._aio.task_set import TaskSet, mark_as_read
-from acemq._aio.threads import SingleThreadExecutor, ThreadPool, run_in_own_thread
+from acemq._aio.threads import SingleThreadExecutor, ThreadPool, in_own_thread, run_in_own_thread
 
 __all__ = [
     "Closable",
@@ -27,8 +28,10 @@ __all__ = [
     "TaskSet",
     "ThreadPool",
     "described",
+    "in_own_thread",
     "is_cancelled",
     "mark_as_read",
+    "own_lookups",
     "report",
     "run_in_own_thread",
     "run_to_end",

@@ -97,6 +97,11 @@ def run_in_own_thread(call: Callable[[], R], name: str) -> Future[R]:
     return outcome
 
 
+async def in_own_thread(call: Callable[[], R], name: str) -> R:
+    """Like `asyncio.to_thread`, but the call never waits behind those of the program."""
+    return await asyncio.wrap_future(run_in_own_thread(call, name))
+
+
 class SingleThreadExecutor(Executor):
     """Executor with one thread, which makes calls in their order until `shutdown`.
 

@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import re
 from collections.abc import Callable
+from functools import partial
 
+from acemq._aio import in_own_thread, own_lookups
 from acemq._credentials import Source
 from acemq.errors import SecurityError
 from acemq.security import Credentials, CredentialsSource, Tls, check_credentials, check_tls
@@ -74,8 +76,9 @@ class RedisConnector:
     async def _open(self, node: RedisNode, database: int, login: Source | Credentials | None) -> RedisConnection:
         closings = self._closings
         credentials = await login.ask() if isinstance(login, Source) else login
-        context = await asyncio.to_thread(make_tls_context, self._tls, str(node)) if self._tls else None
-        connection = await RedisConnection.open(node, database=database, credentials=credentials, context=context)
+        context = self._tls and await in_own_thread(partial(make_tls_context, self._tls, str(node)), "acemq TLS")
+        with own_lookups():
+            connection = await RedisConnection.open(node, database=database, credentials=credentials, context=context)
         self._connections.add(connection)
         connection.reader.add_done_callback(lambda _: self._connections.discard(connection))
         if closings != self._closings:

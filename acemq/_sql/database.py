@@ -11,13 +11,16 @@ import random
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import AbstractContextManager, AsyncExitStack, asynccontextmanager, suppress
 from typing import TypeAlias, TypeVar
+from weakref import WeakValueDictionary
 
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from acemq._aio import in_own_thread
 from acemq.errors import AcemqError
 
 from .dialects import DIALECTS, ErrorKind
+from .driver_connection import terminate
 from .engines import connecting, connection_of
 
 R = TypeVar("R")
@@ -27,6 +30,11 @@ MAX_TRIES = 5
 FIRST_PAUSE_SECONDS = 0.02
 CLOSE_SECONDS = 2.0
 _OPEN_FILE_SECONDS = 0.5
+_THREADS_PER_ENGINE = 32
+_THREAD = "acemq database"
+
+_free_threads: WeakValueDictionary[tuple[int, int], asyncio.Semaphore] = WeakValueDictionary()
+"""By the ids of event loop and synchronous engine, while these have calls under way."""
 
 
 async def retry_transaction(
@@ -75,14 +83,35 @@ async def run_transaction(
         with connection:
             return transaction(connection)
 
-    return await asyncio.to_thread(in_thread)
+    key = id(asyncio.get_running_loop()), id(engine)
+    async with _free_threads.setdefault(key, asyncio.Semaphore(_THREADS_PER_ENGINE)):
+        return await in_own_thread(in_thread, _THREAD)
 
 
 async def drop_idle(engine: AsyncEngine | sa.Engine) -> None:
     """Close the idle connections of the pool. Never raises, and gives up on a silent server."""
     with suppress(Exception):
         async with asyncio.timeout(CLOSE_SECONDS):
-            await (engine.dispose() if isinstance(engine, AsyncEngine) else asyncio.to_thread(engine.dispose))
+            await (engine.dispose() if isinstance(engine, AsyncEngine) else in_own_thread(engine.dispose, _THREAD))
+
+
+async def abort_idle(engine: AsyncEngine | sa.Engine) -> None:
+    """End the idle connections of the pool without waiting for the server. Never raises.
+
+    A failover or a firewall silences all connections at once, and each would cost its next user a time limit.
+    """
+    idle = engine.pool.checkedin() if isinstance(engine.pool, sa.QueuePool) else 0
+    if isinstance(engine, AsyncEngine):
+        await asyncio.gather(*(_abort_one(engine) for _ in range(idle)))
+    elif idle:
+        await drop_idle(engine)  # synchronous drivers close without waiting
+
+
+async def _abort_one(engine: AsyncEngine) -> None:
+    with suppress(Exception):
+        async with asyncio.timeout(CLOSE_SECONDS), connection_of(engine) as connection:
+            terminate((await connection.get_raw_connection()).driver_connection)
+            await connection.invalidate()
 
 
 @asynccontextmanager

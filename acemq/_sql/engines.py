@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-import asyncio
 import logging
 import ssl
 from collections.abc import AsyncGenerator, Generator
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
+from functools import partial
 from typing import Any
 
 from msgspec.structs import replace
 from sqlalchemy import event, exc
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_engine
 
+from acemq._aio import in_own_thread, own_lookups
 from acemq._credentials import Source
 from acemq._urls import parse_number
 from acemq.errors import AcemqError, SecurityError
@@ -72,7 +73,7 @@ class Login:
         if tls is not None:
             if not tls.is_verified:
                 log.warning("the certificate of %s is not checked: %r", address.endpoint, tls)
-            self._context = await asyncio.to_thread(make_tls_context, tls, address.endpoint)
+            self._context = await in_own_thread(partial(make_tls_context, tls, address.endpoint), "acemq TLS")
         await self._ask()
         self._is_fresh = True
 
@@ -167,7 +168,8 @@ async def connection_of(engine: AsyncEngine) -> AsyncGenerator[AsyncConnection]:
 def connecting() -> Generator[None]:
     """Around the taking of a connection. A `ValueError` from there must not pass for a value that cannot be stored."""
     try:
-        yield
+        with own_lookups():
+            yield
     except (ValueError, OverflowError) as error:
         if isinstance(error, OSError | AcemqError):  # a refused certificate is both
             raise
