@@ -41,6 +41,7 @@ class JobFetcher:
         self._tasks, self._rates, self._threads = worker.runtime.tasks, worker.runtime.rates, worker.threads
         self._reporter, self._outage = JobReporter(worker.runtime), worker.outages.of("fetch")
         self._runs, self._heartbeats, self._describe, self._on_idle = runs, heartbeats, worker.describe, on_idle
+        self._interval = worker.settings.heartbeat.total_seconds()
         self._rotation = 0
         self._is_stopped = False
         self._open_fetch: JobFetchRequest | None = None
@@ -154,35 +155,51 @@ class JobFetcher:
     async def _start(self, found: Fetched, asked_at: float) -> None:
         room = self._room  # it may have shrunk during the fetch
         runs, surplus = [self._runs.prepare(job, asked_at) for job in found.jobs[:room]], found.jobs[room:]
-        is_late = self._clock.monotonic() > asked_at + self._settings.heartbeat.total_seconds()
+        is_late = self._clock.monotonic() > asked_at + self._interval
         if (surplus or is_late or any(run.refusal for run in runs)) and any(job.is_started for job in found.jobs):
+            self._heartbeats.standby.unwanted = [job.job for job in found.jobs]
             return  # the fetch stays open: its starts are undone, and its jobs are read again
-        self._open_fetch = None
+        self._open_fetch, self._heartbeats.standby.unwanted = None, ()
         unstarted: list[JobRun] = []
         for run in self._runs.admit(runs):
-            if run.job.is_started:
+            if run.job.is_started and self._is_fresh(run):
                 self._runs.begin(run, found.now)
             else:
                 unstarted.append(run)
         await self._begin(unstarted, found.now)
         await self._release(surplus)
 
+    def _is_fresh(self, run: JobRun) -> bool:
+        """False once the handlers before it have blocked the event loop for the interval of a heartbeat."""
+        return self._clock.monotonic() <= run.renewed_at + self._interval
+
     async def _begin(self, ready: Sequence[JobRun], fetched_at: datetime) -> None:
+        while ready:
+            ready = await self._begin_some(ready, fetched_at)
+
+    async def _begin_some(self, ready: Sequence[JobRun], fetched_at: datetime) -> list[JobRun]:
+        """Return the runs that need a heartbeat before they begin."""
         try:
-            started = await self._record_starts(ready) if ready else []
+            started = await self._record_starts(ready)
         except Exception:  # a bug of the store, which must not use up the concurrency
             for run in ready:
                 self._runs.forget(run)
             raise
         refused: list[FetchedJob] = []
+        later: list[JobRun] = []
+        has_begun_one = False
         for run, is_started in zip(ready, started, strict=True):
-            if is_started:
-                self._runs.begin(run, fetched_at)
-            else:
+            if not is_started:
                 self._runs.forget(run)
                 self._reporter.start_refused()
                 refused.append(run.job)
+            elif has_begun_one and not self._is_fresh(run):
+                later.append(run)
+            else:
+                has_begun_one = True
+                self._runs.begin(run, fetched_at)
         await self._release(refused)
+        return later
 
     async def _record_starts(self, ready: Sequence[JobRun]) -> list[bool]:
         """Repeat the start until the store responds, as an earlier call may have taken effect."""
@@ -198,7 +215,7 @@ class JobFetcher:
             )
             for run in ready
         ]
-        fresh_until = min(run.renewed_at for run in ready) + self._settings.heartbeat.total_seconds()
+        fresh_until = min(run.renewed_at for run in ready) + self._interval
         while True:
             try:
                 started = await self._store.start(starts)

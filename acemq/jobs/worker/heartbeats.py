@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from contextlib import suppress
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from math import inf
 
 from acemq.clock import sleep
@@ -13,6 +13,7 @@ from acemq.jobs.context import CancelReason
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.jobs.worker.runs import Runs
+from acemq.jobs.worker.standby import Standby
 from acemq.stores.job_values import Heartbeat, StartPermit, TaskLimits
 
 WATCH_SECONDS = 1.0
@@ -29,8 +30,9 @@ class Heartbeats:
         self._describe, self._has_progress = worker.describe, worker.has_progress
         self._reporter, self._outage = JobReporter(worker.runtime), worker.outages.of("heartbeat")
         self._interval, self._lease = worker.settings.heartbeat.total_seconds(), worker.settings.heartbeat_timeout
-        self._sent_at = -inf
-        """When the last successful heartbeat was sent, by the worker's clock."""
+        self.standby = Standby(worker, runs)
+        self._stored_at = datetime.min.replace(tzinfo=UTC)
+        """The time of the store at the last heartbeat."""
         self._steady_since = inf
         """When the first heartbeat succeeded after the last failure or gap."""
         self._store_ahead = timedelta()
@@ -43,13 +45,22 @@ class Heartbeats:
     @property
     def problem(self) -> str:
         """Empty unless heartbeats are missing for half a lease, for example because a call hangs."""
-        age = self._clock.monotonic() - self._sent_at
+        age = self._clock.monotonic() - max(self.standby.heartbeat_at, self.standby.renewed_at)
         return f"no heartbeat has succeeded for {age:.0f} s" if age > self._lease.total_seconds() / 2 else ""
 
     @property
     def are_steady(self) -> bool:
         """Whether the store has responded for so long that every live worker has had time to renew its leases."""
-        return self._sent_at - self._steady_since >= self._interval * max(JITTER) and not self.problem
+        return self.standby.heartbeat_at - self._steady_since >= self._interval * max(JITTER) and not self._has_gap()
+
+    async def may_recover(self) -> bool:
+        """Whether they are steady by the store's clock too. A step of that clock ends the leases of live workers."""
+        return self.are_steady and not self._has_gap(await self._store.now())
+
+    def _has_gap(self, store_time: datetime | None = None) -> bool:
+        age = self._clock.monotonic() - self.standby.heartbeat_at
+        has_stepped = store_time is not None and store_time - self._stored_at > self._lease / 2
+        return has_stepped or age > self._lease.total_seconds() / 2
 
     async def send(self) -> None:
         sent_at = self._clock.monotonic()
@@ -59,14 +70,16 @@ class Heartbeats:
         answer = await self._store.heartbeat(
             Heartbeat(worker=self._describe(), jobs=tuple(sorted(runs)), lease=self._lease, progress=progress)
         )
-        if self.problem or self._steady_since == inf:
+        if self._has_gap(answer.now) or self._steady_since == inf:
             self._steady_since = self._clock.monotonic()
-        self._sent_at, self._store_ahead = sent_at, answer.now - self._clock.now()
+        self.standby.heartbeat_at = sent_at
+        self._stored_at, self._store_ahead = answer.now, answer.now - self._clock.now()
         if self._store.capabilities.starts_at_fetch:
             self.start_permit = StartPermit(heartbeat_at=answer.now, lease=self._lease, tasks=self._task_limits())
         for job, run in runs.items():
             if job in answer.kept:
-                run.renewed_at, run.stored_progress = sent_at, progress.get(job, run.stored_progress)
+                run.renewed_at = max(run.renewed_at, sent_at)
+                run.stored_progress = progress.get(job, run.stored_progress)
                 if job in answer.cancels:
                     run.cancel(CancelReason.CANCELLED)
             elif job in begun and not run.is_finishing and run.transaction is None:
@@ -80,16 +93,20 @@ class Heartbeats:
         )
 
     async def send_repeatedly(self) -> None:
+        with self.standby.standing_by():
+            while True:
+                await self._until_due()
+                await self._send_until_response()
+
+    async def _until_due(self) -> None:
         is_due = self._has_progress
-        while True:
-            timer = self._clock.call_later(self._interval * random.uniform(*JITTER), is_due.set)
-            try:
-                await sleep(self._clock, min(PROGRESS_SECONDS, self._interval / 2))
-                await is_due.wait()
-            finally:
-                timer.cancel()
-            is_due.clear()
-            await self._send_until_response()
+        timer = self._clock.call_later(self._interval * random.uniform(*JITTER), is_due.set)
+        try:
+            await sleep(self._clock, min(PROGRESS_SECONDS, self._interval / 2))
+            await is_due.wait()
+        finally:
+            timer.cancel()
+        is_due.clear()
 
     async def _send_until_response(self) -> None:
         while True:

@@ -54,7 +54,7 @@ class Maintenance:
             if self._has_caught_up or not await self._has_lost_jobs(worker):
                 await self._purge(worker, waits=False)
                 return True
-            if self._heartbeats.are_steady:
+            if await self._heartbeats.may_recover():
                 await self._recover()
                 self._has_caught_up = True
             else:
@@ -83,7 +83,7 @@ class Maintenance:
                     log.warning("the worker could not %s, and tries again in %s: %s", what, interval, error)
 
     async def _recover(self) -> None:
-        while self._heartbeats.are_steady:
+        while await self._heartbeats.may_recover():
             recovered = await self._store.recover(RECOVERED_AT_ONCE)
             self._reporter.recovered(recovered)
             if recovered.total < RECOVERED_AT_ONCE:

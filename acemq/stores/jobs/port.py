@@ -321,6 +321,14 @@ class JobStateReader(Protocol):
         ...
 
 
+class StandbyHeartbeats(Protocol):
+    """An optional method. Without it, handlers that use up connections or the event loop can cost a worker its jobs."""
+
+    def standby_heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:
+        """Send a heartbeat on a new connection. A thread without an event loop calls it if `heartbeat` is late."""
+        ...
+
+
 class StartingFetches(Protocol):
     """The method of stores with the capability `starts_at_fetch`."""
 

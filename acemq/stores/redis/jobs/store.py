@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 from collections import Counter
 from collections.abc import Sequence
@@ -183,6 +184,15 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
         return HeartbeatResult(
             kept=frozenset(FencedId(id, fence) for id, fence, _ in kept), cancels=_cancels(kept), now=to_datetime(now)
         )
+
+    def standby_heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:
+        async def send() -> HeartbeatResult:
+            try:
+                return await self.heartbeat(heartbeat)  # each event loop has connections of its own
+            finally:
+                await self._runner.disconnect()
+
+        return asyncio.run(send())
 
     async def watch(self, worker: str, queues: Sequence[str]) -> Watched:
         runs, paused = await self._runner.step("watch", worker=worker, queues=queues)

@@ -16,9 +16,10 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._aio import TaskSet
-from acemq._sql.database import CLOSE_SECONDS, Work, drop_idle, run_transaction
+from acemq._sql.database import CLOSE_SECONDS, Work, abort_idle, drop_idle, run_transaction
 from acemq._sql.dialects import SQLITE, find_dialect
 from acemq._sql.isolation import isolation_level
+from acemq._sql.own_pool import with_own_pool
 from acemq._sql.sqlite_file import Durability, FileThread, SqliteFile
 from acemq.errors import ConfigurationError, StoreUnavailableError
 from acemq.stores.sql.jobs.connecting import check_file
@@ -28,6 +29,7 @@ R = TypeVar("R")
 
 CALL_SECONDS = 30.0
 """Time limit of one transaction. A server that is cut off sends no error."""
+_ABORT_SECONDS = 0.1
 
 
 class JobDatabase:
@@ -43,7 +45,7 @@ class JobDatabase:
         self.sync_engine = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
         self.dialect = self.sync_engine.dialect.name
         self._tasks = TaskSet(on_error=lambda name, error: None)  # the caller may be gone
-        self._is_own = is_own
+        self._is_own, self._durability = is_own, durability
         open_file = partial(_open_file, engine.url.set(drivername=SQLITE.driver), durability)
         self.writer = FileThread("acemq jobs", open_file) if self.dialect == "sqlite" else None
         """The thread that writes to a SQLite file; `None` on a server."""
@@ -53,6 +55,15 @@ class JobDatabase:
     async def run(self, work: Work[R], *, read_only: bool = False) -> R:
         """Run `work` in a transaction and commit it."""
         return await self.to_end(self._run(work, read_only))
+
+    async def run_apart(self, work: Work[R]) -> R:
+        """The same on a new connection, in any event loop."""
+        apart = JobDatabase(with_own_pool(self.engine), self._durability, is_own=self._is_own)
+        try:
+            return await apart.run(work)
+        finally:
+            await apart.close()
+            await drop_idle(apart.engine)
 
     async def to_end(self, call: Coroutine[Any, Any, R]) -> R:
         """Run the call in a task of its own, which a cancelled caller leaves to end."""
@@ -65,17 +76,25 @@ class JobDatabase:
         return task.result()
 
     async def close(self) -> None:
-        if self._tasks:
-            _, late = await asyncio.wait(set(self._tasks), timeout=CLOSE_SECONDS)
-            for task in late:
-                task.cancel()
-            if late:
-                await asyncio.wait(late, timeout=CLOSE_SECONDS)
+        has_responded = await self._end_calls()
         if self._reader and self.writer:
             await self._reader.close(CLOSE_SECONDS)
             await self.writer.close(CLOSE_SECONDS)
         elif self._is_own:
-            await drop_idle(self.engine)
+            await (drop_idle if has_responded else abort_idle)(self.engine)
+
+    async def _end_calls(self) -> bool:
+        """Wait for the calls under way. `False`: some were cancelled."""
+        if not self._tasks:
+            return True
+        _, late = await asyncio.wait(set(self._tasks), timeout=CLOSE_SECONDS)
+        give_up_at = asyncio.get_running_loop().time() + CLOSE_SECONDS
+        left = late
+        while left and asyncio.get_running_loop().time() < give_up_at:
+            for task in left:
+                task.cancel()  # again and again, as a driver answers the first by talking to the server
+            _, left = await asyncio.wait(left, timeout=_ABORT_SECONDS)
+        return not late
 
     async def _run(self, work: Work[R], read_only: bool) -> R:
         if thread := self._reader if read_only else self.writer:

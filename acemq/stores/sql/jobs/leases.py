@@ -80,8 +80,20 @@ def free_keys(tx: JobTransaction, ids: Sequence[str]) -> None:
 
 
 def heartbeat(tx: JobTransaction, heartbeat: Heartbeat) -> HeartbeatResult:
-    j = tx.tables.jobs
     _register(tx, heartbeat)
+    return _renew(tx, heartbeat)
+
+
+def standby_heartbeat(tx: JobTransaction, heartbeat: Heartbeat) -> HeartbeatResult:
+    """Wait for no lock, as the overdue heartbeat may hold it."""
+    w = tx.tables.workers
+    if tx.lock(sa.select(w.c.id).where(w.c.id == heartbeat.worker.id), skip=True):
+        _register(tx, heartbeat)
+    return _renew(tx, heartbeat)
+
+
+def _renew(tx: JobTransaction, heartbeat: Heartbeat) -> HeartbeatResult:
+    j = tx.tables.jobs
     wanted = set(heartbeat.jobs)
     ids = sorted_ids([job.id for job in (*wanted, *heartbeat.progress)])
     running = sa.select(j.c.id, j.c.fence, j.c.cancel_by).where(tx.by_id(j, ids), j.c.state == RUNNING)

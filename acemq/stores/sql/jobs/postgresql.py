@@ -59,6 +59,7 @@ class FastSteps:
         self._fetching = KeptConnection(database, keeps=keeps)
         self._settling = KeptConnection(database, keeps=keeps)
         self._channel = channel
+        self._can_settle = False
         self._bookmarks = _Bookmarks()
         self._stripe = random.randrange(STRIPES)
 
@@ -80,6 +81,9 @@ class FastSteps:
         return list(map(Inserted, ids))
 
     async def fetch(self, now: int | None, request: JobFetchRequest) -> Fetched | None:
+        if not self._can_settle:  # connect and prepare now: the first end may come late in a drain
+            await self.settle(now, ())
+            self._can_settle = True
         bookmarks = self._bookmarks.to_text()
         where = (rotated(request), list(request.tasks), request.node, bookmarks)
         values = (request.most, request.worker, request.fetch_id, to_microseconds(request.lease))

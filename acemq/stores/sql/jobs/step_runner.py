@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
 from functools import partial
@@ -12,7 +13,7 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._sql.commits import Committer
-from acemq._sql.database import retry_transaction
+from acemq._sql.database import abort_idle, retry_transaction
 from acemq._sql.dialects import ErrorKind
 from acemq._sql.joining import AsyncTransaction, CallerTransactions, SyncTransaction
 from acemq._sql.sqlite_file import Durability, SqliteFile
@@ -110,6 +111,14 @@ class Runner:
         await self._ensure_open()
         return await self._transact(work, read_only=True)
 
+    def run_apart(self, work: Callable[[JobTransaction], R]) -> R:
+        """Run `work` once on a new connection, in a thread without an event loop."""
+        self._check_not_closed()
+        try:
+            return asyncio.run(self.database.run_apart(partial(self._work, work)))[0]
+        except (DBAPIError, OSError) as error:
+            raise translate(self.dialect, error) from error
+
     async def wait(self, queues: Sequence[str], timeout: timedelta, since: int | None) -> bool:
         await self._ensure_open()
         self._check_not_closed()
@@ -155,6 +164,8 @@ class Runner:
         except AcemqError:
             raise
         except Exception as error:
+            if isinstance(error, TimeoutError):
+                await abort_idle(self.database.engine)
             raise translate(self.dialect, error) from error
 
     def _is_transient(self, error: Exception) -> bool:

@@ -86,6 +86,7 @@ from acemq.stores.sql.jobs.ddl import job_tables_sql
 from acemq.stores.sql.jobs.rates import UsedUpLimits
 from acemq.stores.sql.jobs.results import read_results, read_steps, record_step
 from acemq.stores.sql.jobs.rows import to_time
+from acemq.stores.sql.jobs.snapshots import latest_rows
 from acemq.stores.sql.jobs.step_runner import Runner
 from acemq.stores.sql.jobs.transaction import JobTransaction
 from acemq.stores.sql.source import EngineSource
@@ -254,6 +255,9 @@ class DbJobStore:
     async def heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:
         return await self._runner.run(partial(leases.heartbeat, heartbeat=heartbeat))
 
+    def standby_heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:
+        return self._runner.run_apart(partial(leases.standby_heartbeat, heartbeat=heartbeat))
+
     async def watch(self, worker: str, queues: Sequence[str]) -> Watched:
         return await self._runner.read(partial(leases.watch, worker=worker, queues=queues))
 
@@ -290,10 +294,10 @@ class DbJobStore:
 
         `False`: the run has lost the job, and the transaction should be rolled back.
         """
-        return await self._runner.join(within, partial(settling.finish, done=done))
+        return await self._runner.join(within, partial(_finish, done=done))
 
     def finish_in_sync(self, within: SyncTransaction, done: Succeed) -> bool:
-        return self._runner.join_sync(within, partial(settling.finish, done=done))
+        return self._runner.join_sync(within, partial(_finish, done=done))
 
     async def recover(self, most: int) -> Recovered:
         if self.name == "postgresql":
@@ -432,6 +436,11 @@ def _insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) 
     inserted = inserting.insert(tx, jobs, repeated)
     tx.wakes.update(job.queue for job, result in zip(jobs, inserted, strict=True) if result.was_new)
     return inserted
+
+
+def _finish(tx: JobTransaction, done: Succeed) -> bool:
+    with latest_rows(tx.connection):
+        return settling.finish(tx, done)
 
 
 def _release(tx: JobTransaction, jobs: Sequence[FencedId]) -> list[bool]:
