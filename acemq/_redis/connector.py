@@ -76,7 +76,8 @@ class RedisConnector:
     async def _open(self, node: RedisNode, database: int, login: Source | Credentials | None) -> RedisConnection:
         closings = self._closings
         credentials = await login.ask() if isinstance(login, Source) else login
-        context = self._tls and await in_own_thread(partial(make_tls_context, self._tls, str(node)), "acemq TLS")
+        tls = self._tls
+        context = await in_own_thread(partial(make_tls_context, tls, str(node)), "acemq TLS") if tls else None
         with own_lookups():
             connection = await RedisConnection.open(node, database=database, credentials=credentials, context=context)
         self._connections.add(connection)
