@@ -45,7 +45,8 @@ class JobDatabase:
         self.sync_engine = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
         self.dialect = self.sync_engine.dialect.name
         self._tasks = TaskSet(on_error=lambda name, error: None)  # the caller may be gone
-        self._is_own, self._durability = is_own, durability
+        self._is_own = is_own
+        self._durability: Durability = durability
         open_file = partial(_open_file, engine.url.set(drivername=SQLITE.driver), durability)
         self.writer = FileThread("acemq jobs", open_file) if self.dialect == "sqlite" else None
         """The thread that writes to a SQLite file; `None` on a server."""
