@@ -10,7 +10,7 @@ from typing import Any, TypeAlias, cast
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
-from acemq._aio import shielded
+from acemq._aio import own_lookups, shielded
 
 from .driver_connection import is_closed, terminate
 
@@ -53,7 +53,8 @@ class PostgresListener:
         await self.stop()
         try:
             async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
-                self._source = await self._engine().execution_options(isolation_level="AUTOCOMMIT").connect()
+                with own_lookups():
+                    self._source = await self._engine().execution_options(isolation_level="AUTOCOMMIT").connect()
                 pooled = await self._source.get_raw_connection()
                 self.connection = cast("Any", pooled.driver_connection)
                 pooled.detach()  # so that a pool of one still has one
