@@ -48,13 +48,14 @@ AcemqError
 │   ├── StaleRevisionError              changed by another caller since      .seen .found
 │   ├── JobFailedError                  the job is dead, and has no result   .job_id .reason
 │   ├── UnreadableResultError (also FatalError)  a stored result does not decode
-│   ├── JobStoppedError                 the job is to stop: raised in it     .reason
 │   └── ThrottledError                  handlers raise it: try again then    .retry_after
 ├── StoreError
 │   ├── StoreUnavailableError           the job store did not do it          .transient .job_ids
 │   ├── StoreFullError                  no room for another job              .limit
 │   └── SchemaMissingError              tables are missing or too old
 └── LeaseLostError                      another worker has taken the claim   .what .token
+
+JobStoppedError (BaseException)         the job is to stop: raised in it     .reason
 
 A transport raises `TransportError`s (`acemq.transport`), which the library translates into these.
 """
@@ -135,7 +136,7 @@ class AcemqError(Exception):
         return _revive, (type(self), self.args, self.__dict__)
 
 
-def _revive(kind: type[AcemqError], args: tuple[Any, ...], facts: dict[str, Any]) -> AcemqError:
+def _revive(kind: type[BaseException], args: tuple[Any, ...], facts: dict[str, Any]) -> BaseException:
     error = kind.__new__(kind, *args)
     error.args = args
     error.__dict__.update(facts)
@@ -499,12 +500,15 @@ class UnreadableResultError(JobError, FatalError):
     """The result of a job or step does not decode. In a handler, it makes the job dead with the reason `unreadable`."""
 
 
-class JobStoppedError(JobError):
-    """The job is to stop. `JobContext.raise_if_cancelled()` raises it in a handler that is a plain function."""
+class JobStoppedError(BaseException):
+    """The job is to stop. `raise_if_cancelled()` and steps raise it, and `except Exception` does not catch it."""
 
     def __init__(self, reason: str) -> None:
         self.reason = reason
         super().__init__(f"the job is to stop: {reason}")
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _revive, (type(self), self.args, self.__dict__)
 
 
 class ThrottledError(JobError):

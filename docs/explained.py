@@ -89,11 +89,21 @@ ERRORS = {
 DIAGNOSTICS = {
     telemetry.JOB_DEAD: (
         "error",
-        "A job has ended without success. See [the next step for its reason](../jobs/operating.md#reasons).",
+        "A job has ended without success. The process that ended it reports this once. "
+        "See [the next step for its reason](../jobs/operating.md#reasons).",
     ),
     telemetry.JOB_ABANDONED: (
         "error",
-        "A cancelled handler has not ended within `stop_grace`. Let `CancelledError` pass, or check `job.cancelled`.",
+        "A cancelled handler has not ended within `stop_grace`. Let `CancelledError` pass, or call "
+        "`job.raise_if_cancelled()`.",
+    ),
+    telemetry.JOB_FAILED_AFTER_COMMIT: (
+        "error",
+        "A handler has failed after its `finish_in`. The job is not retried, so do the rest by hand.",
+    ),
+    telemetry.JOB_STOP_IGNORED: (
+        "warning",
+        "A handler has returned after a request to stop. If it left work undone, use `job.raise_if_cancelled()`.",
     ),
     telemetry.JOB_LEFT_RUNNING: (
         "error",

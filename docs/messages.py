@@ -40,7 +40,7 @@ KINDS = {
     name: kind
     for module in (errors, port, redis_errors)
     for name, kind in vars(module).items()
-    if isinstance(kind, type) and issubclass(kind, Exception)
+    if isinstance(kind, type) and issubclass(kind, BaseException)
 } | {kind.__name__: kind for kind in (MalformedFrameError, TypeError)}
 
 VALUE = "…"

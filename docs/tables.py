@@ -75,17 +75,17 @@ def error_tree() -> str:
     """One row an error, children below their parent and set in by one mark more."""
     names, facts = errors.__all__, _facts()
 
-    def walk(kind: type[Exception], depth: int) -> Iterator[tuple[str, str, str]]:
+    def walk(kind: type[BaseException], depth: int) -> Iterator[tuple[str, str, str]]:
         said = paragraph_of(kind.__dict__["__doc__"])
         yield ("·\u2002" * depth + f"[`{kind.__name__}`](../../acemq/errors.py)", said, facts.get(kind.__name__, "–"))
         for child in sorted(kind.__subclasses__(), key=_place):
             if child.__name__ in names and child.__bases__[0] is kind:
                 yield from walk(child, depth + 1)
 
-    return table(("error", "meaning", "attributes"), walk(errors.AcemqError, 0))
+    return table(("error", "meaning", "attributes"), [*walk(errors.AcemqError, 0), *walk(errors.JobStoppedError, 0)])
 
 
-def _place(kind: type[Exception]) -> int:
+def _place(kind: type[BaseException]) -> int:
     """Where it stands in the drawing at the head of errors.py."""
     assert errors.__doc__ is not None
     found = re.search(rf"── {kind.__name__}\b", errors.__doc__)
@@ -95,7 +95,7 @@ def _place(kind: type[Exception]) -> int:
 def _facts() -> dict[str, str]:
     """The attributes of each error, as the drawing at the head of errors.py names them."""
     assert errors.__doc__ is not None
-    lines = re.findall(r"── (\w+)(.*)", errors.__doc__)
+    lines = re.findall(r"(?:── |^)(\w+Error)(.*)", errors.__doc__, re.MULTILINE)
     return {name: ", ".join(f"`{fact}`" for fact in found) for name, rest in lines if (found := _NAMED.findall(rest))}
 
 

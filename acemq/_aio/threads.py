@@ -84,15 +84,7 @@ def run_in_own_thread(call: Callable[[], R], name: str) -> Future[R]:
     """
     outcome: Future[R] = Future()
     outcome.set_running_or_notify_cancel()  # a caller that is cancelled does not stop the thread
-
-    def run() -> None:
-        try:
-            answer = call_for_future(call)
-        except BaseException as error:
-            outcome.set_exception(error)
-        else:
-            outcome.set_result(answer)
-
+    run = partial(_complete, outcome, partial(call_for_future, call))
     threading.Thread(target=copy_context().run, args=(run,), name=name, daemon=True).start()
     return outcome
 
@@ -117,16 +109,7 @@ class SingleThreadExecutor(Executor):
         if self._is_shut:
             raise RuntimeError("this thread takes no more calls")
         outcome: Future[R] = Future()
-
-        def call() -> None:
-            if not outcome.set_running_or_notify_cancel():
-                return
-            try:
-                outcome.set_result(fn(*args, **kwargs))
-            except BaseException as error:
-                outcome.set_exception(error)
-
-        self._calls.put(call)
+        self._calls.put(partial(_complete, outcome, partial(fn, *args, **kwargs)))
         return outcome
 
     def shutdown(self, wait: bool = False, *, cancel_futures: bool = False) -> None:
@@ -136,6 +119,16 @@ class SingleThreadExecutor(Executor):
 
     def __del__(self) -> None:
         self._calls.put(None)
+
+
+def _complete(outcome: Future[R], call: Callable[[], R]) -> None:
+    if not (outcome.running() or outcome.set_running_or_notify_cancel()):
+        return
+    try:
+        outcome.set_result(call())
+    except BaseException as error:
+        outcome.set_exception(error)
+        del outcome  # or the error would keep itself alive: its traceback has this frame
 
 
 def _work(calls: SimpleQueue[Callable[[], None] | None]) -> None:

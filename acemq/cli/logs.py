@@ -8,8 +8,8 @@ import sys
 from datetime import UTC, datetime
 from enum import StrEnum
 
-from acemq.message import current_message
-from acemq.telemetry import Diagnostic, LogContext, one_line
+from acemq.telemetry import Diagnostic, one_line
+from acemq.telemetry.logs import current_log_fields
 
 log = logging.getLogger("acemq")
 
@@ -38,7 +38,7 @@ def set_up_logging(format: LogFormat | None, *, is_first: bool = True) -> None:
     handler.setFormatter(_JsonFormatter() if format is LogFormat.JSON else PrintableFormatter(_TEXT))
     handler.addFilter(_is_not_logged_yet)
     if format is LogFormat.JSON:
-        handler.addFilter(_ContextInHandlers())
+        handler.addFilter(_add_context)
     root.addHandler(handler)
     if root.level == logging.WARNING:  # Python's default
         root.setLevel(logging.INFO)
@@ -105,11 +105,11 @@ def _readable(value: object) -> object:
     return value
 
 
-class _ContextInHandlers(LogContext):
-    """Adds the fields of the current message. Outside of a message handler there are none."""
-
-    def filter(self, record: logging.LogRecord) -> bool:
-        return current_message() is None or super().filter(record)
+def _add_context(record: logging.LogRecord) -> bool:
+    """Add the fields of the current message or job. Outside of a handler there are none."""
+    for name, value in current_log_fields().items():
+        record.__dict__.setdefault(name, value)
+    return True
 
 
 _OF_PYTHON = {*vars(logging.makeLogRecord({})), "message", "asctime", "taskName"}

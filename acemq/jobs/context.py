@@ -10,7 +10,7 @@ from datetime import datetime
 from enum import StrEnum
 from functools import partial
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, ParamSpec, Protocol, TypeVar, overload
+from typing import TYPE_CHECKING, Any, ParamSpec, Protocol, TypeVar, cast, overload
 
 from msgspec import UNSET
 
@@ -20,6 +20,7 @@ from acemq.errors import ConfigurationError, FatalError, JobRefusedError, JobSto
 from acemq.jobs.ids import new_job_id
 from acemq.jobs.limits import NOTE_LIMIT, check_text, cut
 from acemq.stores.job_values import STEP_NAME_LIMIT, FencedId, FetchedJob, Progress
+from acemq.telemetry.logs import RUNNING_JOB
 
 if TYPE_CHECKING:
     from sqlalchemy import Connection
@@ -158,7 +159,7 @@ class JobContext:
 
     @property
     def cancelled(self) -> CancelReason | None:
-        """Why the job is to stop. Plain functions check it, as nothing can cancel a thread."""
+        """Why the job is to stop. To stop, call `raise_if_cancelled()`: a handler that returns has succeeded."""
         return self._run.cancelled
 
     @property
@@ -167,7 +168,7 @@ class JobContext:
         return self._run.has_lease
 
     def raise_if_cancelled(self) -> None:
-        """Raise `JobStoppedError` if the job is to stop."""
+        """Raise `JobStoppedError` if the job is to stop. Plain functions call it, as nothing can cancel a thread."""
         if (reason := self.cancelled) is not None:
             raise JobStoppedError(reason)
 
@@ -289,7 +290,7 @@ class DirectCall:
     def finish_in_sync(self, within: Session | Connection, result: object) -> None: ...
 
 
-CURRENT_JOB: ContextVar[JobContext | None] = ContextVar("acemq_current_job", default=None)
+CURRENT_JOB = cast("ContextVar[JobContext | None]", RUNNING_JOB)
 
 
 def current_job() -> JobContext:

@@ -1,4 +1,4 @@
-"""Health of jobs: the store, the workers of this process, lag, circuit breakers and schedules."""
+"""Health of jobs: the store, the workers of this process, lag, circuit breakers, deaths and schedules."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.schedules.planning import cron_of
 from acemq.jobs.worker.worker import Worker
-from acemq.stores.job_values import QueueView
+from acemq.stores.job_values import BreakerState, QueueView
 from acemq.stores.job_values.schedules import ScheduleRecord
 
 _ORDER: tuple[Status, ...] = ("up", "degraded", "down")
@@ -36,11 +36,9 @@ async def health_of(runtime: JobRuntime, workers: Collection[Worker], declared: 
     parts.insert(0, HealthPart("jobs.store", "up"))
     used = {task.defaults.queue for task in runtime.tasks.values()}.union(*(worker.queues for worker in workers))
     parts += [_queue(each, now, runtime.limits.lag.get(each.name, DEFAULT_LAG)) for each in queues if each.name in used]
-    parts += [
-        HealthPart(f"jobs.breaker {each.task}", "degraded", f"opened by {each.forced_by or 'failures'}")
-        for each in breakers
-        if each.state == "open" and each.task in runtime.tasks
-    ]
+    parts += [_breaker(each) for each in breakers if each.state != "closed" and each.task in runtime.tasks]
+    if runtime.deaths.summary:  # a dead job does not keep others from running
+        parts.append(HealthPart("jobs.dead", "up", runtime.deaths.summary))
     if schedules:
         parts.append(_schedules(schedules, declared, now))
     return Health(max(parts, key=lambda part: _ORDER.index(part.status)).status, tuple(parts))
@@ -54,6 +52,13 @@ def _queue(queue: QueueView, now: datetime, limits: tuple[timedelta, timedelta])
     status: Status = _ORDER[sum(lag > limit for limit in limits)]
     detail = "" if status == "up" else f"the oldest job is due for {lag.total_seconds():.0f} s"
     return HealthPart(f"jobs.lag {queue.name}", status, detail)
+
+
+def _breaker(breaker: BreakerState) -> HealthPart:
+    name = f"jobs.breaker {breaker.task}"
+    if breaker.state == "half_open":  # without jobs it stays so; with too many, their lag degrades the health
+        return HealthPart(name, "up", "half open: only its probes run, until they succeed")
+    return HealthPart(name, "degraded", f"opened by {breaker.forced_by or 'failures'}")
 
 
 def _schedules(schedules: Collection[ScheduleRecord], declared: DeclaredSchedules, now: datetime) -> HealthPart:

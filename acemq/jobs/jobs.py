@@ -233,6 +233,7 @@ class Jobs:
             idempotency=idempotency,
             rate=None if rate is None else RateLimit(task_rate_key(name), rate),
             keep_result=keep_result,
+            aliases=names[1:],
             redact=check_list("redact", redact),
         )
 

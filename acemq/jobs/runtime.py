@@ -13,6 +13,7 @@ from acemq._aio.forks import after_fork
 from acemq.clock import Clock
 from acemq.codec import Codecs
 from acemq.errors import StoreUnavailableError
+from acemq.jobs.deaths import DeathReports
 from acemq.jobs.limits import JobLimits, actor_of, check_id, check_note
 from acemq.jobs.records import readable
 from acemq.jobs.store_loop import StoreLoop
@@ -20,6 +21,7 @@ from acemq.jobs.task import Task
 from acemq.jobs.telemetry import JobTelemetry
 from acemq.stores.job_values import Actor, CancelResult, JobRecord, JobStoreCapabilities, RateLimit
 from acemq.stores.jobs import JobStore
+from acemq.stores.jobs.deaths import deaths_of
 from acemq.telemetry import Reporter
 
 _IN_LOOP_OF_CALLER = frozenset({"insert_in", "finish_in"})
@@ -38,6 +40,7 @@ class JobRuntime:
         self.telemetry = JobTelemetry()
         self.tasks: dict[str, Task[..., Any]] = {}
         """Tasks by name and by alias."""
+        self.deaths = DeathReports(self.tasks, report, self.telemetry)
         self.rates: dict[str, RateLimit] = {}
         """Rate limits of tasks, by the same names."""
         self.on_open: Callable[[], None] = lambda: None
@@ -69,6 +72,7 @@ class JobRuntime:
         if not self.is_open:
             self.on_open()
             self.telemetry.begin()
+            deaths_of(self.store).listen(self.deaths)
             self.is_open, self._closed_in = True, None
             self.store_loop.join(self)
 

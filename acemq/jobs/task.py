@@ -71,6 +71,7 @@ class TaskOptions(msgspec.Struct, frozen=True, kw_only=True):
     classify: Callable[[Exception], object] | None = None
     breaker: Breaker | None = None
     idempotency: JobIdempotency | None = None
+    aliases: tuple[str, ...] = ()
     redact: tuple[str, ...] = ()
     rate: RateLimit | None = None
     keep_result: timedelta | None = None

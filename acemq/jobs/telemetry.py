@@ -17,9 +17,9 @@ from acemq.jobs.context import CURRENT_JOB
 from acemq.message import current_message
 from acemq.stores.job_values import FetchedJob
 from acemq.telemetry.instruments import LONG_DURATION_BUCKETS, LimitedNames, operation
+from acemq.telemetry.logs import CORRELATION
 from acemq.telemetry.spans import SCOPE, W3C, is_sdk, span_context_in
 
-CORRELATION = "correlation-id"
 MAX_QUEUES, MAX_TASKS = 100, 500
 """Names in the tags of metrics. Further ones count as `other`."""
 COUNTERS = (

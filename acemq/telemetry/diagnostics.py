@@ -10,7 +10,7 @@ from typing import Literal, TypeAlias
 import msgspec
 
 from acemq._aio import report
-from acemq.telemetry.logs import Tracebacks, one_line, text_of, traceback_text, without_text
+from acemq.telemetry.logs import Tracebacks, one_line, own_traceback, text_of, traceback_text, without_text
 
 log = logging.getLogger("acemq")
 
@@ -60,6 +60,8 @@ OUTBOX_RETRYING = "acemq.outbox.retrying"
 OUTBOX_FAILED = "acemq.outbox.failed"
 JOB_DEAD = "acemq.job.dead"
 JOB_ABANDONED = "acemq.job.abandoned"
+JOB_FAILED_AFTER_COMMIT = "acemq.job.failed.after.commit"
+JOB_STOP_IGNORED = "acemq.job.stop.ignored"
 JOB_LEFT_RUNNING = "acemq.job.left.running"
 JOB_STORE_UNAVAILABLE = "acemq.job.store.unavailable"
 JOB_RETRYING = "acemq.job.retrying"
@@ -104,19 +106,24 @@ class Reporter:
         level = logging.DEBUG if quietly else _LEVELS[diagnostic.level]
         if not log.isEnabledFor(level):
             return
-        failure = None if quietly else diagnostic.failure
-        trace = None if failure is None else self._tracebacks.new(diagnostic.name, failure)
         path, line, function, _ = log.findCaller()
         record = log.makeRecord(
-            *(log.name, level, path, line, "%s: %s%s"),
-            (diagnostic.name, one_line(diagnostic.message), one_line(_facts(diagnostic))),
-            None if failure is None or trace is None else (type(failure), failure, trace),
+            *(log.name, level, path, line, f"{diagnostic.name}: %s%s"),  # error trackers group by the template
+            (one_line(diagnostic.message), one_line(_facts(diagnostic))),
+            None,
             function,
             {"acemq": diagnostic},
         )
-        if failure is not None and trace is not None:
-            record.exc_text = traceback_text(failure, trace)  # a formatter takes it as it is
+        if diagnostic.failure is not None and not quietly:
+            self._attach(record, diagnostic.name, diagnostic.failure)
         log.handle(record)
+
+    def _attach(self, record: logging.LogRecord, name: str, failure: BaseException) -> None:
+        """Error trackers read `exc_info`. A formatter prints `exc_text` as it is, so that repeats stay short."""
+        if (trace := self._tracebacks.new(name, failure)) is not None:
+            record.exc_info, record.exc_text = (type(failure), failure, trace), traceback_text(failure, trace)
+        elif record.levelno >= logging.ERROR and (trace := own_traceback(failure)) is not None:
+            record.exc_info, record.exc_text = (type(failure), failure, trace), "  (traceback as before)"
 
     def tell(self, diagnostic: Diagnostic) -> None:
         """Call `on_diagnostic` only."""

@@ -7,7 +7,9 @@ import sys
 import time
 import traceback
 from collections.abc import Mapping
+from contextvars import ContextVar
 from types import TracebackType
+from typing import Protocol
 
 from acemq.message import current_message
 
@@ -99,27 +101,50 @@ def without_text(error: BaseException) -> BaseException:
     return silent().with_traceback(error.__traceback__)
 
 
+class LoggedJob(Protocol):
+    """The facts of a running job that log records get."""
+
+    @property
+    def id(self) -> str: ...
+    @property
+    def task(self) -> str: ...
+    @property
+    def queue(self) -> str: ...
+    @property
+    def attempt(self) -> int: ...
+    @property
+    def headers(self) -> Mapping[str, str]: ...
+
+
+RUNNING_JOB: ContextVar[LoggedJob | None] = ContextVar("acemq_current_job", default=None)
+CORRELATION = "correlation-id"
+"""A header of jobs."""
+
+
 class LogContext(logging.Filter):
-    """Adds `message_id`, `correlation_id`, `queue` and `attempt` of the current message to each log record.
+    """Adds `message_id`, `correlation_id`, `queue`, `attempt` and `task` of the current message or job to log records.
 
     Add it to a handler of `logging`, since a filter of a logger does not see what the loggers below it write. Outside
-    of a message handler the texts are empty and the attempt is 0, so that one format fits both. It formats nothing, and
-    a record that names one of these itself keeps it.
+    of a handler the texts are empty and the attempt is 0, so that one format fits all. It formats nothing, and a record
+    that names one of these itself keeps it.
     """
 
     def filter(self, record: logging.LogRecord) -> bool:
-        message = current_message()
-        given = record.__dict__
-        if message is None:
-            for name, nothing in _EMPTY_CONTEXT.items():
-                given.setdefault(name, nothing)
-            return True
-        envelope = message.envelope
-        given.setdefault("message_id", one_line(envelope.id))
-        given.setdefault("correlation_id", one_line(envelope.correlation_id))
-        given.setdefault("queue", message.queue)
-        given.setdefault("attempt", envelope.attempt)
+        for name, value in (_EMPTY_CONTEXT | current_log_fields()).items():
+            record.__dict__.setdefault(name, value)
         return True
 
 
-_EMPTY_CONTEXT: Mapping[str, object] = {"message_id": "", "correlation_id": "", "queue": "", "attempt": 0}
+def current_log_fields() -> dict[str, object]:
+    """Return the facts of the message or job that this code handles. The `message_id` of a job is its id."""
+    if (message := current_message()) is not None:
+        envelope = message.envelope
+        ids = {"message_id": one_line(envelope.id), "correlation_id": one_line(envelope.correlation_id)}
+        return {**ids, "queue": message.queue, "attempt": envelope.attempt}
+    if (job := RUNNING_JOB.get()) is not None:
+        ids = {"message_id": job.id, "correlation_id": one_line(job.headers.get(CORRELATION, job.id))}
+        return {**ids, "queue": job.queue, "attempt": job.attempt, "task": job.task}
+    return {}
+
+
+_EMPTY_CONTEXT: dict[str, object] = {"message_id": "", "correlation_id": "", "queue": "", "attempt": 0, "task": ""}

@@ -218,7 +218,8 @@ def test_the_table_of_errors_has_each_below_its_parent() -> None:
     for dots, name in found:
         depth = dots.count("·")
         del parents[depth:]
-        assert getattr(errors, name).__bases__[0].__name__ == (parents[-1] if parents else "Exception")
+        root = "BaseException" if name == "JobStoppedError" else "Exception"
+        assert getattr(errors, name).__bases__[0].__name__ == (parents[-1] if parents else root)
         parents.append(name)
 
 

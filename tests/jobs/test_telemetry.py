@@ -45,7 +45,10 @@ async def test_metrics_have_the_names_and_tags_of_the_manual(reader, sim):
     await sim.advance(30)
     measured = points(reader)
     assert measured["acemq.job.tick.total"] == [({"schedule": "s", "outcome": "made"}, 1)]
-    assert measured["acemq.job.dead.total"] == [({"queue": "x", "task": "fail", "reason": "transient"}, 1)]
+    assert measured["acemq.job.dead.total"] == [
+        ({"queue": "x", "task": "fail", "reason": "transient"}, 1),
+        ({"queue": "x", "task": "hang", "reason": "zombie"}, 1),
+    ]
     documented = dict(re.findall(r"^\| `(acemq\.job\.\S+)` \| (.+?) \|", PAGE.read_text(), re.MULTILINE))
     assert {name: ", ".join(values[0][0]) for name, values in measured.items()} == documented
 

@@ -104,7 +104,7 @@ def drawn() -> Iterator[Drawn]:
     above: list[str] = []
     for line in errors.__doc__.splitlines():
         found = LINE.fullmatch(line)
-        if not found or not (line.startswith(("│", "├", "└")) or line == "AcemqError"):
+        if not found or not (line.startswith(("│", "├", "└")) or line.startswith(("AcemqError", "JobStoppedError"))):
             continue
         depth = len(found["indent"]) // 4
         del above[depth:]
@@ -134,7 +134,7 @@ def test_whatever_is_public_can_show_its_signature() -> None:
 def test_an_error_stands_in_the_tree_where_it_is_drawn(name: str) -> None:
     row, kind = TREE[name], getattr(errors, name)
     if row.parent is None:
-        assert kind.__bases__ == (Exception,)
+        assert kind.__bases__ == (getattr(builtins, row.also or "Exception"),)
         return
     expected = {getattr(errors, row.parent)}
     if row.also:
@@ -165,7 +165,7 @@ def test_an_error_is_public(name: str) -> None:
 
 @pytest.mark.parametrize("sample", SAMPLES.values(), ids=SAMPLES)
 def test_an_error_can_be_raised_caught_by_the_root_and_printed(sample: errors.AcemqError) -> None:
-    with pytest.raises(errors.AcemqError) as raised:
+    with pytest.raises((errors.AcemqError, errors.JobStoppedError)) as raised:
         raise sample
     assert raised.value is sample
     assert str(sample)

@@ -47,6 +47,12 @@ class BreakerReports:
         self._successes[job.task, breaker, job.breaker or 0] += 1
         self._has_successes.set()
 
+    def close_left_over(self, job: FetchedJob) -> None:
+        """Close the stored breaker of a task that no longer has one. Half-open, it would let only its probes run."""
+        known = self._known.get(job.task)
+        if known is None or (known.state, known.generation) != ("closed", job.breaker):
+            self.succeeded(job, Breaker())
+
     async def failed(self, job: FetchedJob, breaker: Breaker) -> None:
         self._failures[job.task, breaker, job.breaker or 0] += 1
         await self.flush()
@@ -78,6 +84,7 @@ class BreakerReports:
         if state.state == "open" and state != before:
             self._reporter.breaker_opened(state)
             self._clock.call_later(limits.open_for.total_seconds(), self._fetch_again)
-        elif state.state == "closed" and before is not None and state != before:
-            self._reporter.breaker_closed(state)
+        elif state.state == "closed" and state != before:
+            if before is not None:
+                self._reporter.breaker_closed(state)
             self._fetch_again()

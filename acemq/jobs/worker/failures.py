@@ -36,6 +36,12 @@ log = logging.getLogger("acemq")
 
 BUSY_DELAY = timedelta(seconds=5)
 """Delay of a job whose idempotency key is in use, or whose handler has released it."""
+_REQUESTS = {
+    CancelReason.CANCELLED: "a request to cancel it",
+    CancelReason.SHUTDOWN: "a request to stop with its worker",
+    CancelReason.TIMEOUT: "a request to stop at its time limit",
+    CancelReason.HEARTBEAT_LOST: "a request to stop for lack of heartbeats",
+}
 
 
 class Failure(msgspec.Struct, frozen=True):
@@ -86,7 +92,7 @@ def decide(
         return _abandoned(job, task, attempt, cancelled)
     if isinstance(result, Ack):
         if result.verdict in (Verdict.REJECT, Verdict.PARK):
-            return Bury(job=job, reason=DeadReason.REJECTED, failure=describe("rejected", result.reason))
+            return Bury(job=job, reason=DeadReason.REJECTED, failure=describe(task, "rejected", result.reason))
         if result.verdict in (Verdict.IN_PROGRESS, Verdict.RELEASE):
             return Snooze(job=job, delay=min(result.delay or BUSY_DELAY, LONGEST_DELAY))
     elif not isinstance(result, BaseException):
@@ -96,35 +102,38 @@ def decide(
     error = result.reason if isinstance(result, Ack) else result
     failure = Failure.TRANSIENT if isinstance(result, Ack) and result.delay else classify(error, task)
     if cancelled is CancelReason.CANCELLED:
-        return Bury(job=job, reason=DeadReason.CANCELLED, failure=describe("cancelled", error))
+        return Bury(job=job, reason=DeadReason.CANCELLED, failure=describe(task, "cancelled", error))
     if isinstance(error, BaseException) and contains_error(error, UnreadableResultError):
-        return Bury(job=job, reason=DeadReason.UNREADABLE, failure=describe("unreadable", error))
+        return Bury(job=job, reason=DeadReason.UNREADABLE, failure=describe(task, "unreadable", error))
     if failure.kind == "fatal":
-        return Bury(job=job, reason=DeadReason.FATAL, failure=describe("fatal", error))
+        return Bury(job=job, reason=DeadReason.FATAL, failure=describe(task, "fatal", error))
     if cancelled is CancelReason.SHUTDOWN:
         return GiveBack(job=job)
     if cancelled is CancelReason.HEARTBEAT_LOST and not task.defaults.retry_after_crash:
-        return Bury(job=job, reason=DeadReason.ZOMBIE, failure=describe("zombie", error))
+        return Bury(job=job, reason=DeadReason.ZOMBIE, failure=describe(task, "zombie", error))
     if cancelled is CancelReason.TIMEOUT:
-        reason = DeadReason.TIMEOUT
-        waited_in = error.__traceback__ if isinstance(error, BaseException) else None
-        error = HandlerTimeoutError(task.defaults.timeout).with_traceback(waited_in)
+        reason, error = DeadReason.TIMEOUT, timeout_error(task, error)
     else:
         reason = DeadReason.THROTTLED if failure.kind == "throttled" else DeadReason.TRANSIENT
     asked = result.delay if isinstance(result, Ack) else failure.retry_after
-    return _retry(job, task, attempt, asked, reason, describe(reason, error))
+    return _retry(job, task, attempt, asked, reason, describe(task, reason, error))
+
+
+def timeout_error(task: Task[..., object], raised: object) -> HandlerTimeoutError:
+    """Return the error of a run that was cancelled at its time limit. Its traceback shows where the handler was."""
+    waited_in = raised.__traceback__ if isinstance(raised, BaseException) else None
+    return HandlerTimeoutError(task.defaults.timeout).with_traceback(waited_in)
 
 
 def _succeeded(job: FencedId, cancelled: CancelReason | None) -> Succeed:
-    note = "ended by itself after a request to cancel it" if cancelled is CancelReason.CANCELLED else ""
-    return Succeed(job=job, note=note)
+    return Succeed(job=job, note="" if cancelled is None else f"ended by itself after {_REQUESTS[cancelled]}")
 
 
 def _abandoned(job: FencedId, task: Task[..., object], attempt: int, cancelled: CancelReason | None) -> JobOutcome:
     reason = {CancelReason.CANCELLED: DeadReason.CANCELLED, CancelReason.HEARTBEAT_LOST: DeadReason.ZOMBIE}.get(
         cancelled or CancelReason.TIMEOUT, DeadReason.TIMEOUT
     )
-    failure = describe(reason, "the handler ignored its cancellation, and may still run")
+    failure = describe(task, reason, "the handler ignored its cancellation, and may still run")
     if task.defaults.retry_after_crash and reason is not DeadReason.CANCELLED:
         return _retry(job, task, attempt, None, reason, failure)
     return Bury(job=job, reason=reason, failure=failure, abandoned=True)
@@ -189,27 +198,35 @@ def _retry_after(error: BaseException) -> timedelta | None:
 # Texts
 
 
-def describe(reason: str, error: BaseException | str | None) -> FailureText:
+def describe(task: Task[..., object], reason: str, error: BaseException | str | None) -> FailureText:
     """Return a failure as text, which every store can keep."""
     if not isinstance(error, BaseException):
-        text = reason_text(error)
-        return FailureText(error_type="", text=cut(text, ERROR_LIMIT), fault=_fault(reason, "", ""))
-    trace = own_traceback(error)
-    place, shown = "", ""
-    if trace is not None:
-        shown = traceback_text(error, trace)
-    while trace is not None:
-        if not is_foreign(trace):  # by module, as the path of a file may change with each deploy
-            place = f"{trace.tb_frame.f_globals.get('__name__')}:{trace.tb_frame.f_code.co_qualname}"
-        trace = trace.tb_next
-    kind = type(error).__qualname__
+        return FailureText(error_type="", text=cut(reason_text(error), ERROR_LIMIT), fault=_digest(task.name, reason))
+    kind, trace = type(error).__qualname__, own_traceback(error)
+    causes = sorted({_cause(each, task) for each in flatten_errors(error)})
+    is_group = issubclass(type(error), BaseExceptionGroup)
     return FailureText(
         error_type=cut(kind, 255),
-        text=cut(text_of(error).strip() or kind, ERROR_LIMIT),
-        traceback=cut(shown, TRACEBACK_LIMIT),
-        fault=_fault(reason, kind, place),
+        text=cut(reason_text(error) if is_group else text_of(error).strip() or kind, ERROR_LIMIT),
+        traceback="" if trace is None else cut(traceback_text(error, trace), TRACEBACK_LIMIT),
+        fault=_digest(task.name, reason, *causes),
     )
 
 
-def _fault(reason: str, kind: str, place: str) -> str:
-    return blake2b(f"{reason}\n{kind}\n{place}".encode(errors="replace"), digest_size=8).hexdigest()
+def _cause(error: BaseException, task: Task[..., object]) -> str:
+    """Return the class of an error, and its deepest place in the task's package. A client raises all at one place."""
+    function = getattr(task.function, "func", task.function)  # of a partial
+    package = str(getattr(function, "__module__", "")).partition(".")[0]
+    deepest, deepest_own, trace = "", "", error.__traceback__
+    while trace is not None:
+        if not is_foreign(trace):
+            module = str(trace.tb_frame.f_globals.get("__name__"))  # the path of a file may change with each deploy
+            deepest = f"{module}:{trace.tb_frame.f_code.co_qualname}"
+            if module.partition(".")[0] == package:
+                deepest_own = deepest
+        trace = trace.tb_next
+    return f"{type(error).__qualname__} {deepest_own or deepest}"
+
+
+def _digest(*parts: str) -> str:
+    return blake2b("\n".join(parts).encode(errors="replace"), digest_size=8).hexdigest()

@@ -28,6 +28,7 @@ from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned
 from acemq.jobs.worker.steps import RecordedSteps
 from acemq.stores.job_values import Bury, CompletedKey, FetchedJob, JobClaim, KeptResult, Progress, Snooze, Succeed
 from acemq.stores.jobs import TransactionalJobWriter
+from acemq.stores.jobs.port import AliasClaims
 from acemq.stores.jobs.rules import storable
 from acemq.telemetry import within_span
 
@@ -58,7 +59,7 @@ class JobRun:
     """The run has ended or was abandoned. Its handler can no longer change the job."""
     began_at = ended_at = 0.0
     cancelled: CancelReason | None = None
-    error: Exception | None = None
+    error: BaseException | None = None
     claim: JobClaim | None = None
     completed: CompletedKey | None = None
     """The idempotency key that its success completes."""
@@ -204,6 +205,7 @@ class JobRun:
         finally:
             if thread.done():
                 self._thread = None
+            del thread  # or its error would keep itself alive: the traceback has this frame
         # A plain decorator around an `async def` has not done the work yet.
         return await result if inspect.isawaitable(result) else result
 
@@ -214,7 +216,7 @@ class JobRun:
         if not key:
             return None
         try:
-            self.claim = await try_again(lambda: self._worker.store.claim(self.job.task, key, job), self._worker.clock)
+            self.claim = await try_again(partial(self._claim_in_store, key), self._worker.clock)
             if self.claim.answer == "duplicate" and self.claim.job_id is not None:
                 await self._share_result_of(self.claim.job_id)
         except StoreError:  # which is no failure of the job
@@ -227,6 +229,13 @@ class JobRun:
             case "claimed":
                 self.completed = CompletedKey(key, idempotency.retention)
                 return None
+
+    async def _claim_in_store(self, key: str) -> JobClaim:
+        store, job = self._worker.store, self.job
+        aliases = [name for name in (self.task.name, *self.task.defaults.aliases) if name != job.task]
+        if aliases and hasattr(store, "claim_with_aliases"):
+            return await cast("AliasClaims", store).claim_with_aliases(job.task, aliases, key, job.job)
+        return await store.claim(job.task, key, job.job)
 
     async def _share_result_of(self, other: str) -> None:
         keep = self.task.defaults.keep_result

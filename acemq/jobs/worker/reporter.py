@@ -25,6 +25,7 @@ from acemq.stores.job_values import (
     Succeed,
 )
 from acemq.stores.job_values.schedules import Occurrence, ScheduledCall, ScheduleRecord
+from acemq.stores.jobs.deaths import Death
 from acemq.telemetry import Diagnostic
 from acemq.telemetry.diagnostics import Level
 from acemq.telemetry.spans import end_span, fail_span
@@ -45,6 +46,7 @@ class JobReporter:
 
     def __init__(self, runtime: JobRuntime) -> None:
         self._report, self._telemetry, self._count = runtime.report, runtime.telemetry, runtime.telemetry.count
+        self._deaths = runtime.deaths
 
     def settled(self, run: JobRun, outcome: JobOutcome) -> None:
         """The store has recorded an outcome."""
@@ -52,18 +54,26 @@ class JobReporter:
             self._measure(run, outcome)
         match outcome:
             case Succeed() | Snooze():
-                pass
+                if run.cancelled is not None and isinstance(outcome, Succeed) and outcome.note:
+                    text = f"the job has succeeded, but may be half done: it {outcome.note}"
+                    self._event(names.JOB_STOP_IGNORED, "warning", text, run)
             case Bury(reason=reason):
-                self._count("dead", queue=run.job.queue, task=run.job.task, reason=reason.value)
-                why = self._named(outcome.failure) if outcome.failure else reason.meaning
-                self._event(
-                    names.JOB_DEAD, "error", f"the job is dead, {reason}: {why}; next step: {reason.next_step}", run
-                )
+                job, why = run.job, self._named(outcome.failure) if outcome.failure else ""
+                self._deaths.report(Death(job.job, job.task, job.queue, job.attempt + 1, reason, why), self._error(run))
+                run.error = None
             case Retry():
                 text = f"the job runs again in {outcome.delay.total_seconds():.1f} s: {self._named(outcome.failure)}"
                 self._event(names.JOB_RETRYING, "warning", text, run)
             case GiveBack():
                 self._event(names.JOB_GIVEN_BACK, "info", "interrupted by the stop of its worker", run)
+
+    def committed(self, run: JobRun, outcome: JobOutcome) -> None:
+        """The handler's own transaction has recorded the success. `outcome` is how the handler ended after that."""
+        self.settled(run, Succeed(job=outcome.job))
+        if not isinstance(outcome, Succeed):
+            why = self._named(outcome.failure) if isinstance(outcome, Retry | Bury) and outcome.failure else "stopped"
+            text = f"the job has succeeded by finish_in, but the rest of its handler has not: {why}"
+            self._event(names.JOB_FAILED_AFTER_COMMIT, "error", text, run)
 
     def _measure(self, run: JobRun, outcome: JobOutcome) -> None:
         word = "duplicate" if isinstance(outcome, Succeed) and outcome.duplicate_of else _OUTCOMES[type(outcome)]

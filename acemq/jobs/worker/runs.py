@@ -17,7 +17,7 @@ from acemq.errors import StoreError
 from acemq.jobs.context import CancelReason
 from acemq.jobs.worker.breakers import BreakerReports, counts_as_failure
 from acemq.jobs.worker.context import WorkerContext
-from acemq.jobs.worker.failures import Abandoned, decide, describe
+from acemq.jobs.worker.failures import Abandoned, decide, describe, timeout_error
 from acemq.jobs.worker.job_run import JobRun, OnEnd
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.jobs.worker.settler import Ended, JobSettler
@@ -33,6 +33,7 @@ from acemq.stores.job_values import (
     Snooze,
     Succeed,
 )
+from acemq.stores.jobs.deaths import deaths_of
 
 log = logging.getLogger("acemq")
 
@@ -49,6 +50,7 @@ class Runs:
         self._worker, self._store, self._clock, self._loop = worker, worker.store, worker.clock, worker.loop
         self._tasks, self._telemetry, self._reporter = runtime.tasks, runtime.telemetry, JobReporter(runtime)
         self._outage, self._context = worker.outages.of("settle"), copy_context()
+        self._deaths = deaths_of(worker.store)
         self._on_end: OnEnd = self._ended  # bound once, not for each job
         self.concurrency, self._until_idle = worker.settings.concurrency, worker.settings.until_idle
         self.leased: dict[FencedId, JobRun] = {}
@@ -83,12 +85,12 @@ class Runs:
         run = JobRun(self._worker, job, task, leased_at, self._on_end)
         if job.attempt and (limit := task.defaults.retry.max_attempts) is not None and job.attempt >= limit:
             why = f"it has had {job.attempt} attempts, and the limit is {limit}"
-            run.refusal = _dead(job, DeadReason.EXHAUSTED, why)
+            run.refusal = _dead(run, DeadReason.EXHAUSTED, why)
             return run
         try:
             run.arguments = task.arguments.decode(job.payload, job.content_type)
         except Exception as error:  # the classes of the arguments may raise anything
-            run.refusal = _dead(job, DeadReason.UNREADABLE, error)
+            run.refusal = _dead(run, DeadReason.UNREADABLE, error)
         return run
 
     def admit(self, runs: Sequence[JobRun]) -> list[JobRun]:
@@ -130,7 +132,10 @@ class Runs:
             reported = self._call_store(self.breakers.failed(job, breaker))
             reported.add_done_callback(lambda _: self._settle(run, outcome))
         else:
-            if breaker is not None and isinstance(outcome, Succeed) and outcome.duplicate_of is None:
+            if breaker is None:
+                if job.breaker is not None:
+                    self.breakers.close_left_over(job)
+            elif isinstance(outcome, Succeed) and outcome.duplicate_of is None:
                 self.breakers.succeeded(job, breaker)
             self._settle(run, outcome)
 
@@ -142,19 +147,23 @@ class Runs:
             self._reporter.abandoned(run)
         elif isinstance(result, Exception):
             run.error = result
+        elif isinstance(result, BaseException) and run.cancelled is CancelReason.TIMEOUT:
+            run.error = timeout_error(run.task, result)
         elif self._worker.loop_ends:
             run.cancelled = run.cancelled or CancelReason.SHUTDOWN
         try:
             outcome = decide(run.job.job, result, run.task, run.job.attempt + 1, run.cancelled)
         except Exception as error:  # without an outcome, heartbeats would keep the job running for ever
             run.error = error
-            return _dead(run.job, DeadReason.FATAL, error)
+            return _dead(run, DeadReason.FATAL, error)
         if isinstance(outcome, Succeed):
             return replace(outcome, completed=run.completed, result=run.result)
         return outcome
 
     def _settle(self, run: JobRun, outcome: JobOutcome) -> None:
         self._settling += 1
+        if not isinstance(outcome, Succeed):
+            self._deaths.expect(outcome.job)
         ended = Ended(run, outcome)
         if run.is_finishing:
             self._call_store(self._after_transaction(run, ended))
@@ -175,18 +184,23 @@ class Runs:
         self.forget(run)
         if not isinstance(outcome, Succeed) or run.task.defaults.breaker is not None:
             self.may_be_due.set()
+        death = None if isinstance(outcome, Succeed) else self._deaths.take(outcome.job)
         if not written:
+            if death is not None:  # by a recovery in this process
+                self._deaths.announce([death])
             if run.transaction is None:
                 self._reporter.conflict(run)
-            else:  # the handler's own transaction has recorded it, whatever happened afterwards
-                self._reporter.settled(run, Succeed(job=outcome.job))
+            else:
+                self._reporter.committed(run, outcome)
+        elif death is not None:
+            self._reporter.settled(run, _as_dead(outcome, death.reason))
         elif not isinstance(outcome, Succeed) and self._may_be_dead(run, outcome):
             self._call_store(self._report_as_stored(run, outcome))
         else:
             self._reporter.settled(run, outcome)
 
     def _may_be_dead(self, run: JobRun, outcome: JobOutcome) -> bool:
-        """Whether the store may have dead-lettered the job instead, for its age or its interruptions."""
+        """Whether the store may have buried the job for its age or its interruptions, and not announced that."""
         if isinstance(outcome, Retry | Snooze) and (max_age := run.task.defaults.max_age) is not None:
             return self._clock.now() + _CLOCK_SKEW + outcome.delay > run.job.created_at + max_age
         return isinstance(outcome, GiveBack) and outcome.job.fence > outcome.most
@@ -195,8 +209,7 @@ class Runs:
         with suppress(StoreError):
             job = await self._store.get(outcome.job.id)
             if job and job.reason and job.state is JobState.DEAD and job.fence == outcome.job.fence:
-                failure = outcome.failure if isinstance(outcome, Retry) else None
-                outcome = Bury(job=outcome.job, reason=job.reason, failure=failure)
+                outcome = _as_dead(outcome, job.reason)
         self._reporter.settled(run, outcome)
 
     def _call_store(self, call: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
@@ -240,8 +253,13 @@ class Runs:
         for call in self._store_calls:
             call.cancel()
         self._worker.threads.close()
+        self._deaths.announce([death for job in self.leased if (death := self._deaths.take(job))])
         return tuple(job.id for job in self.leased)
 
 
-def _dead(job: FetchedJob, reason: DeadReason, why: Exception | str) -> Bury:
-    return Bury(job=job.job, reason=reason, failure=describe(reason, why))
+def _as_dead(outcome: JobOutcome, reason: DeadReason) -> Bury:
+    return Bury(job=outcome.job, reason=reason, failure=outcome.failure if isinstance(outcome, Retry | Bury) else None)
+
+
+def _dead(run: JobRun, reason: DeadReason, why: Exception | str) -> Bury:
+    return Bury(job=run.job.job, reason=reason, failure=describe(run.task, reason, why))

@@ -168,8 +168,11 @@ class RecordedSteps:
             if thread.done() and thread.exception() is None and not inspect.isawaitable(thread.result()):
                 await self._record_cancelled(name, thread.result(), codec)
             raise
-        self._check_not_lost()
-        return thread.result()
+        else:
+            self._check_not_lost()
+            return thread.result()
+        finally:
+            del thread  # or its error would keep itself alive: the traceback has this frame
 
     async def _record(self, name: str, value: object, codec: StepCodec) -> Any:
         try:
@@ -182,7 +185,7 @@ class RecordedSteps:
         """Keep the record of a step that has had its effect."""
 
         async def write() -> None:
-            with suppress(AcemqError):  # the caller gets its cancellation instead
+            with suppress(AcemqError, JobStoppedError):  # the caller gets its cancellation instead
                 await self._write(name, value, codec)
 
         writing = self._worker.loop.create_task(write(), name="acemq worker records a step")
@@ -210,8 +213,10 @@ class RecordedSteps:
             try:
                 return await call()
             except StoreUnavailableError as error:
-                if not error.transient or (has_failed and self._run.cancelled is not None):
+                if not error.transient:
                     raise
+                if has_failed and self._run.cancelled is not None:
+                    raise JobStoppedError(self._run.cancelled) from error
                 if not has_failed:
                     has_failed = True
                     log.warning("step %r of job %s waits for the job store: %s", name, self._job.id, error)

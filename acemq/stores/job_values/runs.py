@@ -186,7 +186,7 @@ class FailureText(msgspec.Struct, frozen=True, kw_only=True):
     text: str
     traceback: str = ""
     fault: str = ""
-    """Hash of reason, error type and place in the user's code. Failures with one cause have the same."""
+    """Hash of task, reason, error type and place in the user's code. Failures with one cause have the same."""
 
 
 class CompletedKey(msgspec.Struct, frozen=True):

@@ -148,12 +148,16 @@ class JobStore(Protocol):
         ...
 
     async def recover(self, most: int) -> Recovered:
-        """Release, retry or dead-letter at most `most` jobs whose lease has expired."""
+        """Release, retry or dead-letter at most `most` jobs whose lease has expired.
+
+        The due times of retries should be spread, as `after_lost_lease` does.
+        """
         ...
 
     async def claim(self, task: str, key: str, job: FencedId) -> JobClaim:
-        """Claim an idempotency key for a run. `Succeed` completes the claim, and every other outcome releases it.
+        """Claim an idempotency key for the job of a run. `Succeed` completes the claim, and its death releases it.
 
+        The job should keep the key between its runs: a job that took it over would repeat the recorded steps.
         A run that has lost its job gets `in_progress` with its own id: another run may be under way.
         """
         ...
@@ -326,6 +330,17 @@ class StandbyHeartbeats(Protocol):
 
     def standby_heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:
         """Send a heartbeat on a new connection. A thread without an event loop calls it if `heartbeat` is late."""
+        ...
+
+
+class AliasClaims(Protocol):
+    """An optional method. Without it, a renamed task forgets its idempotency keys."""
+
+    async def claim_with_aliases(self, task: str, aliases: Sequence[str], key: str, job: FencedId) -> JobClaim:
+        """The same as `claim`, but claims under the other names of the task count too.
+
+        A job that is refused gives up its own claim, so that no two jobs wait for each other.
+        """
         ...
 
 

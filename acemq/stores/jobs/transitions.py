@@ -31,6 +31,8 @@ from acemq.stores.job_values import (
 
 RECOVERY_DELAY_PER_ATTEMPT = timedelta(seconds=10)
 MAX_RECOVERY_DELAY = timedelta(minutes=5)
+RECOVERY_TURNS, TURNS_PER_DELAY = 20, 5
+"""Jobs that are recovered together return in so many turns, each a fifth of the delay after the other."""
 REASONS_BEFORE_START = (DeadReason.UNREADABLE, DeadReason.EXHAUSTED)
 """The only reasons for which a worker can bury a job that it has fetched but not started."""
 
@@ -110,8 +112,12 @@ def after_run(job: RunFacts, outcome: Retry | Snooze | GiveBack | Bury) -> RunEn
             return RunEnd("given_back", delay=timedelta())
 
 
-def after_lost_lease(job: RunFacts) -> RunEnd:
-    """Decide whether a job runs again after its lease has expired during a run."""
+def after_lost_lease(job: RunFacts, place: int = 0) -> RunEnd:
+    """Decide whether a job runs again after its lease has expired during a run.
+
+    `place`: its position among the jobs of this recovery. If they returned together, one that kills its process would
+    take the others with it at each attempt.
+    """
     delay = min(RECOVERY_DELAY_PER_ATTEMPT * job.attempt, MAX_RECOVERY_DELAY)
     if not job.retry_after_crash:
         return RunEnd("lost", DeadReason.ZOMBIE)
@@ -121,7 +127,7 @@ def after_lost_lease(job: RunFacts) -> RunEnd:
         return RunEnd("lost", DeadReason.EXHAUSTED)
     if job.expires_within(delay):
         return RunEnd("lost", DeadReason.EXPIRED)
-    return RunEnd("lost", delay=delay, view=JobView.RETRYING)
+    return RunEnd("lost", delay=delay + delay / TURNS_PER_DELAY * (place % RECOVERY_TURNS), view=JobView.RETRYING)
 
 
 # Circuit breakers

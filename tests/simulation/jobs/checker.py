@@ -34,7 +34,7 @@ def each_job_ends_as_its_handler_says(scenario, history):
     jobs/guide.md: "An enqueued job ends as succeeded, or as dead with a reason."
     jobs/guide.md: "A job that was fetched and never started returns to its queue."
     jobs/guide.md: "A worker that has lost a job cannot change it"
-    jobs/guide.md: "has succeeded, even after the time limit or during a stop"
+    jobs/guide.md: "has succeeded; after a request to stop, with a note and a warning"
     jobs/guide.md: "is retried, and is dead after the last attempt"
     jobs/guide.md: "is dead as `zombie`, since its work may be half done; with `retry_after_crash=True` it runs again"
     jobs/results.md: "the return value is stored together with the success of the job"
@@ -273,12 +273,12 @@ def _may_lose_record(history, step):
 def one_job_of_a_key_does_the_work(scenario, history):
     """Of the jobs with one idempotency key, one succeeds. Of those with one dedupe key, one is stored at a time.
 
-    jobs/guide.md: "one job of each key does the work. The others wait, then end as `duplicate`"
+    jobs/guide.md: "one job of each key does the work. The others wait, also for its retries, then end as `duplicate`"
     jobs/guide.md: "Effects outside the store's database can happen twice: after a crash or a timeout"
     jobs/results.md: "A duplicate by idempotency key gets the first job's result, if that is still kept."
     jobs/guide.md: "While a job of this task holds the key, nothing is stored, and the handle's `was_new` is `False`."
     jobs/guide.md: "The key is free again at `Until.STARTED`, at `Until.DONE`, or a `timedelta` after the enqueue."
-    jobs/guide.md: "If you rename the task, keep the old name in `aliases=` until its jobs are gone."
+    jobs/guide.md: "keep the old name in `aliases=` until its jobs and idempotency keys are gone."
     """
     for task in scenario.tasks:
         for key in sorted({job.key for job in scenario.jobs}):

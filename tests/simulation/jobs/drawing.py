@@ -10,10 +10,8 @@ from tests.simulation.jobs.scenario import QUEUES, Event, EventKind, Job, Scenar
 from tests.simulation.scenario import ALWAYS
 
 # Known faults, which are kept out of the drawing until they are mended
-SKIP_RENAMES_OF_TASKS_WITH_KEYS = True
-"""A renamed task forgets its idempotency and dedupe keys."""
-SKIP_STEPS_IN_IDEMPOTENT_TASKS = True
-"""While a job waits for its retry, another one with its key repeats its steps."""
+SKIP_RENAMES_OF_TASKS_WITH_DEDUPE = True
+"""A renamed task forgets its dedupe keys."""
 SKIP_TIMEOUTS_OF_TASKS_WITH_STEPS = True
 """A job that times out while the record of a step waits for the store is abandoned instead of retried."""
 SKIP_LONG_STEPS_AHEAD = True
@@ -71,10 +69,8 @@ def _task(random, name, features):
         steps=random.choice((1, 2, 3)) if has("steps") else 0,
         is_renamed=has("renames"),
     )
-    if SKIP_RENAMES_OF_TASKS_WITH_KEYS and (task.is_idempotent or task.dedupe):
+    if SKIP_RENAMES_OF_TASKS_WITH_DEDUPE and task.dedupe:
         task = replace(task, is_renamed=False)
-    if SKIP_STEPS_IN_IDEMPOTENT_TASKS and task.is_idempotent:
-        task = replace(task, steps=0)
     if SKIP_TIMEOUTS_OF_TASKS_WITH_STEPS and task.steps:
         task = replace(task, has_timeout=False)
     return task

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict, defaultdict, deque
+from collections.abc import Sequence
 from datetime import datetime, timedelta
 from itertools import count
 
@@ -25,6 +26,7 @@ from acemq.stores.job_values import (
 )
 from acemq.stores.job_values.schedules import Occurrence, ScheduleRecord
 from acemq.stores.jobs.changes import Changes
+from acemq.stores.jobs.deaths import Death, Deaths
 from acemq.stores.jobs.rules import ATTEMPTS_KEPT, storable
 from acemq.stores.jobs.transitions import RunEnd, SeriesOutcome, StoredBreaker
 from acemq.stores.memory.jobs.order import JobOrder
@@ -43,7 +45,7 @@ class DedupeEntry(msgspec.Struct):
 class ClaimEntry(msgspec.Struct):
     run: FencedId
     completed_until: datetime | None = None
-    """`None`: the run is under way."""
+    """`None`: the job has not ended."""
 
 
 class SeriesEntry(msgspec.Struct):
@@ -89,6 +91,7 @@ class JobData:
         self.retention_lease: tuple[str, datetime] = "", clock.now()
         """The worker that deletes expired rows, and until when."""
         self.changes = Changes(clock)
+        self.deaths = Deaths()
 
     def now(self) -> datetime:
         """Return the time of an operation. Each operation calls this first, and so fails on a closed store."""
@@ -106,10 +109,9 @@ class JobData:
     # Ends of runs
 
     def count_run(self, row: JobRow, outcome: SeriesOutcome, now: datetime) -> None:
-        """Count a run in the series, and release its idempotency claim."""
+        """Count a run in the series."""
         length = now - (row.started_at or now)
         self.series[now.replace(second=0, microsecond=0), row.queue, row.task, outcome].add(length)
-        self.release_claim(row)
 
     def end_run(self, row: JobRow, end: RunEnd, now: datetime) -> None:
         """Record a run that has not succeeded, and make its job pending or dead."""
@@ -169,6 +171,7 @@ class JobData:
         row.state, row.reason, row.abandoned = JobState.DEAD, reason, abandoned
         self.note_failure(row, reason, failure)
         self.dead[row.id] = row
+        self.deaths.announce([Death(row.run, row.task, row.queue, row.attempt, reason, row.last_error or "")])
         self.order.ended(row, now)
         self._drop_oldest(self.dead, self._max_dead)
 
@@ -181,6 +184,7 @@ class JobData:
 
     def _end(self, row: JobRow, now: datetime) -> None:
         self.active.remove(row)
+        self.release_claim(row)
         self.free_dedupe_key(row, Until.DONE, Until.STARTED)
         row.finished_at, row.waiting = now, None
         row.fetch_id = row.lease_until = None
@@ -208,18 +212,19 @@ class JobData:
             if entry is not None and entry.job_id == row.id:
                 del self.dedupe_keys[row.task, row.dedupe.key]
 
-    def claim(self, task: str, key: str, run: FencedId, now: datetime) -> JobClaim:
+    def claim(self, task: str, aliases: Sequence[str], key: str, run: FencedId, now: datetime) -> JobClaim:
         row = self.active.running(run)
         if row is None:
             return JobClaim("in_progress", run.id)
-        entry = self.claims.get((task, key))
-        if entry is not None and entry.run.id != run.id:
-            if entry.completed_until is not None:
-                if entry.completed_until > now:
-                    return JobClaim("duplicate", entry.run.id)
-            elif self.active.running(entry.run) is not None:
-                return JobClaim("in_progress", entry.run.id)
         self.release_claim(row)
+        for name in (task, *aliases):
+            entry = self.claims.get((name, key))
+            if entry is not None and entry.run.id != run.id:
+                if entry.completed_until is not None:
+                    if entry.completed_until > now:
+                        return JobClaim("duplicate", entry.run.id)
+                elif entry.run.id in self.active.rows:
+                    return JobClaim("in_progress", entry.run.id)
         self.claims[task, key] = ClaimEntry(run)
         row.claimed_key = key
         return JobClaim("claimed")
@@ -227,7 +232,7 @@ class JobData:
     def release_claim(self, row: JobRow) -> None:
         if row.claimed_key is not None:
             entry = self.claims.get((row.task, row.claimed_key))
-            if entry is not None and entry.run == row.run and entry.completed_until is None:
+            if entry is not None and entry.run.id == row.id and entry.completed_until is None:
                 del self.claims[row.task, row.claimed_key]
             row.claimed_key = None
 

@@ -87,7 +87,7 @@ class JobRow(msgspec.Struct, kw_only=True):
     """Those of `unmet` that are dead."""
     dependants: list[str] | None = None
     claimed_key: str | None = None
-    """Idempotency key that the current run has claimed."""
+    """Idempotency key that the job has claimed."""
     payload: str
     content_type: str
     headers: Mapping[str, str]

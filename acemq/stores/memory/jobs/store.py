@@ -32,6 +32,7 @@ class MemoryJobStore(MemorySchedules, WorkerOperations, Reading, Controls, Memor
         for option, most in (("max_active", max_active), ("max_done", max_done), ("max_dead", max_dead)):
             check_range(option, most, 1)
         self._data = JobData(clock, max_active=max_active, max_done=max_done, max_dead=max_dead)
+        self.deaths = self._data.deaths
         self.capabilities = JobStoreCapabilities(
             durable=False, shared=False, transactional=False, push=False, max_active=max_active
         )

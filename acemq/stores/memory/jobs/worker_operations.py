@@ -289,7 +289,10 @@ class WorkerOperations:
         return True
 
     async def claim(self, task: str, key: str, job: FencedId) -> JobClaim:
-        return self._data.claim(task, key, job, self._data.now())
+        return await self.claim_with_aliases(task, (), key, job)
+
+    async def claim_with_aliases(self, task: str, aliases: Sequence[str], key: str, job: FencedId) -> JobClaim:
+        return self._data.claim(task, aliases, key, job, self._data.now())
 
     async def report(self, reports: Sequence[BreakerReport]) -> list[BreakerState]:
         now, breakers = self._data.now(), self._data.breakers
@@ -305,19 +308,19 @@ class WorkerOperations:
             row for row in data.active.in_flight.values() if row.lease_until is not None and row.lease_until < now
         ]
         expired.sort(key=lambda row: (row.lease_until or now, row.id))
-        counts = Counter(self._recover(row, now) for row in expired[:most])
+        counts = Counter(self._recover(row, place, now) for place, row in enumerate(expired[:most]))
         for row in islice(self._of_missing_nodes(now), max(most - len(expired), 0)):
             data.bury(row, DeadReason.NODE_MISSING, now)
             counts["node_missing"] += 1
         data.changes.notify({row.queue for row in expired[:most]})
         return Recovered(**counts)
 
-    def _recover(self, row: JobRow, now: datetime) -> str:
+    def _recover(self, row: JobRow, place: int, now: datetime) -> str:
         data = self._data
         if row.state is JobState.FETCHED:
             data.pend(row, row.due_at, None)
             return "released"
-        end = after_lost_lease(row.facts(now))
+        end = after_lost_lease(row.facts(now), place)
         data.end_run(row, end, now)
         return "retried" if end.reason is None else end.reason.value
 

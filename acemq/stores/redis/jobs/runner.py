@@ -23,6 +23,8 @@ from acemq.errors import (
     UnknownQueueError,
     UnknownScheduleError,
 )
+from acemq.stores.job_values import DeadReason, FencedId
+from acemq.stores.jobs.deaths import Death, Deaths
 from acemq.stores.jobs.order import unknown_dependency
 from acemq.stores.redis.jobs.encoding import for_lua, to_microseconds
 from acemq.stores.redis.jobs.notifications import RedisJobNotifications
@@ -68,6 +70,8 @@ _REFUSALS: dict[str, Callable[..., AcemqError]] = {
 class StepReply(msgspec.Struct):
     result: msgspec.Raw = msgspec.Raw(msgspec.msgpack.encode(None))
     woken: tuple[str, ...] = ()
+    deaths: tuple[tuple[str, int, str, str, int, DeadReason, str], ...] = ()
+    """The fields of each `Death`."""
     created_at: tuple[str, ...] = ()
     """Tells this store from an earlier one under the same prefix."""
     refusal: tuple[str, dict[str, Any]] | None = None
@@ -88,6 +92,7 @@ class RedisJobRunner(RedisKeyStore):
         self._clock = clock
         self._created_at: tuple[str, ...] = ()
         self._is_closed = False
+        self.deaths = Deaths()
         self.notifications = RedisJobNotifications(self._channel, clock or SYSTEM)
 
     async def open(self) -> RedisFacts:
@@ -139,6 +144,8 @@ class RedisJobRunner(RedisKeyStore):
         if reply.created_at != self._created_at:
             self._note_creation(reply.created_at)
         self.notifications.changes.notify(reply.woken)
+        for id, fence, task, queue, attempt, reason, text in reply.deaths:
+            self.deaths.announce([Death(FencedId(id, fence), task, queue, attempt, reason, text)])
         return msgspec.msgpack.decode(reply.result, type=result)
 
     def _check_open(self) -> None:

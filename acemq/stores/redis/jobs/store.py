@@ -99,6 +99,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
     def forget_connections(self) -> None:
         """Forget all connections without closing them, as they belong to another event loop or process."""
         self._runner = self._make_runner()
+        self.deaths = self._runner.deaths
         self._insert = SharedInserts(self._insert_now)
 
     async def create(self) -> bool:
@@ -202,7 +203,10 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
         await self._runner.step("unregister", worker=worker)
 
     async def claim(self, task: str, key: str, job: FencedId) -> JobClaim:
-        return JobClaim(*await self._runner.step("claim", task=task, key=key, job=job))
+        return await self.claim_with_aliases(task, (), key, job)
+
+    async def claim_with_aliases(self, task: str, aliases: Sequence[str], key: str, job: FencedId) -> JobClaim:
+        return JobClaim(*await self._runner.step("claim", names=[task, *aliases], key=key, job=job))
 
     async def record_step(self, job: FencedId, name: str, result: EncodedResult) -> bool:
         return bool(await self._runner.step("record_step", job=job, name=name, result=result))

@@ -22,7 +22,7 @@ from acemq.stores.sql.jobs.transaction import ROWS_PER_STATEMENT, JobTransaction
 from acemq.stores.sql.jobs.waits import come_back, find_jobs, join_lock
 
 _COLUMNS = (
-    *("id", "queue", "task", "node", "rank_key", "state", "reason"),
+    *("id", "queue", "task", "node", "rank_key", "state", "reason", "fence", "attempt"),
     *("lock_key", "after_end", "awaited", "dedupe_key", "dedupe_until"),
 )
 

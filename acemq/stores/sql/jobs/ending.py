@@ -11,7 +11,8 @@ from zlib import crc32
 import sqlalchemy as sa
 from msgspec.structs import asdict
 
-from acemq.stores.job_values import DeadReason, FailureText, JobView, KeptResult
+from acemq.stores.job_values import DeadReason, FailureText, FencedId, JobView, KeptResult
+from acemq.stores.jobs.deaths import Death
 from acemq.stores.jobs.rules import ATTEMPTS_KEPT, storable
 from acemq.stores.jobs.transitions import RunEnd, SeriesOutcome
 from acemq.stores.sql.jobs.leases import free_keys
@@ -42,7 +43,6 @@ class Ends:
         self._dead: list[tuple[Row, Values]] = []
         self._pending: list[Values] = []
         self._results: list[Values] = []
-        self._unclaimed: list[str] = []
 
     def count_run(self, row: Row, outcome: SeriesOutcome) -> None:
         """Count a run in the series."""
@@ -59,7 +59,6 @@ class Ends:
         now, failure = self._tx.now, end.failure
         due = None if end.delay is None else now + to_microseconds(end.delay)
         self.count_run(row, end.in_series)
-        self._unclaimed.append(row["id"])
         self._attempts.append(
             {
                 "job_id": row["id"],
@@ -111,6 +110,8 @@ class Ends:
             "abandoned": int(abandoned),
         }
         self._dead.append((row, details))
+        run = FencedId(row["id"], row["fence"])
+        self._tx.deaths.append(Death(run, row["task"], row["queue"], row["attempt"], reason, details["error"] or ""))
 
     def pend(self, row: Row, due: int, waiting: int, **changes: Any) -> None:
         """Return a job to its queue."""
@@ -129,7 +130,8 @@ class Ends:
         self._move()
         if self._pending:
             tx.change(self._to_pending(), sorted(self._pending, key=lambda each: each["moved"]))
-        tx.delete(tables.claims.c.job_id, self._unclaimed, tables.claims.c.expires_at.is_(None))
+        claims = tables.claims.c
+        tx.delete(claims.job_id, [row["id"] for row, _ in self._dead if row["fence"]], claims.expires_at.is_(None))
         self._count()
 
     def _move(self) -> None:

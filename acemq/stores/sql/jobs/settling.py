@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from operator import itemgetter
 from typing import Literal
 
 import sqlalchemy as sa
@@ -98,7 +99,7 @@ def recover(tx: JobTransaction, most: int) -> Recovered:
     is_lost = (j.c.state > sa.literal_column("0")) & (j.c.lease_until < tx.now)
     lost = tx.lock(sa.select(*columns).where(is_lost).order_by(j.c.lease_until, j.c.id).limit(most), skip=True)
     ends = Ends(tx)
-    counts = Counter(_recover(tx, ends, row) for row in sorted(lost, key=lambda row: row["id"]))
+    counts = Counter(_recover(tx, ends, row, place) for place, row in enumerate(sorted(lost, key=itemgetter("id"))))
     if len(lost) < most:
         for row in _of_missing_nodes(tx, most - len(lost)):
             ends.bury(row, DeadReason.NODE_MISSING)
@@ -107,11 +108,11 @@ def recover(tx: JobTransaction, most: int) -> Recovered:
     return Recovered(**counts)
 
 
-def _recover(tx: JobTransaction, ends: Ends, row: Row) -> str:
+def _recover(tx: JobTransaction, ends: Ends, row: Row, place: int) -> str:
     if row["state"] == FETCHED:
         ends.pend(row, row["due_at"], 0)
         return "released"
-    end = after_lost_lease(_facts_of(row, tx.now))
+    end = after_lost_lease(_facts_of(row, tx.now), place)
     ends.end_run(row, end)
     return "retried" if end.reason is None else end.reason.value
 
@@ -134,25 +135,32 @@ def _of_missing_nodes(tx: JobTransaction, most: int) -> Sequence[Row]:
 # Idempotency claims
 
 
-def claim(tx: JobTransaction, task: str, key: str, job: FencedId) -> JobClaim:
+def claim(tx: JobTransaction, names: Sequence[str], key: str, job: FencedId) -> JobClaim:
     t = tx.tables.claims
-    mine = {"task": task, "idempotency_key": key}
     new = {"job_id": job.id, "fence": job.fence, "state": 0, "expires_at": None}
-    tx.upsert(t, {**mine, **new}, {"job_id": t.c.job_id})  # changes nothing, but one of two at once waits here
-    is_key = (t.c.task == task) & (t.c.idempotency_key == key)
-    (found,) = tx.lock(sa.select(t).where(is_key))
+    for name in sorted(names):  # changes no row, but one of two at once waits here
+        tx.upsert(t, {"task": name, "idempotency_key": key, **new}, {"job_id": t.c.job_id})
+    is_key = t.c.task.in_(names) & (t.c.idempotency_key == key)
+    found = tx.lock(sa.select(t).where(is_key))
+    is_own = is_key & (t.c.job_id == job.id) & t.c.expires_at.is_(None)
     if not _runs(tx, job):
-        if found["job_id"] == job.id and found["fence"] == job.fence and found["expires_at"] is None:
-            tx.change(sa.delete(t).where(is_key))
+        tx.change(sa.delete(t).where(is_own, t.c.fence == job.fence))
         return JobClaim("in_progress", job.id)
-    if found["job_id"] != job.id:
-        if found["expires_at"] is not None:
-            if found["expires_at"] > tx.now:
-                return JobClaim("duplicate", found["job_id"])
-        elif _runs(tx, FencedId(found["job_id"], found["fence"])):
-            return JobClaim("in_progress", found["job_id"])
+    for row in found:
+        if row["job_id"] != job.id and (answer := _answer_of(tx, row)):
+            if len(found) > 1:
+                tx.change(sa.delete(t).where(is_own))
+            return answer
     tx.change(sa.update(t).where(is_key).values(new))
     return JobClaim("claimed")
+
+
+def _answer_of(tx: JobTransaction, claim: Row) -> JobClaim | None:
+    """Return what the claim of another job means. `None`: it is over."""
+    j, other = tx.tables.jobs, claim["job_id"]
+    if claim["expires_at"] is not None:
+        return JobClaim("duplicate", other) if claim["expires_at"] > tx.now else None
+    return JobClaim("in_progress", other) if tx.first(sa.select(j.c.id).where(j.c.id == other)) else None
 
 
 def _runs(tx: JobTransaction, job: FencedId) -> bool:

@@ -19,6 +19,7 @@ from acemq._sql.joining import AsyncTransaction, CallerTransactions, SyncTransac
 from acemq._sql.sqlite_file import Durability, SqliteFile
 from acemq.clock import Clock
 from acemq.errors import AcemqError, ConfigurationError, StoreUnavailableError
+from acemq.stores.jobs.deaths import Deaths
 from acemq.stores.sql.jobs import followups
 from acemq.stores.sql.jobs import schema as versions
 from acemq.stores.sql.jobs.caller_check import CallerCheck
@@ -59,6 +60,7 @@ class Runner:
         if can_use(self.database.engine):
             self.fast = FastSteps(self.database, self.tables, is_own=is_own, channel=self.notifications.channel)
         self._creates = self.dialect == "sqlite" if create_schema is None else create_schema
+        self.deaths = Deaths()
         self._callers = CallerTransactions()
         self._caller_check = CallerCheck(self.database.sync_engine, self.tables, creates=self._creates)
         self._clock = clock
@@ -138,19 +140,20 @@ class Runner:
             raise StoreUnavailableError("the job store is closed; open it again", transient=False)
 
     async def _transact(self, work: Callable[[JobTransaction], R], *, read_only: bool = False) -> R:
-        result, wakes = await self._retry(lambda: self.database.run(partial(self._work, work), read_only=read_only))
-        self.notifications.changes.notify(wakes)
+        result, tx = await self._retry(lambda: self.database.run(partial(self._work, work), read_only=read_only))
+        self.notifications.changes.notify(tx.wakes)
+        self.deaths.announce(tx.deaths)
         return result
 
     def _work(
         self, work: Callable[[JobTransaction], R], connection: sa.Connection, *, is_callers: bool = False
-    ) -> tuple[R, set[str]]:
+    ) -> tuple[R, JobTransaction]:
         tx = JobTransaction(connection, self.tables, self.given_now(), is_callers=is_callers)
         result = work(tx)
         if tx.followups:
             followups.conclude(tx)
         self.notifications.send(tx)
-        return result, tx.wakes
+        return result, tx
 
     async def _retry(self, step: Callable[[], Awaitable[R]]) -> R:
         """Run a step, and again if the database has undone it for the sake of another. Raises errors of the port."""
@@ -193,7 +196,7 @@ class Runner:
         self, work: Callable[[JobTransaction], R], connection: sa.Connection, committer: Committer
     ) -> R:
         self._caller_check.prepare(connection)
-        result, wakes = self._work(work, connection, is_callers=True)
-        if wakes:
+        result, tx = self._work(work, connection, is_callers=True)
+        if tx.wakes:
             self.notifications.commits.notify_after_commit(committer)
         return result

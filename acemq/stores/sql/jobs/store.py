@@ -141,6 +141,7 @@ class DbJobStore:
         self.location = TableLocation(
             source.engine.url, source.options["schema"], self._runner.tables.jobs.name, source.engine
         )
+        self.deaths = self._runner.deaths
         self._used_up = UsedUpLimits(clock or SYSTEM)
         self._next_repair = 0
         self.name = self._runner.dialect
@@ -305,7 +306,10 @@ class DbJobStore:
         return await self._runner.run(partial(settling.recover, most=most))
 
     async def claim(self, task: str, key: str, job: FencedId) -> JobClaim:
-        return await self._runner.run(partial(settling.claim, task=task, key=key, job=job))
+        return await self.claim_with_aliases(task, (), key, job)
+
+    async def claim_with_aliases(self, task: str, aliases: Sequence[str], key: str, job: FencedId) -> JobClaim:
+        return await self._runner.run(partial(settling.claim, names=(task, *aliases), key=key, job=job))
 
     async def report(self, reports: Sequence[BreakerReport]) -> list[BreakerState]:
         return await self._runner.run(partial(breakers.report, reports=reports))

@@ -13,6 +13,7 @@ import sqlalchemy as sa
 from sqlalchemy.dialects import mysql, postgresql, sqlite
 
 from acemq._sql.dialects import find_dialect
+from acemq.stores.jobs.deaths import Death
 from acemq.stores.sql.jobs.rows import Row, Values, to_text
 from acemq.stores.sql.jobs.tables import MYSQL, JobTables
 
@@ -37,6 +38,8 @@ class JobTransaction:
         self.dialect = connection.dialect.name
         self.wakes: set[str] = set()
         """Queues whose workers are to fetch after the commit."""
+        self.deaths: list[Death] = []
+        """To be announced after the commit."""
         self.followups: defaultdict[Followup, set[str]] = defaultdict(set)
         self.is_callers = is_callers
         """Whether the application has begun the transaction."""

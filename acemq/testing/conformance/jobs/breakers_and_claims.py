@@ -164,9 +164,11 @@ class KeyScenarios(JobStoreHooks):
                 await bench.heartbeat(second)
                 await bench.forward(HEARTBEAT_TIMEOUT / 2 + SECOND)
                 assert (await bench.store.recover(10)).zombie == 1
+            if end in ("retry", "give back", "snooze"):  # the job may keep its key until it ends
+                await bench.store.cancel(first.id, OPERATOR)
             assert (await bench.claim("k", second))[0] == "claimed", end
             assert (await bench.claim("k", first)) == ("in_progress", first.id), "a run that has lost its job"
-            await bench.fail(second, HOUR)
+            await bench.bury(second)
 
     @job_scenario("J-102", "one key at once from many")
     async def test_j102_at_once(self, bench: Bench) -> None:

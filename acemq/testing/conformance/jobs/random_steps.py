@@ -13,6 +13,7 @@ from acemq.stores.job_values import (
     FencedId,
     GiveBack,
     JobOutcome,
+    JobState,
     Place,
     Requeue,
     Snooze,
@@ -104,7 +105,13 @@ class RandomSteps:
         self.compare("heartbeat", (await self.bench.heartbeat(*runs)).kept, self.model.heartbeat(runs))
 
     async def recover(self) -> None:
+        running = [job for job in self.model.jobs.values() if job.state is JobState.RUNNING]
         self.compare("recover", await self.bench.store.recover(1_000), self.model.recover())
+        for job in running:
+            if job.state is JobState.PENDING:  # a store may spread the retries over five times their delay
+                due_at, now = (await self.bench.get(job.id)).due_at, self.model.now
+                self.compare(f"{job.id} is due in time", job.due_at <= due_at <= now + 5 * (job.due_at - now), True)
+                job.due_at = due_at
 
     async def cancel(self) -> None:
         if self.jobs:

@@ -158,6 +158,16 @@ function Job.free_key(job)
   end
 end
 
+-- Idempotency keys
+
+local function release_claim(job)
+  local claim = Claims:get(job.claim)
+  if claim and claim.id == job.id and not claim.completed_until then
+    Claims:put(job.claim, nil)
+  end
+  job.claim = nil
+end
+
 -- Moves
 
 -- Make a new or dead job pending.
@@ -198,6 +208,9 @@ function Job.finish(job, state, place)
   if job.dedupe_key then
     Job.free_key(job)
   end
+  if job.claim then
+    release_claim(job)
+  end
   if groups[job.queue][job.task].queue.cap then
     woken[job.queue] = true
   end
@@ -213,6 +226,7 @@ function Job.bury(job, reason, failure)
   job.waiting = nil
   Job.note_failure(job, reason, failure)
   Job.finish(job, 'dead', 'dead')
+  append(deaths, { job.id, job.fence, job.task, job.queue, job.attempt, reason, failure and failure.text or '' })
 end
 
 -- Delete an ended job with all that belongs to it.

@@ -37,7 +37,7 @@ end
 
 Order.apply()
 local queues = keys_of(woken)
-local reply = pack({ result = result, woken = queues, created_at = layout.created_at })
+local reply = pack({ result = result, woken = queues, deaths = deaths, created_at = layout.created_at })
 commit(needs_memory)
 if queues[1] then
   redis.pcall('PUBLISH', CHANNEL, table.concat(queues, ' ')) -- without the right to the channel, workers poll

@@ -25,6 +25,9 @@ end
 -- The queues whose workers are notified after the step.
 local woken = {}
 
+-- The jobs that this step has buried.
+local deaths = {}
+
 local refusal
 
 -- Discard all changes of this step. The caller raises the error of this name.

@@ -45,14 +45,6 @@ end
 
 -- A claim has the `id` and `fence` of its run, and `completed_until` once the work is done.
 
-local function release_claim(job)
-  local claim = Claims:get(job.claim)
-  if claim and claim.id == job.id and not claim.completed_until then
-    Claims:put(job.claim, nil)
-  end
-  job.claim = nil
-end
-
 local function complete_claim(job, completed)
   local id, completed_until = job.task .. ':' .. completed.key, now + completed.retention
   local claim = Claims:get(id)
@@ -61,21 +53,30 @@ local function complete_claim(job, completed)
   end
 end
 
+local function is_active(job)
+  return job and job.state ~= 'succeeded' and job.state ~= 'dead'
+end
+
+-- `names`: that of the job's task, then its aliases.
 function steps.claim(request)
-  local job, id = Job.fenced(request.job, 'running'), request.task .. ':' .. request.key
+  local job, id = Job.fenced(request.job, 'running'), request.names[1] .. ':' .. request.key
   if not job then
     return { 'in_progress', request.job.id }
   end
-  local claim = Claims:get(id)
-  if claim and claim.id ~= job.id then
-    if claim.completed_until and claim.completed_until > now then
-      return { 'duplicate', claim.id }
-    elseif Job.fenced(claim, 'running') then
-      return { 'in_progress', claim.id }
-    end
-  end
   if job.claim then
-    release_claim(job)
+    release_claim(Jobs:edit(job.id))
+  end
+  for _, name in ipairs(request.names) do
+    local claim = Claims:get(name .. ':' .. request.key)
+    if claim and claim.id ~= job.id then
+      if claim.completed_until then
+        if claim.completed_until > now then
+          return { 'duplicate', claim.id }
+        end
+      elseif is_active(Jobs:get(claim.id)) then
+        return { 'in_progress', claim.id }
+      end
+    end
   end
   Claims:delete_dated(id)
   Claims:put(id, request.job)

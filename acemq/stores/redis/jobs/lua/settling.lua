@@ -30,13 +30,10 @@ local function record_attempt(job, attempt, failure)
   end
 end
 
--- Count a run in the series, and release its idempotency claim. `attempt`: fields of its `AttemptRecord`.
+-- Count a run in the series. `attempt`: fields of its `AttemptRecord`.
 local function end_run(job, outcome, attempt, failure)
   local point, length = point_of(job, outcome), now - job.started_at
   point.count, point.total, point.longest = point.count + 1, point.total + length, max(point.longest, length)
-  if job.claim then
-    release_claim(job)
-  end
   if attempt then
     attempt.outcome = attempt.outcome or outcome
     record_attempt(job, attempt, failure or NONE)

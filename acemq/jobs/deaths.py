@@ -1,0 +1,31 @@
+"""Reports dead jobs, whether their own run or the store has decided that."""
+
+from __future__ import annotations
+
+from collections.abc import Container
+
+from acemq.jobs.telemetry import JobTelemetry
+from acemq.stores.jobs.deaths import Death
+from acemq.telemetry import JOB_DEAD, Diagnostic, Reporter
+
+
+class DeathReports:
+    """Hands each death to the log, `on_diagnostic` and the metrics, and keeps a summary for the health."""
+
+    def __init__(self, tasks: Container[str], report: Reporter, telemetry: JobTelemetry) -> None:
+        self.tasks, self._report, self._telemetry = tasks, report, telemetry
+        self._count = 0
+        self.summary = ""
+        """Empty until a job has died."""
+
+    def report(self, death: Death, error: BaseException | None = None) -> None:
+        job, reason = death.job, death.reason
+        self._count += 1
+        cause = reason if error is None else f"{reason}, {type(error).__name__}"
+        self.summary = f"{self._count:,} reported by this process; the last is {job.id} of {death.task} ({cause})"
+        self._telemetry.count("dead", queue=death.queue, task=death.task, reason=reason.value)
+        text = (
+            f"the job is dead, {reason}: {death.error or reason.meaning}; next step: {reason.next_step} "
+            f"[task={death.task} fence={job.fence}]"
+        )
+        self._report(Diagnostic(JOB_DEAD, "error", text, death.queue, None, job.id, death.attempt, error))
