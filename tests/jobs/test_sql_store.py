@@ -184,3 +184,15 @@ async def test_a_connection_of_the_application_keeps_its_settings(url, opened):
         assert connection.exec_driver_sql("SELECT @@wait_timeout").scalar() == 777
         assert connection.get_isolation_level() == "REPEATABLE READ"
     engine.dispose()
+
+
+async def test_tables_that_lack_a_column_are_refused_and_not_changed(url, opened):
+    store = (await opened(url)).store
+    execute(url, "ALTER TABLE acemq_jobs_done DROP COLUMN lock_key")
+    for call in (store.create, store.check):
+        with pytest.raises(SchemaMissingError, match="'acemq_jobs_done' has no column 'lock_key'"):
+            await call()
+
+
+def test_the_printed_statements_give_no_two_databases_one_id():
+    assert "installation" not in job_tables_sql("postgresql")

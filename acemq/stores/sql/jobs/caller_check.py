@@ -21,8 +21,8 @@ class CallerCheck:
         self._engine, self._tables, self._creates = engine, tables, creates
         self._checked: WeakSet[sa.Pool] = WeakSet()
         """Pools that lead to the store's database."""
-        self.installation: str | None = None
-        """Id of the tables, once the store was open. Until then, the addresses of the engines are compared."""
+        self.identity: tuple[str, str] | None = None
+        """Of the store's tables, once the store was open. Until then, the addresses of the engines are compared."""
 
     def prepare(self, connection: sa.Connection) -> None:
         """Raise `WrongDatabaseError` or `SchemaMissingError` if the store cannot write through this connection."""
@@ -37,16 +37,16 @@ class CallerCheck:
                 f"{GIVEN} is on another database than that of the job store; one transaction cannot be on "
                 "both. Create the store with the engine of the session"
             )
-        if is_file and self._creates and self.installation is None:
+        if is_file and self._creates and self.identity is None:
             schema.create(connection, self._tables)  # not remembered, as the caller may roll back
         else:
             found.check(connection.dialect.name)
             self._checked.add(connection.engine.pool)
 
     def _is_same_database(self, engine: sa.Engine, found: schema.Found) -> bool:
-        if self.installation is None or engine.dialect.name == "sqlite":  # the copy of a file has the same id
+        if self.identity is None or engine.dialect.name == "sqlite":  # the copy of a file has the same id
             return is_same_database(engine, self._engine)
-        return engine.pool is self._engine.pool or found.installation == self.installation
+        return engine.pool is self._engine.pool or found.identity == self.identity
 
     def _lock_file(self, connection: sa.Connection) -> None:
         """Begin with a write that changes nothing. After a read, SQLite would refuse at once instead of waiting."""

@@ -7,7 +7,7 @@ import sqlalchemy as sa
 from acemq._sql.ddl import compiled, creating, creating_schema, script
 from acemq._sql.dialects import DIALECTS
 from acemq.errors import ConfigurationError
-from acemq.stores.sql.jobs.schema import new_meta_rows
+from acemq.stores.sql.jobs.schema import VERSION_ROW
 from acemq.stores.sql.jobs.tables import JobTables
 
 
@@ -16,5 +16,6 @@ def job_tables_sql(database: str, *, prefix: str = "acemq_", schema: str | None 
     if database not in DIALECTS:
         raise ConfigurationError(f"{database!r} is no database of jobs; name one of {', '.join(DIALECTS)}")
     tables = JobTables(database, prefix, schema, sa.MetaData())
-    rows = [compiled(sa.insert(tables.meta).values(row), database) for row in new_meta_rows()]
-    return script([*creating_schema(schema, database), *creating(tables.all, database, if_not_exists=False), *rows])
+    # Without an id of the installation, which `open` makes: the text may set up several databases.
+    version = compiled(sa.insert(tables.meta).values(VERSION_ROW), database)
+    return script([*creating_schema(schema, database), *creating(tables.all, database, if_not_exists=False), version])

@@ -1,6 +1,9 @@
-"""Translates errors of a driver, which never leave the store."""
+"""Translates errors of a driver. They leave the store only from a transaction of the caller."""
 
 from __future__ import annotations
+
+from collections.abc import Generator
+from contextlib import contextmanager
 
 from sqlalchemy import exc
 
@@ -48,3 +51,14 @@ def translate(dialect: str, error: Exception) -> AcemqError:
         case _:
             reason = _TEXTS.get(kind, "the database has refused a statement")
             return StoreUnavailableError(f"{reason}: {text}{advice_for(error)}", transient=kind in _CAN_PASS)
+
+
+@contextmanager
+def passing_driver_errors(dialect: str) -> Generator[None]:
+    """For work in a caller's transaction. An error may have ended that, so the call alone must not be tried again."""
+    try:
+        yield
+    except exc.DBAPIError as error:
+        if kind_of(dialect, error) in (ErrorKind.SCHEMA, ErrorKind.VALUE):
+            raise translate(dialect, error) from error
+        raise

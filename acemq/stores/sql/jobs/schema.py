@@ -1,4 +1,4 @@
-"""Creates, upgrades and checks the tables. An upgrade adds tables, indexes and nullable columns, and changes no row."""
+"""Creates and checks the tables."""
 
 from __future__ import annotations
 
@@ -6,41 +6,40 @@ from uuid import uuid4
 
 import msgspec
 import sqlalchemy as sa
-from sqlalchemy.schema import CreateColumn
 
 from acemq._sql.ddl import create_schema
 from acemq._sql.install_lock import install_lock, lock_of
 from acemq._sql.statements import decode_text
 from acemq.errors import SchemaMissingError
-from acemq.stores.sql.jobs.tables import MYSQL, Column, JobTables
+from acemq.stores.sql.jobs.tables import MYSQL, JobTables
 
 VERSION = 2
-"""A program that knows only version 1 refuses these tables: it would end jobs without passing their locks on."""
+"""No release has had tables of version 1."""
 _VERSION, _INSTALLATION = "version", "installation"
 """Names in the table `job_meta`."""
+VERSION_ROW = {"name": _VERSION, "value": str(VERSION)}
 
 
 class Found(msgspec.Struct, frozen=True):
     """What a database has of the tables."""
 
     missing: list[sa.Table]
-    missing_columns: list[Column]
-    version: int
     installation: str | None
-    """Id that tells these tables from those of every other database. Tables from a migration have none at first."""
+    """Random id, made when the tables are first opened."""
+    place: str
+    """Database and schema of the tables, in the server's words."""
 
     @property
     def is_complete(self) -> bool:
-        return not (self.missing or self.missing_columns) and self.installation is not None and self.version == VERSION
+        return not self.missing and self.installation is not None
+
+    @property
+    def identity(self) -> tuple[str, str] | None:
+        """Tells these tables from all others. A copy has the same id, and another server may have the same names."""
+        return None if self.installation is None else (self.installation, self.place)
 
     def check(self, dialect: str) -> None:
-        """Raise `SchemaMissingError` if a table or column is missing."""
-        if self.missing_columns:
-            column = self.missing_columns[0]
-            raise SchemaMissingError(
-                f"the table {column.table.fullname!r} is from an older acemq, and has no column {column.name!r}. "
-                "Upgrade the tables: run `acemq tables create`, or generate a migration from `store.tables()`"
-            )
+        """Raise `SchemaMissingError` if a table is missing."""
         if self.missing:
             names = ", ".join(repr(table.fullname) for table in self.missing[:3])
             more = f" and {len(self.missing) - 3} more" if len(self.missing) > 3 else ""
@@ -54,39 +53,40 @@ def create_advice(dialect: str) -> str:
     )
 
 
-def new_meta_rows() -> list[dict[str, str]]:
-    return [{"name": _INSTALLATION, "value": str(uuid4())}, {"name": _VERSION, "value": str(VERSION)}]
-
-
 def find(connection: sa.Connection, tables: JobTables) -> Found:
-    """Look for the tables. Raises `SchemaMissingError` if they belong to a newer acemq."""
+    """Look for the tables. Raises `SchemaMissingError` if they belong to another version of acemq."""
     columns = _columns(connection, tables)
-    there = {table for table, _ in columns}
+    there = {table: place for (table, _), place in columns.items()}
     rows = connection.execute(sa.select(tables.meta)) if tables.meta.name in there else ()
     meta: dict[str, str] = {row.name: row.value for row in rows}
     if (version := int(meta.get(_VERSION, VERSION))) > VERSION:
         raise SchemaMissingError(
             f"the tables of {tables.jobs.fullname!r} have version {version}, and this acemq knows {VERSION}; upgrade it"
         )
+    for column in (column for table in tables.all if table.name in there for column in table.c):
+        if (column.table.name, column.name) not in columns:
+            raise SchemaMissingError(
+                f"the table {column.table.fullname!r} has no column {column.name!r}, so no release of acemq has made "
+                "it. Generate a migration from `store.tables()`, or create new tables under another prefix"
+            )
     missing = [table for table in tables.all if table.name not in there]
-    lacked = [c for table in tables.all if table.name in there for c in table.c if (table.name, c.name) not in columns]
-    return Found(missing, lacked, version, meta.get(_INSTALLATION))
+    return Found(missing, meta.get(_INSTALLATION), there.get(tables.jobs.name, ""))
 
 
-def _columns(connection: sa.Connection, tables: JobTables) -> set[tuple[str, str]]:
-    """Return pairs of table and column. SQLAlchemy's reflection would take several statements for each table."""
+def _columns(connection: sa.Connection, tables: JobTables) -> dict[tuple[str, str], str]:
+    """Return the place of each table and column. SQLAlchemy's reflection would take several statements for each."""
     if connection.dialect.name == "sqlite":
-        text = "SELECT t.name, c.name FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.name IN :names"
+        text = "SELECT t.name, c.name, '' FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.name IN :names"
     elif connection.dialect.name in MYSQL:
-        text = """SELECT table_name, column_name FROM information_schema.columns
+        text = """SELECT table_name, column_name, table_schema FROM information_schema.columns
             WHERE table_name IN :names AND table_schema = COALESCE(:schema, DATABASE())"""
     else:
-        text = """SELECT relname, attname FROM pg_class t JOIN pg_attribute ON attrelid = t.oid
-            JOIN pg_namespace n ON n.oid = relnamespace
+        text = """SELECT relname, attname, current_database() || '.' || nspname
+            FROM pg_class t JOIN pg_attribute ON attrelid = t.oid JOIN pg_namespace n ON n.oid = relnamespace
             WHERE relname IN :names AND COALESCE(nspname = :schema, pg_table_is_visible(t.oid))"""
     names: sa.BindParameter[list[str]] = sa.bindparam("names", [table.name for table in tables.all], expanding=True)
     rows = connection.execute(sa.text(text).bindparams(names), {"schema": tables.meta.schema})
-    return {(decode_text(row[0]), decode_text(row[1])) for row in rows}
+    return {(decode_text(row[0]), decode_text(row[1])): decode_text(row[2]) for row in rows}
 
 
 def create(connection: sa.Connection, tables: JobTables) -> bool:
@@ -96,24 +96,16 @@ def create(connection: sa.Connection, tables: JobTables) -> bool:
         if found.is_complete:
             return False
         _create_tables(connection, tables, found)
-        if found.installation is None:
+        if found.installation is None:  # last, so that the next process completes a creation that was interrupted
             connection.execute(sa.delete(tables.meta))
-            connection.execute(sa.insert(tables.meta), new_meta_rows())
-        else:  # last, so that the next process completes an upgrade that was interrupted
-            connection.execute(sa.update(tables.meta).where(tables.meta.c.name == _VERSION).values(value=str(VERSION)))
+            connection.execute(sa.insert(tables.meta), [{"name": _INSTALLATION, "value": str(uuid4())}, VERSION_ROW])
         if connection.dialect.name in MYSQL:
             connection.exec_driver_sql("COMMIT")  # its lock does not last until the end of the transaction
         return True
 
 
 def _create_tables(connection: sa.Connection, tables: JobTables, found: Found) -> None:
-    create_schema(connection, schema := tables.meta.schema)
-    for column in found.missing_columns:
-        name = connection.dialect.identifier_preparer.format_table(column.table)
-        connection.exec_driver_sql(f"ALTER TABLE {name} ADD COLUMN {CreateColumn(column).compile(connection)}")
-    if tables.jobs not in found.missing:  # version 1 has an index that nothing reads
-        jobs = sa.Table(tables.jobs.name, sa.MetaData(), sa.Column("id", sa.Text), schema=schema)
-        sa.Index(f"{jobs.name}_locked", jobs.c.id).drop(connection, checkfirst=True)
+    create_schema(connection, tables.meta.schema)
     for table in tables.all:
         if table in found.missing:
             table.create(connection)

@@ -9,7 +9,6 @@ from functools import partial
 from typing import TypeVar
 
 import sqlalchemy as sa
-from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._sql.commits import Committer
@@ -18,14 +17,14 @@ from acemq._sql.dialects import ErrorKind
 from acemq._sql.joining import AsyncTransaction, CallerTransactions, SyncTransaction
 from acemq._sql.sqlite_file import Durability, SqliteFile
 from acemq.clock import Clock
-from acemq.errors import AcemqError, ConfigurationError, StoreUnavailableError
+from acemq.errors import AcemqError, ConfigurationError, StoreUnavailableError, WrongDatabaseError
 from acemq.stores.jobs.deaths import Deaths
 from acemq.stores.sql.jobs import followups
 from acemq.stores.sql.jobs import schema as versions
 from acemq.stores.sql.jobs.caller_check import CallerCheck
 from acemq.stores.sql.jobs.connecting import check_server
 from acemq.stores.sql.jobs.database import JobDatabase
-from acemq.stores.sql.jobs.errors import kind_of, translate
+from acemq.stores.sql.jobs.errors import kind_of, passing_driver_errors, translate
 from acemq.stores.sql.jobs.notifications import Notifications
 from acemq.stores.sql.jobs.postgresql import FastSteps, can_use
 from acemq.stores.sql.jobs.rows import to_microseconds
@@ -81,7 +80,7 @@ class Runner:
         if not found.is_complete:
             await self.create()
             found = await self._find()
-        self._caller_check.installation = found.installation
+        self._caller_check.identity = found.identity
         self._is_open = not self._is_closed
 
     async def close(self) -> None:
@@ -181,16 +180,30 @@ class Runner:
     # In the caller's transaction
 
     async def join(self, within: AsyncTransaction, work: Callable[[JobTransaction], R]) -> R:
-        try:
-            return await self._callers.join(within, partial(self._work_for_caller, work))
-        except (DBAPIError, OSError) as error:
-            raise translate(self.dialect, error) from error
+        join = partial(self._callers.join, within, partial(self._work_for_caller, work))
+        with passing_driver_errors(self.dialect):
+            try:
+                return await join()
+            except WrongDatabaseError:
+                if not await self._learn_identity():
+                    raise
+            return await join()
 
     def join_sync(self, within: SyncTransaction, work: Callable[[JobTransaction], R]) -> R:
-        try:
+        with passing_driver_errors(self.dialect):
             return self._callers.join_sync(within, partial(self._work_for_caller, work))
-        except DBAPIError as error:
-            raise translate(self.dialect, error) from error
+
+    async def _learn_identity(self) -> bool:
+        """Ask the server which tables the store has: two addresses may lead to one database."""
+        if self.dialect == "sqlite":
+            return False
+        try:
+            await self._ensure_open()
+        except StoreUnavailableError as error:
+            if error.transient:
+                raise
+            return False
+        return True
 
     def _work_for_caller(
         self, work: Callable[[JobTransaction], R], connection: sa.Connection, committer: Committer
