@@ -114,7 +114,7 @@ class JobContext:
 
     @property
     def fence(self) -> int:
-        """Fencing token, which grows with each run of this job.
+        """Fencing token, which grows with each run of this job, also after a failover. It is no count of runs.
 
         Write it beside your own data, and update only rows with a smaller or equal one: a run that has lost its job
         then cannot overwrite the next one's work.

@@ -41,8 +41,8 @@ async def test_worker_killed_at_each_step_loses_no_job_and_repeats_only_idempote
     ends = [await each.get() for each in again]
     assert {end.state for end in ends} == {"succeeded"}
     assert [end.attempt for end in ends] == [1, 1, 2, 2, 2, 2, 1]
-    assert [end.fence for end in ends] == [1, 2, 2, 2, 2, 2, 1]
     for end in ends:
+        assert all(lost.fence < end.fence for lost in await cluster.jobs.store.attempts(end.id))
         assert [each.outcome for each in await cluster.jobs.store.attempts(end.id)] == ["lost"] * (end.attempt - 1)
 
 

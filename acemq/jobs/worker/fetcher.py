@@ -69,7 +69,7 @@ class JobFetcher:
                     continue
                 if found.contended:
                     await self._idle(sleep(self._clock, random.uniform(0.02, 0.06)))
-                elif was_idle and self._on_idle is not None:
+                elif was_idle and self._on_idle is not None and not found.is_partial:
                     await self._idle(self._on_idle())
                 else:
                     await self._idle(self._store.wait(worker.queues, self._longest_wait(found), since=found.seen))

@@ -98,6 +98,8 @@ class Fetched(msgspec.Struct, frozen=True, kw_only=True):
     now: datetime
     seen: int = 0
     """Number of the last notification before the fetch. With it, `wait` misses none that came after."""
+    is_partial: bool = False
+    """The store has not looked at all jobs, and will at `next_due`. Some may be due although it returns none."""
 
 
 class Start(msgspec.Struct, frozen=True, kw_only=True, gc=False):

@@ -144,7 +144,7 @@ async def test_probes_of_an_open_breaker_need_no_poll_and_touch_no_other_job(clu
     async with cluster.jobs.work("default", concurrency=1, **ONLY_NOTIFICATIONS):
         assert await end_of(await cluster.tasks.once.enqueue()) == ("succeeded", 1)
         await until(lambda: len(calls) >= 5)
-    assert sum(job.fence for job in await cluster.records(Place.ACTIVE)) <= len(calls) + 1 < 500
+    assert sum(job.fence > 0 for job in await cluster.records(Place.ACTIVE)) <= len(calls) + 1 < 500
 
 
 @pytest.mark.slow

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Sequence
+from collections import Counter, defaultdict
+from collections.abc import Container, Mapping, Sequence
 from functools import partial
+from typing import Any
 
 import sqlalchemy as sa
 
@@ -18,7 +19,8 @@ from acemq.stores.jobs.rules import (
 )
 from acemq.stores.sql.jobs import waits
 from acemq.stores.sql.jobs.controls import edit_row, write_audit
-from acemq.stores.sql.jobs.inserting import ensure_subqueues, retake_key
+from acemq.stores.sql.jobs.inserting import ensure_subqueues, retake_keys
+from acemq.stores.sql.jobs.leases import free_keys
 from acemq.stores.sql.jobs.rows import (
     DELAYED,
     Row,
@@ -52,53 +54,72 @@ def edit_dead(tx: JobTransaction, edit: JobEdit, actor: Actor) -> JobRecord:
 
 def requeue(tx: JobTransaction, ids: Sequence[str], how: Requeue, actor: Actor) -> Acted:
     d = tx.tables.dead
-    names = ("id", "queue", "task", "node", "rank_key", "reason", "abandoned", "retry_after_crash", "error")
+    names = ("id", "queue", "task", "node", "rank_key", "reason", "abandoned", "retry_after_crash")
     columns = [
         d.c[name] for name in (*names, "dedupe_key", "dedupe_until", "created_at", "lock_key", "after_end", "awaited")
     ]
     rows: dict[str, Row] = {}
     for chunk in chunks(sorted_ids(ids)):
         rows |= {row["id"]: row for row in tx.lock(sa.select(*columns).where(tx.by_id(d, chunk)).order_by(d.c.id))}
-    skipped = Counter({"gone": len(ids) - len(rows)})
-    affected: list[str] = []
     found = [rows[job_id] for job_id in dict.fromkeys(ids) if job_id in rows]
-    # Each after its dependencies.
-    for row in sorted(found, key=lambda row: () if row["after_end"] is None else (row["created_at"], row["id"])):
+    found.sort(key=lambda row: () if row["after_end"] is None else (row["created_at"], row["id"]))  # dependencies first
+    dependencies = waits.read_dependencies(tx, found)
+    hopeful, _ = _choose(found, how, dependencies, held=())
+    chosen, skipped = _choose(found, how, dependencies, held=retake_keys(tx, hopeful))
+    affected = [row["id"] for row in chosen]
+    free_keys(tx, list({row["id"] for row in hopeful}.difference(affected)))
+    waits.renew_waits(tx, {job_id: dependencies[job_id] for job_id in affected})
+    _requeue(tx, chosen, how, actor)
+    skipped["gone"] = len(ids) - len(rows)
+    return audited(partial(write_audit, tx, actor, "requeue"), Place.DEAD, ids, affected, skipped)
+
+
+def _choose(
+    rows: Sequence[Row], how: Requeue, dependencies: Mapping[str, Mapping[str, Place | None]], held: Container[str]
+) -> tuple[list[Row], Counter[str]]:
+    """Return the jobs that may come back, and why the others may not. `held`: jobs whose key another one has."""
+    chosen: dict[str, Row] = {}
+    skipped = Counter({"gone": 0})
+    for row in rows:
+        dead = (parent for parent, place in dependencies[row["id"]].items() if place is Place.DEAD)
         if not how.inspected and needs_inspection(
             row["reason"], abandoned=row["abandoned"], retry_after_crash=row["retry_after_crash"]
         ):
             skipped["needs_inspection"] += 1
-        elif waits.has_dead_dependency(tx, row):
+        elif not row["after_end"] and any(parent not in chosen for parent in dead):
             skipped["dependency"] += 1
-        elif not retake_key(tx, row):
+        elif row["id"] in held:
             skipped["key_held"] += 1
         else:
-            spread = round(len(affected) / how.per_second * 1_000_000) if how.per_second else 0
-            _requeue(tx, row, how, tx.now + to_microseconds(how.delay) + spread, actor)
-            affected.append(row["id"])
-    return audited(partial(write_audit, tx, actor, "requeue"), Place.DEAD, ids, affected, skipped)
+            chosen[row["id"]] = row
+    return list(chosen.values()), skipped
 
 
-def _requeue(tx: JobTransaction, row: Row, how: Requeue, due: int, actor: Actor) -> None:
+def _requeue(tx: JobTransaction, rows: Sequence[Row], how: Requeue, actor: Actor) -> None:
     d, j = tx.tables.dead, tx.tables.jobs
-    rank_key = row["rank_key"] if how.priority is None else -how.priority
-    changes: Values = {
-        **_ANEW,
-        "rank_key": rank_key,
-        "due_at": due,
-        "eligible_since": due,
-        "requeued_by": actor.by,
-        "last_error": row["error"],
-        "last_reason": row["reason"],
-    }
-    waits.renew_waits(tx, row)
-    more: Values = {"state": waits.come_back(tx, row), "waiting": DELAYED if due > tx.now else 0}
-    ensure_subqueues(tx, [(row["queue"], row["task"], row["node"], rank_key)])
-    tx.wakes.add(row["queue"])
-    kept = [sa.literal(changes[name], j.c[name].type) if name in changes else d.c[name] for name in KEPT]
-    values = [sa.literal(value, j.c[name].type) for name, value in more.items()]
-    tx.change(sa.insert(j).from_select([*KEPT, *more], sa.select(*kept, *values).where(d.c.id == row["id"])))
-    tx.change(sa.delete(d).where(d.c.id == row["id"]))
+    due = tx.now + to_microseconds(how.delay)
+    rank: Values = {} if how.priority is None else {"rank_key": -how.priority}
+    changes: Values = {**_ANEW, **rank, **_due(tx, due), "requeued_by": actor.by}
+    by_state: defaultdict[int, list[str]] = defaultdict(list)
+    for row in rows:
+        by_state[waits.come_back(tx, row)].append(row["id"])
+    ensure_subqueues(tx, {(r["queue"], r["task"], r["node"], rank.get("rank_key", r["rank_key"])) for r in rows})
+    tx.wakes.update(row["queue"] for row in rows)
+    for state, ids in by_state.items():
+        values: dict[str, sa.ColumnElement[Any]] = {name: d.c[name] for name in KEPT}
+        values |= {name: sa.literal(value, j.c[name].type) for name, value in {**changes, "state": state}.items()}
+        values |= {"last_error": d.c.error, "last_reason": d.c.reason}
+        for chunk in chunks(ids):
+            moved = sa.select(*values.values()).where(tx.by_id(d, chunk))
+            tx.change(sa.insert(j).from_select(list(values), tx.through_key(moved)))
+    if how.per_second:
+        spread = {row["id"]: round(place / how.per_second * 1_000_000) for place, row in enumerate(rows)}
+        tx.update_each(j, [{"id": job_id, **_due(tx, due + later)} for job_id, later in spread.items()])
+    tx.delete(d.c.id, (row["id"] for row in rows))
+
+
+def _due(tx: JobTransaction, at: int) -> Values:
+    return {"due_at": at, "eligible_since": at, "waiting": DELAYED if at > tx.now else 0}
 
 
 def purge(tx: JobTransaction, place: Place, ids: Sequence[str], actor: Actor) -> Acted:

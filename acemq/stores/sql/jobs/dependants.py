@@ -14,7 +14,7 @@ import sqlalchemy as sa
 from acemq.stores.job_values import DeadReason
 from acemq.stores.jobs.order import dependency_failure
 from acemq.stores.sql.jobs.ending import Ends
-from acemq.stores.sql.jobs.inserting import ensure_subqueues, retake_key
+from acemq.stores.sql.jobs.inserting import ensure_subqueues, retake_keys
 from acemq.stores.sql.jobs.locks import due_from_now, make_due
 from acemq.stores.sql.jobs.rows import DELAYED, LOCKED, WAITING, Row
 from acemq.stores.sql.jobs.tables import KEPT
@@ -57,12 +57,8 @@ def update_waits(tx: JobTransaction, parents: Collection[str]) -> set[str]:
                 tx.change(sa.update(table).where(tx.by_id(table, unmarked)).values(awaited=1))
         tx.delete_each(w, _outdated(tx, _ids(jobs.done)))
         for failed, ids in ((0, _ids(jobs.active)), (1, [*_ids(jobs.dead), *jobs.deleted])):
-            if waits := _outdated(tx, ids, w.c.failed == 1 - failed):
-                one = sa.update(w).where(w.c.job_id == sa.bindparam("job"), w.c.parent == sa.bindparam("of"))
-                tx.change(
-                    one.where(w.c.failed == 1 - failed).values(failed=failed),
-                    [{"job": row["job_id"], "of": row["parent"]} for row in waits],
-                )
+            waits = _outdated(tx, ids, w.c.failed == 1 - failed)
+            tx.update_each(w, [{**row, "failed": failed} for row in waits], w.c.failed == 1 - failed)
     return busy
 
 
@@ -94,7 +90,9 @@ def decide(tx: JobTransaction, ids: Collection[str]) -> set[str]:
         ends.write()
         _release(tx, free)
         dead = _with_waits(tx, tx.tables.dead, [row for row in jobs.dead if row["reason"] == DeadReason.DEPENDENCY])
-        if revived := [row for row in dead if row["failed"] is None and retake_key(tx, row)]:
+        dead = [row for row in dead if row["failed"] is None]
+        held = retake_keys(tx, dead)
+        if revived := [row for row in dead if row["id"] not in held]:
             _revive(tx, revived)
     return busy
 

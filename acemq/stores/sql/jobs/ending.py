@@ -3,20 +3,22 @@
 from __future__ import annotations
 
 import random
+import secrets
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from operator import itemgetter
 from typing import Any, Literal
 from zlib import crc32
 
 import sqlalchemy as sa
 from msgspec.structs import asdict
 
-from acemq.stores.job_values import DeadReason, FailureText, FencedId, JobView, KeptResult
+from acemq.stores.job_values import CompletedKey, DeadReason, FailureText, FencedId, JobView, KeptResult
 from acemq.stores.jobs.deaths import Death
 from acemq.stores.jobs.rules import ATTEMPTS_KEPT, storable
 from acemq.stores.jobs.transitions import RunEnd, SeriesOutcome
 from acemq.stores.sql.jobs.leases import free_keys
-from acemq.stores.sql.jobs.rows import DELAY_VIEWS, PENDING, Row, Values, to_microseconds
+from acemq.stores.sql.jobs.rows import DELAY_VIEWS, PENDING, UNTIL_DONE, UNTIL_STARTED, Row, Values, to_microseconds
 from acemq.stores.sql.jobs.tables import KEPT, MYSQL
 from acemq.stores.sql.jobs.transaction import JobTransaction, chunks
 
@@ -26,33 +28,40 @@ MINUTE = 60_000_000
 
 DECIDING = (
     *("id", "queue", "task", "fence", "state", "attempt", "interruptions", "worker", "started_at", "eligible_since"),
-    *("max_attempts", "max_age", "retry_after_crash", "cancel_at", "due_at", "dedupe_key", "lock_key", "awaited"),
+    *("max_attempts", "max_age", "retry_after_crash", "cancel_at", "due_at", "lock_key", "awaited"),
+    *("dedupe_key", "dedupe_until"),
 )
 """Columns on which the end of a run depends."""
 _WAITING_OF: dict[JobView | None, int] = {None: 0} | {view: number for number, view in DELAY_VIEWS.items()}
 
 
 class Ends:
-    def __init__(self, tx: JobTransaction, *, is_shared: bool = False) -> None:
-        """`is_shared`: the transaction is a caller's. It counts in a row of its own, for which no worker waits."""
+    def __init__(self, tx: JobTransaction) -> None:
         self._tx = tx
-        self._stripe = random.randrange(STRIPES, 32_768) if is_shared else None
         self._series: defaultdict[tuple[str, str, str, int], list[int]] = defaultdict(lambda: [0, 0, 0])
         self._attempts: list[Values] = []
         self._archived: defaultdict[tuple[str, str | None], list[Row]] = defaultdict(list)
         self._dead: list[tuple[Row, Values]] = []
-        self._pending: list[Values] = []
+        self._pending: defaultdict[tuple[str, ...], list[Values]] = defaultdict(list)
+        """By the columns that change."""
         self._results: list[Values] = []
+        self._completed: list[Values] = []
 
     def count_run(self, row: Row, outcome: SeriesOutcome) -> None:
         """Count a run in the series."""
         now = self._tx.now
         length = max(0, now - (row["started_at"] or now))
-        stripe = crc32((row["worker"] or "").encode()) % STRIPES if self._stripe is None else self._stripe
-        entry = self._series[row["queue"], row["task"], outcome, stripe]
+        entry = self._series[row["queue"], row["task"], outcome, self._stripe_of(row)]
         entry[0] += 1
         entry[1] += length
         entry[2] = max(entry[2], length)
+
+    def _stripe_of(self, row: Row) -> int:
+        """A caller's transaction may stay open. It counts in a row of its connection, for which no other waits."""
+        if not self._tx.is_callers:
+            return crc32((row["worker"] or "").encode()) % STRIPES
+        seed = self._tx.connection.info.setdefault("acemq.stripe", secrets.token_hex(8))
+        return random.Random(f"{seed} {self._tx.now // MINUTE}").randrange(STRIPES, 32_768)
 
     def end_run(self, row: Row, end: RunEnd) -> None:
         """Record a run that has not succeeded, and make its job pending or dead."""
@@ -86,8 +95,8 @@ class Ends:
             _WAITING_OF[end.view],
             attempt=row["attempt"] - (not end.is_counted),
             interruptions=row["interruptions"] + end.is_interruption,
-            reason=end.reason and str(end.reason),
-            error=failure and storable(failure.text),
+            last_reason=end.reason and str(end.reason),
+            last_error=failure and storable(failure.text),
         )
 
     def archive(self, row: Row, outcome: Literal["succeeded", "duplicate"], note: str | None) -> None:
@@ -97,11 +106,17 @@ class Ends:
         until = self._tx.now + to_microseconds(result.keep)
         self._results.append({"job_id": row["id"], "task": row["task"], "expires_at": until, **asdict(result.value)})
 
+    def complete(self, row: Row, done: CompletedKey) -> None:
+        """Record that the work under an idempotency key is done."""
+        claim = {"task": row["task"], "idempotency_key": done.key, "job_id": row["id"], "fence": row["fence"]}
+        self._completed.append({**claim, "state": 1, "expires_at": self._tx.now + to_microseconds(done.retention)})
+
     def bury(
         self, row: Row, reason: DeadReason, failure: FailureText | None = None, *, abandoned: bool = False
     ) -> None:
         details: Values = {
-            "moved": row["id"],
+            "id": row["id"],
+            "dead_at": self._tx.now,
             "reason": str(reason),
             "error_type": failure and storable(failure.error_type),
             "error": failure and storable(failure.text),
@@ -116,45 +131,46 @@ class Ends:
     def pend(self, row: Row, due: int, waiting: int, **changes: Any) -> None:
         """Return a job to its queue."""
         self._tx.wakes.add(row["queue"])
-        same = {"attempt": row["attempt"], "interruptions": row["interruptions"]}
-        self._pending.append(
-            {"moved": row["id"], "due": due, "why": waiting, **same, "reason": None, "error": None, **changes}
-        )
+        same = {"id": row["id"], "attempt": row["attempt"], "interruptions": row["interruptions"]}
+        nothing = dict.fromkeys(("worker", "fetch_id", "lease_until", "started_at"))
+        given = {name: value for name, value in changes.items() if value is not None}  # the last failure stays
+        values = {**same, **nothing, "state": PENDING, "due_at": due, "waiting": waiting, **given}
+        self._pending[tuple(values)].append(values)
 
     def write(self) -> None:
+        """A job that was stored twice may have rows of its first life. They must not make its end fail."""
         tables, tx = self._tx.tables, self._tx
-        for chunk in chunks(self._attempts):
-            tx.insert(tables.attempts, chunk)
+        claims = tables.claims
+        # Another job may have taken a key over, if this one seemed lost.
+        tx.insert_or_replace(
+            claims,
+            sorted(self._completed, key=itemgetter("task", "idempotency_key")),
+            lambda new: (claims.c.job_id == new.job_id) | tx.has_expired(claims),
+        )
+        tx.insert_missing(tables.attempts, self._attempts)
         self._trim_attempts()
-        tx.insert(tables.results, self._results)
+        tx.insert_missing(tables.results, self._results)
         self._move()
-        if self._pending:
-            tx.change(self._to_pending(), sorted(self._pending, key=lambda each: each["moved"]))
-        claims = tables.claims.c
-        tx.delete(claims.job_id, [row["id"] for row, _ in self._dead if row["fence"]], claims.expires_at.is_(None))
+        for rows in self._pending.values():
+            tx.update_each(tables.jobs, rows)
+        tx.delete(claims.c.job_id, [row["id"] for row, _ in self._dead if row["fence"]], claims.c.expires_at.is_(None))
         self._count()
 
     def _move(self) -> None:
         tx, tables = self._tx, self._tx.tables
-        j, now = tables.jobs, self._tx.now
-        kept = [j.c[name] for name in KEPT]
+        j, keys = tables.jobs, tables.dedupe_keys
         for (outcome, note), rows in self._archived.items():
-            length = sa.func.coalesce(now - j.c.started_at, 0)
-            values = (_bound("finished_at", now), length, _bound("outcome", outcome), _bound("note", note))
-            columns = (*KEPT, "finished_at", "duration", "outcome", "note")
-            for chunk in chunks(rows):
-                moved = sa.select(*kept, *values).where(tx.by_id(j, (row["id"] for row in chunk)))
-                tx.change(sa.insert(tables.done).from_select(columns, tx.through_key(moved)))
-        if self._dead:
-            details = ("reason", "error_type", "error", "traceback", "fault", "abandoned")
-            given = (sa.bindparam(name, type_=tables.dead.c[name].type) for name in details)
-            moved = sa.select(*kept, _bound("dead_at", now), *given).where(j.c.id == sa.bindparam("moved"))
-            tx.change(
-                sa.insert(tables.dead).from_select((*KEPT, "dead_at", *details), moved),
-                [each for _, each in self._dead],
-            )
-        ended = [row for rows in self._archived.values() for row in rows] + [row for row, _ in self._dead]
-        free_keys(tx, [row["id"] for row in ended if row["dedupe_key"] is not None])
+            length = sa.func.coalesce(tx.now - j.c.started_at, 0)
+            values = _bound("finished_at", tx.now), _bound("outcome", outcome), _bound("note", note)
+            self._copy(rows, tables.done, length.label("duration"), *values)
+        if dead := [row for row, _ in self._dead]:
+            self._copy(dead, tables.dead, _bound("dead_at", tx.now), _bound("reason", ""))
+            tx.update_each(tables.dead, [details for _, details in self._dead])
+        ended = [row for rows in self._archived.values() for row in rows] + dead
+        # By name: a search in a caller's snapshot could miss the key.
+        held = [row for row in ended if row["dedupe_until"] == UNTIL_DONE]
+        tx.delete_each(keys, [{"task": r["task"], "dedupe_key": r["dedupe_key"], "job_id": r["id"]} for r in held])
+        free_keys(tx, [row["id"] for row in ended if row["dedupe_until"] == UNTIL_STARTED])
         tx.delete(j.c.id, (row["id"] for row in ended))
         for row in ended:
             if row["lock_key"] is not None:
@@ -162,29 +178,23 @@ class Ends:
             if row["awaited"]:
                 tx.followups["parent"].add(row["id"])
 
-    def _to_pending(self) -> sa.Update:
-        j = self._tx.tables.jobs
-        bound: dict[str, sa.ColumnElement[Any]] = {
-            name: sa.bindparam(parameter, type_=j.c[name].type)
-            for name, parameter in {
-                **{"due_at": "due", "waiting": "why", "last_reason": "reason", "last_error": "error"},
-                **{name: name for name in ("attempt", "interruptions")},
-            }.items()
-        }
-        for name in ("last_reason", "last_error"):  # only a failure has them
-            bound[name] = sa.func.coalesce(bound[name], j.c[name])
-        nothing = dict.fromkeys(("worker", "fetch_id", "lease_until", "started_at"))
-        return sa.update(j).where(j.c.id == sa.bindparam("moved")).values(state=PENDING, **bound, **nothing)
+    def _copy(self, rows: Sequence[Row], to: sa.Table, *values: sa.Label[Any]) -> None:
+        tx, j = self._tx, self._tx.tables.jobs
+        for chunk in chunks(rows):
+            moved = sa.select(*j.c[KEPT], *values).where(tx.by_id(j, (row["id"] for row in chunk)))
+            columns, found = (*KEPT, *(each.name for each in values)), tx.through_key(moved)
+            if tx.dialect == "postgresql":  # only there an insert commits by itself, and so may arrive late
+                tx.change(tx.dialect_insert(to).from_select(columns, found).on_conflict_do_nothing())
+            else:
+                tx.change(sa.insert(to).from_select(columns, found))
 
     def _trim_attempts(self) -> None:
-        t = self._tx.tables.attempts
-        for each in self._attempts:
-            if each["fence"] > ATTEMPTS_KEPT:
-                mine = t.c.job_id == each["job_id"]
-                newest = sa.select(t.c.fence).where(mine).order_by(t.c.fence.desc()).offset(ATTEMPTS_KEPT).limit(1)
-                last = self._tx.connection.scalar(newest)
-                if last is not None:
-                    self._tx.change(sa.delete(t).where(mine, t.c.fence <= last))
+        tx, t = self._tx, self._tx.tables.attempts
+        # A job has had no more runs than its token says.
+        for chunk in chunks(each["job_id"] for each in self._attempts if each["fence"] > ATTEMPTS_KEPT):
+            place = sa.func.row_number().over(partition_by=t.c.job_id, order_by=t.c.fence.desc()).label("place")
+            runs = sa.select(t.c.job_id, t.c.fence, place).where(tx.by_id(t, chunk, "job_id")).subquery()
+            tx.delete_each(t, tx.all(sa.select(runs.c.job_id, runs.c.fence).where(runs.c.place > ATTEMPTS_KEPT)))
 
     def _count(self) -> None:
         if not self._series:

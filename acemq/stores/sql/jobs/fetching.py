@@ -85,7 +85,8 @@ def _fetch(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row]) -
     # Again if a sub-queue gives less than its quota: the jobs that others have locked must not hide the rest.
     while quotas := _choose(tx, ready, request.most - len(taken), limits, request):
         for subqueue, quota in quotas.items():
-            rows = tx.all(_lock_due(tx.tables), {**_keys([subqueue]), "most": quota, "now": tx.now})
+            values = {"most": quota, "now": tx.now, "least_fence": tx.least_fence}
+            rows = tx.all(_lock_due(tx.tables), {**_keys([subqueue]), **values})
             started.update(_take(tx, rows, request, is_limited=limits.apply_to(subqueue)))
             taken += rows
             is_locked = is_locked or not rows
@@ -171,8 +172,9 @@ def _take(tx: JobTransaction, rows: Sequence[Row], request: JobFetchRequest, *, 
     permit = request.start if not is_limited and may_start(tx, request, rows) else None
     changes |= {"state": RUNNING, "attempt": 1, "started_at": tx.now} if permit else {"state": FETCHED}
     changes["lease_until"] = tx.now + to_microseconds((permit or request).lease)
+    changes["least_fence"] = tx.least_fence
     for chunk in chunks(ids):
-        tx.change(sa.update(j).where(tx.by_id(j, chunk)).values(fence=j.c.fence + 1), changes)
+        tx.change(sa.update(j).where(tx.by_id(j, chunk)).values(fence=_next_fence(tx.tables)), changes)
     return ids if permit else ()
 
 
@@ -210,8 +212,14 @@ def _select_firsts(tables: JobTables, subqueues: int) -> sa.Executable:
 @lru_cache(maxsize=8)
 def _lock_due(tables: JobTables) -> sa.Executable:
     c = tables.jobs.c
-    pending = _select_pending(tables, 0, *c[_FETCHED_COLUMNS], (c.fence + 1).label("fence"))
+    pending = _select_pending(tables, 0, *c[_FETCHED_COLUMNS], _next_fence(tables).label("fence"))
     return pending.where(c.due_at <= sa.bindparam("now")).with_for_update(skip_locked=True)
+
+
+@lru_cache(maxsize=8)
+def _next_fence(tables: JobTables) -> sa.ColumnElement[int]:
+    fence, least = tables.jobs.c.fence, sa.bindparam("least_fence", type_=sa.BigInteger)
+    return sa.case((fence < least, least), else_=fence + 1)
 
 
 def _select_pending(tables: JobTables, number: int, *columns: sa.ColumnElement[Any]) -> sa.Select[Any]:

@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import groupby
+from operator import itemgetter
+from typing import Any, TypeAlias
 
 import sqlalchemy as sa
 
 from acemq.stores.job_values import Inserted, NewJob, Until
 from acemq.stores.sql.jobs import waits
 from acemq.stores.sql.jobs.rows import UNTIL_DONE, UNTIL_STARTED, Row, Values, dedupe_until, new_row, to_microseconds
-from acemq.stores.sql.jobs.tables import MYSQL
 from acemq.stores.sql.jobs.transaction import JobTransaction, chunks
+
+_Key: TypeAlias = tuple[str, str]
+"""A task, and one of its dedupe keys."""
 
 
 def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -> list[Inserted]:
@@ -61,12 +66,11 @@ def stored_ids(tx: JobTransaction, ids: Sequence[str]) -> set[str]:
 
 def _take_keys(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[str, str]:
     """Return for each job the id of the one that has its key: its own, if the key was free."""
-    first: dict[tuple[str, str], NewJob] = {}
+    first: dict[_Key, NewJob] = {}
     for job in jobs:
         assert job.dedupe is not None
         first.setdefault((job.task, job.dedupe.key), job)
-    # In order, since two transactions would otherwise wait for each other's keys.
-    owners = {key: take_key(tx, _key_row(first[key], tx.now)) for key in sorted(first)}
+    owners = _take(tx, {key: _key_row(job, tx.now) for key, job in first.items()})
     return {job.id: owners[job.task, job.dedupe.key] for job in jobs if job.dedupe is not None}
 
 
@@ -82,33 +86,39 @@ def _key_row(job: NewJob, now: int) -> Values:
     }
 
 
-def retake_key(tx: JobTransaction, dead: Row) -> bool:
-    """Take the dedupe key that a dead job needs to come back. `False`: another job has it."""
-    key = {"task": dead["task"], "dedupe_key": dead["dedupe_key"], "job_id": dead["id"], "until": UNTIL_DONE}
-    return bool(dead["dedupe_until"] != UNTIL_DONE or take_key(tx, {**key, "expires_at": None}) == dead["id"])
+def retake_keys(tx: JobTransaction, dead: Sequence[Row]) -> set[str]:
+    """Take the dedupe keys that dead jobs need to come back. Returns the jobs whose key another one has."""
+    keyed = {row["id"]: (row["task"], row["dedupe_key"]) for row in dead if row["dedupe_until"] == UNTIL_DONE}
+    rows: dict[_Key, Values] = {}
+    for job_id, (task, key) in keyed.items():
+        row = {"task": task, "dedupe_key": key, "job_id": job_id, "until": UNTIL_DONE, "expires_at": None}
+        rows.setdefault((task, key), row)
+    owners = _take(tx, rows)
+    return {job_id for job_id, key in keyed.items() if owners[key] != job_id}
 
 
-def take_key(tx: JobTransaction, row: Values) -> str:
-    """Take a dedupe key, given as a row. Returns the job that has it: that of `row`, if the key was free."""
+def _take(tx: JobTransaction, rows: Mapping[_Key, Values]) -> dict[_Key, str]:
+    """Take dedupe keys. Returns the job that has each: that of its row, if the key was free."""
     t = tx.tables.dedupe_keys
-    is_key = (t.c.task == row["task"]) & (t.c.dedupe_key == row["dedupe_key"])
-    changed = ("job_id", "until", "expires_at")
-    made = tx.dialect_insert(t).values(row)
-    is_expired = t.c.expires_at <= tx.now
-    if tx.dialect == "postgresql" and row["until"] != UNTIL_STARTED:
+    owners: dict[_Key, str] = {}
+    keys = sorted(rows)  # two transactions would otherwise wait for each other's keys
+    if tx.dialect == "postgresql" and (unlocked := [key for key in keys if rows[key]["until"] != UNTIL_STARTED]):
         # Without a lock, for which the end of the job that has the key would wait. Its start is meant to wait.
-        held_by = sa.select(t.c.job_id).where(is_key, is_expired.is_not(True))
-        taken = tx.connection.scalar(made.on_conflict_do_nothing().returning(t.c.job_id))
-        if found := taken or tx.connection.scalar(held_by):
-            return str(found)
-    while True:
-        if tx.dialect in MYSQL:
-            # In this order, as each change sees those before it.
-            changes = [(name, sa.func.if_(is_expired, row[name], t.c[name])) for name in changed]
-            tx.connection.execute(made.on_duplicate_key_update(changes))
-        else:
-            keys = {"index_elements": ["task", "dedupe_key"], "set_": {name: row[name] for name in changed}}
-            tx.connection.execute(made.on_conflict_do_update(**keys, where=is_expired))
-        owner: str | None = tx.connection.scalar(sa.select(t.c.job_id).where(is_key).with_for_update())
-        if owner is not None:  # otherwise its job has ended between the two statements
-            return owner
+        tx.insert_missing(t, [rows[key] for key in keys])
+        for chunk in chunks(unlocked):
+            owners |= _by_key(tx.all(_select_owners(t, chunk).where(tx.has_expired(t).is_not(True))))
+    while keys := [key for key in keys if key not in owners]:  # again if a job has ended between the two statements
+        for chunk in chunks(keys):
+            tx.insert_or_replace(t, [rows[key] for key in chunk], lambda new: tx.has_expired(t))
+            owners |= _by_key(tx.lock(_select_owners(t, chunk)))
+    return owners
+
+
+def _select_owners(t: sa.Table, keys: Sequence[_Key]) -> sa.Select[Any]:
+    tasks = groupby(keys, itemgetter(0))
+    named = ((t.c.task == task) & t.c.dedupe_key.in_([key for _, key in alike]) for task, alike in tasks)
+    return sa.select(*t.c["task", "dedupe_key", "job_id"]).where(sa.or_(*named))
+
+
+def _by_key(rows: Sequence[Row]) -> dict[_Key, str]:
+    return {(row["task"], row["dedupe_key"]): row["job_id"] for row in rows}

@@ -103,10 +103,12 @@ def _renew(tx: JobTransaction, heartbeat: Heartbeat) -> HeartbeatResult:
         tx.change(
             sa.update(j).where(tx.by_id(j, renewed)).values(lease_until=tx.now + to_microseconds(heartbeat.lease))
         )
-    for job, progress in heartbeat.progress.items():
-        if job in locked:
-            changes = {"progress": progress.percent, "progress_note": progress.note and storable(progress.note)}
-            tx.change(sa.update(j).where(j.c.id == job.id).values(changes))
+    progress = [
+        {"id": job.id, "progress": each.percent, "progress_note": each.note and storable(each.note)}
+        for job, each in heartbeat.progress.items()
+        if job in locked
+    ]
+    tx.update_each(j, progress)
     # A skipped job is the worker's until its lease ends. After that, the lock may be that of a recovery.
     leased = locked if len(renewed) == len(wanted) else _cancelled_by(tx.all(running.where(j.c.lease_until >= tx.now)))
     kept = {job: by for job, by in leased.items() if job in wanted}

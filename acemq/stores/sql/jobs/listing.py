@@ -227,15 +227,22 @@ def _oldest(tx: JobTransaction) -> tuple[dict[str, datetime], dict[str, datetime
 
 def series(tx: JobTransaction, since: datetime, step: timedelta, queue: str | None) -> list[Point]:
     t = tx.tables.series
-    found = sa.select(t).where(t.c.minute >= -(-to_microseconds(since) // MINUTE))
+    at = t.c.minute * sa.literal_column(str(MINUTE))
+    names = t.c["queue", "task", "outcome"]
+    sums = (sa.func.sum(t.c.n).label("n"), sa.func.sum(t.c.total_us).label("total_us"))
+    found = (
+        sa.select(*names, *sums, sa.func.min(t.c.minute).label("minute"), sa.func.max(t.c.max_us).label("max_us"))
+        .where(t.c.minute >= -(-to_microseconds(since) // MINUTE))
+        .group_by(at - at % sa.literal(to_microseconds(step), sa.BigInteger), *names)
+    )
     minutes = (
         Point(
             at=to_time(row["minute"] * MINUTE),
             queue=row["queue"],
             task=row["task"],
             outcome=row["outcome"],
-            count=row["n"],
-            total=timedelta(microseconds=row["total_us"]),
+            count=int(row["n"]),
+            total=timedelta(microseconds=int(row["total_us"])),
             longest=timedelta(microseconds=row["max_us"]),
         )
         for row in tx.all(found if queue is None else found.where(t.c.queue == queue))

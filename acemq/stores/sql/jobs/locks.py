@@ -31,8 +31,7 @@ def pass_on(tx: JobTransaction, keys: Collection[str]) -> set[str]:
         busy |= {key for key, first in free.items() if first is not None} - {row["lock_key"] for row in rows}
         if heads := [row for row in rows if row["state"] == LOCKED]:
             make_due(tx, heads)
-            taken = [{"key": row["lock_key"], "head": free.pop(row["lock_key"])} for row in heads]
-            tx.change(sa.update(t).where(t.c.lock_key == sa.bindparam("key")), taken)
+            tx.update_each(t, [{"lock_key": row["lock_key"], "head": free.pop(row["lock_key"])} for row in heads])
         tx.delete_each(t, [{"lock_key": key} for key in free])
     return busy
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import random
-import time
 from collections.abc import Sequence
 from datetime import timedelta
 from functools import lru_cache
@@ -15,14 +14,15 @@ import msgspec
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
+from acemq._sql.errors import error_code
 from acemq.stores.job_values import Fetched, Inserted, JobFetchRequest, JobOutcome, NewJob, Start, StartPermit, Succeed
+from acemq.stores.sql.jobs.bookmarks import Bookmarks, Floors
 from acemq.stores.sql.jobs.database import JobDatabase
 from acemq.stores.sql.jobs.ending import STRIPES
 from acemq.stores.sql.jobs.fetching import in_order, rotated
 from acemq.stores.sql.jobs.kept_connection import KeptConnection
 from acemq.stores.sql.jobs.postgresql_statements import FETCH, INSERT, START, SUCCEED
 from acemq.stores.sql.jobs.rows import (
-    Row,
     Values,
     maybe_microseconds,
     maybe_time,
@@ -34,12 +34,11 @@ from acemq.stores.sql.jobs.rows import (
 from acemq.stores.sql.jobs.start_permits import stored_limits, valid_until
 from acemq.stores.sql.jobs.tables import JobTables
 
-BOOKMARK_SECONDS = 1.0
+_DUPLICATE_KEY = "23505"
 _MIN_POOL = 3
 """Smallest pool of an application of which two connections are kept."""
 
 _kind_of = attrgetter(*(name for name in NewJob.__struct_fields__ if name not in ("id", "payload")))
-_subqueue_of = itemgetter("queue", "task", "node", "rank_key")
 
 
 class FastSteps:
@@ -60,7 +59,7 @@ class FastSteps:
         self._settling = KeptConnection(database, keeps=keeps)
         self._channel = channel
         self._can_settle = False
-        self._bookmarks = _Bookmarks()
+        self._bookmarks, self._floors = Bookmarks(), Floors()
         self._stripe = random.randrange(STRIPES)
 
     async def close(self) -> None:
@@ -77,18 +76,24 @@ class FastSteps:
             kinds.append({"first": begin + 1, "last": end, **_common_values(jobs[begin])})
         ids, payloads = [job.id for job in jobs], [job.payload for job in jobs]
         tags = list({(tag, job.id) for job in jobs for tag in job.tags})
-        await self._inserting.fetch(self._insert, now, to_text(kinds), ids, payloads, self._channel, *_columns(tags, 2))
-        return list(map(Inserted, ids))
+        values = (to_text(kinds), ids, payloads, self._channel, *_columns(tags, 2))
+        return list(map(Inserted, ids)) if await self._inserting.fetch(self._insert, now, *values) else None
 
     async def fetch(self, now: int | None, request: JobFetchRequest) -> Fetched | None:
         if not self._can_settle:  # connect and prepare now: the first end may come late in a drain
             await self.settle(now, ())
             self._can_settle = True
-        bookmarks = self._bookmarks.to_text()
+        bookmarks, floor = self._bookmarks.to_text(), self._floors.of(request)
         where = (rotated(request), list(request.tasks), request.node, bookmarks)
         values = (request.most, request.worker, request.fetch_id, to_microseconds(request.lease))
         rows = await self._fetching.fetch(
-            self._fetch, now, *where, *values, *_permit(request.start), list(request.rates)
+            self._fetch,
+            now,
+            *where,
+            *values,
+            *_permit(request.start),
+            list(request.rates),
+            floor.due_at if floor else 0,
         )
         first = rows[0]
         taken = [] if first["id"] is None else in_order(rows, request)
@@ -96,6 +101,8 @@ class FastSteps:
             self._bookmarks.move_to(taken)
         else:
             self._bookmarks.clear()
+            if now is None and not (bookmarks or floor or first["is_declined"]):
+                self._floors.note_full_look(request, first["now"], first["seconds"])
         if taken:
             generations = msgspec.json.decode(first["generations"] or "{}")
             jobs = tuple([to_fetched(row, generations.get(row["task"]), row["is_started"]) for row in taken])
@@ -104,7 +111,13 @@ class FastSteps:
             return None
         if bookmarks:
             return await self.fetch(now, request)
-        return Fetched(next_due=maybe_time(first["next_due"]), contended=first["ready"] > 0, now=to_time(first["now"]))
+        next_due = min(filter(None, (first["next_due"], floor and floor.next_look)), default=None)
+        return Fetched(
+            next_due=maybe_time(next_due),
+            contended=first["ready"] > 0,
+            is_partial=floor is not None,
+            now=to_time(first["now"]),
+        )
 
     async def start(self, now: int | None, starts: Sequence[Start]) -> list[bool] | None:
         """`None`: some of them were not started, for whatever reason. It is safe to start all again."""
@@ -128,39 +141,18 @@ class FastSteps:
         # In order. Otherwise a heartbeat and a settlement would wait for each other.
         runs = sorted([(each.job.id, each.job.fence, place) for place, each in enumerate(outcomes)])
         ids, fences, places = _columns(runs, 3)
-        ((numbers, has_more),) = await self._settling.fetch(
-            self._succeed, now, _array(ids), _array(fences), self._stripe, len(ids)
-        )
+        try:
+            ((numbers, has_more),) = await self._settling.fetch(
+                self._succeed, now, _array(ids), _array(fences), self._stripe, len(ids)
+            )
+        except Exception as error:
+            if error_code(error) != _DUPLICATE_KEY:
+                raise
+            return [None] * len(outcomes)  # one of them was stored twice, and is in the archive already
         written: list[bool | None] = [None if has_more else False] * len(outcomes)
         for number in numbers:
             written[places[number - 1]] = True
         return written
-
-
-class _Bookmarks:
-    """Where the last fetch from a backlog began, in each sub-queue.
-
-    The next one begins there, and skips the index entries of finished jobs, which an old snapshot keeps. A job that
-    becomes pending before a bookmark, by a late commit or by recovery, waits for `BOOKMARK_SECONDS` at most.
-    """
-
-    def __init__(self) -> None:
-        self._marks: dict[str, tuple[int, int, str]] = {}
-        self._until = 0.0
-
-    def move_to(self, taken: Sequence[Row]) -> None:
-        if not self._marks:
-            self._until = time.monotonic() + BOOKMARK_SECONDS
-        for subqueue, first in {_subqueue_of(row): row for row in reversed(taken)}.items():
-            self._marks[" ".join(map(str, subqueue))] = (first["due_at"], first["created_at"], first["id"])
-
-    def clear(self) -> None:
-        self._marks.clear()
-
-    def to_text(self) -> str | None:
-        if time.monotonic() > self._until:
-            self.clear()
-        return to_text(self._marks)
 
 
 def _common_values(job: NewJob) -> Values:

@@ -8,6 +8,7 @@ stay in the partial indexes while any transaction keeps an old snapshot.
 
 from __future__ import annotations
 
+from acemq.stores.jobs.rules import FENCE_EPOCH, FENCE_TICK
 from acemq.stores.sql.jobs.tables import KEPT
 
 _NOW = "(SELECT coalesce($1::bigint, CAST(extract(epoch FROM statement_timestamp()) * 1000000 AS bigint)))"
@@ -17,22 +18,27 @@ WITH kind AS MATERIALIZED (
   SELECT *, greatest(now + delay, run_at) AS due
   FROM {_NOW} AS clock (now), json_to_recordset($2::text::json) AS k (first int, last int, queue text, task text,
     node text, rank_key smallint, content_type text, max_attempts int, max_age bigint, retry_after_crash smallint,
-    created_by text, headers text, tags text, delay bigint, run_at bigint)),
+    created_by text, headers text, tags text, delay bigint, run_at bigint)
+  WHERE NOT EXISTS (SELECT FROM {{done}} WHERE id = ANY ($3::text[]))
+    AND NOT EXISTS (SELECT FROM {{dead}} WHERE id = ANY ($3::text[]))),
 new_subqueue AS (
   INSERT INTO {{subqueue_rows}} (queue, task, node, rank_key, nonce)
   SELECT queue, task, node, rank_key, random() * 2 ^ 62 FROM kind k
   WHERE (SELECT 1 FROM {{subqueue_rows}}
     WHERE (queue, task, node, rank_key) = (k.queue, k.task, k.node, k.rank_key) AND nonce >= 0 LIMIT 1) IS NULL
   GROUP BY queue, task, node, rank_key),
-tag AS (INSERT INTO {{tags}} (tag, job_id) SELECT * FROM unnest($6::text[], $7::text[])),
+tag AS (
+  INSERT INTO {{tags}} (tag, job_id) SELECT * FROM unnest($6::text[], $7::text[]) WHERE EXISTS (SELECT FROM kind)),
 stored AS (
   INSERT INTO {{jobs}} (id, payload, queue, task, node, rank_key, content_type, max_attempts, max_age,
     retry_after_crash, created_by, headers, tags, created_at, due_at, eligible_since, scheduled_for, waiting, state)
   SELECT unnest(($3::text[])[first:last]), unnest(($4::text[])[first:last]), queue, task, node, rank_key, content_type,
     max_attempts, max_age, retry_after_crash, created_by, headers, tags, now, due, due, due, (due > now)::int, 0
   FROM kind)
-SELECT pg_notify($5, queue) FROM kind WHERE $5::text IS NOT NULL GROUP BY queue"""
-"""Jobs that differ only in id and payload are one kind. `first` and `last` are its place in the arrays."""
+SELECT CASE WHEN $5::text IS NOT NULL THEN pg_notify($5, queue)::text END FROM kind GROUP BY queue"""
+"""Jobs that differ only in id and payload are one kind. `first` and `last` are its place in the arrays.
+
+It stores nothing and returns no row if one of the jobs has ended: the network may deliver it after a second try."""
 
 _PENDING = "{jobs} WHERE state = 0 AND queue = o.queue AND task = o.task AND node = o.node AND rank_key = o.rank_key"
 _DUE = f"""{_PENDING} AND due_at <= {_NOW} AND (due_at, created_at, id) >= (o.from_due, o.from_created, o.from_id)
@@ -43,11 +49,13 @@ _PERMITTED = f"""(
     AND clock_timestamp() < now() + interval '5 s' FOR UPDATE SKIP LOCKED)::text[]"""
 """The limits in a valid start permit. A statement that has waited, as behind a migration, may have lost its worker."""
 
+_LEAST_FENCE = f"(SELECT ({_NOW} - {FENCE_EPOCH}) / {FENCE_TICK} WHERE $1::bigint IS NULL)"
+
 FETCH = f"""
 WITH open AS MATERIALIZED (
   SELECT s.*, subqueue, b.generation, q.cap IS NOT NULL OR coalesce(b.state, 0) <> 0
       OR q.rate_starts IS NOT NULL OR s.task = ANY ($13::text[]) AS is_limited,
-    coalesce((mark ->> 0)::bigint, 0) AS from_due, coalesce((mark ->> 1)::bigint, 0) AS from_created,
+    coalesce((mark ->> 0)::bigint, $14::bigint) AS from_due, coalesce((mark ->> 1)::bigint, 0) AS from_created,
     coalesce(mark ->> 2, '') AS from_id
   FROM (SELECT DISTINCT queue, task, node, rank_key FROM {{subqueue_rows}}) s
     LEFT JOIN {{queues}} q ON q.name = s.queue LEFT JOIN {{breakers}} b ON b.task = s.task,
@@ -63,7 +71,8 @@ chosen AS MATERIALIZED (
     array_position($2::text[], queue::text)
   LIMIT $6),
 taken AS (
-  UPDATE {{jobs}} SET fence = fence + 1, worker = $7, fetch_id = $8, progress = NULL, progress_note = NULL,
+  UPDATE {{jobs}} SET fence = greatest(fence + 1, {_LEAST_FENCE}),
+    worker = $7, fetch_id = $8, progress = NULL, progress_note = NULL,
     (state, attempt, started_at, lease_until) = (
       SELECT 1 + starts::int, attempt + starts::int, CASE WHEN starts THEN {_NOW} ELSE started_at END,
         {_NOW} + CASE WHEN starts THEN $12::bigint ELSE $9::bigint END
@@ -84,13 +93,16 @@ SELECT taken.*, {_NOW} AS now, (SELECT count(*) FROM ready) AS ready,
   EXISTS (SELECT FROM declined) AS is_declined,
   (SELECT json_object_agg(task, generation)::text FROM ready WHERE generation IS NOT NULL) AS generations,
   CASE WHEN id IS NULL THEN (
-    SELECT min((SELECT due_at FROM {_PENDING} AND due_at > {_NOW} ORDER BY due_at LIMIT 1)) FROM open o) END AS next_due
+    SELECT min((SELECT due_at FROM {_PENDING} AND due_at > {_NOW} ORDER BY due_at LIMIT 1)) FROM open o)
+  END AS next_due,
+  extract(epoch FROM clock_timestamp() - statement_timestamp())::float8 AS seconds
 FROM (SELECT) one LEFT JOIN taken ON true"""
 """Returns one row at least. It takes nothing if a cap or a half-open breaker limits a sub-queue with due jobs: the
 count of running jobs needs a snapshot from after the lock. A rate limit has the same effect; `$13` has its tasks.
 So have stored follow-ups, which the general fetch handles.
 
-`$5` says where to begin in each sub-queue. A row that changed before it was locked is missed, and fetched next time."""
+`$5` says where to begin in some sub-queues, and `$14` at which due time in the others. A row that changed before it
+was locked is missed, and fetched next time."""
 
 _IS_RUN = "j.id = ANY (ARRAY[b.id]) AND j.fence = b.fence"
 """`ANY` rules out hash and merge joins. Rows are found by their key, and locked in the order of the batch."""

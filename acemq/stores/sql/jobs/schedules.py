@@ -154,9 +154,9 @@ def _add_occurrences(tx: JobTransaction, due: Sequence[NewOccurrence]) -> None:
     tx.insert(tx.tables.occurrences, rows)
     if jobs := [each.job for each in due if each.job]:
         inserting.insert(tx, jobs)
-        columns = {"job": "job_id", "schedule": "name", "scope": "scope", "occurrence": "id", "scheduled_for": "due_at"}
+        columns = {"id": "job_id", "schedule": "name", "scope": "scope", "occurrence": "id", "scheduled_for": "due_at"}
         origins = [{to: row[of] for to, of in columns.items()} for row in rows if row["outcome"] == "made"]
-        tx.change(sa.update(tx.tables.jobs).where(tx.tables.jobs.c.id == sa.bindparam("job")), origins)
+        tx.update_each(tx.tables.jobs, origins)
         tx.wakes.update(job.queue for job in jobs)
 
 

@@ -14,7 +14,6 @@ from acemq._sql.caught_errors import refuse_commit_after_rollback
 from acemq.errors import ConfigurationError
 from acemq.stores.job_values import (
     Bury,
-    CompletedKey,
     DeadReason,
     FencedId,
     JobClaim,
@@ -45,14 +44,21 @@ def finish(tx: JobTransaction, done: Succeed) -> bool:
         raise ConfigurationError(
             "finish_in cannot see whether a connection of a driver commits; give a SQLAlchemy session or connection"
         )
-    if not _runs(tx, done.job):  # so that a run that has lost its job locks nothing
+    if _has_lost(tx, done.job):  # so that a run that has lost its job locks nothing
         return False
     rows = [row for row in lock_runs(tx, [done.job.id]) if row["fence"] == done.job.fence]
-    ends = Ends(tx, is_shared=True)
+    ends = Ends(tx)
     is_done = bool(rows) and _settle(tx, ends, rows[0], done)
     ends.write()
     refuse_commit_after_rollback(tx.connection)  # or the handler would return, and its job succeed without its work
     return is_done
+
+
+def _has_lost(tx: JobTransaction, run: FencedId) -> bool:
+    """Whether the job has moved on. A caller's snapshot may be from before the run, and then proves nothing."""
+    j = tx.tables.jobs
+    row = tx.first(sa.select(j.c.fence, j.c.state).where(j.c.id == run.id))
+    return row is not None and (row["fence"] > run.fence or (row["fence"] == run.fence and row["state"] <= PENDING))
 
 
 def _settle(tx: JobTransaction, ends: Ends, row: Row, outcome: JobOutcome) -> bool:
@@ -61,17 +67,17 @@ def _settle(tx: JobTransaction, ends: Ends, row: Row, outcome: JobOutcome) -> bo
             return False
         ends.bury(row, outcome.reason, outcome.failure)
     elif isinstance(outcome, Succeed):
-        _succeed(tx, ends, row, outcome)
+        _succeed(ends, row, outcome)
     else:
         ends.end_run(row, after_run(_facts_of(row, tx.now), outcome))
     return True
 
 
-def _succeed(tx: JobTransaction, ends: Ends, row: Row, done: Succeed) -> None:
+def _succeed(ends: Ends, row: Row, done: Succeed) -> None:
     if done.result is not None:
         ends.keep(row, done.result)
     if done.completed is not None:
-        _complete(tx, row, done.completed)
+        ends.complete(row, done.completed)
     outcome: Literal["succeeded", "duplicate"] = "succeeded" if done.duplicate_of is None else "duplicate"
     ends.count_run(row, outcome)
     ends.archive(row, outcome, storable(done.note) or (f"done by {done.duplicate_of}" if done.duplicate_of else None))
@@ -167,18 +173,3 @@ def _runs(tx: JobTransaction, job: FencedId) -> bool:
     j = tx.tables.jobs
     is_run = (j.c.id == job.id) & (j.c.fence == job.fence) & (j.c.state == RUNNING)
     return tx.first(sa.select(j.c.id).where(is_run)) is not None
-
-
-def _complete(tx: JobTransaction, row: Row, done: CompletedKey) -> None:
-    t = tx.tables.claims
-    mine = {"task": row["task"], "idempotency_key": done.key}
-    new = {
-        "job_id": row["id"],
-        "fence": row["fence"],
-        "state": 1,
-        "expires_at": tx.now + to_microseconds(done.retention),
-    }
-    tx.insert_missing(t, [{**mine, **new}])
-    # Another job may have taken the key over, if this one seemed lost.
-    is_free = (t.c.job_id == row["id"]) | (t.c.expires_at <= tx.now)
-    tx.change(sa.update(t).where(t.c.task == row["task"], t.c.idempotency_key == done.key, is_free).values(new))

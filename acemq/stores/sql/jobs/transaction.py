@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import islice
 from typing import Any, Literal, TypeAlias, TypeVar, cast
@@ -14,6 +14,8 @@ from sqlalchemy.dialects import mysql, postgresql, sqlite
 
 from acemq._sql.dialects import find_dialect
 from acemq.stores.jobs.deaths import Death
+from acemq.stores.jobs.rules import FENCE_EPOCH, FENCE_TICK
+from acemq.stores.sql.jobs.mysql_batches import change_rows
 from acemq.stores.sql.jobs.rows import Row, Values, to_text
 from acemq.stores.sql.jobs.tables import MYSQL, JobTables
 
@@ -54,6 +56,11 @@ class JobTransaction:
             return time.time_ns() // 1_000
         return int(self.connection.exec_driver_sql(f"SELECT {find_dialect(self.dialect).statement_now}").scalar_one())
 
+    @property
+    def least_fence(self) -> int:
+        """The smallest fencing token that a fetch may give now. Under the clock of a test, tokens only count."""
+        return 0 if self._given_now is not None else (self.now - FENCE_EPOCH) // FENCE_TICK
+
     def all(self, statement: sa.Executable, values: Values | None = None) -> Sequence[Row]:
         result = self.connection.execute(statement, values)
         names = tuple(map(str, result.keys()))
@@ -74,10 +81,35 @@ class JobTransaction:
         """Insert the rows whose key is not there yet."""
         if not rows:
             return
-        if self.dialect in MYSQL:
-            self.connection.execute(sa.insert(table).prefix_with("IGNORE"), rows)
+        made, key = self.dialect_insert(table), table.primary_key.columns[0]
+        if self.dialect in MYSQL:  # IGNORE would hide other errors, and its warnings bring the keys into the log
+            self.connection.execute(made.on_duplicate_key_update({key.name: key}), rows)
         else:
-            self.connection.execute(self.dialect_insert(table).on_conflict_do_nothing(), rows)
+            self.connection.execute(made.on_conflict_do_nothing(), rows)
+
+    def insert_or_replace(
+        self, table: sa.Table, rows: Sequence[Values], may_replace: Callable[[Any], sa.ColumnElement[bool]]
+    ) -> None:
+        """Insert the rows, or lock those with their keys. `may_replace` gets the columns of the new row.
+
+        MySQL decides anew for each column, in the order of the row: only the last may make the condition false.
+        """
+        if not rows:
+            return
+        made, keys = self.dialect_insert(table), table.primary_key.columns.keys()
+        new = made.inserted if self.dialect in MYSQL else made.excluded
+        changes = {name: new[name] for name in rows[0] if name not in keys}
+        if self.dialect in MYSQL:
+            pairs = [(name, sa.func.if_(may_replace(new), value, table.c[name])) for name, value in changes.items()]
+            self.connection.execute(made.on_duplicate_key_update(pairs), rows)
+        else:
+            self.connection.execute(
+                made.on_conflict_do_update(index_elements=keys, set_=changes, where=may_replace(new)), rows
+            )
+
+    def has_expired(self, table: sa.Table) -> sa.ColumnElement[bool]:
+        """The time is not bound: MySQL's drivers batch an INSERT only if all its parameters belong to the rows."""
+        return table.c.expires_at <= sa.literal_column(str(self.now))
 
     def dialect_insert(self, table: sa.Table) -> Any:
         """Return an INSERT with the dialect's own clauses for a key that is there."""
@@ -112,19 +144,33 @@ class JobTransaction:
         """Delete the rows with these values in a column."""
         table = column.table
         for chunk in chunks(sorted(values)):
-            if self.dialect in MYSQL:  # with a list it waits for locked rows that are not in it, in spite of a hint
-                keys = dict.fromkeys((*table.primary_key, column))
-                self.delete_each(
-                    table, self.all(sa.select(*keys).where(self.by_id(table, chunk, column.name), *where)), *where
-                )
-            else:
+            if self.dialect not in MYSQL:
                 self.change(sa.delete(table).where(self.by_id(table, chunk, column.name), *where))
+            elif (keys := table.primary_key.columns.keys()) == [column.name]:
+                self.delete_each(table, [{column.name: value} for value in chunk], *where)
+            else:
+                found = sa.select(*table.c[*dict.fromkeys((*keys, column.name))])
+                self.delete_each(table, self.all(found.where(self.by_id(table, chunk, column.name), *where)), *where)
 
     def delete_each(self, table: sa.Table, rows: Sequence[Row], *where: sa.ColumnElement[bool]) -> None:
-        """Delete rows that were read with their primary key."""
-        if rows:
-            same = (table.c[name] == sa.bindparam(name) for name in rows[0])
-            self.change(sa.delete(table).where(*same, *where), [dict(row) for row in rows])
+        """Delete the rows with these values, among which is the primary key."""
+        for chunk in chunks(rows):
+            if self.dialect in MYSQL:
+                change_rows(self.connection, table, chunk, (), where)
+            else:
+                same = (table.c[name] == sa.bindparam(name) for name in chunk[0])
+                self.change(sa.delete(table).where(*same, *where), [dict(row) for row in chunk])
+
+    def update_each(self, table: sa.Table, rows: Sequence[Row], *where: sa.ColumnElement[bool]) -> None:
+        """Find each row by its primary key, and give it its other values. All name the same columns."""
+        keys = table.primary_key.columns.keys()
+        for chunk in chunks(rows):
+            if self.dialect in MYSQL:
+                change_rows(self.connection, table, chunk, [name for name in chunk[0] if name not in keys], where)
+            else:
+                same = (table.c[name] == sa.bindparam(f"old_{name}") for name in keys)
+                given = [{f"old_{name}" if name in keys else name: row[name] for name in row} for row in chunk]
+                self.change(sa.update(table).where(*same, *where), given)
 
     def by_id(self, table: sa.Table, ids: Iterable[str], column: str = "id") -> sa.ColumnElement[bool]:
         if self.dialect == "sqlite":  # a parameter for each id would take SQLAlchemy longer than the statement runs

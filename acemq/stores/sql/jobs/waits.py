@@ -75,21 +75,22 @@ def join_lock(tx: JobTransaction, row: Row) -> int:
     return LOCKED
 
 
-def has_dead_dependency(tx: JobTransaction, row: Row) -> bool:
-    if row["after_end"] != 0:  # null without dependencies
-        return False
-    w, d = tx.tables.waits, tx.tables.dead
-    dead = sa.select(d.c.id).join_from(w, d, d.c.id == w.c.parent).where(w.c.job_id == row["id"])
-    return tx.first(dead.limit(1)) is not None
+def read_dependencies(tx: JobTransaction, rows: Sequence[Row]) -> dict[str, dict[str, Place | None]]:
+    """Return for each job where the jobs are that it waits for. `None`: deleted."""
+    w, ids = tx.tables.waits, [row["id"] for row in rows if row["after_end"] is not None]
+    waits = [wait for chunk in chunks(ids) for wait in tx.all(sa.select(w).where(tx.by_id(w, chunk, "job_id")))]
+    places = {id: Place(row["place"]) for id, row in find_jobs(tx, {wait["parent"] for wait in waits}).items()}
+    found: dict[str, dict[str, Place | None]] = {row["id"]: {} for row in rows}
+    for wait in waits:
+        found[wait["job_id"]][wait["parent"]] = places.get(wait["parent"])
+    return found
 
 
-def renew_waits(tx: JobTransaction, row: Row) -> None:
-    """Forget the deleted dependencies of a job, and look at the others again: one may have been committed late."""
-    if row["after_end"] is not None:
-        w = tx.tables.waits
-        parents = set(tx.connection.scalars(sa.select(w.c.parent).where(w.c.job_id == row["id"])))
-        stored = find_jobs(tx, parents).keys()
-        tx.delete_each(w, [{"job_id": row["id"], "parent": each} for each in parents - stored])
+def renew_waits(tx: JobTransaction, dependencies: Mapping[str, Mapping[str, Place | None]]) -> None:
+    """Forget the deleted dependencies of jobs, and look at the others again: one may have been committed late."""
+    waits = [(job, parent, place) for job, places in dependencies.items() for parent, place in places.items()]
+    tx.delete_each(tx.tables.waits, [{"job_id": job, "parent": parent} for job, parent, place in waits if not place])
+    if stored := {parent for _, parent, place in waits if place}:
         tx.followups["parent"].update(stored)
 
 

@@ -1,6 +1,10 @@
 -- Gives jobs to a worker, and starts them.
 
 local MAX_LARGE_BYTES_PER_FETCH = 16e6
+local FENCE_EPOCH, FENCE_TICK = 1767225600 * SECOND, SECOND / 4 -- as in `stores/jobs/rules.py`
+
+-- So that a server which has lost a fetch does not give its token again. Under the clock of a test, tokens only count.
+local least_fence = tonumber(ARGV[5]) and 0 or math.floor((now - FENCE_EPOCH) / FENCE_TICK)
 
 -- Return the jobs in the form of `FetchedRow`.
 local function show_fetched(ids)
@@ -51,7 +55,7 @@ local function fetch_job(job, request, limits)
   if job.fence > 0 then
     job.waiting, job.progress, job.progress_note = nil, nil, nil
   end
-  job.fence, job.worker, job.fetch_id = job.fence + 1, request.worker, request.fetch_id
+  job.fence, job.worker, job.fetch_id = max(job.fence + 1, least_fence), request.worker, request.fetch_id
   job.breaker = (Breakers:get(job.task) or NONE).generation
   if limits and can_undo_start(job, limits) then
     job.attempt, job.started_at, job.lease_until = 1, now, now + request.start.lease
