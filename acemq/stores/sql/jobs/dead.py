@@ -103,7 +103,7 @@ def _requeue(tx: JobTransaction, rows: Sequence[Row], how: Requeue, actor: Actor
     by_state: defaultdict[int, list[str]] = defaultdict(list)
     for row in rows:
         by_state[waits.come_back(tx, row)].append(row["id"])
-    ensure_subqueues(tx, {(r["queue"], r["task"], r["node"], rank.get("rank_key", r["rank_key"])) for r in rows})
+    ensure_subqueues(tx, {(row["queue"], row["task"], row["node"], {**row, **rank}["rank_key"]) for row in rows})
     tx.wakes.update(row["queue"] for row in rows)
     for state, ids in by_state.items():
         values: dict[str, sa.ColumnElement[Any]] = {name: d.c[name] for name in KEPT}
