@@ -9,6 +9,7 @@ from functools import partial
 from typing import TypeVar
 
 import sqlalchemy as sa
+from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._sql.commits import Committer
