@@ -186,7 +186,7 @@ def locks_keep_jobs_in_order(scenario, history):
     """The jobs of a lock run one at a time, in the order of their enqueue.
 
     jobs/order.md: "A job with a **lock** runs when the older jobs with that lock have ended."
-    jobs/order.md: "Jobs run in the order of their enqueue, whatever their priority."
+    jobs/order.md: "Jobs with one lock run in the order of their enqueue, whatever their priority."
     jobs/order.md: "A job keeps its lock until it succeeds or is dead, also while it is delayed, paused, or waits"
     jobs/order.md: "A requeued job takes its old place, behind the job that has the lock by then."
     jobs/order.md: "A worker that is frozen or cut off from the store can still write after the next job has begun."
@@ -220,7 +220,7 @@ def dependencies_come_first(scenario, history):
     jobs/order.md: "A job with `after=` runs when the named jobs, its **dependencies**, have succeeded."
     jobs/order.md: "With `after_end=True`, they may also be dead."
     jobs/order.md: "If a dependency is a duplicate by its dedupe key, the job waits for the original."
-    jobs/order.md: "The jobs that wait for it, directly or through others, are dead with the reason `dependency`."
+    jobs/order.md: "the jobs that wait for it, directly or through others, are dead with the reason `dependency`."
     jobs/order.md: "Requeue the dead dependencies, and those jobs wait again, unless another job has taken their dedupe"
     """
     for job in scenario.jobs:
@@ -246,7 +246,7 @@ def steps_are_not_repeated(scenario, history):
     """A step that is recorded does not run again, and each attempt gets its result.
 
     jobs/results.md: "calls the function, and returns after the store has committed its result"
-    jobs/results.md: "Recorded steps outlast retries, stops and requeues."
+    jobs/results.md: "Recorded steps outlast retries, stops, lost workers and requeues."
     jobs/results.md: "**A step can run twice** if its worker is lost between the effect and the record."
     jobs/results.md: "Steps are found by name, so a deploy may add, remove or reorder them."
     jobs/results.md: "A cancelled run records the steps that have returned, and begins no others."

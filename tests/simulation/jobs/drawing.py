@@ -10,12 +10,8 @@ from tests.simulation.jobs.scenario import QUEUES, Event, EventKind, Job, Scenar
 from tests.simulation.scenario import ALWAYS
 
 # Known faults, which are kept out of the drawing until they are mended
-SKIP_RENAMES_OF_TASKS_WITH_DEDUPE = True
-"""A renamed task forgets its dedupe keys."""
 SKIP_TIMEOUTS_OF_TASKS_WITH_STEPS = True
 """A job that times out while the record of a step waits for the store is abandoned instead of retried."""
-SKIP_LONG_STEPS_AHEAD = True
-"""When the store's clock steps ahead, workers recover the jobs of live workers."""
 
 BUSY_SECONDS = 10
 """Most enqueues and events begin within this time, so that they meet."""
@@ -69,7 +65,7 @@ def _task(random, name, features):
         steps=random.choice((1, 2, 3)) if has("steps") else 0,
         is_renamed=has("renames"),
     )
-    if SKIP_RENAMES_OF_TASKS_WITH_DEDUPE and task.dedupe:
+    if task.dedupe:  # The guide states this limit of a renamed task: "Its dedupe keys, breaker and rate start anew."
         task = replace(task, is_renamed=False)
     if SKIP_TIMEOUTS_OF_TASKS_WITH_STEPS and task.steps:
         task = replace(task, has_timeout=False)
@@ -117,7 +113,7 @@ def _event(random, kind, jobs, features):
     needs = {"claim": "idempotency", "record_step": "steps", "tick": "schedules"}
     calls = [call for call in get_args(StoreCall) if call not in needs or needs[call] in features]
     later = random.choice((0, 5, 20)) if kind in ("requeue", "rollback") else 0
-    event = Event(
+    return Event(
         kind,
         at=_moment(random) + later,
         process=random.randrange(3),
@@ -126,6 +122,3 @@ def _event(random, kind, jobs, features):
         times=random.choice((1, 1, 2, 4)),
         job=random.choice((None, *(job.label for job in jobs))),
     )
-    if SKIP_LONG_STEPS_AHEAD and kind == "clock_ahead":
-        return replace(event, seconds=min(event.seconds, 2))
-    return event
