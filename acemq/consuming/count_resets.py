@@ -166,11 +166,11 @@ class CountResets:
         If that one crashed the process, this one would send its result again after each crash, and each copy would
         crash the process as often.
         """
-        self._trials.started.add(suspect)
+        self._trials.started[suspect] = time.monotonic()
         try:
             yield
         finally:
-            self._trials.started.discard(suspect)
+            self._trials.started.pop(suspect, None)
 
     @contextmanager
     def trial_in_place(self, delivery: Delivery) -> Generator[None]:
@@ -216,10 +216,12 @@ class CountResets:
                     await round_trip(self._settler.transport, self._queue)
                     if not trials.tasks:
                         break
-        with suppress(TimeoutError):
-            async with asyncio.timeout(MAX_OTHER_TRIAL_SECONDS):
-                while self._must_wait_for_trial(poison) and is_wanted():
-                    await asyncio.sleep(_CHECK_SECONDS)
+        began = time.monotonic()
+        while self._must_wait_for_trial(poison) and is_wanted():
+            # A handler that has started late, as after a wait for its idempotency claim, gets the whole time.
+            if time.monotonic() > max([began, *trials.started.values()]) + MAX_OTHER_TRIAL_SECONDS:
+                return
+            await asyncio.sleep(_CHECK_SECONDS)
 
     async def wait_until_idle(self) -> None:
         while self.tasks:

@@ -38,8 +38,8 @@ class Trials:
         """Settlements of messages on trial, which may wait for a retry, each with its start by `time.monotonic`."""
         self.progress_of: dict[PoisonDetector, Callable[[], float]] = {}
         """For each running consumer, the `PoisonDetector.progress` of its message on trial. 0: it has none."""
-        self.started: set[Delivery] = set()
-        """Suspects that have started, until they are acknowledged."""
+        self.started: dict[Delivery, float] = {}
+        """Suspects that have started, until they are acknowledged, each with its start by `time.monotonic`."""
 
     def has_started_elsewhere(self, suspect: Delivery) -> bool:
         """Whether a suspect with the same id is being handled in another queue."""

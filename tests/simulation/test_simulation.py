@@ -46,6 +46,16 @@ def test_a_run_that_crashes_its_process_does_not_multiply_at_the_steps_before():
     assert len(history.runs_of(crashing.label, stage=0)) <= 3
 
 
+def test_a_good_message_that_had_to_wait_for_its_claim_can_finish_its_trial():
+    sends = (
+        Send(flow="orders", number=0, at=1.5, work_seconds=6),
+        Send(flow="orders", number=2, at=8, trouble="crash", times=1_000_000, stage=1),
+        Send(flow="orders", number=3, at=9, work_seconds=6),
+    )
+    orders = Pipeline(name="orders", is_idempotent=True)
+    assert search.violations_of(Scenario(8001870, "rabbitmq3", 1, (orders,), sends, events=())) == []
+
+
 def test_the_rules_quote_the_manual():
     quotes = re.findall(r'(\S+\.md): "(.+)"', Path(checker.__file__).read_text())
     missing = [quote for page, quote in quotes if quote not in " ".join((ROOT / "docs" / page).read_text().split())]
