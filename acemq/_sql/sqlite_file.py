@@ -64,8 +64,8 @@ class SqliteFile:
             )
 
     def data_version(self) -> object:
-        """Return a value that changes with each commit of another connection."""
-        return self._pragma("data_version")
+        """Return a value that changes with each commit of another connection, and when the file is opened anew."""
+        return self, self._pragma("data_version")
 
     def close(self) -> None:
         with suppress(Exception):

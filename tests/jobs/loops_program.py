@@ -1,4 +1,4 @@
-"""A program that forks, or ends, while its jobs are open. Its arguments are a scenario and a URL."""
+"""A program that forks, ends, or ends its loops while its jobs are open. Its arguments are a scenario and a URL."""
 
 import asyncio
 import gc
@@ -6,11 +6,13 @@ import multiprocessing
 import os
 import sys
 import threading
+import time
 import warnings
-from concurrent.futures import ProcessPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from datetime import timedelta
 
 from acemq import BlockingJobs, DbJobStore, Jobs, LoopError, MemoryJobStore
+from acemq.jobs import Place
 
 warnings.filterwarnings("ignore", "This process .* is multi-threaded")
 LIMIT = timedelta(seconds=30)
@@ -45,6 +47,14 @@ async def slow() -> None:
     await asyncio.to_thread(print, end="")  # fails once Python has closed its thread pools
 
 
+def makes_a_loop_for_each_call() -> None:
+    with ThreadPoolExecutor(4) as threads:
+        ids = list(threads.map(lambda _: asyncio.run(take.enqueue()).id, range(40)))
+    stored = [job.id for job in asyncio.run(jobs.read.page(Place.ACTIVE)).rows]
+    asyncio.run(jobs.close())
+    print(sorted(stored) == sorted(ids))
+
+
 def forks_in_a_job() -> None:
     """Each child must leave the parent's worker and connections alone, also at a normal end."""
     plain.run(lambda jobs: jobs.work("default"))
@@ -76,6 +86,20 @@ def outlives_its_parent() -> None:
     os.read(parent_has_closed[0], 1)
     print(plain.enqueue(take).id, flush=True)
     os._exit(0)
+
+
+def forks_in_a_row() -> None:
+    """As a pool of processes does. No other thread gets a turn between the forks."""
+    plain.get(plain.enqueue(take).id)
+    sys.setswitchinterval(60)
+    began, children = time.monotonic(), 10
+    for _ in range(children):
+        if os.fork() == 0:
+            os._exit(0)
+    print(time.monotonic() - began)
+    for _ in range(children):
+        os.wait()
+    plain.enqueue(take)
 
 
 def ends_during_a_job() -> None:
