@@ -22,7 +22,7 @@ from acemq.errors import (
     TaskDefinitionError,
 )
 from acemq.jobs.context import JobContext
-from acemq.jobs.round_trip import are_equal, find_loss
+from acemq.jobs.round_trip import are_equal, find_garbling
 from acemq.message import callable_name
 
 _FITTING_CACHE_SIZE = 64
@@ -90,8 +90,8 @@ class Arguments:
         except DecodeError as error:
             raise JobRefusedError("arguments", list(arguments), f"do not fit task {self._task!r}: {error}") from error
         for name, value in arguments.items():
-            if not are_equal(value, decoded := getattr(read, name)) and (loss := find_loss(name, value, decoded)):
-                rule = f"do not fit task {self._task!r}: {loss}; convert the value, or correct the annotation"
+            if not are_equal(value, decoded := getattr(read, name)) and (change := find_garbling(name, value, decoded)):
+                rule = f"do not fit task {self._task!r}: {change}; convert the value, or correct the annotation"
                 raise JobRefusedError("arguments", list(arguments), rule)
         return to_stored(body, content_type)
 

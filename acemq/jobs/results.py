@@ -18,7 +18,7 @@ from acemq.ack import Ack
 from acemq.codec import Codecs, Reader
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
 from acemq.jobs.arguments import from_stored, to_stored
-from acemq.jobs.round_trip import are_equal, find_loss
+from acemq.jobs.round_trip import are_equal, find_garbling
 from acemq.stores.job_values import MAX_RESULT_BYTES, EncodedResult
 
 _READER_CACHE_SIZE = 512
@@ -59,6 +59,21 @@ class ResultCodec:
 
     def decode(self, encoded: EncodedResult, what: str) -> Any:
         """Raises `UnreadableResultError`."""
+        read = self._read(encoded, what)
+        if read.unfit is not None and read.unfit[0] == repr(self._kind):
+            raise UnreadableResultError(
+                f"{what} changes when it is decoded: {read.unfit[1]}; give the function a return annotation that fits"
+            )
+        return read.result
+
+    def check(self, encoded: EncodedResult, what: str) -> None:
+        """Raise as `decode` does, but leave bytes that an annotation garbles to the reader. The work is done."""
+        if self._kind is Any:
+            self.decode(encoded, what)
+        else:
+            self._read(encoded, what)
+
+    def _read(self, encoded: EncodedResult, what: str) -> Any:
         try:
             stored = from_stored(encoded.payload, encoded.content_type)
             read = self._reader.read(*stored)
@@ -68,15 +83,11 @@ class ResultCodec:
             raise UnreadableResultError(
                 f"{what} does not fit the return annotation: {error}; use an annotation and a codec that read it"
             ) from error
-        if read.unfit is not None and read.unfit[0] == repr(self._kind):
-            raise UnreadableResultError(
-                f"{what} changes when it is decoded: {read.unfit[1]}; give the function a return annotation that fits"
-            )
-        return read.result
+        return read
 
     def _change(self, value: object, decoded: object) -> str | None:
         if self._kind is not Any:
-            return find_loss("result", value, decoded)
+            return find_garbling("result", value, decoded)
         return None if are_equal(value, decoded) else f"it is a {type(value).__name__}, and no type is given"
 
     def _write(self, fields: dict[str, object], what: str) -> EncodedResult:

@@ -1,6 +1,7 @@
-"""Finds data that a value has lost by being encoded and then decoded by an annotation.
+"""Finds data that is garbled when a value is encoded and then decoded by an annotation.
 
-Another form of the same data is no loss: a tuple may arrive as a list, a UUID as text, and a dataclass as a dict.
+Another form of the same data is fine: a tuple may arrive as a list, a UUID as text, and a dataclass as a dict. So is
+the loss of a field that the annotation does not ask for, such as that of a subclass.
 """
 
 from __future__ import annotations
@@ -24,8 +25,8 @@ def are_equal(given: object, decoded: object) -> bool:
         return False
 
 
-def find_loss(name: str, given: object, decoded: object) -> str | None:
-    """Describe the first loss, and its place within `name`. The text has no values, as they may be secret."""
+def find_garbling(name: str, given: object, decoded: object) -> str | None:
+    """Describe the first garbled part, and its place within `name`. The text has no values, as they may be secret."""
     left: list[tuple[str, Any, Any]] = [(name, given, decoded)]
     seen: set[tuple[int, int]] = set()  # a part may refer to its parent, in a field that is not encoded
     while left:
@@ -37,10 +38,7 @@ def find_loss(name: str, given: object, decoded: object) -> str | None:
             return f"`{place}` is bytes, and would arrive as base64 text"
         if _is_garbled(after, before):
             return f"`{place}` is text, and would be decoded as base64 into other bytes"
-        for inner, one, other in _parts(before, after):
-            if other is msgspec.NODEFAULT:
-                return f"`{place}{inner}` would be lost, as the annotation has no such field"
-            left.append((place + inner, one, other))
+        left += [(place + inner, one, other) for inner, one, other in _parts(before, after)]
     return None
 
 
@@ -50,30 +48,24 @@ def _is_garbled(data: Any, text: object) -> bool:
 
 
 def _parts(given: Any, decoded: Any) -> Iterator[tuple[str, object, object]]:
-    """Yield the place of each part, the given part, and the decoded one. `NODEFAULT`: it has not arrived."""
+    """Yield the place of each part, the given part, and the decoded one."""
     kinds: tuple[type, type] = given.__class__, decoded.__class__
     if all(issubclass(kind, _COLLECTIONS) for kind in kinds):
         yield from (("[…]", *pair) for pair in zip(given, decoded, strict=False))
     elif all(issubclass(kind, dict) for kind in kinds):
         converted = (key for key in decoded if key not in given)  # such as 1 to "1"; they keep their order
         for key, value in given.items():
-            arrived = key if key in decoded else next(converted, msgspec.NODEFAULT)
+            arrived = key if key in decoded else next(converted, None)
             yield "[…]", key, arrived
             yield "[…]", value, decoded.get(arrived)
     elif (before := _fields(given)) is not None and (after := _fields(decoded)) is not None:
-        # A class may leave its defaults out of a dict, and pydantic has aliases that other classes know nothing of.
-        needs_all = not issubclass(kinds[1], dict) and is_pydantic(kinds[0]) == is_pydantic(kinds[1])
-        for name, value in before.items():
-            if value is not msgspec.UNSET and (needs_all or name in after):
-                yield f".{name}", value, after.get(name, msgspec.NODEFAULT)
+        yield from ((f".{name}", value, after.get(name)) for name, value in before.items())
 
 
 def _fields(value: Any) -> dict[Any, object] | None:
     kind: Any = value.__class__
     if issubclass(kind, msgspec.Struct):
-        fields = dict(zip(value.__struct_encode_fields__, msgspec.structs.astuple(value), strict=True))
-        config = value.__struct_config__
-        return fields if config.tag_field is None else {**fields, config.tag_field: config.tag}
+        return dict(zip(value.__struct_encode_fields__, msgspec.structs.astuple(value), strict=True))
     if dataclasses.is_dataclass(kind):
         names = [field.name for field in dataclasses.fields(value)]
     elif hasattr(value, "__attrs_attrs__"):

@@ -1,4 +1,4 @@
-"""An argument arrives with all its data, or the call is refused."""
+"""An argument arrives with the data that its annotation asks for, or the call is refused."""
 
 from dataclasses import dataclass
 from datetime import date
@@ -73,13 +73,10 @@ def call(annotation, value):
         (set[str], {b"hunter2"}, "is bytes"),
         (Event, Event(b"hunter2"), "`value.userName` is bytes"),
         (Label, Label(b"hunter2"), "`value.text` is bytes"),
-        (User, Admin("a", "hunter2"), "`value.rights` would be lost"),
-        (Event, {"userName": "a", "trys": 1}, "`value.trys` would be lost"),
-        (Named, {"name": "a", "rights": "hunter2"}, "would be lost"),
-        (File, SignedFile(data=b"", signature="hunter2"), "`value.signature` would be lost"),
+        (User, Admin(b"hunter2", "all"), "`value.name` is bytes"),
     ],
 )
-def test_an_argument_that_would_lose_data_is_refused_without_its_value(annotation, value, text):
+def test_an_argument_that_would_be_garbled_is_refused_without_its_value(annotation, value, text):
     with pytest.raises(JobRefusedError, match=text) as refused:
         call(annotation, value)
     assert "hunter2" not in str(refused.value)
@@ -101,4 +98,17 @@ def test_an_argument_that_would_lose_data_is_refused_without_its_value(annotatio
     ],
 )
 def test_another_form_of_the_same_data_is_accepted(annotation, value):
+    assert call(annotation, value).task == "take"
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value"),
+    [
+        (User, Admin("a", "all")),
+        (Event, {"userName": "a", "source": b"web"}),
+        (Named, {"name": "a", "rights": "all"}),
+        (File, SignedFile(data=b"", signature="amy")),
+    ],
+)
+def test_an_argument_may_have_more_fields_than_its_annotation(annotation, value):
     assert call(annotation, value).task == "take"

@@ -88,6 +88,22 @@ async def test_a_result_has_the_type_of_the_return_annotation(codec, value, anno
         assert await result_of(jobs, returning(value, annotation)) == value
 
 
+async def test_a_subclass_comes_back_as_the_annotated_class(jobs):
+    class Employee(Person):
+        team: str
+
+    assert await result_of(jobs, returning(Employee(name="amy", team="ops"), Person)) == Person(name="amy")
+
+
+async def test_a_job_succeeds_with_a_garbled_result_which_a_corrected_annotation_reads(jobs):
+    handle = await jobs.task("t", keep_result=HOUR)(returning(b"one", str)).enqueue()
+    async with jobs.work("default", **times()):
+        with pytest.raises(UnreadableResultError, match="`result` is bytes, and would arrive as base64"):
+            await handle.result(LONG)
+    async with Jobs(jobs.store) as corrected:
+        assert await corrected.task("t", keep_result=HOUR)(returning(b"", bytes)).handle(handle.id).result() == b"one"
+
+
 async def test_the_annotation_is_found_through_decorators_and_partials(jobs):
     assert await result_of(jobs, functools.partial(functools.wraps(balance)(lambda: balance()))) == BALANCE
 
@@ -113,7 +129,6 @@ async def test_the_largest_result_is_kept(jobs):
         (returning(object(), ...), "fatal", "task 't' cannot be encoded"),
         (returning("one", int), "unreadable", "task 't' does not fit the return annotation"),
         (returning(BALANCE, ...), "unreadable", "give the function a return annotation"),
-        (returning(b"one", str), "unreadable", "`result` is bytes, and would arrive as base64"),
         (returning(Ack.reject("closed"), Ack | int), "rejected", "closed"),
     ],
 )
