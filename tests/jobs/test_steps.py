@@ -267,6 +267,23 @@ async def test_a_timeout_gives_the_record_of_a_finished_step_one_more_try(sim, b
     assert (await sim.state(handle), list(await sim.store.steps(handle.id))) == (("retrying", 1), recorded)
 
 
+@pytest.mark.parametrize("is_async", [True, False])
+async def test_a_job_that_times_out_while_the_record_of_a_step_hangs_is_retried(sim, bank, is_async):
+    async def awaiting(job: JobContext):
+        await job.step("a", bank.charge)
+
+    def plain(job: JobContext):
+        job.step_sync("a", bank)
+
+    handle = await sim.jobs.task("t", timeout=SECOND)(awaiting if is_async else plain).enqueue()
+    sim.link.slow.add("record_step")
+    worker = await sim.jobs.work("default", stop_grace=4 * SECOND)
+    await until(lambda: sim.link.calls["record_step"])
+    await sim.advance(4.5)
+    await until(lambda: not worker.in_flight)
+    assert await sim.state(handle) == ("retrying", 1)
+
+
 async def test_a_run_that_has_lost_its_job_records_nothing_and_begins_no_step(sim, bank):
     """JC-06."""
     handle = await enqueue_two_steps(sim, bank)

@@ -57,7 +57,7 @@ class JobRun:
     has_begun = False
     is_over = False
     """The run has ended or was abandoned. Its handler can no longer change the job."""
-    began_at = ended_at = 0.0
+    began_at = ended_at = cancelled_at = 0.0
     cancelled: CancelReason | None = None
     error: BaseException | None = None
     claim: JobClaim | None = None
@@ -101,6 +101,9 @@ class JobRun:
         if not is_first or not self._has_entered:
             return
         self._stop_timer()
+        self.cancelled_at = self._worker.clock.monotonic()
+        if self._steps is not None:
+            self._steps.hurry()
         if reason is not CancelReason.SHUTDOWN:  # the drain has a time limit of its own
             grace = self._worker.settings.stop_grace.total_seconds()
             self._timer = self._worker.clock.call_later(grace, partial(self._end, Abandoned()))

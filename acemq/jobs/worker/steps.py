@@ -8,11 +8,12 @@ import logging
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from acemq._aio import wait_until_done
 from acemq._inspection import is_async
-from acemq.clock import sleep
+from acemq.clock import Timer, sleep
 from acemq.errors import (
     AcemqError,
     FatalError,
@@ -51,6 +52,8 @@ class RecordedSteps:
         self._callers: dict[asyncio.Future[None], asyncio.Task[Any] | None] = {}
         """By the end of each running step, the task that awaits it. `None` for a thread."""
         self._waits: set[asyncio.Future[None]] = set()
+        self._limits: dict[asyncio.Timeout, Timer | None] = {}
+        """The time limit of each call of the store, and the timer that ends it."""
         self._is_closed = False
 
     async def run(self, name: str, call: Callable[[], Any]) -> Any:
@@ -79,6 +82,13 @@ class RecordedSteps:
                 for task in self._callers.values():
                     if task is not None and not task.cancelling():
                         task.cancel()
+
+    def hurry(self) -> None:
+        """Give calls of the store half of the time that the cancelled run has left. Its handler needs the rest."""
+        clock, grace = self._worker.clock, self._worker.settings.stop_grace.total_seconds()
+        seconds = max(self._run.cancelled_at + grace - clock.monotonic(), 0) / 2
+        for limit, timer in self._limits.items():
+            self._limits[limit] = timer or clock.call_later(seconds, partial(limit.reschedule, 0))
 
     def abandon(self) -> None:
         """Stop waiting for steps, as the run is over."""
@@ -206,6 +216,23 @@ class RecordedSteps:
         return codec.decode(encoded)
 
     async def _ask(self, name: str, call: Callable[[], Awaitable[T]]) -> T:
+        """Make a call of the store. A slow one must not make the handler seem to ignore its cancellation."""
+        limit = asyncio.timeout(None)
+        self._limits[limit] = None
+        try:
+            async with limit:
+                if self._run.cancelled is not None:
+                    self.hurry()
+                return await self._repeat(name, call)
+        except TimeoutError:
+            if self._run.cancelled is None:
+                raise
+            raise JobStoppedError(self._run.cancelled) from None
+        finally:
+            if (timer := self._limits.pop(limit)) is not None:
+                timer.cancel()
+
+    async def _repeat(self, name: str, call: Callable[[], Awaitable[T]]) -> T:
         """Repeat a call of the store until the run is cancelled. To give up earlier would repeat a finished step."""
         has_failed = False
         while True:

@@ -9,10 +9,6 @@ from typing import get_args
 from tests.simulation.jobs.scenario import QUEUES, Event, EventKind, Job, Scenario, Schedule, StoreCall, Task, Trouble
 from tests.simulation.scenario import ALWAYS
 
-# Known faults, which are kept out of the drawing until they are mended
-SKIP_TIMEOUTS_OF_TASKS_WITH_STEPS = True
-"""A job that times out while the record of a step waits for the store is abandoned instead of retried."""
-
 BUSY_SECONDS = 10
 """Most enqueues and events begin within this time, so that they meet."""
 
@@ -67,8 +63,6 @@ def _task(random, name, features):
     )
     if task.dedupe:  # The guide states this limit of a renamed task: "Its dedupe keys, breaker and rate start anew."
         task = replace(task, is_renamed=False)
-    if SKIP_TIMEOUTS_OF_TASKS_WITH_STEPS and task.steps:
-        task = replace(task, has_timeout=False)
     return task
 
 
