@@ -19,8 +19,10 @@ T = TypeVar("T")
 
 _LOOP_CHECK_SECONDS = 1.0
 """How often a waiting call checks that its event loop still runs."""
-_BETWEEN_RUNS_SECONDS = 0.1
-"""`asyncio.run` stops its loop for a moment between the steps of its end."""
+_BLOCKED_CHECKS = 30
+"""So many checks without an answer mean that a loop is blocked. Unlike time, they stop with a suspended process."""
+_BETWEEN_RUNS_CHECKS, _BETWEEN_RUNS_SECONDS = 50, 0.01
+"""`asyncio.run` stops its loop between the steps of its end. On a busy machine that takes a while."""
 _STOP_SECONDS = 5.0
 """Longest wait for the remaining tasks of a loop that stops."""
 _GREENLETS_TEXT = (
@@ -111,11 +113,15 @@ class LoopEndedError(Exception):
     """The other event loop has stopped, or has cancelled the call."""
 
 
-async def call_in(loop: asyncio.AbstractEventLoop, work: Callable[[], Awaitable[T]]) -> T:
-    """Await `work` in that loop, in the context of the caller. Cancelling the caller cancels `work`."""
+async def call_in(loop: asyncio.AbstractEventLoop, work: Callable[[], Awaitable[T]], *, is_patient: bool = False) -> T:
+    """Await `work` in that loop, in the context of the caller. Cancelling the caller cancels `work`.
+
+    Unless the caller `is_patient`, a loop that stays blocked is a `LoopError`: it may be waiting for the caller.
+    """
     if loop is asyncio.get_running_loop():
         return await work()
     outcome: Future[T] = Future()
+    unanswered: list[None] = []
 
     async def run() -> T:
         return await work()
@@ -137,10 +143,17 @@ async def call_in(loop: asyncio.AbstractEventLoop, work: Callable[[], Awaitable[
         raise LoopEndedError from None
     waiting = asyncio.wrap_future(outcome)
     try:
-        while not waiting.done():
-            await asyncio.wait((waiting,), timeout=_LOOP_CHECK_SECONDS)
-            if not outcome.done() and await has_stopped(loop) and not outcome.done():
+        while not (await asyncio.wait((waiting,), timeout=_LOOP_CHECK_SECONDS))[0]:
+            if await has_stopped(loop) and not outcome.done():
                 raise LoopEndedError
+            unanswered.append(None)
+            if len(unanswered) > _BLOCKED_CHECKS and not is_patient:
+                raise LoopError(
+                    "the event loop that serves this call is blocked, and may be waiting for it; "
+                    "await the call in that loop, or wait there with asyncio.to_thread(…)"
+                )
+            with suppress(RuntimeError):  # the loop is closed
+                loop.call_soon_threadsafe(unanswered.clear)
         return waiting.result()
     finally:
         outcome.cancel()
@@ -149,9 +162,13 @@ async def call_in(loop: asyncio.AbstractEventLoop, work: Callable[[], Awaitable[
 
 async def has_stopped(loop: asyncio.AbstractEventLoop) -> bool:
     """Whether the loop is closed, or has not run for a moment."""
-    if not (loop.is_running() or loop.is_closed()):
+    for _ in range(_BETWEEN_RUNS_CHECKS):
+        if loop.is_running():
+            return False
+        if loop.is_closed():
+            break
         await asyncio.sleep(_BETWEEN_RUNS_SECONDS)
-    return not loop.is_running()
+    return True
 
 
 def _hand_over(outcome: Future[T], if_cancelled: Callable[[], Exception], task: asyncio.Task[T]) -> None:

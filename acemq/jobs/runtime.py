@@ -63,10 +63,15 @@ class JobRuntime:
         return self.store
 
     def store_for_worker(self) -> JobStore:
-        """Return the store itself if the caller's loop holds it, as it then stays there until workers have drained."""
+        """Return the store itself if the caller's loop holds it, as it then stays there until workers have drained.
+
+        Otherwise its calls wait for a blocked loop, which is no failure of a job.
+        """
         stay = self.store_loop.stay
         is_here = stay is not None and stay.is_held and stay.loop is asyncio.get_running_loop()
-        return self.store_loop.store if is_here else self.store
+        if is_here:
+            return self.store_loop.store
+        return cast("JobStore", _StoreInAnyLoop(self.store_loop, self._rejoin, is_patient=True))
 
     def _join(self) -> None:
         if not self.is_open:
@@ -116,8 +121,9 @@ class JobRuntime:
 class _StoreInAnyLoop:
     """Has the members of a store, and makes each call in the loop in which the store is open."""
 
-    def __init__(self, store_loop: StoreLoop, before_opening: Callable[[], None]) -> None:
+    def __init__(self, store_loop: StoreLoop, before_opening: Callable[[], None], *, is_patient: bool = False) -> None:
         self._store_loop, self._store, self._before_opening = store_loop, store_loop.store, before_opening
+        self._is_patient = is_patient
 
     @property
     def capabilities(self) -> JobStoreCapabilities:
@@ -128,13 +134,14 @@ class _StoreInAnyLoop:
         if name in _IN_LOOP_OF_CALLER or not inspect.iscoroutinefunction(getattr(JobStore, name, member)):
             return member
         store, store_loop, before_opening = self._store, self._store_loop, self._before_opening
+        is_patient = self._is_patient
 
         async def call(*args: object, **kwargs: object) -> object:
             stay = store_loop.stay
             if stay is None or (ready := stay.ready) is None or not ready.is_current():
                 before_opening()
                 work = partial(getattr(store, name), *args, **kwargs)
-                return await store_loop.call(work, can_repeat=name in _READS)
+                return await store_loop.call(work, can_repeat=name in _READS, is_patient=is_patient)
             stay.calls += 1
             try:
                 return await getattr(store, name)(*args, **kwargs)

@@ -39,7 +39,7 @@ class Stay:
         self.ready: OwnLoop | None = None
         """Set while the store takes calls."""
         self.calls = 0
-        self.is_held = False
+        self.is_held = self.has_loop_ended = False
         self.is_shared = False
         """Another loop has used the store, or wants it."""
         self.opening: asyncio.Task[None] | None = None
@@ -102,7 +102,9 @@ class StoreLoop:
         finally:
             self._stop_background()
 
-    async def call(self, work: Callable[[], Awaitable[T]], *, can_repeat: bool, hold: bool = False) -> T:
+    async def call(
+        self, work: Callable[[], Awaitable[T]], *, can_repeat: bool, hold: bool = False, is_patient: bool = False
+    ) -> T:
         """Run `work` in the loop of the open store. `hold`: make that the caller's loop, unless another holds it."""
         here, has_begun = asyncio.get_running_loop(), False
 
@@ -119,7 +121,8 @@ class StoreLoop:
                     await self._end(stay)
                     continue
             try:
-                return await call_in(stay.loop, partial(self._serve, stay, begin))
+                serve = self._serve if stay.loop is here else self._serve_other_loop
+                return await call_in(stay.loop, partial(serve, stay, begin), is_patient=is_patient)
             except LoopEndedError:
                 if has_begun and not can_repeat:
                     raise StoreUnavailableError(
@@ -186,6 +189,16 @@ class StoreLoop:
         finally:
             stay.calls -= 1
 
+    async def _serve_other_loop(self, stay: Stay, work: Callable[[], Awaitable[T]]) -> T:
+        """Such a call may come after `asyncio.run` has cancelled all tasks, and before it closes all generators."""
+        await asyncio.sleep(0)  # lets the guard go first
+        try:
+            return await self._serve(stay, work)
+        except Exception as error:
+            if stay.has_loop_ended:  # which closes the generators of a driver, in the middle of its work
+                raise LoopEndedError from error
+            raise
+
     async def _open(self, stay: Stay) -> None:
         await self.store.open()
         if stay.closing is None:
@@ -199,7 +212,7 @@ class StoreLoop:
         finally:
             self, stay = owner(), of_stay()
             if self is not None and stay is not None and stay is self.stay and stay.closing is None:
-                stay.guard = None
+                stay.guard, stay.has_loop_ended = None, True
                 self._ended_loops += 1
                 if self.store.capabilities.shared:  # a store within the process has no connections
                     await self._close_here(stay, renew=True)

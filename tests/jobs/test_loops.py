@@ -6,12 +6,14 @@ import subprocess
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import asynccontextmanager
 from datetime import timedelta
 from itertools import permutations
 from pathlib import Path
 
 import pytest
 import sqlalchemy as sa
+from msgspec.structs import replace
 
 from acemq import BlockingJobs, DbJobStore, Jobs, LoopError, MemoryJobStore, StoreUnavailableError
 from acemq.jobs import Place
@@ -19,6 +21,7 @@ from tests.jobs.databases import async_engine, job_store, new_database
 from tests.waiting import until
 
 LIMIT = timedelta(seconds=30)
+SERVERS = ("postgresql", "redis")
 forks = pytest.mark.skipif(not hasattr(os, "fork"), reason="this system does not fork")
 
 
@@ -36,10 +39,11 @@ def in_another_loop(call):
     return asyncio.to_thread(asyncio.run, call)
 
 
-def output_of(scenario, url):
+def output_of(scenario, url, may_log=False):
     command = [sys.executable, "-m", "tests.jobs.loops_program", scenario, url]
     ran = subprocess.run(command, cwd=Path(__file__).parents[2], capture_output=True, text=True, timeout=100)
-    assert (ran.returncode, ran.stderr) == (0, "")
+    assert ran.returncode == 0, ran.stderr
+    assert may_log or ran.stderr == ""
     return ran.stdout.strip()
 
 
@@ -64,12 +68,8 @@ async def test_callers_of_all_kinds_come_in_any_order(order, tmp_path):
 
 
 def test_threads_with_a_loop_for_each_call_store_each_job_once(url):
-    """JC-70"""
-    jobs, take = jobs_and_task(job_store(url, create_schema=True))
-    with ThreadPoolExecutor(4) as threads:
-        ids = list(threads.map(lambda _: asyncio.run(take.enqueue()).id, range(40)))
-    assert sorted(job.id for job in asyncio.run(jobs.read.page(Place.ACTIVE)).rows) == sorted(ids)
-    asyncio.run(jobs.close())
+    """JC-70. In a process of its own: a driver whose loop ends under it leaves garbage, which warns in a later test."""
+    assert output_of("makes_a_loop_for_each_call", url, may_log=True) == "True"
 
 
 def test_a_program_with_a_loop_for_each_call_does_not_connect_for_each(tmp_path):
@@ -130,6 +130,62 @@ async def test_an_enqueue_outlasts_the_end_of_the_loop_that_serves_it():
     await first
 
 
+def test_an_enqueue_that_comes_while_the_loop_of_the_store_ends_is_made_again():
+    is_ending, is_connected, is_closed = threading.Event(), threading.Event(), threading.Event()
+
+    @asynccontextmanager
+    async def connection():
+        try:
+            yield
+        finally:
+            is_closed.set()
+
+    class Store(MemoryJobStore):
+        async def insert(self, jobs, *, repeated=False):
+            if not repeated:
+                async with connection():
+                    is_connected.set()
+                    while not is_closed.is_set():
+                        await asyncio.sleep(0)
+                    raise StoreUnavailableError("this connection is closed", transient=False)
+            return await super().insert(jobs, repeated=repeated)
+
+        async def close(self):
+            await asyncio.sleep(0.05)
+
+    async def clean_up():
+        try:
+            await asyncio.Event().wait()
+        finally:
+            is_ending.set()
+            await until(is_connected.is_set)
+
+    async def first_caller():
+        task = asyncio.create_task(clean_up())
+        await jobs.queues.all()
+        return task
+
+    store = Store()
+    store.capabilities = replace(store.capabilities, shared=True)
+    jobs, take = jobs_and_task(store)
+    with ThreadPoolExecutor(1) as thread:
+        thread.submit(asyncio.run, first_caller())
+        is_ending.wait(30)
+        assert asyncio.run(take.enqueue()).was_new
+
+
+async def test_a_call_raises_if_the_loop_of_the_store_is_blocked_and_is_not_made_later(monkeypatch):
+    monkeypatch.setattr("acemq._aio.portal._LOOP_CHECK_SECONDS", 0.001)
+    jobs, take = jobs_and_task(MemoryJobStore())
+    async with jobs, jobs.work("other"):
+        with ThreadPoolExecutor(1) as thread, pytest.raises(LoopError, match="is blocked"):
+            thread.submit(asyncio.run, take.enqueue()).result(30)
+        await asyncio.sleep(0)
+        assert (await jobs.read.count(Place.ACTIVE)).value == 0
+        with ThreadPoolExecutor(1) as thread, pytest.raises(LoopError, match="is blocked"):
+            thread.submit(asyncio.run, jobs.close()).result(30)
+
+
 async def test_a_worker_takes_the_store_into_its_loop():
     loops = set()
 
@@ -180,6 +236,9 @@ async def test_the_pool_of_the_program_gets_no_connection_of_another_loop(postgr
 
 
 @forks
+@pytest.mark.parametrize(
+    "url", ["sqlite", *(pytest.param(each, marks=pytest.mark.slow) for each in SERVERS)], indirect=True
+)
 def test_forked_children_enqueue_while_the_worker_of_the_parent_runs(url):
     assert output_of("forks_in_a_job", url).split() == ["succeeded"] * 3
 
@@ -191,11 +250,16 @@ def test_a_child_loses_no_job_when_its_parent_closes_the_file(tmp_path):
 
 
 @forks
+def test_no_fork_waits_out_its_time_limit_for_a_thread_that_the_last_one_has_paused(tmp_path):
+    assert float(output_of("forks_in_a_row", f"sqlite:///{tmp_path}/jobs.db")) < 10
+
+
+@forks
 def test_a_child_does_not_enqueue_into_its_copy_of_a_store_in_memory():
     assert "close the jobs before the fork" in output_of("outlives_its_parent", "memory")
 
 
-@pytest.mark.parametrize("scenario", ["ends_during_a_job", "goes_on_in_a_thread"])
+@pytest.mark.parametrize("scenario", ["ends_during_a_job", pytest.param("goes_on_in_a_thread", marks=pytest.mark.slow)])
 def test_a_worker_in_the_background_drains_when_the_program_ends(scenario, tmp_path):
     url = f"sqlite:///{tmp_path}/jobs.db"
     assert stored(url, output_of(scenario, url)).state == "succeeded"
