@@ -23,7 +23,7 @@ from acemq.clock import SYSTEM, Clock
 from acemq.codec import AnyCodec, Codecs
 from acemq.connection.health import Health, HealthPart
 from acemq.connection.runtime import Runtime
-from acemq.errors import AcemqError, ClosedError, ConfigurationError, TaskDefinitionError
+from acemq.errors import AcemqError, ClosedError, ConfigurationError, LoopError, TaskDefinitionError
 from acemq.jobs.admin.dead_jobs import DeadJobs
 from acemq.jobs.admin.queues import Breakers, Queues, with_arguments
 from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
@@ -33,6 +33,8 @@ from acemq.jobs.enqueueing import Enqueuer, JobHandle
 from acemq.jobs.health import as_one_part, health_of
 from acemq.jobs.limits import (
     JOB_RETRY,
+    LONGEST_DELAY,
+    MAX_AGE,
     NODE_LIMIT,
     TIMEOUT,
     JobLimits,
@@ -226,6 +228,7 @@ class Jobs:
             priority=priority,
             retry=policy,
             max_age=max_age_of(name, policy, max_age),
+            longest_retry_after=MAX_AGE if max_age is UNSET else LONGEST_DELAY,
             timeout=timeout or self._timeout,
             retry_after_crash=retry_after_crash,
             classify=classify,
@@ -427,7 +430,9 @@ class Jobs:
         try:
             while workers := {each: loop for each, loop in self._workers.copy().items() if loop.is_running()}:
                 drains = (call_in(loop, worker.drain) for worker, loop in workers.items())
-                await asyncio.gather(*drains, return_exceptions=True)
+                for outcome in await asyncio.gather(*drains, return_exceptions=True):
+                    if isinstance(outcome, LoopError):  # the loop of that worker is blocked
+                        raise outcome
         finally:
             await self._runtime.close()
         if not self._runtime.is_open:  # another task may have opened it again

@@ -19,6 +19,7 @@ from acemq.jobs.limits import (
     BATCH_LIMIT,
     CREATED_BY_LIMIT,
     KEY_LIMIT,
+    LONGEST_DELAY,
     TAG_LIMIT,
     JobLimits,
     check_due,
@@ -75,6 +76,8 @@ class TaskOptions(msgspec.Struct, frozen=True, kw_only=True):
     redact: tuple[str, ...] = ()
     rate: RateLimit | None = None
     keep_result: timedelta | None = None
+    longest_retry_after: timedelta = LONGEST_DELAY
+    """Limit of a wait that another service asks for. It may send a timestamp instead of seconds."""
 
 
 class EnqueueOptions(msgspec.Struct, frozen=True, kw_only=True):
@@ -267,7 +270,7 @@ class Task(ConfiguredTask[P, R_co]):
             return None
         what = f"the result of task {self.name!r}"
         encoded = self.result_codec.encode(value, what)
-        self.result_codec.decode(encoded, what)
+        self.result_codec.check(encoded, what)
         return KeptResult(encoded, self.defaults.keep_result)
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R_co:

@@ -75,6 +75,19 @@ async def test_a_wait_without_an_end_is_ten_years(sim):
     assert (await handle.get()).due_at - sim.clock.now() == 3_653 * DAY
 
 
+@pytest.mark.parametrize(("options", "days"), [({}, 1), ({"max_age": None}, 400), ({"max_age": 500 * DAY}, 400)])
+async def test_only_a_given_maximum_age_lets_a_service_ask_for_more_than_a_day(sim, caplog, options, days):
+    @sim.jobs.task("call", **options)
+    async def call():
+        raise ThrottledError(retry_after=400 * DAY)
+
+    handle = await call.enqueue()
+    await sim.jobs.work("default")
+    await sim.advance()
+    assert (await handle.get()).due_at - sim.clock.now() == days * DAY
+    assert ("max_age= allows more" in caplog.text) == (days == 1)
+
+
 async def test_a_retry_beyond_the_maximum_age_is_reported_as_dead(sim):
     @sim.jobs.task("call", max_age=timedelta(hours=1))
     async def call():

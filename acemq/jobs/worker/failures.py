@@ -115,7 +115,7 @@ def decide(
         reason, error = DeadReason.TIMEOUT, timeout_error(task, error)
     else:
         reason = DeadReason.THROTTLED if failure.kind == "throttled" else DeadReason.TRANSIENT
-    asked = result.delay if isinstance(result, Ack) else failure.retry_after
+    asked = result.delay if isinstance(result, Ack) else _limited(failure.retry_after, task)
     return _retry(job, task, attempt, asked, reason, describe(task, reason, error))
 
 
@@ -137,6 +137,13 @@ def _abandoned(job: FencedId, task: Task[..., object], attempt: int, cancelled: 
     if task.defaults.retry_after_crash and reason is not DeadReason.CANCELLED:
         return _retry(job, task, attempt, None, reason, failure)
     return Bury(job=job, reason=reason, failure=failure, abandoned=True)
+
+
+def _limited(retry_after: timedelta | None, task: Task[..., object]) -> timedelta | None:
+    if retry_after is None or retry_after <= (longest := task.defaults.longest_retry_after):
+        return retry_after
+    log.warning("task %r waits %s instead of retry_after=%s; max_age= allows more", task.name, longest, retry_after)
+    return longest
 
 
 def _retry(
