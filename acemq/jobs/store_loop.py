@@ -250,6 +250,9 @@ class StoreLoop:
             else:
                 self._ended_loops += 1
                 self._forget(stay)
+                if (guard := stay.guard) is not None:  # its loop would never close it, of which Python warns
+                    with suppress(RuntimeError):  # another thread is closing it
+                        await guard.aclose()
 
     def _forget(self, stay: Stay) -> None:
         with self._lock:
