@@ -53,7 +53,7 @@ def test_a_good_message_that_had_to_wait_for_its_claim_can_finish_its_trial():
         Send(flow="orders", number=3, at=9, work_seconds=6),
     )
     orders = Pipeline(name="orders", is_idempotent=True)
-    assert search.violations_of(Scenario(8001870, "rabbitmq3", 1, (orders,), sends, events=())) == []
+    assert MESSAGES.violations_of(Scenario(8001870, "rabbitmq3", 1, (orders,), sends, events=())) == []
 
 
 def test_the_rules_quote_the_manual():
