@@ -21,6 +21,10 @@ def named_broker_url() -> str | None:
     return os.environ.get(URL_VARIABLE) or _project_setting("url")
 
 
+def named_jobs_url() -> str | None:
+    return os.environ.get(JOBS_VARIABLE) or _project_setting("jobs")
+
+
 def broker_url(option: str | None, *, creates_tables: bool = False) -> str:
     """Return the URL of the broker. Raises `ConfigurationError` if none is given.
 
@@ -51,8 +55,7 @@ def database_url(option: str | None, flags: str = "--database") -> str:
 
 def jobs_url(option: str | None) -> str:
     """Return the URL of the job store. Default: the database. Raises `ConfigurationError` if neither is given."""
-    url = option or os.environ.get(JOBS_VARIABLE) or _project_setting("jobs")
-    url = url or os.environ.get(DATABASE_VARIABLE) or _project_setting("database")
+    url = option or named_jobs_url() or os.environ.get(DATABASE_VARIABLE) or _project_setting("database")
     if not url:
         raise ConfigurationError(
             f"no job store is named; give --jobs or --app, set {JOBS_VARIABLE}, or write jobs under [tool.acemq] in "

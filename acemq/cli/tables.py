@@ -18,7 +18,7 @@ from acemq.cli.exit_codes import ExitCode
 from acemq.cli.options import TEN_SECONDS, Json, Timeout, Wide
 from acemq.cli.output import Output
 from acemq.cli.programs import ImportFailed, load_object
-from acemq.cli.settings import database_url, named_broker_url
+from acemq.cli.settings import database_url, named_broker_url, named_jobs_url
 from acemq.errors import ConfigurationError
 from acemq.ops.databases import check_database_url
 from acemq.stores.registry import needing_sql
@@ -59,7 +59,8 @@ class TablesAccess:
             from acemq.ops.tables import parts_among, parts_at
         names = [each.name for each in PartName if each in self._only or not self._only]
         if self._app is None:
-            check_database_url(url := database_url(self._database, "--database or --app"), may_be_new=True)
+            given = self._database or (named_jobs_url() if names == ["jobs"] else None)
+            check_database_url(url := database_url(given, "--database or --app"), may_be_new=True)
             return parts_at(url, names)
         if self._database is not None:
             raise ConfigurationError("--app has its own databases; leave out --database")

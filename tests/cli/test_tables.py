@@ -47,6 +47,13 @@ async def test_one_command_creates_all_that_a_program_uses(run, url):
         assert (await run(*older, *at)).code == ExitCode.DONE
 
 
+async def test_the_tables_of_jobs_are_created_where_the_commands_for_jobs_look(run, tmp_path, monkeypatch):
+    monkeypatch.setenv("ACEMQ_DATABASE_URL", f"sqlite:///{tmp_path}/shop.db")
+    monkeypatch.setenv("ACEMQ_JOBS_URL", f"sqlite:///{tmp_path}/jobs.db")
+    assert await states(run, "create", "--only", "jobs") == (ExitCode.DONE, [("jobs", "created")])
+    assert (await run("jobs", "check")).code == ExitCode.DONE
+
+
 async def test_the_printed_statements_leave_nothing_to_create(run, url):
     printed = await run("tables", "sql", "--database", url)
     execute(url.partition("?")[0], *printed.out.split(";\n")[:-1])

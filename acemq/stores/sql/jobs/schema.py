@@ -48,7 +48,7 @@ class Found(msgspec.Struct, frozen=True):
 
 def create_advice(dialect: str) -> str:
     return (
-        "Create the tables: run `acemq tables create`, or call `await store.create()` once. "
+        "Create the tables: run `acemq tables create --only jobs`, or call `await store.create()` once. "
         f"`acemq jobs schema {dialect}` prints their SQL"
     )
 
