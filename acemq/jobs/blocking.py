@@ -8,6 +8,7 @@ from typing import ParamSpec, Self, TypeVar, overload
 
 from acemq._aio import Portal
 from acemq._checks import check_kind
+from acemq.errors import ConfigurationError
 from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.jobs import Jobs
 from acemq.jobs.limits import check_batch
@@ -36,6 +37,8 @@ class BlockingJobs:
     def enqueue(self, task: ConfiguredTask[P, T], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
     def enqueue(self, task: ConfiguredTask[P, object], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
         """Store a call of the task. Returns once the store has committed it."""
+        if isinstance(task, Call):
+            raise ConfigurationError("enqueue() takes a task and its arguments; for task.call(), use enqueue_many()")
         check_kind("task", task, ConfiguredTask)
         return self.run(lambda _: task.enqueue(*args, **kwargs))
 
@@ -54,10 +57,12 @@ class BlockingJobs:
 
     def wait(self, handle: JobHandle, timeout: timedelta | None = None) -> JobRecord:
         """Return the job once it has succeeded or is dead. Raises `TimeoutError`."""
+        _check_handle(handle)
         return self.run(lambda _: handle.wait(timeout))
 
     def result(self, handle: JobHandle[T], timeout: timedelta | None = None) -> T:
         """Wait for the job, and return what its handler has returned. Raises what `JobHandle.result` does."""
+        _check_handle(handle)
         return self.run(lambda _: handle.result(timeout))
 
     def run(self, work: Callable[[Jobs], Awaitable[T]]) -> T:
@@ -82,3 +87,8 @@ class BlockingJobs:
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+
+def _check_handle(handle: object) -> None:
+    if not isinstance(handle, JobHandle):
+        raise ConfigurationError(f"handle={handle!r} must be a JobHandle; for the id of a job, use task.handle(id)")

@@ -9,6 +9,11 @@ from acemq.stores.jobs.deaths import Death
 from acemq.telemetry import JOB_DEAD, Diagnostic, Reporter
 
 
+def error_line(error_type: str | None, text: str | None) -> str:
+    """Return a stored error with its class, as in `KeyError: 'id'`. An error without a text is stored as its class."""
+    return ": ".join(dict.fromkeys(filter(None, (error_type, text))))
+
+
 class DeathReports:
     """Hands each death to the log, `on_diagnostic` and the metrics, and keeps a summary for the health."""
 

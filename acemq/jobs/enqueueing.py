@@ -20,6 +20,7 @@ from acemq.errors import (
     StoreUnavailableError,
     UnknownTaskError,
 )
+from acemq.jobs.deaths import error_line
 from acemq.jobs.graphs import jobs_of_graph
 from acemq.jobs.ids import new_job_ids
 from acemq.jobs.limits import check_batch, check_id
@@ -86,7 +87,7 @@ class JobHandle(Generic[R_co]):
             if tasks.get(record.task) is not task:
                 raise LookupError(f"job {self.id} belongs to task {record.task!r}, not to {self.task!r}")
             if record.state is JobState.DEAD and record.reason is not None:
-                raise JobFailedError(self.id, record.reason, record.last_error)
+                raise JobFailedError(self.id, record.reason, error_line(record.error_type, record.last_error))
             found = await self._poll(lambda store: store.results([self.id]))
         if not found:
             raise LookupError(

@@ -89,5 +89,6 @@ def as_one_part(health: Health) -> HealthPart:
     """Sum it up for the health of a connection. Lag only degrades that, as a restart would add to it."""
     problems = [part for part in health.parts if part.status != "up"]
     is_down = any(part.status == "down" and not part.name.startswith("jobs.lag") for part in problems)
-    detail = "; ".join(f"{part.name}: {part.detail}" for part in problems)
+    deaths = [part for part in health.parts if part.name == "jobs.dead"]
+    detail = "; ".join(f"{part.name}: {part.detail}" for part in problems + deaths)
     return HealthPart("jobs", "down" if is_down else "degraded" if problems else "up", detail)

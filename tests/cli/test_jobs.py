@@ -55,6 +55,8 @@ async def test_a_dead_job_is_shown_with_its_next_step_and_without_its_secret(job
     assert listed.out.splitlines()[1].split()[:5] == [handle.id, "send", "default", "dead:", "fatal"]
     for text in ("correct the arguments", '{"to":"amy","token":"•••"}', "no [bold]address", "Traceback"):
         assert text in shown.out
+    for ended in (listed, await run("faults"), await run("attempts", handle.id)):
+        assert "FatalError: no [bold]address" in ended.out
     as_json = await run("show", handle.id, "--json")
     assert [event["kind"] for event in as_json.json["history"]] == ["enqueued", "started", "dead"]
     written = listed.out + shown.out + as_json.out + (await run("ls", "--dead", "--json")).out

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import BlockingJobs, FatalError, JobFailedError, Jobs, LoopError, MemoryJobStore
+from acemq import BlockingJobs, ConfigurationError, FatalError, JobFailedError, Jobs, LoopError, MemoryJobStore
 
 
 def test_results_and_failures_reach_a_program_without_an_event_loop():
@@ -22,8 +22,21 @@ def test_results_and_failures_reach_a_program_without_an_event_loop():
             plain.result(even, timedelta(milliseconds=1))
         plain.run(lambda jobs: jobs.work("default"))
         assert plain.result(half.handle(even.id)) == 4
-        with pytest.raises(JobFailedError, match="odd"):
+        with pytest.raises(JobFailedError, match="FatalError: odd"):
             plain.result(odd)
+
+
+def test_an_id_for_a_handle_and_a_call_for_a_task_are_refused_with_advice():
+    jobs = Jobs(MemoryJobStore())
+    task = jobs.task("login", redact=["password"])(lambda password: None)
+
+    with BlockingJobs(jobs) as plain:
+        with pytest.raises(ConfigurationError, match="use enqueue_many") as refused:
+            plain.enqueue(task.call("hunter2"))
+        assert "hunter2" not in str(refused.value)
+        for call in (plain.wait, plain.result):
+            with pytest.raises(ConfigurationError, match=r"use task\.handle"):
+                call(plain.enqueue(task, "hunter2").id)
 
 
 async def test_a_plain_handler_enqueues_through_the_loop_of_its_worker(jobs):

@@ -19,6 +19,7 @@ from acemq import (
     LogContext,
     MemoryJobStore,
     RetryPolicy,
+    connect,
     with_savepoints,
 )
 from acemq.stores.job_values import GiveBack, Snooze
@@ -167,6 +168,14 @@ async def test_each_death_has_its_exception_in_the_log_and_its_traceback_once(jo
     records = [each for each in caplog.records if each.levelno == logging.ERROR]
     assert [(each.msg.split(":")[0], each.exc_info[0]) for each in records] == [("acemq.job.dead", ConnectionError)] * 3
     assert ["in fail" in each.exc_text for each in records] == [True, False, False]
+
+
+async def test_the_health_of_a_connection_names_the_last_death_and_stays_up():
+    async with connect("memory://") as mq, mq.jobs(MemoryJobStore()) as jobs:
+        handle = await jobs.task("t")(lambda: None).enqueue()
+        await jobs.cancel(handle.id, by="amy")
+        (part,) = [part for part in (await mq.health()).parts if part.name == "jobs"]
+    assert (part.status, handle.id in part.detail) == ("up", True)
 
 
 async def test_log_lines_of_a_handler_name_its_job(jobs):

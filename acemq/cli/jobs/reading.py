@@ -10,6 +10,7 @@ import typer
 from acemq.cli.command import command
 from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, operator
 from acemq.errors import ConfigurationError
+from acemq.jobs.deaths import error_line
 from acemq.ops import jobs as ops
 from acemq.stores.job_values import DeadReason, JobFilter, JobRecord, JobState, JobView, Place
 
@@ -46,7 +47,10 @@ def list_jobs(
         return
     output.table(
         ("ID", "TASK", "QUEUE", "STATE", "ATTEMPT", "LAST ERROR"),
-        [(job.id, job.task, job.queue, _state(job), job.attempt, job.last_error or "") for job in page.rows],
+        [
+            (job.id, job.task, job.queue, _state(job), job.attempt, error_line(job.error_type, job.last_error))
+            for job in page.rows
+        ],
         right=("ATTEMPT",),
         one_line_each=True,
     )
@@ -73,7 +77,10 @@ def list_faults(store: StoreAccess, queue: OfQueue = None, task: OfTask = None) 
         return
     output.table(
         ("FAULT", "JOBS", "REASON", "LAST", "ERROR"),
-        [(each.fault or None, each.count, each.reason, each.last, each.text or "") for each in faults],
+        [
+            (each.fault or None, each.count, each.reason, each.last, error_line(each.error_type, each.text))
+            for each in faults
+        ],
         right=("JOBS",),
         one_line_each=True,
     )
@@ -110,7 +117,7 @@ def show_job(
         ("progress", job.progress_note if job.progress is None else f"{job.progress} % {job.progress_note or ''}"),
         ("recorded steps", ", ".join(steps) or None),
         ("cancelled by", job.cancel_requested_by),
-        ("error", job.last_error),
+        ("error", error_line(job.error_type, job.last_error) or None),
         ("fault", job.fault or None),
         ("arguments", job.payload if job.arguments is None else msgspec.json.encode(job.arguments).decode()),
     ]
@@ -132,6 +139,9 @@ def list_attempts(store: StoreAccess, id: JobId) -> None:
         return
     output.table(
         ("ATTEMPT", "FENCE", "ENDED", "OUTCOME", "WORKER", "ERROR"),
-        [(run.attempt, run.fence, run.ended_at, run.outcome, run.worker, run.text or "") for run in runs],
+        [
+            (run.attempt, run.fence, run.ended_at, run.outcome, run.worker, error_line(run.error_type, run.text))
+            for run in runs
+        ],
         right=("ATTEMPT", "FENCE"),
     )

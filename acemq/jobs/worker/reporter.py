@@ -11,6 +11,7 @@ import msgspec
 
 from acemq import telemetry as names
 from acemq.clock import utc_timestamp
+from acemq.jobs.deaths import error_line
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.worker.job_run import JobRun
 from acemq.stores.job_values import (
@@ -55,8 +56,8 @@ class JobReporter:
         match outcome:
             case Succeed() | Snooze():
                 if run.cancelled is not None and isinstance(outcome, Succeed) and outcome.note:
-                    text = f"the job has succeeded, but may be half done: it {outcome.note}"
-                    self._event(names.JOB_STOP_IGNORED, "warning", text, run)
+                    doubt = f"the job has succeeded, but may be half done: it {outcome.note}"
+                    self._event(names.JOB_STOP_IGNORED, "warning", doubt, run)
             case Bury(reason=reason):
                 job, why = run.job, self._named(outcome.failure) if outcome.failure else ""
                 self._deaths.report(Death(job.job, job.task, job.queue, job.attempt + 1, reason, why), self._error(run))
@@ -133,8 +134,8 @@ class JobReporter:
             case "made":
                 self._telemetry.enqueued(call.queue, call.task, is_new=True)
             case "skipped":
-                text = f"schedule {name} skips {utc_timestamp(at)}, as its job {occurrence.job_id} has not ended"
-                self._report(Diagnostic(names.JOB_SCHEDULE_SKIPPED, "info", text, call.queue))
+                skip = f"schedule {name} skips {utc_timestamp(at)}, as its job {occurrence.job_id} has not ended"
+                self._report(Diagnostic(names.JOB_SCHEDULE_SKIPPED, "info", skip, call.queue))
             case "missed":
                 text = f"schedule {name} has missed {occurrence.count:,} of its occurrences, from {utc_timestamp(at)}"
                 self._report(Diagnostic(names.JOB_SCHEDULE_MISSED, "warning", text, call.queue))
@@ -181,9 +182,8 @@ class JobReporter:
         self._report(Diagnostic(names.JOB_WORKER_STOPPED, "info", f"worker {worker} has stopped"))
 
     def _named(self, failure: FailureText) -> str:
-        if not failure.error_type:
-            return failure.text
-        return f"{failure.error_type}: {failure.text}" if self._report.error_text else failure.error_type
+        is_text_shown = self._report.error_text or not failure.error_type
+        return error_line(failure.error_type, failure.text if is_text_shown else None)
 
     def _error(self, run: JobRun) -> BaseException | None:
         return None if run.error is None else self._report.shown(run.error)
