@@ -273,11 +273,12 @@ def _may_lose_record(history, step):
 def one_job_of_a_key_does_the_work(scenario, history):
     """Of the jobs with one idempotency key, one succeeds. Of those with one dedupe key, one is stored at a time.
 
-    jobs/guide.md: "one job of each key does the work. The others wait, also for its retries, then end as `duplicate`"
+    jobs/guide.md: "one job of each key does the work. The others wait, also for its retries, then succeed"
     jobs/guide.md: "Effects outside the store's database can happen twice: after a crash or a timeout"
     jobs/results.md: "A duplicate by idempotency key gets the first job's result, if that is still kept."
     jobs/guide.md: "While a job of this task holds the key, nothing is stored, and the handle's `was_new` is `False`."
     jobs/guide.md: "The key is free again at `Until.STARTED`, at `Until.DONE`, or a `timedelta` after the enqueue."
+    jobs/guide.md: "With `idempotency=`, first deploy the new name as an alias, or old workers repeat work."
     jobs/guide.md: "keep the old name in `aliases=` until its jobs and idempotency keys are gone."
     """
     for task in scenario.tasks:

@@ -26,9 +26,11 @@ class Program:
 
     def _declare(self, task):
         is_renamed = task.is_renamed and self._is_new
+        # A task with idempotency keys is renamed as the guide says: the old build has the new name as an alias.
+        coming = [f"{task.name}.v2"] if task.is_renamed and task.is_idempotent else []
         return self.jobs.task(
             f"{task.name}.v2" if is_renamed else task.name,
-            aliases=[task.name] if is_renamed else [],
+            aliases=[task.name] if is_renamed else coming,
             queue=task.queue,
             retry=RetryPolicy.fixed(task.attempts, timedelta(seconds=task.retry_seconds)),
             timeout=timedelta(seconds=times.TIMEOUT_SECONDS) if task.has_timeout else None,
