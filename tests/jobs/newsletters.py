@@ -15,9 +15,10 @@ def program(folder):
     jobs = Jobs(f"sqlite:///{folder}/jobs.db")
 
     def note(mail):
+        line = f"{current_job().id} {mail}\n"
         with Path(folder, "sent").open("a") as sent:
-            sent.write(f"{current_job().id} {mail}\n")
-        return mail == SLOW_MAIL and current_job().fence == 1
+            sent.write(line)
+        return mail == SLOW_MAIL and Path(folder, "sent").read_text().count(line) == 1
 
     def send(mail: int) -> None:
         if note(mail):
