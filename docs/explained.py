@@ -89,7 +89,7 @@ ERRORS = {
 DIAGNOSTICS = {
     telemetry.JOB_DEAD: (
         "error",
-        "A job has ended without success. The process that ended it reports this once. "
+        "A job has ended without success. The process that ended it reports this once, a cancellation as info. "
         "See [the next step for its reason](../jobs/operating.md#reasons).",
     ),
     telemetry.JOB_ABANDONED: (

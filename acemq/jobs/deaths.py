@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Container
 
 from acemq.jobs.telemetry import JobTelemetry
+from acemq.stores.job_values import DeadReason
 from acemq.stores.jobs.deaths import Death
 from acemq.telemetry import JOB_DEAD, Diagnostic, Reporter
+from acemq.telemetry.diagnostics import Level
 
 
 def error_line(error_type: str | None, text: str | None) -> str:
@@ -23,14 +25,18 @@ class DeathReports:
         self.summary = ""
         """Empty until a job has died."""
 
-    def report(self, death: Death, error: BaseException | None = None) -> None:
+    def report(self, death: Death, error: BaseException | None = None, *, ends_run: bool = False) -> None:
+        """A cancellation is no failure. It counts in the metric only if a worker has ended a run for it."""
         job, reason = death.job, death.reason
+        is_cancelled = reason is DeadReason.CANCELLED
         self._count += 1
         cause = reason if error is None else f"{reason}, {type(error).__name__}"
         self.summary = f"{self._count:,} reported by this process; the last is {job.id} of {death.task} ({cause})"
-        self._telemetry.count("dead", queue=death.queue, task=death.task, reason=reason.value)
+        if ends_run or not is_cancelled:
+            self._telemetry.count("dead", queue=death.queue, task=death.task, reason=reason.value)
         text = (
             f"the job is dead, {reason}: {death.error or reason.meaning}; next step: {reason.next_step} "
             f"[task={death.task} fence={job.fence}]"
         )
-        self._report(Diagnostic(JOB_DEAD, "error", text, death.queue, None, job.id, death.attempt, error))
+        level: Level = "info" if is_cancelled else "error"
+        self._report(Diagnostic(JOB_DEAD, level, text, death.queue, None, job.id, death.attempt, error))

@@ -66,10 +66,25 @@ async def test_deaths_that_the_store_decides_are_reported_once(bench, told):
     expected = {lost.id: "zombie", dependant: "dependency", cancelled: "cancelled"}
     assert sorted(each.message_id for each in deaths(told)) == sorted(expected)
     for each in deaths(told):
-        assert (each.level, each.queue) == ("error", "q")
+        assert (each.level, each.queue) == ("info" if each.message_id == cancelled else "error", "q")
         assert f"dead, {expected[each.message_id]}" in each.message
         assert ("task=u" if each.message_id == dependant else "task=t") in each.message
     assert [part.status for part in health.parts if part.name == "jobs.dead" and cancelled in part.detail] == ["up"]
+
+
+@pytest.mark.parametrize("kind", ["sqlite", "redis"])
+def test_deaths_are_reported_after_the_store_has_moved_to_another_event_loop(request, kind, told):
+    jobs = Jobs(job_store(new_database(request, kind)), on_diagnostic=told.append)
+    task = jobs.task("t")(lambda: None)
+
+    async def cancel_one():
+        handle = await task.options(delay=DAY).enqueue()
+        await jobs.cancel(handle.id, by="amy")
+        return handle.id
+
+    ids = [asyncio.run(cancel_one()) for _ in range(4)]
+    asyncio.run(jobs.close())
+    assert [each.message_id for each in deaths(told)] == ids
 
 
 async def test_jobs_that_were_lost_together_return_one_after_the_other(bench):
@@ -131,7 +146,8 @@ async def test_a_failure_of_a_job_that_was_just_cancelled_is_reported_as_its_dea
     await fail.enqueue()
     await jobs.run("default", until_idle=True)
 
-    (death,) = [each for each in told if each.level != "info"]
+    (death,) = deaths(told)
+    assert [each for each in told if each.level != "info"] == []
     assert "dead, cancelled" in death.message
     assert isinstance(death.failure, ConnectionError)
 

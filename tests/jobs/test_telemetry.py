@@ -53,6 +53,22 @@ async def test_metrics_have_the_names_and_tags_of_the_manual(reader, sim):
     assert {name: ", ".join(values[0][0]) for name, values in measured.items()} == documented
 
 
+async def test_a_cancellation_is_no_error_and_counts_only_if_it_ends_a_run(reader, sim):
+    @sim.jobs.task("nap")
+    async def nap():
+        await sim.sleep(500)
+
+    handles = await sim.jobs.enqueue_many([nap.call()] * 3)
+    await sim.jobs.work("default", concurrency=1)
+    await sim.advance(1)
+    for each in reversed(handles):
+        await sim.jobs.cancel(each.id, by="amy")
+    await sim.advance(5)
+
+    assert [each.level for each in sim.told if each.name == "acemq.job.dead"] == ["info"] * 3
+    assert points(reader)["acemq.job.dead.total"] == [({"queue": "default", "task": "nap", "reason": "cancelled"}, 1)]
+
+
 async def test_the_number_of_queues_in_tags_is_limited(reader, sim):
     take = sim.jobs.task("take")(lambda: None)
     await sim.jobs.enqueue_many(take.options(queue=f"q{number}").call() for number in range(105))

@@ -60,7 +60,8 @@ class JobReporter:
                     self._event(names.JOB_STOP_IGNORED, "warning", doubt, run)
             case Bury(reason=reason):
                 job, why = run.job, self._named(outcome.failure) if outcome.failure else ""
-                self._deaths.report(Death(job.job, job.task, job.queue, job.attempt + 1, reason, why), self._error(run))
+                death = Death(job.job, job.task, job.queue, job.attempt + 1, reason, why)
+                self._deaths.report(death, self._error(run), ends_run=True)
                 run.error = None
             case Retry():
                 text = f"the job runs again in {outcome.delay.total_seconds():.1f} s: {self._named(outcome.failure)}"

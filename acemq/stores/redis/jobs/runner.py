@@ -81,7 +81,7 @@ _decode_reply = msgspec.msgpack.Decoder(StepReply).decode
 
 
 class RedisJobRunner(RedisKeyStore):
-    def __init__(self, url: str | RedisAddress, clock: Clock | None, options: RedisKeyOptions) -> None:
+    def __init__(self, url: str | RedisAddress, clock: Clock | None, options: RedisKeyOptions, deaths: Deaths) -> None:
         super().__init__(url, "jobs", options)
         self._make_client = partial(self._make_client, check=self._check_eviction)
         self._prefix = f"{{{self._prefix.removesuffix(':')}}}:"
@@ -92,7 +92,7 @@ class RedisJobRunner(RedisKeyStore):
         self._clock = clock
         self._created_at: tuple[str, ...] = ()
         self._is_closed = False
-        self.deaths = Deaths()
+        self._deaths = deaths
         self.notifications = RedisJobNotifications(self._channel, clock or SYSTEM)
 
     async def open(self) -> RedisFacts:
@@ -145,7 +145,7 @@ class RedisJobRunner(RedisKeyStore):
             self._note_creation(reply.created_at)
         self.notifications.changes.notify(reply.woken)
         for id, fence, task, queue, attempt, reason, text in reply.deaths:
-            self.deaths.announce([Death(FencedId(id, fence), task, queue, attempt, reason, text)])
+            self._deaths.announce([Death(FencedId(id, fence), task, queue, attempt, reason, text)])
         return msgspec.msgpack.decode(reply.result, type=result)
 
     def _check_open(self) -> None:

@@ -35,6 +35,7 @@ from acemq.stores.job_values import (
     Watched,
 )
 from acemq.stores.job_values.schedules import NODE_TIMEOUT
+from acemq.stores.jobs.deaths import Deaths
 from acemq.stores.jobs.inserts import SharedInserts
 from acemq.stores.jobs.rules import check_new_jobs
 from acemq.stores.redis.jobs import rows
@@ -79,7 +80,8 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
         """
         if type(max_active) is not int or not 0 < max_active < 2**53:
             raise ConfigurationError(f"max_active={max_active!r} must be a whole number, 1 or more")
-        self._make_runner = partial(RedisJobRunner, url, clock, options)
+        self.deaths = Deaths()
+        self._make_runner = partial(RedisJobRunner, url, clock, options, self.deaths)
         self.forget_connections()
         self.capabilities = JobStoreCapabilities(
             durable=True, shared=True, transactional=False, push=True, starts_at_fetch=True, max_active=max_active
@@ -99,7 +101,6 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
     def forget_connections(self) -> None:
         """Forget all connections without closing them, as they belong to another event loop or process."""
         self._runner = self._make_runner()
-        self.deaths = self._runner.deaths
         self._insert = SharedInserts(self._insert_now)
 
     async def create(self) -> bool:

@@ -47,6 +47,7 @@ class Runner:
         durability: Durability,
         listen: bool,
         clock: Clock | None,
+        deaths: Deaths,
     ) -> None:
         for option, value in (("create_schema", create_schema), ("listen", listen)):
             if value not in (True, False, None):  # the text "false" would count as true
@@ -60,7 +61,7 @@ class Runner:
         if can_use(self.database.engine):
             self.fast = FastSteps(self.database, self.tables, is_own=is_own, channel=self.notifications.channel)
         self._creates = self.dialect == "sqlite" if create_schema is None else create_schema
-        self.deaths = Deaths()
+        self._deaths = deaths
         self._callers = CallerTransactions()
         self._caller_check = CallerCheck(self.database.sync_engine, self.tables, creates=self._creates)
         self._clock = clock
@@ -142,7 +143,7 @@ class Runner:
     async def _transact(self, work: Callable[[JobTransaction], R], *, read_only: bool = False) -> R:
         result, tx = await self._retry(lambda: self.database.run(partial(self._work, work), read_only=read_only))
         self.notifications.changes.notify(tx.wakes)
-        self.deaths.announce(tx.deaths)
+        self._deaths.announce(tx.deaths)
         return result
 
     def _work(

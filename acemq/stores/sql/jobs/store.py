@@ -63,6 +63,7 @@ from acemq.stores.job_values import (
 )
 from acemq.stores.job_values.schedules import NewOccurrence, Occurrence, Overlap, ScheduleChange, ScheduleRecord, Tick
 from acemq.stores.jobs.changes import ANY_QUEUE
+from acemq.stores.jobs.deaths import Deaths
 from acemq.stores.jobs.inserts import SharedInserts
 from acemq.stores.jobs.rules import check_new_jobs, check_page
 from acemq.stores.sql.jobs import (
@@ -134,14 +135,14 @@ class DbJobStore:
             durability=durability,
             listen=listen,
         )
-        self._make_runner = partial(Runner, is_own=source.is_own, clock=clock, **source.options)
+        self.deaths = Deaths()
+        self._make_runner = partial(Runner, is_own=source.is_own, clock=clock, deaths=self.deaths, **source.options)
         self._first_engine, self._process = source.engine, os.getpid()
         self._use(source.engine)
         self._prefix: str = source.options["prefix"]
         self.location = TableLocation(
             source.engine.url, source.options["schema"], self._runner.tables.jobs.name, source.engine
         )
-        self.deaths = self._runner.deaths
         self._used_up = UsedUpLimits(clock or SYSTEM)
         self._next_repair = 0
         self.name = self._runner.dialect
