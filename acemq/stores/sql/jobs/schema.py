@@ -90,7 +90,7 @@ def _columns(connection: sa.Connection, tables: JobTables) -> dict[tuple[str, st
 
 
 def create(connection: sa.Connection, tables: JobTables) -> bool:
-    """Create what is missing, while other processes wait. Returns whether anything was."""
+    """Create what is missing, while other processes wait. Returns whether a table was."""
     with install_lock(connection, *lock_of(tables.meta.fullname)):
         found = find(connection, tables)
         if found.is_complete:
@@ -101,7 +101,7 @@ def create(connection: sa.Connection, tables: JobTables) -> bool:
             connection.execute(sa.insert(tables.meta), [{"name": _INSTALLATION, "value": str(uuid4())}, VERSION_ROW])
         if connection.dialect.name in MYSQL:
             connection.exec_driver_sql("COMMIT")  # its lock does not last until the end of the transaction
-        return True
+        return bool(found.missing)
 
 
 def _create_tables(connection: sa.Connection, tables: JobTables, found: Found) -> None:
