@@ -241,7 +241,7 @@ def _never_ends(flow, history, results):
     # guide/retries.md: "a second one or a duplicate then crashes the process during its test"
     crashed = Counter(run.label for run in history.runs if run.result == "crash")
     was_cut_off = results["killed"] or (isinstance(flow, Pipeline) and results["ok"])  # while it sent its result
-    if was_cut_off and (len(crashed) > 1 or crashed.total() > 2 * MAX_DELIVERIES):
+    if was_cut_off and (len(crashed) > 1 or crashed.total() > MAX_DELIVERIES):
         return True
     # guide/retries.md: "Crashes and lost leases in that time count for good messages, too."
     # guide/retries.md: "It runs alone for longer than 30 s, as with an idempotency store that does not answer."
