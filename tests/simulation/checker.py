@@ -20,6 +20,7 @@ FAILED_PUBLISHES = {"lost_confirm", "refused_confirm", "slow_confirm", "block", 
 
 MAX_DELIVERIES = 15
 RABBITMQ_DELIVERY_LIMIT = 20
+TRIAL_SECONDS = 30
 RECORD_SECONDS = 1
 """Longest time from the end of a handler to the record of its success, if nothing fails."""
 RECOVERY_SECONDS = 35
@@ -212,24 +213,28 @@ def good_messages_are_not_dead_lettered(scenario, history):
         if letter.how == "delivery_limit" and any(run.result == "crash" for run in history.runs_of(letter.label)):
             continue  # its own fault, also at a step before: the crash can come before that one's acknowledgement
         runs = [run for run in history.runs_of(letter.label, letter.stage) if run.began < letter.seen]
-        results = Counter(run.result for run in runs)
         is_deserved = {"exhausted": _has_failed, "delivery_limit": _never_ends}.get(letter.how)
-        if is_deserved and is_deserved(scenario.flow_of(letter.label), history, results):
+        if is_deserved and is_deserved(scenario.flow_of(letter.label), history, runs):
             continue
         if not _operator_did("skip", history, letter.label, letter.seen):
-            yield f"{letter.label} is in {letter.queue} as {letter.how} after the runs {dict(results)}"
+            yield f"{letter.label} is in {letter.queue} as {letter.how} after the runs {dict(_results(runs))}"
 
 
-def _has_failed(flow, history, results):
+def _results(runs):
+    return Counter(run.result for run in runs)
+
+
+def _has_failed(flow, history, runs):
     # patterns/idempotency.md: "A database that is away fails the attempt"
     # patterns/idempotency.md: "That wait counts towards `handler_timeout`."
     if is_once(flow) and (flow.has_timeout or history.happened({"store_away"})):
         return True
-    return results["fail"] + results["timeout"] >= flow.attempts
+    return sum(run.result in ("fail", "timeout") for run in runs) >= flow.attempts
 
 
-def _never_ends(flow, history, results):
+def _never_ends(flow, history, runs):
     """Whether the message had its last three deliveries, in which it runs alone, and no handler ended in them."""
+    results = _results(runs)
     if isinstance(flow, Ordered):
         # patterns/ordered.md: "A crash counts for the first message of each partition"
         # patterns/ordered.md: "fetched messages behind it collect deliveries, too"
@@ -242,6 +247,9 @@ def _never_ends(flow, history, results):
     crashed = Counter(run.label for run in history.runs if run.result == "crash")
     was_cut_off = results["killed"] or (isinstance(flow, Pipeline) and results["ok"])  # while it sent its result
     if was_cut_off and (len(crashed) > 1 or crashed.total() > MAX_DELIVERIES):
+        return True
+    # guide/retries.md: "It runs alone for longer than 30 s"
+    if any(run.result == "killed" and run.ended - run.began >= TRIAL_SECONDS for run in runs):
         return True
     # guide/retries.md: "Crashes and lost leases in that time count for good messages, too."
     # guide/retries.md: "It runs alone for longer than 30 s, as with an idempotency store that does not answer."
