@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import logging
 import sqlite3
-import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -85,34 +84,34 @@ class FileThread:
     def __init__(self, name: str, open_file: Callable[[], SqliteFile]) -> None:
         self._name, self._open_file = name, open_file
         self._thread: SingleThreadExecutor | None = None
-        self._local = threading.local()
-        """Has the file. A thread that waits for a lock may outlast `close`, and meet its successor."""
+        self._opened: list[SqliteFile] = []
+        """The file of this thread, if it is open. A thread may outlast `close`, so its successor gets a new list."""
 
     async def call(self, work: Callable[[SqliteFile], T], *, reopen: bool = False) -> T:
         if self._thread is None:
-            self._thread = SingleThreadExecutor(self._name)
-            close_during_forks(self._thread, partial(_close_file, self._local))
-        return await asyncio.get_running_loop().run_in_executor(self._thread, self._call, work, reopen)
+            self._thread, self._opened = SingleThreadExecutor(self._name), []
+            close_during_forks(self._thread, partial(_close_file, self._opened))
+        return await asyncio.get_running_loop().run_in_executor(self._thread, self._call, self._opened, work, reopen)
 
     async def close(self, within: float) -> None:
         thread, self._thread = self._thread, None
         if thread is not None:
             # The last process that closes the file moves the write-ahead log into it, so that it can be copied.
-            closed = asyncio.wrap_future(thread.submit(_close_file, self._local))
+            closed = asyncio.wrap_future(thread.submit(_close_file, self._opened))
             thread.shutdown()
             await asyncio.wait({closed}, timeout=within)
 
-    def _call(self, work: Callable[[SqliteFile], T], reopen: bool) -> T:
+    def _call(self, opened: list[SqliteFile], work: Callable[[SqliteFile], T], reopen: bool) -> T:
         if reopen:
-            _close_file(self._local)
-        if not hasattr(self._local, "file"):
-            self._local.file = self._open_file()
-        return work(self._local.file)
+            _close_file(opened)
+        if not opened:
+            opened.append(self._open_file())
+        return work(opened[0])
 
 
-def _close_file(local: threading.local) -> None:
-    if (file := vars(local).pop("file", None)) is not None:
-        file.close()
+def _close_file(opened: list[SqliteFile]) -> None:
+    if opened:
+        opened.pop().close()
 
 
 def _retry_while_locked(call: Callable[[], T]) -> T:
