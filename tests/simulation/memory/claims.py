@@ -12,19 +12,28 @@ ROUND_TRIP_SECONDS = 0.02
 class SharedClaims:
     def __init__(self, clock, outage):
         self._store, self._outage = MemoryIdempotencyStore(clock=clock), outage
-        self.open = {}
+        self._clock, self._lease_ends = clock, {}
+        self._open = {}
         """By key: token and event loop of the last claim, unless its holder has tried to confirm or release it."""
+
+    def left_by(self, loop):
+        """Return the keys that a process still holds. A claim whose lease has ended holds up nobody."""
+        now = self._clock.monotonic()
+        return [key for key, (_, holder) in self._open.items() if holder is loop and self._lease_ends[key] > now]
 
     async def claim(self, key, /, **options):
         await self._reach()
         claim = await self._store.claim(key, **options)
         if claim.answer == "claimed":
-            self.open[key] = claim.token, asyncio.get_running_loop()
+            self._open[key] = claim.token, asyncio.get_running_loop()
+            self._lease_ends[key] = self._clock.monotonic() + options["lease"].total_seconds()
         return claim
 
     async def renew(self, key, token, /, **options):
         await self._reach()
-        return await self._store.renew(key, token, **options)
+        if is_held := await self._store.renew(key, token, **options):
+            self._lease_ends[key] = self._clock.monotonic() + options["lease"].total_seconds()
+        return is_held
 
     async def confirm(self, key, token, /, **options):
         self._close(key, token)
@@ -37,8 +46,8 @@ class SharedClaims:
         return await self._store.release(key, token)
 
     def _close(self, key, token):
-        if self.open.get(key) == (token, asyncio.get_running_loop()):
-            del self.open[key]
+        if self._open.get(key) == (token, asyncio.get_running_loop()):
+            del self._open[key]
 
     async def _reach(self):
         await asyncio.sleep(ROUND_TRIP_SECONDS)

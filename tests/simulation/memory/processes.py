@@ -112,7 +112,7 @@ class Process(BareProcess):
         return is_finished and not interrupted
 
     def _leftovers(self):
-        claims = [key for key, (_, loop) in self._world.claims.open.items() if loop is self._loop]
+        claims = self._world.claims.left_by(self._loop)
         return super()._leftovers() + [f"{self.name} has stopped and left the claim {key}" for key in claims]
 
     def _end(self):
