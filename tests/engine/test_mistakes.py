@@ -548,7 +548,7 @@ async def test_a_transaction_of_another_database_is_refused_with_what_to_give(
         with create_engine("sqlite://", poolclass=NullPool).begin() as file:
             with pytest.raises(PublishRefusedError, match=r"on sqlite.*give one on the same database"):
                 await mq.send("q", 1, transaction=file)
-        with pytest.raises(PublishRefusedError, match="of type AsyncEngine; give SQLAlchemy's AsyncSession"):
+        with pytest.raises(PublishRefusedError, match="of type AsyncEngine: neither an AsyncSession"):
             await mq.send("q", 1, transaction=other)
     await other.dispose()
 
