@@ -404,9 +404,11 @@ async def test_a_malformed_itinerary_is_fatal_even_beside_a_good_slip(mq: AceMQ,
 async def test_closing_a_pipeline_drains_its_steps(pipeline: Pipeline[Order, None], steps: Steps) -> None:
     async with pipeline.start() as running:
         await asyncio.gather(*(running.send(Order(n)) for n in range(50)))
-    depths = await running.depths()
-    done = running.counters.completed
-    assert done + sum(depths.values()) == 50
+
+    async def has_all() -> bool:  # RabbitMQ counts a returned message a moment after the close
+        return running.counters.completed + sum((await running.depths()).values()) == 50
+
+    await until_async(has_all)
 
 
 async def sleeps(number: int) -> int:
