@@ -43,8 +43,8 @@ async def main():
             await mq.send("q", 1, delay=timedelta(seconds=1))
         except acemq.CapabilityError as error:
             print(error)
-    loaded = {name for name in sys.modules if name.startswith("acemq.transports.")}
-    print(sorted(loaded - {"acemq.transports.registry"}))
+    loaded = {name.split(".")[2] for name in sys.modules if name.startswith("acemq.transports.")}
+    print(sorted(loaded - {"registry", "base"}))
 
 asyncio.run(main())
 """
