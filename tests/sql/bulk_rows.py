@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
@@ -50,6 +49,8 @@ async def rows_read(engine: AsyncEngine, table: str) -> int:
     async with engine.connect() as connection:
         await connection.execution_options(isolation_level="AUTOCOMMIT")
         if connection.dialect.server_version_info < (15,):
+            import pytest  # the benchmarks use this module without it
+
             pytest.skip("PostgreSQL reports its counts on request from version 15 on")
         await connection.exec_driver_sql("SELECT pg_stat_force_next_flush()")
         found = await connection.exec_driver_sql(
