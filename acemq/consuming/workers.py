@@ -93,6 +93,8 @@ class Workers:
         """Deliveries whose lease was lost while they were handled. Their handlers are cancelled."""
         self._cut_off: set[Delivery] = set()
         """Suspects whose connection was lost while they were handled."""
+        self._waiting: set[Delivery] = set()
+        """Deliveries whose start waits until other messages are safe."""
 
     def start(self, processor: Processor) -> None:
         name = self._subscriber.name
@@ -180,10 +182,14 @@ class Workers:
 
     async def _may_start_safely(self, work: Any) -> bool:
         """Wait until other messages are safe from a crash. Return whether the work may still start."""
-        await asyncio.sleep(0)
-        await self._settlements.wait_until_acknowledged()
-        await self._subscriber.count_resets.wait_until_safe(lambda: self._subscriber.state is ConsumerState.RUNNING)
         deliveries, taken_back = list(_deliveries_of(work)), self._settlements.taken_back
+        self._waiting.update(deliveries)
+        try:
+            await asyncio.sleep(0)
+            await self._settlements.wait_until_acknowledged()
+            await self._subscriber.count_resets.wait_until_safe(lambda: self._subscriber.state is ConsumerState.RUNNING)
+        finally:
+            self._waiting.difference_update(deliveries)
         if not taken_back.isdisjoint(deliveries):
             taken_back.difference_update(deliveries)
             return False
@@ -209,7 +215,10 @@ class Workers:
         """Note deliveries that the broker has taken back."""
         self._settlements.taken_back.update(delivery for delivery in self._deliveries() if delivery in gone)
         if (isolated := self._poison.isolated) is not None and isolated in gone:
-            self._poison.blame(isolated)
+            if isolated in self._waiting:
+                self._poison.excuse(isolated)
+            else:
+                self._poison.blame(isolated)
             if by is LostBy.CONNECTION:
                 self._cut_off.add(isolated)
             # The handler may never end. Other messages must not wait for it, as the broker has taken its message back.

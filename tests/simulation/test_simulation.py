@@ -56,6 +56,13 @@ def test_a_good_message_that_had_to_wait_for_its_claim_can_finish_its_trial():
     assert MESSAGES.violations_of(Scenario(8001870, "rabbitmq3", 1, (orders,), sends, events=())) == []
 
 
+def test_a_message_that_waits_for_the_trial_of_another_is_not_blamed_for_its_lost_leases():
+    flows = (Pipeline(name="orders", steps=("a", "b", "c", "d")), Queue(name="mails", concurrency=3))
+    sends = (Send("orders", 1, at=2, work_seconds=2), Send("mails", 1, work_seconds=6, trouble="hang"))
+    events = (Event("expire_leases", at=10, times=25),)
+    assert MESSAGES.violations_of(Scenario(882574278106, "leased", 1, flows, sends, events)) == []
+
+
 def test_the_rules_quote_the_manual():
     assert missing_quotes(checker) == []
 
