@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta, timezone
 from typing import Any
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from acemq import headers as h
@@ -78,10 +78,14 @@ def test_no_malformed_header_stops_a_delivery(wire: dict[str, Any], key: str, me
 
 
 @given(HOSTILE)
+@example({"x-acemq-new": 2**63})
 def test_whatever_was_read_can_be_written_on_a_copy(wire: dict[str, Any]) -> None:
     envelope = Envelope.from_headers(wire, routing_key="q", message_id=None, now=NOW)
     for name, value in envelope.replace(headers={}).to_headers().items():
-        h.check(name, value)
+        if name in envelope.carried:  # an unknown reserved header goes on as it came, like those of the application
+            assert value is wire[name]
+        else:
+            h.check(name, value)
 
 
 def test_no_headers_at_all_are_a_first_attempt_named_after_the_routing_key() -> None:
