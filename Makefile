@@ -10,17 +10,20 @@ ARGS ?=
 # Tests and benchmarks start hundreds of programs. Without cached bytecode, each would compile acemq again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo demo-jobs test test-quick test-slow test-versions fuzz simulate check bench bench-quick bench-peers docs docs-update screens clean
+.PHONY: demo demo-jobs deck test test-quick test-slow test-versions fuzz simulate soak check bench bench-quick bench-peers docs docs-update screens clean
 
 # The extra with the driver that ACEMQ_URL needs, if the demo does not install it anyway.
 DEMO_URL := $(value ACEMQ_URL)
-DEMO_DRIVER := $(if $(filter postgres%,$(DEMO_URL)),postgres)$(if $(filter mariadb% mysql%,$(DEMO_URL)),mysql)
+DEMO_DRIVER := $(if $(filter postgres%,$(DEMO_URL)),postgres)$(if $(filter mariadb% mysql%,$(DEMO_URL)),mysql)$(if $(filter sqs%,$(DEMO_URL)),aws)
 
 demo: $(VENV)/demo.stamp $(DEMO_DRIVER:%=$(VENV)/driver-%.stamp)
 	@$(BIN)/python -m examples.flights $(ARGS)
 
 demo-jobs: $(VENV)/demo.stamp
 	@$(BIN)/python -m examples.nightly
+
+deck: $(VENV)/deck.stamp
+	@$(BIN)/acemq deck --demo $(ARGS)
 
 # Most of what tests do is wait for servers, so more of them run at once than there are cores. In the order of their
 # names: xdist's own, most tests of a file first, would leave the files of few and long ones to the end, one after another.
@@ -33,18 +36,22 @@ test: $(VENV)/dev.stamp
 test-versions: | $(BIN)/python
 	@$(BIN)/python -m tests.versions $(if $(SET),--set $(SET)) $(TEST_OPTIONS) $(ARGS)
 
-# In memory and on SQLite, without a server: under a minute on two cores.
+# In memory and on SQLite, without a server: about two minutes on two cores.
 test-quick: $(VENV)/dev.stamp
 	@$(BIN)/python -m pytest -m "not slow and not services" --numprocesses 3 tests/engine tests/ops tests/unit $(ARGS)
 
 test-slow: $(VENV)/dev.stamp
 	@$(BIN)/python -m pytest -m slow $(ARGS)
 
+# All targets in turn, ten minutes each. `TARGET=cron` runs one, and `ARGS=-max_total_time=60` sets the seconds.
 fuzz: $(VENV)/fuzz.stamp
-	@$(BIN)/python -m tests.fuzz.run $(ARGS)
+	@$(BIN)/python -m tests.fuzz $(TARGET) $(ARGS)
 
 simulate: $(VENV)/dev.stamp
 	@$(BIN)/python -m tests.simulation $(ARGS)
+
+soak: $(VENV)/dev.stamp
+	@$(BIN)/python -m tests.soak $(ARGS)
 
 # pyright would otherwise ask the registry at each run whether there is a newer one.
 check: export PYRIGHT_PYTHON_IGNORE_WARNINGS = 1
@@ -77,9 +84,10 @@ docs: $(VENV)/dev.stamp
 docs-update: $(VENV)/dev.stamp
 	@$(BIN)/python -m docs.update
 
-# The screens of the command line, taken anew in a real terminal.
+# The screens of the command line, taken anew in a real terminal, and the picture of the Deck, in Chromium.
 screens: $(VENV)/dev.stamp
 	@$(BIN)/python -m tests.cli.screens docs/screens
+	@$(BIN)/python -m docs.deck_picture
 	@$(BIN)/python -m docs.update
 
 clean:
@@ -90,6 +98,10 @@ clean:
 
 $(VENV)/demo.stamp: pyproject.toml | $(BIN)/python
 	$(PIP) --editable '.[rabbitmq,redis,sql]' 'rich>=13,<16'
+	@touch $@
+
+$(VENV)/deck.stamp: pyproject.toml | $(BIN)/python
+	$(PIP) --editable '.[cli,deck,jobs]'
 	@touch $@
 
 $(VENV)/driver-%.stamp: $(VENV)/demo.stamp

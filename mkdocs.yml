@@ -40,18 +40,24 @@ nav:
       - Pipeline: patterns/pipeline.md
       - Routing slip: patterns/routing-slip.md
       - Ordered queue: patterns/ordered.md
+      - Streams: patterns/streams.md
       - Replay: patterns/replay.md
       - Delayed messages: patterns/delayed-messages.md
       - Request and reply: patterns/request-reply.md
       - Saga: patterns/saga.md
       - Large payloads: patterns/claim-check.md
       - Encryption: patterns/encryption.md
+      - Avro and schemas: patterns/avro.md
   - Jobs:
       - Guide: jobs/guide.md
       - Schedules: jobs/schedules.md
       - Locks and dependencies: jobs/order.md
       - Job results and steps: jobs/results.md
+      - Sagas as jobs: jobs/sagas.md
+      - Tracked messages: jobs/tracked.md
+      - Jobs in child processes: jobs/processes.md
       - Job rate limits: jobs/rates.md
+      - Recipes for jobs: jobs/recipes.md
       - Testing jobs: jobs/testing.md
       - Example: jobs/example.md
       - Job stores: jobs/stores.md
@@ -72,12 +78,16 @@ nav:
       - MariaDB and MySQL: transports/mariadb.md
       - RabbitMQ: transports/rabbitmq.md
       - Redis: transports/redis.md
+      - SQS and SNS: transports/aws.md
+      - Moving from boto3: transports/from-boto3.md
   - Operations:
       - Troubleshooting: operations/troubleshooting.md
       - Dead letters: operations/dead-letters.md
       - An outbox that does not empty: operations/outbox.md
       - Monitoring: operations/monitoring.md
       - Command line: operations/command-line.md
+      - The Deck: operations/deck.md
+      - Mounting the Deck: operations/deck-access.md
       - Deployment: operations/deployment.md
       - Security: operations/security.md
       - Upgrading: operations/upgrading.md
@@ -103,6 +113,7 @@ nav:
       - Tested versions: reference/versions.md
       - Benchmarks: reference/benchmarks.md
       - Benchmark report: reference/benchmark-report.md
+      - Soak results: reference/soak.md
       - Conformance report: reference/conformance.md
       - Contributing: reference/contributing.md
       - Writing a transport: reference/own-transport.md

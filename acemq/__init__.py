@@ -51,6 +51,7 @@ from acemq.errors import (
     BatchPublishError,
     BlockedError,
     CapabilityError,
+    ChildDiedError,
     ClosedError,
     CodecError,
     ConfigurationError,
@@ -87,11 +88,14 @@ from acemq.errors import (
     ScheduleConflictError,
     ScheduleError,
     SchemaMissingError,
+    SchemaNotFoundError,
+    SchemaRegistryError,
     SecurityError,
     StaleRevisionError,
     StoreError,
     StoreFullError,
     StoreUnavailableError,
+    StreamRetryError,
     TaskDefinitionError,
     ThrottledError,
     TopologyError,
@@ -130,6 +134,7 @@ from acemq.stores import (
     Idempotency,
     IdempotencyClaim,
     IdempotencyStore,
+    OffsetStore,
     OutboxBatch,
     OutboxRecord,
     OutboxStatus,
@@ -138,13 +143,17 @@ from acemq.stores import (
     envelope_id,
     queue_and_id,
 )
-from acemq.telemetry import Diagnostic, LogContext
+from acemq.telemetry import Diagnostic, LogContext, use_fast_metrics
 from acemq.topology import Declaration, Finding, Plan, QueueOptions, Topology, TopologyMode
 from acemq.transport import ApplyMode, Capabilities, Depth
 
 if TYPE_CHECKING:
     from acemq import blocking
     from acemq.app import App
+    from acemq.app.bus import AppBus
+    from acemq.app.parts import RelayOptions
+    from acemq.app.patterns import AppOrdered, AppPipeline
+    from acemq.app.streams import AppStream
     from acemq.blocking import (
         BlockingBus,
         BlockingBusConsumers,
@@ -153,6 +162,8 @@ if TYPE_CHECKING:
         BlockingPulledMessage,
         BlockingReplay,
     )
+    from acemq.codec.avro import AvroCodec, FixedAvroCodec, RegisteredAvroCodec
+    from acemq.codec.schemas import Schema, SchemaRegistry
     from acemq.jobs import (
         Acted,
         Actor,
@@ -184,6 +195,7 @@ if TYPE_CHECKING:
         JobReader,
         JobRecord,
         Jobs,
+        JobSnooze,
         JobState,
         JobView,
         Lag,
@@ -215,9 +227,24 @@ if TYPE_CHECKING:
     from acemq.patterns.bus.bus import Bus, BusConsumers
     from acemq.patterns.bus.class_routes import Routes
     from acemq.patterns.bus.handlers import Deliveries
-    from acemq.stores.memory import MemoryIdempotencyStore, MemoryJobStore, MemoryOutboxStore
+    from acemq.patterns.streams import From, ReadOptions, Stream, StreamCounters, StreamFailure, StreamReader
+    from acemq.stores.memory import (
+        MemoryIdempotencyStore,
+        MemoryJobStore,
+        MemoryOffsetStore,
+        MemoryOutboxStore,
+        MemorySchemaRegistry,
+    )
     from acemq.stores.redis import RedisIdempotencyStore, RedisJobStore, RedisPayloadStore
-    from acemq.stores.sql import DbIdempotencyStore, DbJobStore, DbOutboxStore, with_savepoints
+    from acemq.stores.s3 import S3PayloadStore
+    from acemq.stores.sql import (
+        DbIdempotencyStore,
+        DbJobStore,
+        DbOffsetStore,
+        DbOutboxStore,
+        DbSchemaRegistry,
+        with_savepoints,
+    )
 
 __version__ = "0.2.0"
 
@@ -229,12 +256,17 @@ __all__ = [
     "Actor",
     "AnyCodec",
     "App",
+    "AppBus",
+    "AppOrdered",
+    "AppPipeline",
+    "AppStream",
     "ApplyMode",
     "AsyncCodec",
     "AttemptRecord",
     "Audit",
     "AuditRecord",
     "AuthenticationError",
+    "AvroCodec",
     "Backoff",
     "Batch",
     "BatchHandler",
@@ -260,6 +292,7 @@ __all__ = [
     "CancelResult",
     "Capabilities",
     "CapabilityError",
+    "ChildDiedError",
     "ClaimCheckCodec",
     "Clock",
     "ClosedError",
@@ -284,7 +317,9 @@ __all__ = [
     "Cursor",
     "DbIdempotencyStore",
     "DbJobStore",
+    "DbOffsetStore",
     "DbOutboxStore",
+    "DbSchemaRegistry",
     "DeadJobs",
     "DeadReason",
     "Declaration",
@@ -306,6 +341,8 @@ __all__ = [
     "Fault",
     "FilePayloadStore",
     "Finding",
+    "FixedAvroCodec",
+    "From",
     "Halt",
     "Handler",
     "HandlerTimeoutError",
@@ -330,6 +367,7 @@ __all__ = [
     "JobReader",
     "JobRecord",
     "JobRefusedError",
+    "JobSnooze",
     "JobState",
     "JobStoppedError",
     "JobView",
@@ -342,8 +380,10 @@ __all__ = [
     "LoopError",
     "MemoryIdempotencyStore",
     "MemoryJobStore",
+    "MemoryOffsetStore",
     "MemoryOutboxStore",
     "MemoryPayloadStore",
+    "MemorySchemaRegistry",
     "Message",
     "MessageStream",
     "MessageTooLargeError",
@@ -354,6 +394,7 @@ __all__ = [
     "MsgpackCodec",
     "NodeIdRequiredError",
     "Occurrence",
+    "OffsetStore",
     "Opening",
     "Ordered",
     "OrderedConsumer",
@@ -392,12 +433,15 @@ __all__ = [
     "QueueView",
     "Queues",
     "Rate",
+    "ReadOptions",
     "Receipt",
     "RedisIdempotencyStore",
     "RedisJobStore",
     "RedisPayloadStore",
     "Register",
+    "RegisteredAvroCodec",
     "RelayCounters",
+    "RelayOptions",
     "RelayState",
     "RelaySweep",
     "Replay",
@@ -417,6 +461,7 @@ __all__ = [
     "Routes",
     "RoutingSlip",
     "RunningPipeline",
+    "S3PayloadStore",
     "Saga",
     "SagaResult",
     "SagaStep",
@@ -430,7 +475,11 @@ __all__ = [
     "Scheduler",
     "SchedulerCounters",
     "Schedules",
+    "Schema",
     "SchemaMissingError",
+    "SchemaNotFoundError",
+    "SchemaRegistry",
+    "SchemaRegistryError",
     "Scope",
     "SecurityError",
     "SettlementResult",
@@ -440,6 +489,11 @@ __all__ = [
     "StoreError",
     "StoreFullError",
     "StoreUnavailableError",
+    "Stream",
+    "StreamCounters",
+    "StreamFailure",
+    "StreamReader",
+    "StreamRetryError",
     "SystemClock",
     "Task",
     "TaskDefinitionError",
@@ -471,11 +525,17 @@ __all__ = [
     "envelope_id",
     "one_of",
     "queue_and_id",
+    "use_fast_metrics",
     "with_savepoints",
 ]
 
 _LOADED_LATER = {
     "App": "acemq.app",
+    "AppBus": "acemq.app.bus",
+    "AppOrdered": "acemq.app.patterns",
+    "AppPipeline": "acemq.app.patterns",
+    "AppStream": "acemq.app.streams",
+    "RelayOptions": "acemq.app.parts",
     "BlockingBus": "acemq.blocking",
     "BlockingBusConsumers": "acemq.blocking",
     "BlockingConsumer": "acemq.blocking",
@@ -486,16 +546,26 @@ _LOADED_LATER = {
     "BusConsumers": "acemq.patterns.bus.bus",
     "DbIdempotencyStore": "acemq.stores.sql",
     "DbJobStore": "acemq.stores.sql",
+    "DbOffsetStore": "acemq.stores.sql",
     "DbOutboxStore": "acemq.stores.sql",
+    "DbSchemaRegistry": "acemq.stores.sql",
     "Deliveries": "acemq.patterns.bus.handlers",
     "MemoryIdempotencyStore": "acemq.stores.memory",
     "MemoryJobStore": "acemq.stores.memory",
+    "MemoryOffsetStore": "acemq.stores.memory",
     "MemoryOutboxStore": "acemq.stores.memory",
+    "MemorySchemaRegistry": "acemq.stores.memory",
     "RedisIdempotencyStore": "acemq.stores.redis",
     "RedisJobStore": "acemq.stores.redis",
     "RedisPayloadStore": "acemq.stores.redis",
     "Routes": "acemq.patterns.bus.class_routes",
+    "S3PayloadStore": "acemq.stores.s3",
     "with_savepoints": "acemq.stores.sql",
+    **dict.fromkeys(("AvroCodec", "FixedAvroCodec", "RegisteredAvroCodec"), "acemq.codec.avro"),
+    **dict.fromkeys(("Schema", "SchemaRegistry"), "acemq.codec.schemas"),
+    **dict.fromkeys(
+        ("From", "ReadOptions", "Stream", "StreamCounters", "StreamFailure", "StreamReader"), "acemq.patterns.streams"
+    ),
     **dict.fromkeys(
         (
             "Acted",
@@ -526,6 +596,7 @@ _LOADED_LATER = {
             "JobLimits",
             "JobReader",
             "JobRecord",
+            "JobSnooze",
             "JobState",
             "JobView",
             "Jobs",

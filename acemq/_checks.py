@@ -76,6 +76,7 @@ def check_object(option: str, value: object) -> None:
 
 _OBJECTS = {
     "codec": (("can_decode", "encode", "decode"), "JsonCodec()"),
+    "registry": (("register", "by_id"), "DbSchemaRegistry(engine)"),
     "clock": (("now", "monotonic", "call_later"), "MovableClock()"),
     "reconnect": (("pause",), "Backoff()"),
 }

@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 
 from acemq._aio import run_in_own_thread
+from acemq._reasons import no_answer
 from acemq.errors import SecurityError
 from acemq.security import Credentials, check_answer
 from acemq.transport import NotConnected
@@ -41,9 +42,7 @@ class Source:
             raise
         except Exception as error:
             # The text of the exception may contain the secret.
-            failure = (
-                f"no answer within {ANSWER_SECONDS:g} s" if limit.expired() else f"it raised {type(error).__name__}"
-            )
+            failure = no_answer(ANSWER_SECONDS) if limit.expired() else f"it raised {type(error).__name__}"
         raise NotConnected(f"the function given as credentials= has failed: {failure}")
 
     def _call(self) -> Future[Answer]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from asyncio import CancelledError
 from collections.abc import Iterator
 from typing import cast
 
@@ -21,6 +22,28 @@ def flatten_errors(error: BaseException) -> Iterator[BaseException]:
 def contains_error(error: BaseException, *kinds: type[BaseException]) -> bool:
     """Whether the error, or one in its group, is of one of these classes."""
     return isinstance(error, kinds) or any(isinstance(each, kinds) for each in flatten_errors(error))
+
+
+def no_answer(seconds: float) -> str:
+    """Return the reason for a time limit that has passed. The caller puts the name of the server before it."""
+    return f"no answer within {round(seconds, 2):g} s"
+
+
+_WITHOUT_TEXT: dict[type[BaseException], str] = {
+    TimeoutError: "no answer in time",
+    CancelledError: "the wait for an answer was ended",
+    ConnectionError: "the other side has ended the connection",
+    EOFError: "the other side has ended the connection",
+}
+
+
+def failure_text(error: BaseException, *, within: float | None = None) -> str:
+    """Return why a call to a server has failed, also if the error has no text. `within`: its time limit in seconds."""
+    if text := text_of(error).strip():
+        return text
+    if within is not None and isinstance(error, TimeoutError):
+        return no_answer(within)
+    return next((text for kind, text in _WITHOUT_TEXT.items() if isinstance(error, kind)), type(error).__name__)
 
 
 def reason_text(why: BaseException | str | None) -> str:

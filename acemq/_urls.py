@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from urllib.parse import parse_qsl
 
 from acemq.errors import ConfigurationError
 
@@ -12,12 +13,18 @@ _SCHEME_ALIASES = {"postgres": "postgresql"}
 _HOST = re.compile(r"([\w-]{1,63}(\.|\Z))+")
 """Python cannot look up a name with an empty or longer part."""
 _USER_INFORMATION = re.compile(r"//[^/\s]*@")
+_LOGIN = re.compile(r"\A[^/?]*@")
+_SECRET_IN_QUERY = re.compile(r"([?&][\w-]*password=)[^&\s]*", re.IGNORECASE)
+_MISPLACED_KEY = re.compile(r"[^?]*(?:[&;]|\?.*[?;])((?:tls|ssl|sentinel)_[a-z_]+|\w*password)=", re.DOTALL)
+"""Such a key would be ignored as a part of a name or a value, and errors would show its password."""
+_NUMBER = re.compile(r"[0-9]{1,100}")
+"""`int` also reads signs and the digits of other scripts, and raises for thousands of digits."""
 
 
 def read_scheme(url: object) -> tuple[str, str]:
     """Return the scheme in lower case and the rest after `://`.
 
-    No error quotes more than one character of the text, which may contain a password anywhere.
+    No error quotes more than one character or a key of the text, which may contain a password anywhere.
     """
     if url is not None and not isinstance(url, str):
         raise ConfigurationError(
@@ -39,13 +46,30 @@ def read_scheme(url: object) -> tuple[str, str]:
             f"the URL begins with {what}, not with its scheme; remove that, and what closes it. Some tools pass on the "
             "quotes of a .env file"
         )
+    # The last '@' may end the login, or be a part of a password in the query.
+    if misplaced := _MISPLACED_KEY.match(rest.rpartition("@")[2]) or _MISPLACED_KEY.match(_LOGIN.sub("", rest)):
+        raise ConfigurationError(
+            f"{misplaced[1]} is misplaced in the URL; write '?' before the first key, and '&' before each further one"
+        )
     name, plus, driver = scheme.partition("+")
     return _SCHEME_ALIASES.get(name, name) + plus + driver, rest
 
 
 def without_secrets(text: str) -> str:
-    """Remove user and password from the URLs in a text."""
-    return _USER_INFORMATION.sub("//", text)
+    """Remove user and password from the URLs in a text, and the passwords in their queries."""
+    return _USER_INFORMATION.sub("//", _SECRET_IN_QUERY.sub(r"\1…", text))
+
+
+def read_query(text: str) -> dict[str, str]:
+    """Return the keys and values of a query. Refuses a key with two values."""
+    if "password=" in text and any(part and "=" not in part for part in text.split("&")):
+        # It may be the end of that password, which the error for an unknown key would show.
+        raise ConfigurationError("the query of the URL has a part without '='; in a password write '&' as %26")
+    query: dict[str, str] = {}
+    for key, value in parse_qsl(text, keep_blank_values=True):
+        if query.setdefault(key, value) != value:
+            raise ConfigurationError(f"query key {key!r} is in the URL twice; leave one of them out")
+    return query
 
 
 def _shown(url: str | None) -> str:
@@ -62,8 +86,12 @@ def check_host(host: str) -> str:
     return host
 
 
+_ABOUT_TLS = re.compile(r"ssl|tls|channel_binding|ca(path|data)$|(ca|cert|key)_file$|server_name|fail_if_no_peer")
+_TLS_HINT = (
+    ". The keys for TLS are tls_ca_file, tls_cert_file, tls_key_file, tls_key_password, tls_server_name, tls_minimum "
+    "and tls_verify"
+)
 _KEYWORD_OF = {
-    "tls=Tls(…)": re.compile(r"ssl|tls|channel_binding|(ca|cert|key|cacert)_?file$|verify"),
     "reconnect=Backoff(…)": re.compile(r"connection_attempts|retry"),
     "connect_timeout=": re.compile(r"(connect|connection|socket|login)?_?timeout$"),
     "name=": re.compile(r"name$|application_name"),
@@ -71,9 +99,14 @@ _KEYWORD_OF = {
 
 
 def option_hint(key: str) -> str:
-    """End of an error text: the option of `connect()` for a key that other libraries read from the URL."""
+    """End of an error text: what to write in place of a key that other libraries read from the URL."""
     keyword = next((keyword for keyword, keys in _KEYWORD_OF.items() if keys.match(key.lower())), None)
-    return f". Leave it out of the URL, and give connect() {keyword} for it" if keyword else ""
+    return f". Leave it out of the URL, and give connect() {keyword} for it" if keyword else tls_hint(key)
+
+
+def tls_hint(key: str) -> str:
+    """End of an error text: the keys for TLS, if an unknown key seems to be meant as one."""
+    return _TLS_HINT if _ABOUT_TLS.match(key.lower()) else ""
 
 
 def parse_bool(option: str, value: object) -> bool:
@@ -85,7 +118,11 @@ def parse_bool(option: str, value: object) -> bool:
     return words[value.lower()]
 
 
+def is_number(text: str) -> bool:
+    return _NUMBER.fullmatch(text) is not None
+
+
 def parse_number(option: str, text: str) -> int:
-    if not (text.isascii() and text.isdigit()):
+    if not is_number(text):
         raise ConfigurationError(f"{option}={text!r} must be a whole number")
     return int(text)

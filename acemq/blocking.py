@@ -18,7 +18,7 @@ from acemq import _released
 from acemq._aio import LoopThread, Portal
 from acemq.ack import Ack
 from acemq.clock import Clock
-from acemq.codec import Codec, Payload
+from acemq.codec import AsyncCodec, Codec, Payload
 from acemq.connection import opening, runtime_of
 from acemq.connection.health import Health
 from acemq.connection.options import ConnectOptions
@@ -213,7 +213,12 @@ class BlockingMQ:
         return BlockingBus(self, self._mq.bus(routes, group=group))
 
     def pull(
-        self, queue: str, payload: Payload[T], *, wait: timedelta = timedelta(0), codec: Codec | None = None
+        self,
+        queue: str,
+        payload: Payload[T],
+        *,
+        wait: timedelta = timedelta(0),
+        codec: Codec | AsyncCodec | None = None,
     ) -> BlockingPulledMessage[T] | None:
         pulled = self._call(lambda mq: mq.pull(queue, payload, wait=wait, codec=codec))
         return None if pulled is None else BlockingPulledMessage(self, pulled, self._mq.clock)
@@ -225,7 +230,7 @@ class BlockingMQ:
         *,
         most: int = 10,
         wait: timedelta = timedelta(0),
-        codec: Codec | None = None,
+        codec: Codec | AsyncCodec | None = None,
     ) -> list[BlockingPulledMessage[T]]:
         pulled = self._call(lambda mq: mq.pull_many(queue, payload, most=most, wait=wait, codec=codec))
         return [BlockingPulledMessage(self, each, self._mq.clock) for each in pulled]

@@ -131,11 +131,11 @@ class Envelope(msgspec.Struct, frozen=True, kw_only=True):
         known = seen is not None and 0 < seen < MAX_EPOCH_MS
         return cls(
             id=identity,
-            type=text(get(h.TYPE)) or routing_key,
+            type=type_in(headers, routing_key),
             version=max(integer(get(h.VERSION)) or 1, 1),
-            correlation_id=text(get(h.CORRELATION)) or identity,
+            correlation_id=correlation_id_in(headers) or identity,
             causation_id=text(get(h.CAUSATION)),
-            attempt=max(integer(get(h.ATTEMPT)) or 1, 1),
+            attempt=attempt_in(headers),
             first_seen=from_millis(seen if seen is not None and known else to_millis(now or datetime.now(UTC))),
             age_known=known,
             origin=text(get(h.ORIGIN)),
@@ -167,8 +167,26 @@ def message_id_in(headers: Headers, message_id: str | None) -> str | None:
     return (found if type(found) is str else h.identity(found)) or message_id
 
 
+def type_in(headers: Headers, routing_key: str) -> str:
+    """The type of a message that arrived."""
+    found = headers.get(h.TYPE)
+    return (found if type(found) is str else h.text(found)) or routing_key
+
+
+def correlation_id_in(headers: Headers) -> str | None:
+    """The correlation id of a message that arrived. `None` or empty if it has none; its own id then counts."""
+    found = headers.get(h.CORRELATION)
+    return found if type(found) is str else h.text(found)
+
+
+def attempt_in(headers: Headers) -> int:
+    """The attempt of a message that arrived, from 1."""
+    found = h.integer(headers.get(h.ATTEMPT))
+    return found if found is not None and found > 1 else 1
+
+
 def _text(value: object) -> str | None:
-    # Called nine times for each message. The value is nearly always text or missing.
+    # Called seven times for each message. The value is nearly always text or missing.
     if value is None:
         return None
     return value or None if type(value) is str else h.text(value)

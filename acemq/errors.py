@@ -32,10 +32,13 @@ AcemqError
 ├── CodecError
 │   ├── EncodeError                     a payload that cannot be written
 │   ├── PayloadStoreError               a store could not be reached; tried again
+│   │   └── SchemaRegistryError         the same for the schema registry
 │   └── DecodeError (also FatalError)   a body that cannot be read           .content_type
 │       └── DecryptError                it cannot be decrypted               .key_id
+├── SchemaNotFoundError                 the registry has no such schema      .subject .id
 ├── FatalError                          never retried; handlers may raise it
 │   ├── RouteError                      a routing slip that cannot be followed
+│   ├── StreamRetryError                a handler of a stream asked for another delivery
 │   └── IdempotencyConflictError        one key, two different messages      .key
 ├── HandlerTimeoutError (TimeoutError)  a handler that ran over its limit    .after
 ├── RequestTimeoutError (TimeoutError)  no reply came within the limit       .message_id .after
@@ -47,6 +50,7 @@ AcemqError
 │   ├── ScheduleBusyError               its earlier job has not ended        .schedule .job_id
 │   ├── StaleRevisionError              changed by another caller since      .seen .found
 │   ├── JobFailedError                  the job is dead, and has no result   .job_id .reason
+│   ├── ChildDiedError                  the process of a job has crashed     .signal .exit_code
 │   ├── UnreadableResultError (also FatalError)  a stored result does not decode
 │   └── ThrottledError                  handlers raise it: try again then    .retry_after
 ├── StoreError
@@ -64,6 +68,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import timedelta
+from signal import Signals
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -75,6 +80,7 @@ __all__ = [
     "BatchPublishError",
     "BlockedError",
     "CapabilityError",
+    "ChildDiedError",
     "ClosedError",
     "CodecError",
     "ConfigurationError",
@@ -111,11 +117,14 @@ __all__ = [
     "ScheduleConflictError",
     "ScheduleError",
     "SchemaMissingError",
+    "SchemaNotFoundError",
+    "SchemaRegistryError",
     "SecurityError",
     "StaleRevisionError",
     "StoreError",
     "StoreFullError",
     "StoreUnavailableError",
+    "StreamRetryError",
     "TaskDefinitionError",
     "ThrottledError",
     "TopologyError",
@@ -378,6 +387,19 @@ class PayloadStoreError(CodecError):
     outcome = "refused"
 
 
+class SchemaRegistryError(PayloadStoreError):
+    """The schema registry could not be reached. Nothing was sent; a delivery is repeated, and uses up no attempt."""
+
+
+class SchemaNotFoundError(AcemqError):
+    """The schema registry has no schema with this `id`, or none of this `subject`."""
+
+    def __init__(self, *, subject: str | None = None, id: int | None = None) -> None:
+        self.subject, self.id = subject, id
+        wanted = f"with id {id}" if subject is None else f"of subject {subject!r}"
+        super().__init__(f"the schema registry has no schema {wanted}")
+
+
 class FatalError(AcemqError):
     """An error that a retry cannot resolve. If a handler raises it, the message is dead-lettered at once."""
 
@@ -400,6 +422,10 @@ class DecryptError(DecodeError):
 
 class RouteError(FatalError):
     """The routing slip is missing, finished or malformed, or leads to no queue; or a target is not allowed."""
+
+
+class StreamRetryError(FatalError):
+    """The handler of a stream returned `Ack.retry()`, `Ack.in_progress()` or `Ack.release()`, which a log cannot do."""
 
 
 class IdempotencyConflictError(FatalError):
@@ -471,11 +497,12 @@ class UnknownScheduleError(JobError):
 
 
 class ScheduleBusyError(JobError):
-    """A schedule without overlap was triggered while one of its jobs had not ended."""
+    """A schedule without overlap was triggered while one of its jobs had not ended, or for a time that has a job."""
 
-    def __init__(self, schedule: str, job_id: str) -> None:
+    def __init__(self, schedule: str, job_id: str, *, scheduled_for: object = None) -> None:
         self.schedule, self.job_id = schedule, job_id
-        super().__init__(f"job {job_id} of schedule {schedule!r} has not ended; wait for it, or force a second run")
+        why = "has not ended; wait for it" if scheduled_for is None else f"was made for {scheduled_for}; look at it"
+        super().__init__(f"job {job_id} of schedule {schedule!r} {why}, or force a second run")
 
 
 class StaleRevisionError(JobError):
@@ -494,6 +521,26 @@ class JobFailedError(JobError):
         self.job_id, self.reason = job_id, reason
         detail = f": {last_error}" if last_error else ""
         super().__init__(f"job {job_id} is dead ({reason}){detail}; it has no result unless it is requeued")
+
+
+class ChildDiedError(JobError):
+    """The child process of a task with `process=True` has ended during a job.
+
+    The job is retried only with `retry_after_crash=True`.
+    `signal` is a name such as `"SIGSEGV"`, or `None` if it has exited. After a signal, `exit_code` is negative.
+    """
+
+    def __init__(self, pid: int, status: int) -> None:
+        names = {each.value: each.name for each in Signals}
+        self.signal = names.get(-status, f"signal {-status}") if status < 0 else None
+        self.exit_code = status
+        if self.signal is None:
+            how = f"has exited with code {status}; look for its last output on standard error"
+        elif self.signal == "SIGKILL":
+            how = "was killed by SIGKILL; the system does that when memory runs out, so check its limit"
+        else:
+            how = f"was killed by {self.signal}; after a crash, standard error shows the place"
+        super().__init__(f"child process {pid} {how}")
 
 
 class UnreadableResultError(JobError, FatalError):
@@ -520,7 +567,7 @@ class ThrottledError(JobError):
 
 
 class StoreError(AcemqError):
-    """A job store failed."""
+    """A store of jobs or of offsets failed."""
 
 
 class StoreUnavailableError(StoreError):

@@ -77,6 +77,8 @@ DEATH_HEADERS = frozenset(
 )
 """Where the broker has dead-lettered a message. RabbitMQ up to 3.13 also reads them on published messages, and silently
 drops a message that would expire into a queue named there."""
+STREAM_OFFSET = "x-stream-offset"
+"""Offset of an entry of a stream. As an argument of a consumer, where it starts."""
 CC_HEADER = "CC"
 """RabbitMQ routes a message to these keys as well. On a copy it would do so again."""
 

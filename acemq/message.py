@@ -13,7 +13,7 @@ import msgspec
 from acemq import headers as h
 from acemq.ack import Ack
 from acemq.clock import SYSTEM, Clock
-from acemq.envelope import MAX_EPOCH_MS, Envelope, from_millis, message_id_in
+from acemq.envelope import MAX_EPOCH_MS, Envelope, attempt_in, correlation_id_in, from_millis, message_id_in, type_in
 from acemq.headers import Headers
 from acemq.transport import Delivery
 
@@ -167,22 +167,22 @@ class Message(Generic[T_co]):
 
     @property
     def id(self) -> str:
-        # Most handlers need only the id, which takes far less time to read than the envelope.
+        # Most handlers and telemetry need only these four fields, which take far less time to read than the envelope.
         delivery = self.delivery
         known = message_id_in(delivery.headers, delivery.message_id) if self._envelope is None else None
         return known or self.envelope.id
 
     @property
     def type(self) -> str:
-        return self.envelope.type
+        return type_in(self.delivery.headers, self.delivery.routing_key)
 
     @property
     def attempt(self) -> int:
-        return self.envelope.attempt
+        return attempt_in(self.delivery.headers)
 
     @property
     def correlation_id(self) -> str:
-        return self.envelope.correlation_id
+        return correlation_id_in(self.delivery.headers) or self.id
 
     @property
     def age(self) -> timedelta | None:

@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from acemq.patterns.bus.bus import Bus
     from acemq.patterns.bus.class_routes import Routes
     from acemq.patterns.bus.subscriptions import Subscriptions
+    from acemq.patterns.streams import Stream
     from acemq.stores.jobs import JobStore
     from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 
@@ -50,6 +51,13 @@ class AceMQ(Connection):
     def __init__(self, url: str, **options: Unpack[ConnectOptions]) -> None:
         super().__init__(url, **options)
         self._requests = Requester(self._runtime)
+        self._runtime.after_open = self._listen_to_operators
+
+    async def _listen_to_operators(self) -> None:
+        if self._runtime.control != "off":
+            from acemq.control.listener import Listener  # which most connections do not need
+
+            await Listener(self._runtime).start()
 
     def ordered(self, name: str, payload: Payload[T]) -> Ordered[T]:
         """Describe a queue that keeps the order of messages with the same key, over many processes. Then declare it."""
@@ -64,6 +72,15 @@ class AceMQ(Connection):
         from acemq.blocking import BlockingMQ  # it imports this module
 
         return BlockingMQ(self, loop_of=Portal(self._runtime.loop, repr(self)))
+
+    def stream(self, name: str, payload: Payload[T]) -> Stream[T]:
+        """Return a stream, to append to it and to read it. `Topology.stream` declares it.
+
+        Raises `CapabilityError` on every transport but RabbitMQ.
+        """
+        from acemq.patterns.streams import Stream  # which most programs do not need
+
+        return Stream(self._runtime, name, payload)
 
     def pipeline(self, name: str, payload: type[T]) -> Pipeline[T, T]:
         """Describe a pipeline whose first step takes `payload`. Then start it."""
@@ -197,7 +214,8 @@ class AceMQ(Connection):
 def connect(url: str, **options: Unpack[ConnectOptions]) -> Opening[AceMQ]:
     """Connect to a broker: `async with acemq.connect("memory://") as mq:`.
 
-    `url` begins with `memory://`, `sqlite:///`, `postgresql://`, `mariadb://`, `mysql://`, `amqp://` or `amqps://`.
+    `url` begins with `memory://`, `sqlite:///`, `postgresql://`, `mariadb://`, `mysql://`, `amqp://`, `amqps://`,
+    `redis://` or `sqs://`.
 
     An invalid URL or option raises at once, before any I/O. The connection opens with `async with` or `await`. It tries
     every host for `connect_timeout`, then raises `ConnectionFailedError`. Refused credentials raise

@@ -22,6 +22,8 @@ from acemq.topology import Queue, Topology
 FOREVER = timedelta.max
 Ordering = Literal["none", "fifo"]
 Kind = Literal["queue", "exchange"]
+StreamOffset = Literal["first", "last", "next"] | int | datetime | timedelta
+"""Where a subscription to a stream begins: at one of its ends, at an offset, at a time, or that long ago."""
 
 
 # Errors of the port. The library translates each into a public one (`acemq.errors`).
@@ -294,6 +296,8 @@ class Capabilities(msgspec.Struct, frozen=True, kw_only=True):
     lease: LeaseTerms | None = None
     hold_limit: timedelta | None = None
     """Longest a delivery may stay unsettled, renewals included."""
+    retention: timedelta | None = None
+    """Age at which the broker deletes a message, without a dead letter. `None`: never."""
     fenced: bool = False
     """A stale settlement never changes anything."""
     counts_deliveries: bool = False
@@ -373,6 +377,8 @@ class TransportState(msgspec.Struct, frozen=True, kw_only=True):
     """Times since opening that the broker had lost this transport's topology, which was then declared again."""
     lost: Mapping[str, int] = {}
     """Unacknowledged messages that another client has deleted since opening, by queue."""
+    partly_blocked: str | None = None
+    """The broker's reason while it refuses publishes to some queues, such as those on one node of a cluster."""
 
 
 class SubscriptionPhase(StrEnum):
@@ -506,6 +512,7 @@ class Transport(Protocol):
         """Start deliveries to `sink`, at most `prefetch` unsettled ones. Raises `QueueMissing` or `NotConnected`.
 
         `options` always has the consumer's `name`. Further options that the transport lacks raise `CapabilityError`.
+        With the option `offset`, it reads a stream from there, and the subscription has the methods of `Seeks`.
         """
         ...
 
@@ -570,6 +577,18 @@ class GivesBack(Protocol):
 
         `resume` and a lost connection undo it. `Sink.lost` is not called for these deliveries.
         """
+        ...
+
+
+@runtime_checkable
+class Seeks(Subscription, GivesBack, Protocol):
+    """A subscription to a stream. Each delivery has the header `x-stream-offset`, and none can be requeued.
+
+    After `give_back` or a lost connection, it continues at the oldest unsettled entry, or else behind the newest one.
+    """
+
+    def seek(self, offset: StreamOffset, /) -> None:
+        """After `give_back`: continue here instead."""
         ...
 
 

@@ -12,13 +12,18 @@ from functools import partial
 from pathlib import Path
 
 from benches import (
+    avro,
+    aws,
     c_client,
     costs,
     databases,
+    deck,
+    django,
     imports,
     jobs,
     memory,
     million,
+    operating,
     ordered,
     others,
     outbox,
@@ -27,6 +32,8 @@ from benches import (
     rabbitmq,
     redis,
     retries,
+    streams,
+    telemetry,
 )
 from benches.results import ENOUGH, Results, conclude, summary, write
 from benches.rounds import Measure, Run, run_rounds
@@ -48,9 +55,12 @@ SUITES = (
     "patterns",
     "outbox",
     "costs",
+    "telemetry",
 )
-ASKED_FOR = ("jobs", "million", "peers")
+ASKED_FOR = ("avro", "aws", "jobs", "django", "million", "operating", "deck", "peers", "streams")
 """Suites that take long or need more packages. They run only if they are named."""
+INCLUDED = {"jobs": ("django",)}
+"""Suites that also run when another is named."""
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -63,7 +73,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     is_look = options.quick or options.only or rounds < ENOUGH
     folder = options.into or HERE / ("scratch" if is_look else "results")
     missed = False
-    for suite in options.suites or SUITES:
+    named = (each for suite in options.suites or SUITES for each in (suite, *INCLUDED.get(suite, ())))
+    for suite in dict.fromkeys(named):
         began = time.monotonic()
         _say(f"{suite}: {rounds} rounds")
         try:
@@ -119,6 +130,11 @@ def _redis(rounds: int, quick: bool, only: str) -> Results:
     return conclude("redis", _of(redis.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
 
 
+def _aws(rounds: int, quick: bool, only: str) -> Results:
+    runs = _runs(aws.measures(quick=quick), rounds, only)
+    return conclude("aws", _of(aws.TARGETS, only), runs, rounds=rounds, quick=quick, broker="a stub of SQS")
+
+
 def _outbox(rounds: int, quick: bool, only: str) -> Results:
     with RabbitMQ.obtain() as server, PostgreSQL.obtain() as database, tempfile.TemporaryDirectory() as folder:
         version = database.execute("SHOW server_version").split()[0]
@@ -138,6 +154,20 @@ def _jobs(rounds: int, quick: bool, only: str) -> Results:
         runs = _runs(jobs.measures(places, quick=quick), rounds, only)
     targets = _of(jobs.TARGETS, only)
     return conclude("jobs", targets, runs, rounds=rounds, quick=quick, broker=broker, left_out=jobs.left_out())
+
+
+def _django(rounds: int, quick: bool, only: str) -> Results:
+    with (
+        PostgreSQL.obtain() as server,
+        RedisServer.obtain(appendfsync="everysec", auto_aof_rewrite_percentage="0") as of_celery,
+        tempfile.TemporaryDirectory(prefix="acemq-") as folder,
+    ):
+        version = server.execute("SHOW server_version").split()[0]
+        broker = f"PostgreSQL {version}, Redis {of_celery.info('server')['redis_version']}"
+        places = databases.Places({databases.POSTGRESQL: server}, Path(folder))
+        runs = _runs(django.measures(places, of_celery.url, quick=quick), rounds, only)
+    targets = _of(django.TARGETS, only)
+    return conclude("django", targets, runs, rounds=rounds, quick=quick, broker=broker, left_out=django.left_out())
 
 
 def _on_databases(
@@ -191,16 +221,23 @@ def _in_process(suite: str, measures: Callable[..., Sequence[Measure]], targets:
 RUN: dict[str, Suite] = {
     "rabbitmq": _rabbitmq,
     "redis": _redis,
+    "aws": _aws,
     "databases": _on_databases("databases", databases.measures, databases.TARGETS, databases.left_out()),
     "jobs": _jobs,
+    "django": _django,
+    "operating": _on_databases("operating", operating.measures, operating.TARGETS),
+    "deck": _on_databases("deck", deck.measures, deck.TARGETS),
     "others": _on_databases("others", others.measures, others.TARGETS),
     "memory": _in_process("memory", memory.measures, memory.TARGETS),
+    "avro": _in_process("avro", avro.measures, avro.TARGETS),
+    "telemetry": _in_process("telemetry", telemetry.measures, telemetry.TARGETS),
     "import": _in_process("import", imports.measures, imports.TARGETS),
     "patterns": _on_broker("patterns", patterns.measures, patterns.TARGETS),
     "outbox": _outbox,
     "costs": _on_broker("costs", costs.measures, costs.TARGETS),
     "ordered": _on_broker("ordered", ordered.measures, ordered.TARGETS),
     "retries": _on_broker("retries", retries.measures, retries.TARGETS),
+    "streams": _on_broker("streams", streams.measures, streams.TARGETS),
     "peers": _on_broker("peers", peers.measures, peers.TARGETS),
     "million": _on_broker("million", million.measures, million.TARGETS),
 }

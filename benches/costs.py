@@ -10,7 +10,8 @@ from itertools import pairwise
 from msgspec.structs import replace
 
 from benches import filling
-from benches.clients.costs import CONFIRMS, ENVELOPE, MANDATORY, METRICS, TRACING
+from benches.clients.costs import CONFIRMS, ENVELOPE, MANDATORY
+from benches.clients.watching import METRICS, TRACING
 from benches.rounds import Measure
 from benches.running import Figures, Task, python_client, run_client
 from benches.targets import Target

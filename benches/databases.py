@@ -128,14 +128,16 @@ def measures(places: Places, *, quick: bool = False) -> Sequence[Measure]:
         return partial(run_on, places, database, client, task, filled=filled)
 
     def beside(database: str, task: Task, *, filled: bool = False) -> dict[str, Callable[[], Figures]]:
-        found = {OURS: run(database, task, filled=filled), BY_HAND: run(database, task, "raw_sql", filled=filled)}
+        found = {OURS: run(database, task, filled=filled)}
+        if database in with_peers:
+            found[BY_HAND] = run(database, task, "raw_sql", filled=filled)
         if database == POSTGRESQL and not left_out():
             found[PROCRASTINATE] = run(database, task, "procrastinate_postgresql")
         return found
 
     return (
-        *(Measure(name=send(each), candidates=beside(each, sending)) for each in with_peers),
-        *(Measure(name=consume(each), candidates=beside(each, consuming, filled=True)) for each in with_peers),
+        *(Measure(name=send(each), candidates=beside(each, sending)) for each in every),
+        *(Measure(name=consume(each), candidates=beside(each, consuming, filled=True)) for each in every),
         Measure(
             name=WAKING,
             candidates={

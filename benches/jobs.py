@@ -26,6 +26,7 @@ NONE_BLOCKED, FETCH_BLOCKED = "no blocked jobs", "fetch 10 jobs beside blocked o
 MANY, TEN = "work off a backlog, 200 at once", "work off a backlog, 10 at once"
 ENQUEUE, BATCHES = "enqueue one by one, 64 callers", "enqueue in batches of 100"
 WAKING, FETCH, IDLE = "from the enqueue to the handler", "fetch 10 jobs", "idle worker"
+SAGAS = "sagas of three steps, 200 at once"
 HARNESS = "a day of a schedule per minute in JobsHarness"
 
 _MODULES = {PGQUEUER: "pgqueuer", PROCRASTINATE: "procrastinate", DBOS: "dbos"}
@@ -37,6 +38,7 @@ TARGETS: Sequence[Target] = (
             (MANY, PGQUEUER, 1.2),
             (MANY, PROCRASTINATE, 25.0),
             (MANY, DBOS, 5.0),
+            (SAGAS, DBOS, 5.0),
             (TEN, PGQUEUER, 1.2),
             (TEN, PROCRASTINATE, 8.0),
             (ENQUEUE, BY_HAND, 2.0),
@@ -117,6 +119,7 @@ def measures(places: Places, *, quick: bool = False) -> Sequence[Measure]:
                 ON_SQLITE: run("acemq_jobs", many, SQLITE),
             },
         ),
+        Measure(name=SAGAS, candidates=beside(replace(many, job="sagas", count=some(3_000, 10_000)), DBOS)),
         Measure(name=TEN, candidates=beside(ten, PGQUEUER, PROCRASTINATE)),
         Measure(
             name=ENQUEUE, candidates=beside(one_by_one) | {BY_HAND: run("raw_sql", replace(one_by_one, job="insert"))}

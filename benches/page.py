@@ -14,7 +14,13 @@ TITLES = {
     "rabbitmq": "RabbitMQ",
     "redis": "Redis",
     "databases": "A database as the broker",
+    "aws": "SQS, on a stub",
+    "streams": "Streams on RabbitMQ",
+    "avro": "Avro",
     "jobs": "Jobs",
+    "django": "Django tasks and child processes",
+    "operating": "Reads of an operator",
+    "deck": "The Deck",
     "others": "Beside what others have stored",
     "ordered": "Ordered queues on RabbitMQ",
     "retries": "Retry queues on RabbitMQ",
@@ -22,6 +28,7 @@ TITLES = {
     "patterns": "Patterns",
     "outbox": "Outbox and unit of work",
     "memory": "The memory transport",
+    "telemetry": "Metrics and traces",
     "import": "Import",
     "peers": "Other libraries on RabbitMQ",
 }
@@ -62,20 +69,29 @@ def _suite(results: Results) -> Iterator[str]:
         yield table(head, map(_verdict, results.verdicts))
     for measure, candidates in results.measures.items():
         figures = [figure for figure in FIGURES if any(figure in found for found in candidates.values())]
+        if not figures:
+            continue  # its figures are in the table of targets
         yield f"### {measure[0].upper()}{measure[1:]}"
         rows = ((name, *(_cell(figure, found.get(figure)) for figure in figures)) for name, found in candidates.items())
-        things = "jobs" if results.suite == "jobs" or " jobs" in measure else "messages"
+        things = "jobs" if results.suite in ("jobs", "django", "deck") or " jobs" in measure else "messages"
         yield table(("", *(FIGURES[figure].replace("messages", things) for figure in figures)), rows)
 
 
-def where(results: Results) -> str:
-    """Say where, when and with which versions a suite was measured."""
-    machine = results.machine
-    broker = f"{machine.broker} and " if machine.broker else ""
-    rounds = len({run.round for run in results.runs})
+def where(*suites: Results) -> str:
+    """Say where, when and with which versions the suites were measured. What they share is said once."""
+
+    def each(texts: Iterable[object], separator: str = " or ") -> str:
+        return separator.join(dict.fromkeys(str(text) for text in texts if text))
+
+    dates = each(suite.date for suite in suites)
+    commits = each(f"`{suite.commit}`" for suite in suites if suite.commit)
+    rounds = each(len({run.round for run in suite.runs}) for suite in suites)
+    servers = each((server for suite in suites for server in (suite.machine.broker or "").split(", ")), ", ")
+    programs = each((servers, each(suite.machine.python for suite in suites)), " and ")
+    hardware = each(f"{suite.machine.cpus} processors ({suite.machine.system})" for suite in suites)
     return (
-        f"Measured on {results.date} in {rounds} round{'s' * (rounds != 1)}, with {broker}{machine.python} on "
-        f"{machine.cpus} processors ({machine.system})."
+        f"Measured on {dates}{commits and f' at {commits}'} in {rounds} round{'s' * (rounds != '1')}, "
+        f"with {programs} on {hardware}."
     )
 
 
@@ -162,15 +178,22 @@ def summary(folder: Path = PUBLISHED) -> str:
 
 
 def machines(folder: Path = PUBLISHED) -> str:
-    """Return a list that says where and when each suite of the summary was measured."""
-    suites = dict.fromkeys(suite for _, suite, *_ in _SUMMARY)
-    return "\n".join(f"- **{TITLES[suite]}:** {where(read(folder / f'{suite}.json'))}" for suite in suites)
+    """Say where and when the suites of the summary were measured."""
+    return where(*(read(folder / f"{suite}.json") for suite in dict.fromkeys(suite for _, suite, *_ in _SUMMARY)))
 
 
 _SUMMARY = (
     ("RabbitMQ: publish, each awaited", "rabbitmq", "publish, each awaited", "acemq", "aio-pika"),
     ("RabbitMQ: publish, 256 awaiting a confirm", "rabbitmq", "publish, 256 awaiting a confirm", "acemq", "aio-pika"),
     ("RabbitMQ: consume and acknowledge", "rabbitmq", "consume and acknowledge", "acemq", "aio-pika"),
+    (
+        "RabbitMQ: consume with metrics, and 1 % of traces",
+        "rabbitmq",
+        "consume and acknowledge, with metrics, and 1 % of traces",
+        "acemq",
+        "FastStream",
+    ),
+    ("RabbitMQ: read a stream", "streams", "read a stream, prefetch 100", "acemq", "aio-pika"),
     (
         "RabbitMQ: median latency at 200 messages/s",
         "rabbitmq",
@@ -196,12 +219,21 @@ _SUMMARY = (
         "acemq",
         None,
     ),
+    ("MariaDB: send in batches of 100", "databases", "send in batches of 100, MariaDB", "acemq", None),
+    ("MariaDB: consume and acknowledge", "databases", "consume and acknowledge, MariaDB", "acemq", None),
     ("SQLite: send in batches of 100", "databases", "send in batches of 100, SQLite", "acemq", None),
     ("SQLite: consume and acknowledge", "databases", "consume and acknowledge, SQLite", "acemq", None),
     ("Outbox: publish from PostgreSQL to RabbitMQ", "outbox", "relay from PostgreSQL", "acemq", None),
     ("Jobs on PostgreSQL: run, 200 at once", "jobs", "work off a backlog, 200 at once", "acemq", "pgqueuer"),
     ("Jobs on SQLite: run, 200 at once", "jobs", "work off a backlog, 200 at once", "acemq on SQLite", None),
     ("Jobs on Redis: run, 200 at once", "redis", "work off jobs, 200 at once", "acemq", "arq"),
+    (
+        "Django tasks on PostgreSQL: run, 2 processes",
+        "django",
+        "work off Django tasks with one query, 2 worker processes",
+        "acemq",
+        "Celery on Redis",
+    ),
 )
 """Text of the row, suite, measure, candidate and what to compare it with."""
 

@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from benches import c_client, filling
 from benches import replay as replays
+from benches.clients.watching import FAST_METRICS, METRICS, SOME_TRACING
 from benches.rounds import Measure
 from benches.running import Figures, Task, python_client, run_client, run_pair
 from benches.targets import Target
@@ -38,6 +39,7 @@ class Candidate:
 
 OURS, AIO_PIKA, FASTSTREAM, C = "acemq", "aio-pika", "FastStream", "C"
 UVLOOP, MANY, C_BY_50 = "acemq on uvloop", "acemq, publish_many of 200", "C, one acknowledgement for 50"
+UNWATCHED_AIO_PIKA = "aio-pika without any"
 
 
 def candidates(c: Path | None) -> dict[str, Candidate]:
@@ -56,6 +58,17 @@ def candidates(c: Path | None) -> dict[str, Candidate]:
     return every
 
 
+def _watched(every: Mapping[str, Candidate]) -> dict[str, Candidate]:
+    """Return the candidates with telemetry. They fill the queue themselves, as copies would all belong to one trace."""
+    return {
+        OURS: Candidate(command=every[OURS].command, fills=True, changes={"promises": (FAST_METRICS, SOME_TRACING)}),
+        UNWATCHED_AIO_PIKA: every[AIO_PIKA],
+        FASTSTREAM: Candidate(
+            command=every[FASTSTREAM].command, fills=True, changes={"promises": (METRICS, SOME_TRACING)}
+        ),
+    }
+
+
 AWAITED = "publish, each awaited"
 OUTSTANDING = "publish, 256 awaiting a confirm"
 OUTSTANDING_QUORUM = "publish, 256 awaiting a confirm, quorum queue"
@@ -63,6 +76,7 @@ OUTSTANDING_4K = "publish, 256 awaiting a confirm, 4 KiB"
 CONSUME = "consume and acknowledge"
 CONSUME_QUORUM = "consume and acknowledge, quorum queue"
 CONSUME_4K = "consume and acknowledge, 4 KiB"
+CONSUME_WATCHED = "consume and acknowledge, with metrics, and 1 % of traces"
 END_TO_END = "publish and consume at once, two processes"
 LATENCY = "latency at 200 messages a second, two processes"
 HEADER_TABLE = "encode and decode 10 headers"
@@ -107,6 +121,10 @@ TARGETS = (
     *_less(CONSUME, "client CPU, consume", "cpu_per_10k", 0.35, 0.2),
     *_faster(OUTSTANDING_4K, 1.8 * _WITHIN_A_QUARTER, 2.3 * _WITHIN_A_QUARTER, 0.8 * _WITHIN_A_QUARTER),
     *_faster(CONSUME_4K, 3 * _WITHIN_A_QUARTER, 4.5 * _WITHIN_A_QUARTER, 0.5 * _WITHIN_A_QUARTER),
+    *(
+        Target(name=_of(CONSUME_WATCHED, OURS, peer), measure=CONSUME_WATCHED, ours=OURS, peer=peer, at_least=ratio)
+        for peer, ratio in ((UNWATCHED_AIO_PIKA, 2.5), (FASTSTREAM, 6))
+    ),
     Target(name=f"{HEADER_TABLE}, of pamqp", measure=HEADER_TABLE, ours=OURS, peer="pamqp", figure="us", at_most=0.45),
     Target(name=f"{GROWTH}, MB", measure=GROWTH, ours=OURS, figure="grown_mb", at_most=20),
     _shown(OUTSTANDING, UVLOOP, OURS),
@@ -131,6 +149,7 @@ def measures(url: str, *, quick: bool = False, c: Path | None = None) -> Sequenc
     base = Task(job="publish", url=url, queue=_QUEUE, prefetch=PREFETCH, limit=3 if quick else 8)
     outstanding = replace(base, count=some(4_000, 16_000), window=256)
     consuming = replace(base, job="consume", count=some(6_000, 25_000))
+    watched = replace(consuming, count=some(6_000, 16_000))
     both = replace(outstanding, job="receive", count=some(4_000, 16_000))
     paced = replace(both, count=some(200, 800), window=1, rate=200, limit=30)
     growth = replace(outstanding, job="growth", count=some(10_000, 100_000), limit=120)
@@ -147,6 +166,10 @@ def measures(url: str, *, quick: bool = False, c: Path | None = None) -> Sequenc
         measure(CONSUME, consume, consuming, UVLOOP, C_BY_50),
         measure(CONSUME_QUORUM, consume, replace(consuming, queue_type="quorum")),
         measure(CONSUME_4K, consume, replace(consuming, count=some(4_000, 15_000), size=4096)),
+        Measure(
+            name=CONSUME_WATCHED,
+            candidates={each: partial(consume, found, watched) for each, found in _watched(every).items()},
+        ),
         measure(END_TO_END, _both, both),
         measure(LATENCY, _both, paced, UVLOOP),
         Measure(

@@ -12,12 +12,12 @@ from statistics import median
 import msgspec
 
 from benches.rounds import Run
-from benches.running import cpu_count
+from benches.running import cpu_count, current_commit
 from benches.targets import Target, Verdict, judge
 
 PACKAGES = (
     *("acemq", "aio-pika", "aiormq", "aiosqlite", "amqp", "asyncmy", "asyncpg", "celery", "dramatiq", "faststream"),
-    "arq",
+    *("aiobotocore", "arq", "Django", "django-tasks", "django-tasks-db"),
     *("kombu", "msgspec", "opentelemetry-api", "opentelemetry-sdk", "pamqp", "pika", "procrastinate", "psycopg"),
     *("pydantic", "SQLAlchemy", "taskiq", "taskiq-aio-pika", "uvloop", "dbos", "pgqueuer", "redis", "hiredis"),
 )
@@ -46,6 +46,7 @@ class Machine(msgspec.Struct, frozen=True, kw_only=True):
 class Results(msgspec.Struct, frozen=True, kw_only=True):
     suite: str
     date: str
+    commit: str = ""
     quick: bool
     rounds: int
     machine: Machine
@@ -71,6 +72,7 @@ def conclude(
     return Results(
         suite=suite,
         date=datetime.now(UTC).date().isoformat(),
+        commit=current_commit(),
         quick=quick,
         rounds=rounds,
         machine=Machine(

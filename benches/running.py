@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import resource
+import shutil
 import subprocess
 import sys
 import time
@@ -44,12 +45,18 @@ class Task(msgspec.Struct, frozen=True, kw_only=True):
     """Messages that stay in the queue during the run."""
     database: str = ""
     """SQLAlchemy URL of a database, for clients that need one beside the broker."""
+    broker: str = ""
+    """URL of a broker, for clients that need one beside the database."""
+    backend: str = ""
+    """What runs the tasks of `clients/django_site`: `acemq`, `django_tasks_db` or `celery`."""
+    processes: int = 1
+    """Worker processes that run tasks."""
     sent: int = 0
     """Published records that the outbox still has."""
     keys: int = 0
     """Keys over which outbox records are spread. 0: they have none."""
     promises: tuple[str, ...] = ()
-    """Guarantees that are switched on, for `clients/costs.py`."""
+    """What is switched on: guarantees for `clients/costs.py`, and telemetry for `clients/watching.py`."""
     limit: float = 8.0
     """Seconds after which the client stops and reports what it has done."""
     loop: Literal["asyncio", "uvloop"] = "asyncio"
@@ -256,6 +263,24 @@ def _status_mb(field: str) -> float | None:
     except OSError:
         return None
     return next((int(line.split()[1]) / 2**10 for line in lines if line.startswith(field)), None)
+
+
+def cpu_of_children() -> float:
+    """Return the processor seconds of the running processes that this one has started, and of theirs."""
+    import psutil
+
+    return sum(sum(child.cpu_times()[:2]) for child in psutil.Process().children(recursive=True))
+
+
+def current_commit() -> str:
+    """Return the commit of the checkout, marked if the package differs from it. Empty without git."""
+
+    def git(*words: str) -> str:
+        return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True, check=False).stdout.strip()
+
+    if shutil.which("git") is None:
+        return ""
+    return git("rev-parse", "--short=8", "HEAD") + ("-dirty" if git("status", "--porcelain", "acemq") else "")
 
 
 def cpu_count() -> int:

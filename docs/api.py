@@ -19,12 +19,14 @@ ROOT = Path(__file__).parent.parent
 
 SUBJECTS = {
     "connecting": "connect AceMQ Connection ConnectOptions Opening Credentials CredentialsSource Tls Backoff",
-    "application": "App",
+    "application": "App AppOrdered AppPipeline AppStream AppBus RelayOptions",
     "web": "contrib.fastapi.messaging contrib.fastapi.health_router contrib.starlette.health_routes",
     "django": "contrib.django.publish_on_commit contrib.django.add_to_outbox contrib.django.closing_old_connections "
-    "contrib.django.connection",
+    "contrib.django.connection contrib.django.task_options contrib.django.with_options contrib.django.schedule "
+    "contrib.django.get_jobs contrib.django.enqueue contrib.django.deck_urls contrib.django.testing.TaskHarness",
+    "deck": "deck.Deck deck.Operator",
     "aio-pika": "contrib.aio_pika.connect",
-    "watching": "Health HealthPart QueueStats Depth Capabilities Diagnostic LogContext",
+    "watching": "Health HealthPart QueueStats Depth Capabilities Diagnostic LogContext use_fast_metrics",
     "blocking": "blocking BlockingMQ BlockingConsumer BlockingPulledMessage BlockingReplay BlockingBus "
     "BlockingBusConsumers",
     "publishing": "PublishOptions Publisher Draft Receipt WhenBlocked PublishInterceptor",
@@ -38,16 +40,18 @@ SUBJECTS = {
     "outbox": "Outbox BoundOutbox BoundSyncOutbox OutboxRelay RelayCounters RelayState RelaySweep UnitOfWork",
     "jobs": "Jobs Task ConfiguredTask Register JobHandle Dedupe Until JobContext current_job CancelReason Failure "
     "JobIdempotency Breaker Middleware Worker WorkerOptions WorkerDrainResult Call JobRecord JobState CancelResult "
-    "JobLimits Rate Retention BlockingJobs",
+    "JobSnooze JobLimits Rate Retention BlockingJobs jobs.SagaOptions",
     "schedules": "Misfire Overlap Scope Schedules ScheduleRecord ScheduledCall Occurrence Cron",
     "job-operations": "DeadJobs DeadReason Fault Acted Queues QueueView Breakers BreakerState WorkerReader "
     "WorkerRecord JobReader Place JobFilter JobView Page Cursor Count Lag Point AttemptRecord JobEvent "
-    "Audit AuditRecord Actor",
+    "Audit AuditRecord Actor jobs.SagaProgress",
     "job-stores": "DbJobStore RedisJobStore MemoryJobStore",
     "commands-and-events": "Routes Bus Deliveries BusConsumers",
     "pipeline": "Pipeline RunningPipeline StepOptions PipelineCounters SlipForm",
     "routing-slip": "RoutingSlip Itinerary ItineraryStop Route",
     "ordered": "Ordered OrderedQueue OrderedConsumer OrderedCounters PartitionFailure Halt",
+    "streams": "Stream StreamReader ReadOptions From StreamFailure StreamCounters OffsetStore DbOffsetStore "
+    "MemoryOffsetStore",
     "replay": "Replay ReplayResult ReplayStopReason",
     "scheduler": "Scheduler Scheduled ScheduleOptions SchedulerCounters",
     "request-reply": "RequestOptions RequestHandler Responder RequestCounters",
@@ -56,10 +60,11 @@ SUBJECTS = {
     "RedisIdempotencyStore queue_and_id envelope_id body_fingerprint",
     "outbox-stores": "OutboxStore OutboxRecord OutboxBatch OutboxStatus DbOutboxStore MemoryOutboxStore "
     "with_savepoints",
-    "payload-stores": "PayloadStore FilePayloadStore RedisPayloadStore MemoryPayloadStore",
+    "payload-stores": "PayloadStore FilePayloadStore RedisPayloadStore S3PayloadStore MemoryPayloadStore",
     "payloads": "Payload PayloadType one_of",
     "codecs": "Codec AsyncCodec AnyCodec Codecs JsonCodec MsgpackCodec TextCodec BytesCodec ClaimCheckCodec "
-    "EncryptedCodec Keyring",
+    "EncryptedCodec Keyring AvroCodec FixedAvroCodec RegisteredAvroCodec",
+    "schema-registries": "SchemaRegistry Schema DbSchemaRegistry MemorySchemaRegistry",
     "clocks": "Clock MovableClock SystemClock",
     "harness": "testing.MessageHarness testing.JobsHarness testing.Sent testing.Handling testing.message",
     "conformance": "testing.conformance.TransportConformance testing.conformance.SmallConformance "

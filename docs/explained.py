@@ -55,9 +55,13 @@ ERRORS = {
     "RouteError": "The routing slip is missing, finished or malformed, or leads nowhere. Correct the "
     "program that wrote it.",
     "IdempotencyConflictError": "Two different messages have the same id. Correct the sender.",
+    "StreamRetryError": "A stream cannot deliver an entry again. Raise an exception in the handler, and set "
+    "`attempts=`. See [Streams](../patterns/streams.md#when-it-fails).",
     "HandlerTimeoutError": "The handler ran longer than its `handler_timeout`. The message is retried.",
     "RequestTimeoutError": "No reply arrived in time. The work may have been done.",
     "ResponderError": "The responder reported an error. The request is in its dead-letter queue.",
+    "SchemaRegistryError": "The schema registry cannot be used. Check its database and its table, then send again.",
+    "SchemaNotFoundError": "The registry lacks this schema. Senders and receivers must use the same registry.",
     "LeaseLostError": "The lease of an idempotency claim ended while the handler ran, so another process may "
     "handle the same message. Give the store a longer `lease=`.",
     "JobRefusedError": "A value of a job is too long or cannot be stored. Nothing was stored. Correct what the text "
@@ -65,6 +69,9 @@ ERRORS = {
     "TaskDefinitionError": "The function cannot be a task, or another task has its name. Correct what the text names.",
     "WrongDatabaseError": "The transaction and the job store are on different databases. Use the same engine for both.",
     "JobFailedError": "The job is dead, so it has no result. The text has the reason and the last error.",
+    "JobError": "A child process could not load the task, so its function has not run. "
+    "The job is retried by its policy.",
+    "ChildDiedError": "The child process of a job has crashed or was killed. The text names the signal.",
     "UnreadableResultError": "A stored result does not fit the return annotation of its function. Correct the "
     "annotation, then requeue the job.",
     "JobStoppedError": "The job was told to stop while its function ran. The text has the reason.",
@@ -81,7 +88,7 @@ ERRORS = {
     "SchemaMissingError": "The tables of the job store are missing or of another version. The text has the remedy.",
     "StoreFullError": "The store has reached its limit of unfinished jobs. Nothing was stored. Start more workers, or "
     "enqueue later.",
-    "StoreUnavailableError": "The job store did not answer or is closed. The jobs may have been stored.",
+    "StoreUnavailableError": "The store of jobs or offsets did not answer or is closed. Jobs may have been stored.",
     "AcemqError": "The base class of all errors. Here it stands for an exception without a readable text.",
     "TypeError": "A call has an argument that the function does not take. Correct the call.",
 }
@@ -141,7 +148,7 @@ DIAGNOSTICS = {
     ),
     telemetry.JOB_SCHEDULE_MISSED: (
         "warning",
-        "Occurrences of a schedule got no job, as no worker saw them in time. Trigger the schedule if needed.",
+        "Occurrences of a schedule got no job, as no worker saw them in time. See `acemq overview`.",
     ),
     telemetry.JOB_SCHEDULE_SKIPPED: ("info", "An occurrence got no job, as an earlier job of its schedule is active."),
     telemetry.JOB_SCHEDULE_STALLED: (
@@ -233,6 +240,7 @@ DIAGNOSTICS = {
         "The lease of an idempotency claim ended while the handler ran. The handler was "
         "cancelled. Give the store a longer `lease=`.",
     ),
+    telemetry.REGISTRY_FAILED: ("error", "The schema registry does not answer. Messages wait until it does."),
     telemetry.IDEMPOTENCY_FAILED: (
         "error",
         "The idempotency store does not answer. Messages wait until it does. Check its database.",
@@ -255,6 +263,18 @@ DIAGNOSTICS = {
         "A partition of an ordered queue waits at a message that failed. [Resume or skip "
         "it](../patterns/ordered.md#continue-a-halted-partition).",
     ),
+    telemetry.READER_STOPPED: (
+        "error",
+        "A stream's reader waits at an entry. [Resume or skip it](../patterns/streams.md#continue-a-stopped-reader).",
+    ),
+    telemetry.OFFSET_GONE: (
+        "error",
+        "A stream has removed entries before this reader got them. Raise its `max_age` or `max_bytes`.",
+    ),
+    telemetry.OFFSET_NOT_SAVED: (
+        "warning",
+        "The store of a reader's offset fails. The reader goes on, and tries again every 5 s. Check the database.",
+    ),
     telemetry.OWNER_CHANGED: (
         "info",
         "This process has started or stopped consuming a partition. Nothing needs to be done.",
@@ -262,7 +282,7 @@ DIAGNOSTICS = {
     telemetry.REPLAY_STOPPED: ("info", "A replay has ended. The line says why, and how many messages it moved."),
     telemetry.REPLY_UNDELIVERED: ("warning", "The program that sent a request has gone, so its reply was dropped."),
     telemetry.SAGA_COMPENSATING: ("warning", "A saga failed or was stopped. Its finished steps are being undone."),
-    telemetry.SAGA_UNRESOLVED: ("error", "A step of a saga could not be undone. Undo it by hand."),
+    telemetry.SAGA_UNRESOLVED: ("error", "A step of a saga could not be undone. Requeue its job, or undo it by hand."),
     telemetry.SCHEDULE_FOREIGN: (
         "error",
         "A message in the scheduler's queue does not say where to go, or when. It was "

@@ -21,6 +21,7 @@ INTERNAL = {
     "Message": "delivery listeners is_over fill came_from",
     "Opening": "drop",
     "Ordered": "connection name payload count key failure attempts delay share moves_keys policy",
+    "Pipeline": "check_steps",
     "PulledMessage": "fetch",
     "MessageStream": "halts halted stage fetched_at start deliver lost changed within",
     "Replay": "connection queue target filters hold keep_attempts rate deadline progress progress_every together",
@@ -33,7 +34,7 @@ INTERNAL = {
 }
 """Members without an underscore that only acemq itself uses."""
 
-WITH_BASES = {"Consumer", "MessageStream"}
+WITH_BASES = {"Consumer", "DbIdempotencyStore", "DbOffsetStore", "DbSchemaRegistry", "MessageStream"}
 """Classes whose members are partly those of a base class that is not public."""
 
 API = re.compile(r"^<!-- from: api-\S+ -->\n(.*?)^<!-- end -->$", re.MULTILINE | re.DOTALL)

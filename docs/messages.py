@@ -13,6 +13,7 @@ import acemq
 from acemq import errors, telemetry
 from acemq import transport as port
 from acemq._redis import errors as redis_errors
+from acemq.transports.aws import errors as aws_errors
 from acemq.transports.rabbitmq.frames import MalformedFrameError
 
 PACKAGE = Path(acemq.__file__).parent
@@ -38,7 +39,7 @@ LOG = "log"
 LEVELS = {"critical", "exception", "error", "warning", "info", "debug"}
 KINDS = {
     name: kind
-    for module in (errors, port, redis_errors)
+    for module in (errors, port, redis_errors, aws_errors)
     for name, kind in vars(module).items()
     if isinstance(kind, type) and issubclass(kind, BaseException)
 } | {kind.__name__: kind for kind in (MalformedFrameError, TypeError)}

@@ -27,6 +27,7 @@ from acemq.ops.filters import FIELDS, HEADER
 from acemq.publishing.options import PublishOptions
 from acemq.testing.conformance import guarantees as proved
 from acemq.testing.conformance.report import counts
+from acemq.transports.aws import options as aws
 from acemq.transports.redis.options import QUERY_PARSERS, RedisOptions
 from acemq.transports.sql.options import DatabaseOptions
 from benches import page
@@ -36,6 +37,7 @@ from docs.explained import DIAGNOSTICS, ERRORS
 from docs.job_tables import job_numbers, job_reasons
 from docs.messages import LOG, Said, said
 from docs.versions import versions_table
+from tests.soak.results import stored_table
 
 ROOT = Path(__file__).parent.parent
 REPORTS = ROOT / "docs" / "reports"
@@ -138,7 +140,7 @@ LARGEST = "largest message"
 
 
 def _compared() -> dict[str, dict[str, Any]]:
-    return {called: report for called, report in reports().items() if called != CLASSIC_QUEUES}
+    return {called: report for called, report in reports().items() if called not in (CLASSIC_QUEUES, ON_MOTO)}
 
 
 def conformance_runs() -> str:
@@ -160,6 +162,7 @@ def reports() -> dict[str, dict[str, Any]]:
 
 
 CLASSIC_QUEUES = "RabbitMQ, classic queues"
+ON_MOTO = "SQS, on moto"
 _REPORTS = {
     "memory": "memory",
     "SQLite": "sqlite",
@@ -168,6 +171,8 @@ _REPORTS = {
     "RabbitMQ": "rabbitmq",
     CLASSIC_QUEUES: "rabbitmq-classic-queues",
     "Redis": "redis",
+    "SQS": "aws",
+    ON_MOTO: "aws-moto",
 }
 
 
@@ -381,7 +386,7 @@ def command_list() -> str:
     """One row for each command, with the first sentence of its help."""
     rows = (
         (
-            f"[`{words.removeprefix('acemq ')}`](../reference/commands.md#{words.replace(' ', '-')})",
+            f"[`{words.removeprefix('acemq ')}`](#{words.replace(' ', '-')})",
             paragraph_of(command.help).partition(". ")[0].removesuffix(".") + ".",
         )
         for words, command in command_tree()
@@ -432,7 +437,7 @@ def _command(words: str, command: Any, common: Collection[tuple[str, str]]) -> s
             f"### {words}",
             paragraph_of(command.help),
             *([table(("argument", "meaning"), own)] if own else ()),
-            *([f"[Common options](../operations/command-line.md#common-options): {shared}."] if shared else ()),
+            *([f"[Common options](#common-options): {shared}."] if shared else ()),
             f"Example: `{example}`. {codes}",
         )
     )
@@ -468,6 +473,7 @@ TABLES: dict[str, Callable[[], str]] = {
     "consume-options": consume_options,
     "queue-options": queue_options,
     "database-options": lambda: query_options(DatabaseOptions, ACEMQ_OPTIONS),
+    "aws-options": lambda: query_options(aws.AwsOptions, aws.QUERY_PARSERS),
     "redis-options": lambda: query_options(RedisOptions, QUERY_PARSERS),
     "error-texts": error_texts,
     "log-texts": log_texts,
@@ -493,6 +499,7 @@ TABLES: dict[str, Callable[[], str]] = {
     "guarantee-scenarios": proved.scenarios_table,
     "conformance-runs": conformance_runs,
     "tested-versions": versions_table,
+    "soak": stored_table,
     "packages": packages,
     **{f"api-{subject}": partial(api, subject) for subject in SUBJECTS},
 }

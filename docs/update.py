@@ -23,7 +23,7 @@ DOCS = Path(__file__).resolve().parent
 ROOT = DOCS.parent
 
 PART = re.compile(r"^<!-- from: (\S+) -->\n.*?^<!-- end -->$", re.MULTILINE | re.DOTALL)
-LANGUAGES = {".py": "python", ".yaml": "yaml"}
+LANGUAGES = {".py": "python", ".yaml": "yaml", ".json": "json"}
 
 
 def updated(page: str) -> str:

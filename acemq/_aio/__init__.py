@@ -1,6 +1,6 @@
 """Asyncio and threads without messages: opening, cancelling, deadlines, thread pools, calls from other threads."""
 
-from acemq._aio.cancellation import is_cancelled, run_to_end, shield_from_anyio, shielded, wait_until_done
+from acemq._aio.cancellation import end_task, is_cancelled, run_to_end, shield_from_anyio, shielded, wait_until_done
 from acemq._aio.deadline import Deadline
 from acemq._aio.eager import start_eagerly
 from acemq._aio.log_thread import LogThread, report
@@ -28,6 +28,7 @@ __all__ = [
     "TaskSet",
     "ThreadPool",
     "described",
+    "end_task",
     "in_own_thread",
     "is_cancelled",
     "mark_as_read",

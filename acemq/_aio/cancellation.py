@@ -1,4 +1,4 @@
-"""Work that continues to its end when its caller is cancelled."""
+"""Cancelling: work that continues to its end when its caller is cancelled, and work that has to end."""
 
 from __future__ import annotations
 
@@ -15,6 +15,8 @@ from acemq.errors import AcemqError
 T = TypeVar("T")
 _Errors = type[BaseException] | tuple[type[BaseException], ...]
 
+CANCEL_AGAIN_SECONDS = 1.0
+
 log = logging.getLogger("acemq")
 
 
@@ -25,6 +27,16 @@ def is_cancelled() -> bool:
     """
     task = asyncio.current_task()
     return task is None or task.cancelling() > 0
+
+
+async def end_task(task: asyncio.Task[Any]) -> None:
+    """Cancel `task` until it has ended, and leave its result to the caller.
+
+    Once is not enough for a task that calls a driver: before Python 3.12, the driver's `wait_for` drops a cancellation
+    that comes together with its result.
+    """
+    while task.cancel():
+        await asyncio.wait((task,), timeout=CANCEL_AGAIN_SECONDS)
 
 
 def shielded(work: Awaitable[T], *, expected: _Errors = (AcemqError, OSError)) -> asyncio.Future[T]:

@@ -12,6 +12,8 @@ from functools import partial
 from queue import SimpleQueue
 from typing import Any, ParamSpec, TypeVar
 
+from acemq._aio.django_connections import call_as_request
+
 P = ParamSpec("P")
 R = TypeVar("R")
 
@@ -50,7 +52,7 @@ class ThreadPool:
             if not begins.acquire(blocking=False):
                 return
             try:
-                end = partial(outcome.set_result, context.run(call_for_future, call))
+                end = partial(outcome.set_result, context.run(call_handler, call))
             except BaseException as error:
                 end = partial(outcome.set_exception, error)
             with suppress(RuntimeError):  # the loop has ended before it
@@ -135,6 +137,11 @@ def _work(calls: SimpleQueue[Callable[[], None] | None]) -> None:
     while (call := calls.get()) is not None:
         call()
         del call  # or it would stay in memory while the thread waits
+
+
+def call_handler(call: Callable[[], R]) -> R:
+    """Call a handler, task or step in one of the threads that are kept for them."""
+    return call_as_request(partial(call_for_future, call))
 
 
 def call_for_future(call: Callable[[], R]) -> R:

@@ -10,14 +10,16 @@ redis+cluster://[user:password@]host[:port][,host…]
 from __future__ import annotations
 
 import re
+from collections.abc import Collection
 from typing import Literal, NamedTuple
-from urllib.parse import parse_qsl, unquote
+from urllib.parse import unquote
 
 import msgspec
 
-from acemq._urls import check_host, read_scheme
+from acemq._urls import check_host, read_query, read_scheme
 from acemq.errors import ConfigurationError
-from acemq.security import Credentials
+from acemq.security import Credentials, Tls
+from acemq.security.url_settings import split_tls
 
 Mode = Literal["standalone", "sentinel", "cluster"]
 
@@ -29,8 +31,8 @@ _PREFIX = re.compile(r"[A-Za-z0-9._:-]{1,64}")
 _ADVICE_FOR_KEYS = {
     "db|database": "write the number as in redis://host/1",
     "user(name)?|password": "write redis://user:password@host",
-    "ssl|tls": "for TLS, begin the URL with rediss",
-    "ssl_.*": "leave it out of the URL, and give tls=Tls(…) for it",
+    "ssl|tls": "for TLS, begin the URL with rediss, and leave the key out",
+    "sentinel_.*": "write sentinel_user=… and sentinel_password=…",
 }
 """Query keys of redis-py and Celery."""
 
@@ -52,6 +54,9 @@ class RedisAddress(msgspec.Struct, frozen=True, kw_only=True):
     database: int
     is_encrypted: bool
     credentials: Credentials | None
+    sentinel_credentials: Credentials | None
+    tls: Tls | None
+    """The TLS settings of the query."""
 
     @property
     def endpoint(self) -> str:
@@ -75,8 +80,8 @@ def parse(url: object) -> tuple[RedisAddress, dict[str, str]]:
         raise ConfigurationError("the text has several URLs; write one, as redis+sentinel://host-1,host-2/mymaster")
     login, _, rest = rest.rpartition("@")
     if re.search("[/?#]", login):
-        raise ConfigurationError("the URL has '/', '?' or '#' before its '@'; in a password write %2F, %3F, %23")
-    rest, _, query = rest.partition("?")
+        raise ConfigurationError("the URL has '/', '?' or '#' before its '@'; in a password write %2F, %3F, %23, %40")
+    rest, _, query_text = rest.partition("?")
     hosts, _, path = rest.partition("/")
     nodes = tuple(_parse_node(text, 26379 if mode == "sentinel" else 6379) for text in hosts.split(","))
     if mode == "standalone" and len(nodes) > 1:
@@ -89,6 +94,9 @@ def parse(url: object) -> tuple[RedisAddress, dict[str, str]]:
     user, colon, password = login.partition(":")
     if user and not colon:  # redis-cli reads it as a password, and redis-py as a user
         raise ConfigurationError("the URL has no ':' before its '@'; write ':password@', 'user:password@' or 'user:@'")
+    tls, query = split_tls(read_query(query_text))
+    sentinel_login = query.pop("sentinel_user", ""), query.pop("sentinel_password", "")
+    _refuse_foreign_keys(query)
     address = RedisAddress(
         mode=mode,
         nodes=nodes,
@@ -96,19 +104,17 @@ def parse(url: object) -> tuple[RedisAddress, dict[str, str]]:
         database=_parse_database(path, mode),
         is_encrypted=plain == "rediss",
         credentials=Credentials(unquote(user), unquote(password)) if user or password else None,
+        sentinel_credentials=Credentials(*sentinel_login) if any(sentinel_login) else None,
+        tls=tls,
     )
-    return address, _parse_query(query)
+    return address, query
 
 
-def _parse_query(text: str) -> dict[str, str]:
-    query: dict[str, str] = {}
-    for key, value in parse_qsl(text, keep_blank_values=True):
+def _refuse_foreign_keys(query: Collection[str]) -> None:
+    for key in query:
         for keys, advice in _ADVICE_FOR_KEYS.items():
             if re.fullmatch(keys, key):
                 raise ConfigurationError(f"query key {key!r} of a Redis URL is unknown; {advice}")
-        if query.setdefault(key, value) != value:
-            raise ConfigurationError(f"query key {key!r} is in the URL twice; leave one of them out")
-    return query
 
 
 def _parse_node(text: str, default_port: int) -> RedisNode:

@@ -22,7 +22,7 @@ from .address import RedisAddress, RedisNode
 from .connection import Argument, RedisConnection
 from .connector import RedisConnector, listen_on
 from .driver import check_private_names
-from .errors import ReplyLost, error_code, with_tls_advice
+from .errors import error_code
 from .primaries import RedisPrimaries
 from .scripts import LuaScript
 from .server import RedisFacts, check_primary, refuse_eviction
@@ -54,13 +54,17 @@ class RedisClient:
         credentials: CredentialsSource | None = None,
         sentinel_credentials: CredentialsSource | None = None,
         allow_eviction: bool = False,
+        has_expiring_data: bool = False,
         check: Callable[[RedisFacts], None] = lambda _: None,
         on_lost: Callable[[str], None] | None = None,
     ) -> None:
-        """`check` raises to refuse a primary. `on_lost` gets the reason when the shared connection to one has ended."""
+        """`check` raises to refuse a primary. `on_lost` gets the reason when the shared connection to one has ended.
+
+        `has_expiring_data`: keys that matter have a time to live, so the `volatile-*` policies would delete them.
+        """
         check_private_names()
         self.address = address
-        self._allow_eviction = allow_eviction
+        self._allow_eviction, self._has_expiring_data = allow_eviction, has_expiring_data
         self._check = check
         self._on_lost = on_lost
         self._connector = RedisConnector(
@@ -81,6 +85,7 @@ class RedisClient:
 
     async def open(self) -> RedisFacts:
         """Connect to the primaries that can be reached. Returns the facts of the one that keeps the least."""
+        self._connector.forget_failures()
         await self._once("refresh", self._primaries.refresh)
         nodes = set(self._primaries.nodes)
         for node in tuple(nodes):
@@ -189,22 +194,13 @@ class RedisClient:
         return opened
 
     async def _open_shared(self, node: RedisNode) -> RedisConnection:
-        try:
-            connection = await self._connector.connect(node)
-        except NotConnected as error:
-            text = with_tls_advice(error, is_encrypted=self.address.is_encrypted)
-            raise NotConnected(text, hosts=error.hosts, last=error.last) from None
-        try:
+        async def check(connection: RedisConnection) -> None:
             facts = self._facts[node] = await check_primary(connection, self.address.mode)
             self._check(facts)
             if not self._allow_eviction:
-                refuse_eviction(node, facts.eviction)
-        except BaseException as error:
-            connection.abort()
-            if isinstance(error, ReplyLost):  # the caller's command was not sent
-                text = with_tls_advice(error, is_encrypted=self.address.is_encrypted)
-                raise NotConnected(text, hosts=[str(node)], last=connection.lost) from None
-            raise
+                refuse_eviction(node, facts, has_expiring_data=self._has_expiring_data)
+
+        connection = await self._connector.connect(node, check)
         self._shared[node] = connection
         connection.reader.add_done_callback(lambda _: self._report_loss(connection))
         if self.address.mode == "sentinel" and "sentinels" not in self._tasks:

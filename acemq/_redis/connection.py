@@ -12,6 +12,7 @@ from typing import Any, NoReturn
 
 from redis import exceptions
 
+from acemq._reasons import no_answer
 from acemq.security import Credentials
 from acemq.security.handshake import handshake_error
 from acemq.transport import NotConnected
@@ -77,7 +78,7 @@ class RedisConnection:
             async with asyncio.timeout(CONNECT_SECONDS):
                 await driver.log_in(credentials, database)
         except TimeoutError:
-            text = f"no reply within {CONNECT_SECONDS:g} s{'. Does it have TLS on this port?' if context else ''}"
+            text = f"{no_answer(CONNECT_SECONDS)}{'. Does it have TLS on this port?' if context else ''}"
             raise translate(exceptions.TimeoutError(text), str(node)) from None
         except exceptions.RedisError as error:
             # The error of TLS is the context. Old versions of redis-py neither name it as the cause nor keep its text.
@@ -181,6 +182,6 @@ class RedisConnection:
         self._waited = 0.0 if unsent < self._unsent else self._waited + _CHECK_SECONDS
         self._unsent = unsent
         if self._replies and self._waited > REPLY_SECONDS:
-            self.abort(f"no reply within {REPLY_SECONDS:g} s")
+            self.abort(no_answer(REPLY_SECONDS))
         elif self._replies:
             self._timer = self._loop.call_later(_CHECK_SECONDS, self._check_progress)

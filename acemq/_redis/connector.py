@@ -1,24 +1,38 @@
-"""Opens connections with credentials and TLS, and owns them."""
+"""Opens connections with credentials, TLS and a back-off for each node, and owns them."""
 
 from __future__ import annotations
 
 import asyncio
+import logging
 import re
-from collections.abc import Callable
+from collections import defaultdict
+from collections.abc import Awaitable, Callable
 from functools import partial
 
 from acemq._aio import in_own_thread, own_lookups
+from acemq._attempts import ConnectAttempts
 from acemq._credentials import Source
 from acemq.errors import SecurityError
-from acemq.security import Credentials, CredentialsSource, Tls, check_credentials, check_tls
+from acemq.security import Credentials, CredentialsSource, Tls, check_credentials
+from acemq.security.exposure import warn_if_exposed
 from acemq.security.handshake import make_tls_context
+from acemq.security.url_settings import tls_of_scheme
 from acemq.transport import AccessDenied, NotConnected
 
 from .address import RedisAddress, RedisNode
 from .connection import RedisConnection
+from .errors import ReplyLost, with_tls_advice
+
+log = logging.getLogger("acemq.redis")
+
+ConnectionCheck = Callable[[RedisConnection], Awaitable[object]]
 
 PING_SECONDS = 10.0
 """Pause between two checks of a connection that only listens."""
+
+
+async def _ping(connection: RedisConnection) -> None:
+    await connection.call("PING")
 
 
 class RedisConnector:
@@ -31,34 +45,42 @@ class RedisConnector:
         credentials: CredentialsSource | None,
         sentinel_credentials: CredentialsSource | None,
     ) -> None:
-        if tls is not None:
-            check_tls(tls)
-            if not address.is_encrypted:
-                raise SecurityError("tls= needs a URL that begins with rediss, not redis", setting="tls")
-        if sentinel_credentials is not None and address.mode != "sentinel":
-            raise SecurityError("sentinel_credentials= needs redis+sentinel://", setting="credentials")
-        self._database = address.database
-        self._name = re.sub(r"[^!-~]", "_", name)  # CLIENT SETNAME refuses other characters
-        self._tls = (tls or Tls()) if address.is_encrypted else None
+        self._tls = tls_of_scheme(address.tls, tls, is_encrypted=address.is_encrypted, scheme="rediss")
         self._login = _source(credentials) or address.credentials
-        self._sentinel_login = _source(sentinel_credentials)
+        self._sentinel_login = _source(sentinel_credentials) or address.sentinel_credentials
+        if self._sentinel_login is not None and address.mode != "sentinel":
+            what = "sentinel_password in the URL" if sentinel_credentials is None else "sentinel_credentials="
+            raise SecurityError(f"{what} needs redis+sentinel://", setting="credentials")
+        self._address = address
+        self._name = re.sub(r"[^!-~]", "_", name)  # CLIENT SETNAME refuses other characters
+        # In a cluster, a call that waits for one node could hold up work for the others.
+        self._attempts: defaultdict[RedisNode, ConnectAttempts] = defaultdict(
+            partial(ConnectAttempts, _is_refusal, waits=address.mode != "cluster")
+        )
         self._connections: set[RedisConnection] = set()
         self._closings = 0
+        self._has_warned = False
 
-    async def connect(self, node: RedisNode) -> RedisConnection:
-        return await self._open(node, self._database, self._login)
+    async def connect(self, node: RedisNode, check: ConnectionCheck = _ping) -> RedisConnection:
+        """Return a connection that has passed `check`. Only a reply shows that the server has accepted a client."""
+        return await self._attempts[node].run(partial(self._open, node, self._address.database, self._login, check))
 
     async def connect_sentinel(self, node: RedisNode) -> RedisConnection:
         """Connect to a sentinel. If it asks for credentials and has none of its own, it gets those of the primary."""
-        connection = await self._open(node, 0, self._sentinel_login)
-        try:
-            await connection.call("PING")
-        except BaseException as error:
-            connection.abort()
-            if isinstance(error, AccessDenied) and self._sentinel_login is None:
-                return await self._open(node, 0, self._login)
-            raise
-        return connection
+
+        async def log_in() -> RedisConnection:
+            try:
+                return await self._open(node, 0, self._sentinel_login, _ping)
+            except AccessDenied:
+                if self._sentinel_login is not None:
+                    raise
+            return await self._open(node, 0, self._login, _ping)
+
+        return await self._attempts[node].run(log_in)
+
+    def forget_failures(self) -> None:
+        """Allow the next attempts at once, for a caller that makes pauses of its own."""
+        self._attempts.clear()
 
     def abort(self, node: RedisNode, reason: str) -> None:
         """End all connections to a node."""
@@ -73,20 +95,43 @@ class RedisConnector:
         if self._connections:
             await asyncio.wait([connection.reader for connection in self._connections])
 
-    async def _open(self, node: RedisNode, database: int, login: Source | Credentials | None) -> RedisConnection:
+    async def _open(
+        self, node: RedisNode, database: int, login: Source | Credentials | None, check: ConnectionCheck
+    ) -> RedisConnection:
+        if not self._has_warned:
+            self._has_warned = True
+            warn_if_exposed(log, [each.host for each in self._address.nodes], self._tls, to_encrypt="rediss://")
         closings = self._closings
         credentials = await login.ask() if isinstance(login, Source) else login
         tls = self._tls
         context = await in_own_thread(partial(make_tls_context, tls, str(node)), "acemq TLS") if tls else None
-        with own_lookups():
-            connection = await RedisConnection.open(node, database=database, credentials=credentials, context=context)
+        try:
+            with own_lookups():
+                connection = await RedisConnection.open(
+                    node, database=database, credentials=credentials, context=context
+                )
+        except NotConnected as error:
+            text = with_tls_advice(error, is_encrypted=self._address.is_encrypted)
+            raise NotConnected(text, hosts=error.hosts, last=error.last) from None
         self._connections.add(connection)
         connection.reader.add_done_callback(lambda _: self._connections.discard(connection))
         if closings != self._closings:
             connection.abort()
             raise NotConnected(f"the client of Redis at {node} was closed")
         connection.set_name(self._name)
+        try:
+            await check(connection)
+        except BaseException as error:
+            connection.abort()
+            if isinstance(error, ReplyLost):  # the caller's command was not sent
+                text = with_tls_advice(error, is_encrypted=self._address.is_encrypted)
+                raise NotConnected(text, hosts=[str(node)], last=connection.lost) from None
+            raise
         return connection
+
+
+def _is_refusal(error: Exception) -> bool:
+    return isinstance(error, AccessDenied | SecurityError)
 
 
 def _source(given: CredentialsSource | None) -> Source | Credentials | None:

@@ -36,10 +36,15 @@ class RedisFacts(msgspec.Struct, frozen=True, kw_only=True):
     """The `maxmemory-policy`."""
 
     @property
+    def keeps_lasting_keys(self) -> bool:
+        """Whether full memory costs no key without a time to live."""
+        return self.eviction == "noeviction" or self.eviction.startswith("volatile-")
+
+    @property
     def safety(self) -> tuple[bool, bool, int, int]:
         """Sorts servers by how much they keep."""
         synced = {"always": 2, "everysec": 1}.get(self.appendfsync, 0)
-        return self.has_aof, self.eviction == "noeviction", synced, self.replicas
+        return self.has_aof, self.keeps_lasting_keys, synced, self.replicas
 
 
 async def read_info(connection: RedisConnection, expected: Mode) -> dict[str, str]:
@@ -78,8 +83,15 @@ async def check_primary(connection: RedisConnection, mode: Mode) -> RedisFacts:
     )
 
 
-def refuse_eviction(node: RedisNode, policy: str) -> None:
-    if policy != "noeviction":
+def refuse_eviction(node: RedisNode, facts: RedisFacts, *, has_expiring_data: bool) -> None:
+    """Refuse a server that may delete the client's data when its memory is full."""
+    policy = facts.eviction
+    if has_expiring_data and policy.startswith("volatile-"):
+        raise ConfigurationError(
+            f"Redis at {node} has maxmemory-policy {policy}, so it deletes this store's keys first when its memory is "
+            "full. Set maxmemory-policy to noeviction, or accept the loss with ?allow_eviction=true in the URL"
+        )
+    if not facts.keeps_lasting_keys:
         found = "does not report its maxmemory-policy" if policy == "unknown" else f"has maxmemory-policy {policy}"
         raise ConfigurationError(
             f"Redis at {node} {found}, so it may delete data when its memory is full. Set maxmemory-policy to "

@@ -8,6 +8,7 @@ Errors never quote a text that may hold a part of the password.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Generator, Mapping
 from contextlib import contextmanager
 from difflib import get_close_matches
@@ -17,8 +18,10 @@ import msgspec
 import sqlalchemy as sa
 from sqlalchemy.exc import ArgumentError, NoSuchModuleError
 
-from acemq._urls import check_host, option_hint, read_scheme
+from acemq._urls import check_host, option_hint, read_scheme, tls_hint
 from acemq.errors import ConfigurationError, MissingExtraError
+from acemq.security import Tls
+from acemq.security.url_settings import TLS_KEYS, split_tls
 
 from . import asyncmy_driver, postgresql_drivers
 from .dialects import DIALECTS, Dialect
@@ -26,6 +29,7 @@ from .dialects import DIALECTS, Dialect
 ACEMQ_OPTIONS = ("prefix", "schema", "create_schema", "lease", "poll", "listen", "pool", "max_message", "durability",
                  "keep_dead_letters")  # fmt: skip
 """Keys of the query that are meant for acemq, and for no driver."""
+_AT_IN_HOST = re.compile(r"[^:@/?]*:[^@]*@[^/?@]*@")
 _DEFAULT_PORTS = {"postgresql": 5432, "mysql": 3306}
 _OWN_DRIVERS = {"postgresql": ("asyncpg", "psycopg"), "mysql": ("asyncmy",), "sqlite": ("pysqlite", "aiosqlite")}
 _OTHER_DRIVERS = {
@@ -48,6 +52,8 @@ class Address(msgspec.Struct, frozen=True):
     """Whether psycopg could serve this URL in place of asyncpg."""
     as_libpq: bool = False
     """Whether the URL names psycopg. Its options then mean what they mean to libpq, even if that is less safe."""
+    tls: Tls | None = None
+    """The TLS settings of the query that are not the driver's."""
 
     @property
     def tls_mode(self) -> str:
@@ -55,11 +61,12 @@ class Address(msgspec.Struct, frozen=True):
         return str(self.url.query.get("sslmode", self.url.query.get("ssl_mode", "")))
 
     @property
-    def has_tls(self) -> bool:
-        """Whether the options in the URL make the driver use TLS."""
-        if self.dialect.kind == "mysql":
-            return asyncmy_driver.asks_for_tls(self.url.query)
-        return self.tls_mode.startswith(("require", "verify"))
+    def tls_of_driver(self) -> Tls | None:
+        """Whether the driver's own keys make it encrypt, and check the certificate. It has none of their files."""
+        driver = asyncmy_driver if self.dialect.kind == "mysql" else postgresql_drivers
+        if not driver.asks_for_tls(self.url.query):
+            return None
+        return Tls() if driver.checks_certificate(self.url.query) else Tls.unverified_for_testing()
 
     def __repr__(self) -> str:
         return f"<Address {self.endpoint}>"
@@ -76,14 +83,14 @@ def parse(url: object, *, lenient: bool = False) -> tuple[Address, dict[str, str
     if dialect is None:
         raise ConfigurationError(f"scheme {scheme!r} must be one of {', '.join(f'{each}://' for each in DIALECTS)}")
     own = _OWN_DRIVERS[dialect.kind]
-    is_foreign = lenient and driver not in ("", *own)
-    if not is_foreign and driver not in ("", *own, *_OTHER_DRIVERS[dialect.kind]):
+    if not lenient and driver not in ("", *own, *_OTHER_DRIVERS[dialect.kind]):
         known = ", ".join(f"{name}+{each}://" for each in own)
         raise ConfigurationError(f"acemq does not use the driver {driver!r}; write {name}:// or {known}")
     if not (lenient or driver == "psycopg") and "," in rest.rpartition("@")[2].partition("/")[0]:
         raise ConfigurationError("the URL names several hosts; name one, or give an engine= that knows them all")
     parsed = _split(scheme, rest)
-    query = {key: value if isinstance(value, str) else value[-1] for key, value in parsed.query.items()}
+    tls, query = _split_query(parsed, rest, leave=TLS_KEYS if name == "sqlite" else asyncmy_driver.URL_OPTIONS)
+    is_foreign = lenient and driver not in ("", *own) and tls is None  # another driver would not get the settings
     options = {key: query.pop(key) for key in tuple(query) if key in ACEMQ_OPTIONS}
     if name == "sqlite":
         _check_file(parsed)
@@ -104,8 +111,17 @@ def parse(url: object, *, lenient: bool = False) -> tuple[Address, dict[str, str
     parsed = parsed.set(drivername=f"{name}+{chosen or own[0]}", port=port, query={**query, **hosts})
     may_change = name == "postgresql" and not chosen and postgresql_drivers.ONLY_ASYNCPG.isdisjoint(query)
     return Address(
-        dialect, parsed, endpoint_of(parsed), may_change_driver=may_change, as_libpq=driver == "psycopg"
+        dialect, parsed, endpoint_of(parsed), may_change_driver=may_change, as_libpq=driver == "psycopg", tls=tls
     ), options
+
+
+def _split_query(url: sa.URL, text: str, *, leave: Collection[str]) -> tuple[Tls | None, dict[str, str]]:
+    """Like `split_tls`, with the last value of each key."""
+    # SQLAlchemy drops a key without a value, which must not turn TLS off.
+    without_value = re.findall(r"[?&](\w+)=?(?=&|$)", text if url.password is None else text.partition("@")[2])
+    query = {key: "" for key in without_value if key in TLS_KEYS and key not in leave}
+    query |= {key: value if isinstance(value, str) else value[-1] for key, value in url.query.items()}
+    return split_tls(query, leave=leave)
 
 
 def endpoint_of(url: sa.URL) -> str:
@@ -126,7 +142,7 @@ def _postgresql_driver(named: str, query: Mapping[str, str]) -> str:
     if others:
         raise ConfigurationError(
             f"query key {others[0]!r} of the URL is unknown to asyncpg; for options of libpq, write "
-            "postgresql+psycopg://"
+            f"postgresql+psycopg://{tls_hint(others[0])}"
         )
     return named
 
@@ -153,8 +169,11 @@ def _check_server(name: str, url: sa.URL) -> None:
 
 def _check_file(url: sa.URL) -> None:
     path = url.database or ""
-    if url.host or url.username:
-        raise ConfigurationError(f"a SQLite URL has three slashes and no host: sqlite:///{path or url.host}")
+    if url.host or url.port or url.username or url.password:
+        name = "" if url.username or url.password else path or url.host  # both may be the end of a password
+        raise ConfigurationError(f"a SQLite URL has three slashes and no host: sqlite:///{name or 'messages.db'}")
+    if "\0" in path:
+        raise ConfigurationError("the name of the file in the URL has a NUL character; remove it")
     if path in ("", ":memory:") or path.startswith("file:"):
         raise ConfigurationError(
             "a database in memory would be lost with the process, and no other process could use it: name a file, "
@@ -169,7 +188,9 @@ def _split(scheme: str, rest: str) -> sa.URL:
     if rest[-1:].isspace() or rest.rpartition("@")[2].partition("?")[0][-1:].isspace():
         raise ConfigurationError("the URL ends with white space, perhaps the new line of a file; strip() it")
     # With an unescaped '@' in the password, half of it would pass for the host, and be shown.
-    splits_password = rest.count("@") > 1 and "/" in rest.rpartition("@")[2]
+    splits_password = rest.count("@") > 1 and ("/" in rest.rpartition("@")[2] or bool(_AT_IN_HOST.match(rest)))
+    # So it would in the query, if a port or no path comes before it.
+    splits_password |= bool(re.match(r"[^:/@]*(:[^@]*)?[?&]\w*password=[^@&]*@", rest))
     try:
         if name == "sqlite" or not splits_password:
             return sa.make_url(f"{scheme}://{rest}")
@@ -179,6 +200,19 @@ def _split(scheme: str, rest: str) -> sa.URL:
         f"this is not the URL of a database; write {name}://user:password@host/database, and in a password "
         "'/', '?', '#', '@' are written %2F, %3F, %23, %40"
     )
+
+
+@contextmanager
+def making_engine(url: sa.URL) -> Generator[None]:
+    """Like `needing_driver`, around the call in which SQLAlchemy converts the values of the query for the driver."""
+    try:
+        with needing_driver(url.drivername):
+            yield
+    except ConfigurationError:
+        raise
+    except (ArgumentError, ValueError):  # its text may show a password
+        parts = ", ".join(["the scheme", *sorted(url.query)])
+        raise ConfigurationError(f"SQLAlchemy refuses a value in the URL; correct one of these: {parts}") from None
 
 
 @contextmanager

@@ -63,6 +63,12 @@ def asks_for_tls(query: Mapping[str, Any]) -> bool:
     return any(key.startswith("ssl_") for key in query) or _parse_switch("ssl", query.get("ssl", False))
 
 
+def checks_certificate(query: Mapping[str, Any]) -> bool:
+    """For a query that asks for TLS."""
+    checks_name = _parse_switch("ssl_check_hostname", query.get("ssl_check_hostname", False))
+    return query.get("ssl_mode") != "required" or checks_name or bool(query.keys() & {"ssl_ca", "ssl_capath"})
+
+
 async def connect(parameters: dict[str, Any]) -> Any:
     """Connect as the driver does, but close the socket if that is interrupted."""
     arguments = _arguments(parameters)

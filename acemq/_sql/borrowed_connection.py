@@ -24,6 +24,7 @@ _Result: TypeAlias = tuple[Any, int, Sequence[Any]]
 """The description of the columns (`None` without a result set), the number of changed rows, and the rows."""
 _Run: TypeAlias = Callable[[Any, str, Any, bool], _Result]
 """Runs a statement on a connection, once or for many rows. Rows are tuples, whatever the caller has configured."""
+_CONNECTION = "acemq_connection"
 
 
 class _Driver(msgspec.Struct, frozen=True):
@@ -45,16 +46,38 @@ def is_async_driver(connection: object) -> bool:
     return driver_name(connection) == "asyncpg" or hasattr(type(connection), "__aenter__")
 
 
-def borrow(connection: Any) -> sa.Connection:
-    """Wrap a connection. If its driver is asynchronous, call this and use the result in a greenlet."""
+def borrow(connection: Any, info: dict[str, object] | None = None) -> sa.Connection:
+    """Wrap a connection. If its driver is asynchronous, call this and use the result in a greenlet.
+
+    `info` becomes `Connection.info`, for a caller that keeps it between its calls.
+    """
     driver = _DRIVERS[driver_name(connection)]
     engine = _engine(driver.dialect, *driver.address(connection))
     # Without events: the application's listeners for all engines may begin transactions or change settings.
-    return sa.Connection(engine, cast("Any", _Borrowed(partial(driver.run, connection))), _has_events=False)
+    borrowed = _Borrowed(partial(driver.run, connection), {} if info is None else info)
+    return sa.Connection(engine, cast("Any", borrowed), _has_events=False)
+
+
+def engine_on(connection: Any) -> sa.Engine:
+    """Return an engine that stands for one synchronous connection. `connection_behind` gives that back."""
+    return borrow(connection).engine.execution_options(**{_CONNECTION: connection})
+
+
+def connection_behind(engine: sa.Engine) -> object | None:
+    return engine.get_execution_options().get(_CONNECTION)
 
 
 def is_borrowed(engine: sa.Engine) -> bool:
     return isinstance(engine.pool, _NoPool)
+
+
+def isolation_of(connection: sa.Connection) -> str:
+    """Return the isolation level on a server, such as `READ COMMITTED`. SQLAlchemy can ask only its own connections."""
+    if not is_borrowed(connection.engine):
+        return connection.get_isolation_level()
+    text = "SHOW VARIABLES WHERE Variable_name IN ('transaction_isolation', 'tx_isolation')"
+    rows = connection.exec_driver_sql(text if connection.dialect.name == "mysql" else "SHOW transaction_isolation")
+    return decode_text(rows.all()[0][-1]).upper().replace("-", " ")
 
 
 class _NoPool(sa.NullPool):
@@ -73,11 +96,11 @@ class _Borrowed:
 
     is_valid, lastrowid = True, None
 
-    def __init__(self, run: Callable[[str, Any, bool], _Result]) -> None:
-        self._run = run
+    def __init__(self, run: Callable[[str, Any, bool], _Result], info: dict[str, object]) -> None:
+        self._run, self.info = run, info
 
     def cursor(self) -> _Borrowed:
-        return _Borrowed(self._run)
+        return _Borrowed(self._run, self.info)
 
     def execute(self, text: str, values: Any = (), *, many: bool = False) -> None:
         try:

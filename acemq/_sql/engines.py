@@ -14,16 +14,20 @@ from sqlalchemy import event, exc
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_engine
 
 from acemq._aio import in_own_thread, own_lookups
+from acemq._attempts import ConnectAttempts
 from acemq._credentials import Source
 from acemq._urls import parse_number
 from acemq.errors import AcemqError, SecurityError
-from acemq.security import Credentials, CredentialsSource, Tls, check_credentials, check_tls, is_loopback
+from acemq.security import Credentials, CredentialsSource, Tls, check_credentials
+from acemq.security.exposure import warn_if_exposed
 from acemq.security.handshake import make_tls_context
+from acemq.security.url_settings import choose_tls
 from acemq.transport import NotConnected
 
 from . import asyncmy_driver
-from .address import Address, needing_driver
+from .address import Address, making_engine
 from .driver_connection import is_ended_by_server
+from .errors import is_refused_login
 from .postgresql_drivers import connect_asyncpg, connect_psycopg, has_psycopg, missing_file
 
 log = logging.getLogger("acemq.sql")
@@ -38,6 +42,7 @@ class Login:
         self._credentials = credentials if isinstance(credentials, Credentials) else None
         self._context: ssl.SSLContext | None = None
         self._is_fresh = self._has_warned = False
+        self._attempts = ConnectAttempts(is_refused_login)
 
     def engine(self, *, keeps_session: bool, **pool: Any) -> AsyncEngine:
         """Return an engine whose users end each of their transactions.
@@ -52,7 +57,7 @@ class Login:
                 given["prepare_threshold"] = None
             elif "prepare_threshold" in url.query:
                 given["prepare_threshold"] = parse_number("prepare_threshold", str(url.query["prepare_threshold"]))
-        with needing_driver(url.drivername):
+        with making_engine(url):
             # A ROLLBACK after a COMMIT would be a wasted round trip.
             engine = create_async_engine(
                 url, isolation_level="READ COMMITTED", pool_reset_on_return=None, connect_args=given, **pool
@@ -61,18 +66,22 @@ class Login:
         return engine
 
     async def refresh(self) -> None:
+        """Prepare for an attempt of a caller that makes its own pauses between them."""
+        self._attempts.reset()
+        await self._read_settings()
+
+    async def _read_settings(self) -> None:
         """Read the files for TLS and ask for the credentials. The first login does so, and one after a failure."""
-        address, tls, host = self._address, self._tls, self._address.url.host or "localhost"
-        if tls is None and not (address.has_tls or self._has_warned or is_loopback(host)):
+        address, tls = self._address, self._tls
+        if not self._has_warned:
             self._has_warned = True
-            log.warning("the connection to %s is not encrypted; to encrypt it, give tls=Tls()", host)
+            hosts = [address.url.host or "localhost"]
+            warn_if_exposed(log, hosts, tls or address.tls_of_driver, to_encrypt="?tls_verify=true")
         if option := missing_file(address.url.query, address.url.get_driver_name()):
             if not address.as_libpq:
                 raise SecurityError(f"{option} of the URL is not a file; correct it", setting="tls")
             log.warning("the certificate of %s cannot be checked: %s is not a file", address.endpoint, option)
         if tls is not None:
-            if not tls.is_verified:
-                log.warning("the certificate of %s is not checked: %r", address.endpoint, tls)
             self._context = await in_own_thread(partial(make_tls_context, tls, address.endpoint), "acemq TLS")
         await self._ask()
         self._is_fresh = True
@@ -82,10 +91,13 @@ class Login:
             self._credentials = await self._source.ask()
 
     async def _connect(self, **parameters: Any) -> Any:
+        return await self._attempts.run(partial(self._open, parameters))
+
+    async def _open(self, parameters: dict[str, Any]) -> Any:
         """Open a connection for a pool. That may be long after the first, when the credentials have expired."""
         try:
             if not self._is_fresh:
-                await self.refresh()
+                await self._read_settings()
             tried = self._credentials
             try:
                 return await self._log_in(dict(parameters))
@@ -111,9 +123,12 @@ class Login:
         return await (connect_asyncpg if driver == "asyncpg" else asyncmy_driver.connect)(parameters)
 
 
-def check_login(address: Address | None, tls: Tls | None, credentials: CredentialsSource | None) -> None:
-    """Refuse a setting that would be ignored, or would weaken the URL. No `address`: the caller gave an engine."""
-    for option, value, check in (("tls", tls, check_tls), ("credentials", credentials, check_credentials)):
+def check_login(address: Address | None, tls: Tls | None, credentials: CredentialsSource | None) -> Tls | None:
+    """Return the TLS settings of `tls=` or the URL. Refuses a setting that would be ignored, or would weaken the URL.
+
+    No `address`: the caller gave an engine.
+    """
+    for option, value in (("tls", tls), ("credentials", credentials)):
         if value is not None:
             if address is None:
                 raise SecurityError(
@@ -122,23 +137,28 @@ def check_login(address: Address | None, tls: Tls | None, credentials: Credentia
                 )
             if address.path:
                 raise SecurityError(f"{option}= has no use with sqlite://, which opens a file", setting=option)
-            check(value)
-    if address is None or tls is None:
-        return
+    if credentials is not None:
+        check_credentials(credentials)
+    if address is None or (chosen := choose_tls(address.tls, tls)) is None:
+        return None
     query, mode = address.url.query, address.tls_mode
     others = {key: value for key, value in query.items() if key not in ("sslmode", "ssl_mode")}
     if (
-        mode.startswith("disable" if tls.is_verified else ("disable", "verify"))
+        mode.startswith("disable" if chosen.is_verified else ("disable", "verify"))
         or asyncmy_driver.asks_for_tls(others)
         or others.keys() & {"sslrootcert", "sslcert", "sslkey", "sslcrl", "sslpassword", "sslnegotiation"}
     ):
-        raise SecurityError("TLS is set in the URL and by tls=; leave one of them out", setting="tls")
-    if tls.server_name is not None and address.url.get_driver_name() == "psycopg":
+        other = "its keys tls_…" if tls is None else "tls="
+        raise SecurityError(
+            f"TLS is set by the driver's keys in the URL and by {other}; leave one of them out", setting="tls"
+        )
+    if chosen.server_name is not None and address.url.get_driver_name() == "psycopg":
         raise SecurityError(
             "server_name= is impossible with psycopg, which checks the name that it connects to; "
             "write postgresql+asyncpg://",
             setting="server_name",
         )
+    return chosen
 
 
 def for_pooler(address: Address, tls: Tls | None) -> Address:

@@ -6,7 +6,9 @@ import re
 
 from sqlalchemy import exc
 
+from acemq._reasons import failure_text
 from acemq.security import redact_user
+from acemq.security.tls import AUTHORITY_ADVICE, NAME_ADVICE
 
 MISSING_IN_SQLITE = "no such table"
 """Stands for a code that SQLite lacks."""
@@ -32,7 +34,9 @@ def error_code(error: object) -> str | None:
 
 
 def advice_for(error: BaseException) -> str:
-    """Return what to do about an error, if its code alone tells that."""
+    """Return what to do about an error, if its code alone tells that, or it is a refused certificate."""
+    if "certificate verify failed" in (text := error_text(error)):
+        return f". {NAME_ADVICE if 'mismatch' in text else AUTHORITY_ADVICE}"
     return _ADVICE.get(_code_of(error), "")
 
 
@@ -54,7 +58,7 @@ _LOGIN_ADVICE = {
     **dict.fromkeys(("3118", "3955", "4151"), ". Unlock the account"),
     **dict.fromkeys(("1251", "1524", "2059"), ". Let this user log in by the server's default plugin"),
     "2061": ". Use TLS, or write allow_public_key_retrieval=true in the query of the URL",
-    "3159": ". Use TLS: give tls=Tls(…), or write ssl=true or ssl_ca=… in the query of the URL",
+    "3159": ". Use TLS: write ssl=true or ssl_ca=… in the query of the URL, or give tls=Tls(…)",
 }
 _POOLER_ADVICE = ". Behind a pooler such as PgBouncer, switch `listen` off and use the driver psycopg"
 _ADVICE = {
@@ -64,13 +68,16 @@ _ADVICE = {
 }
 
 
-def error_text(error: BaseException) -> str:
-    """Return the driver's text without the statement and its parameters, which hold people's data."""
+def error_text(error: BaseException, *, within: float | None = None) -> str:
+    """Return the driver's text without the statement and its parameters, which hold people's data.
+
+    `within`: the time limit of the call in seconds.
+    """
     cause = error.orig if isinstance(error, exc.DBAPIError) and error.orig is not None else error
-    first = str(cause).strip().partition("\n")[0]
+    first = failure_text(cause, within=within).partition("\n")[0]
     if _ENDED_BY_SERVER in first:
         return "the server has ended the connection"
-    return redact_user(first.rpartition(">: ")[2]) or type(cause).__name__
+    return redact_user(first.rpartition(">: ")[2])
 
 
 _ENDED_BY_SERVER = "another operation (2) is in progress"

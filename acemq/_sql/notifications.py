@@ -10,7 +10,7 @@ from typing import Any, TypeAlias, cast
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
-from acemq._aio import own_lookups, shielded
+from acemq._aio import end_task, own_lookups, shielded
 
 from .driver_connection import is_closed, terminate
 
@@ -74,8 +74,7 @@ class PostgresListener:
         task, self._task = self._task, None
         try:
             if task is not None:
-                task.cancel()
-                await asyncio.wait({task})
+                await end_task(task)
         finally:
             if connection is not None:
                 terminate(connection)

@@ -11,6 +11,7 @@ from importlib.util import find_spec
 from typing import Any
 from urllib.parse import urlencode
 
+from acemq._reasons import failure_text
 from acemq.errors import ConfigurationError, SecurityError
 from acemq.security import Tls
 
@@ -21,6 +22,8 @@ _IN_DSN = (*_FILES, "sslpassword", "sslnegotiation", "ssl_min_protocol_version",
 ONLY_ASYNCPG = frozenset({"database", "dsn", "servicefile", "prepared_statement_cache_size"})
 ASYNCPG_OPTIONS = frozenset((*_IN_DSN, *ONLY_ASYNCPG, "sslmode", "host", "port", "user", "password", "passfile",
                              "service", "krbsrvname", "gsslib", "target_session_attrs", "connect_timeout"))  # fmt: skip
+_ASYNCPG_CONNECT_SECONDS = 60
+"""The default of the driver."""
 _MODES = ("disable", "allow", "prefer", "require", "verify-ca", "verify-full")
 
 
@@ -54,17 +57,31 @@ def read_url_options(given: Mapping[str, str], *, as_libpq: bool) -> dict[str, s
     return query
 
 
+def asks_for_tls(query: Mapping[str, Any]) -> bool:
+    return query.get("sslmode") in _MODES[3:]
+
+
+def checks_certificate(query: Mapping[str, Any]) -> bool:
+    """For a query that asks for TLS. The mode `require` checks only if the driver finds an authority."""
+    if query["sslmode"] != "require" or query.keys() & {"sslrootcert", "service", "dsn"}:
+        return True
+    return os.path.isfile(os.environ.get("PGSSLROOTCERT") or os.path.expanduser("~/.postgresql/root.crt"))
+
+
 async def connect_asyncpg(parameters: dict[str, Any]) -> Any:
     if parameters.get("sslrootcert") == "system":  # as libpq reads it
         parameters |= {"sslrootcert": ssl.get_default_verify_paths().cafile or "system", "sslmode": "verify-full"}
     if mode := parameters.pop("sslmode", None):
         parameters.setdefault("ssl", mode)
-    if (seconds := int(parameters.pop("connect_timeout", 0))) > 0:
-        parameters["timeout"] = seconds
+    seconds = int(parameters.pop("connect_timeout", 0))
+    parameters["timeout"] = within = seconds if seconds > 0 else _ASYNCPG_CONNECT_SECONDS
     if in_dsn := {key: parameters.pop(key) for key in _IN_DSN if key in parameters}:
         dsn = parameters.get("dsn", "postgresql://")
         parameters["dsn"] = f"{dsn}{'&' if '?' in dsn else '?'}{urlencode(in_dsn)}"
-    return await import_module("asyncpg").connect(**parameters)
+    try:
+        return await import_module("asyncpg").connect(**parameters)
+    except TimeoutError as error:
+        raise TimeoutError(failure_text(error, within=within)) from None
 
 
 async def connect_psycopg(parameters: dict[str, Any], tls: Tls | None) -> Any:

@@ -7,26 +7,35 @@ import functools
 import inspect
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from datetime import timedelta
 from typing import TYPE_CHECKING, Any, TypeVar, Unpack
 
 from acemq._aio import Opening
+from acemq._checks import check_option_names
 from acemq._inspection import signature_of
 from acemq.ack import Ack
-from acemq.app.program import JobWork, Program, Registered
+from acemq.app.parts import HandlerPart, Input, RelayOptions, RelayPart
+from acemq.app.patterns import AppOrdered, AppPipeline
+from acemq.app.program import JobWork, Program
 from acemq.codec import Payload, PayloadType
 from acemq.connection.options import ConnectOptions, check_connect
 from acemq.consuming.annotations import check_handler
+from acemq.consuming.batching import Batch
 from acemq.consuming.options import ConsumeOptions, normalized
 from acemq.consuming.shutdown import DrainResult
-from acemq.errors import ClosedError, ConfigurationError, LoopError
+from acemq.errors import ConfigurationError, LoopError
 from acemq.message import Message, callable_name
 from acemq.mq import AceMQ
-from acemq.patterns.bus.subscriptions import group_queue
+from acemq.patterns.bus.subscriptions import group_queue, group_topology
+from acemq.stores import OutboxStore
 from acemq.topology import Topology, check_key, check_name
 from acemq.transport import ApplyMode
 
 if TYPE_CHECKING:
+    from acemq.app.bus import AppBus
+    from acemq.app.streams import AppStream
     from acemq.jobs import Jobs, WorkerOptions
+    from acemq.patterns.bus.class_routes import Routes
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -70,6 +79,25 @@ class App:
             queue, payload, options, lambda mq, handler: mq.consume(queue, payload, handler, **options)
         )
 
+    def consume_batches(
+        self,
+        queue: str,
+        payload: Payload[T],
+        *,
+        most: int = 100,
+        within: timedelta = timedelta(milliseconds=200),
+        **options: Unpack[ConsumeOptions],
+    ) -> Callable[[Callable[[Batch[T]], A]], Callable[[Batch[T]], A]]:
+        """Decorate the handler of a queue's batches. The options are those of `Connection.consume_batches`."""
+        check_name("queue", queue)
+        return self._register(
+            queue,
+            payload,
+            options,
+            lambda mq, handler: mq.consume_batches(queue, payload, handler, most=most, within=within, **options),
+            takes=Batch,
+        )
+
     def respond(
         self, queue: str, payload: Payload[T], **options: Unpack[ConsumeOptions]
     ) -> Callable[[Callable[[Message[T]], R]], Callable[[Message[T]], R]]:
@@ -94,6 +122,34 @@ class App:
             is_private=group is None,
         )
 
+    def ordered(self, name: str, payload: Payload[T]) -> AppOrdered[T]:
+        """Add an ordered queue. Describe it as that of `AceMQ.ordered`. Its `consume()` decorates the handler."""
+        return AppOrdered(self._program, self._program.draft.ordered(name, payload))
+
+    def stream(self, name: str, payload: Payload[T]) -> AppStream[T]:
+        """Add a stream. Its `read()` decorates a handler. `declare` creates it, with `Topology.stream`."""
+        from acemq.app.streams import AppStream  # which most programs do not need
+
+        return AppStream(self._program, name, payload)
+
+    def pipeline(self, name: str, payload: type[T]) -> AppPipeline[T, T]:
+        """Add a pipeline whose first step takes `payload`. Add its steps as to that of `AceMQ.pipeline`."""
+        return AppPipeline(self._program, self._program.draft.pipeline(name, payload))
+
+    def bus(self, routes: Routes, *, group: str | None = None, **options: Unpack[ConsumeOptions]) -> AppBus:
+        """Add a bus. `group` is that of `AceMQ.bus`, and the options are those of `Bus.start`."""
+        from acemq.app.bus import AppBus  # which most programs do not need
+
+        normalized(options)  # refuses unknown options here
+        return AppBus(self._program, self._program.draft.bus(routes, group=group), options)
+
+    def relay(self, store: OutboxStore, **options: Unpack[RelayOptions]) -> None:
+        """Publish the records of an outbox while the `App` runs. The options are those of `Outbox.relay`."""
+        check_option_names("relay", options, RelayOptions.__annotations__)
+        part = RelayPart(store, options)
+        part.opening(self._program.draft).drop()  # refuses bad arguments here
+        self._program.add(part, "a relay")
+
     def work(self, jobs: Jobs, *queues: str, **options: Unpack[WorkerOptions]) -> None:
         """Run the jobs of these queues while the `App` runs. The arguments are those of `Jobs.work`.
 
@@ -104,7 +160,7 @@ class App:
         self._program.workers.append(JobWork(jobs, queues, options))
 
     def running(self, service: Callable[[AceMQ], AsyncIterator[None]]) -> Callable[[AceMQ], AsyncIterator[None]]:
-        """Decorate a service: an async generator function with one `yield`, for resources, patterns and relays.
+        """Decorate a service: an async generator function with one `yield`, for resources and background work.
 
         The part before the `yield` runs before the handlers start, the part after it when they have ended. Services
         start in the order of their definition, and stop in reverse order. If one raises while the `App` runs, the `App`
@@ -138,17 +194,7 @@ class App:
     @property
     def mq(self) -> AceMQ:
         """The connection, while the `App` runs. Otherwise it raises `ClosedError`."""
-        run = self._program.current
-        if run is None:
-            raise ClosedError(
-                "this App is not started. Start it with `acemq run`, or enter app.lifespan() in the lifespan of the "
-                "application that the web server runs: servers run no lifespan of a mounted application"
-            )
-        if run.task.done():
-            raise ClosedError(f"this App has ended, because {run.why_failed}")
-        if not run.is_open:
-            raise ClosedError("this App is still connecting; use it when it has started")
-        return run.mq
+        return self._program.mq
 
     async def run(self, *, until: asyncio.Event | None = None) -> DrainResult:
         """Start, wait until `until` is set, and stop. Without `until`, it runs until the call is cancelled.
@@ -173,9 +219,9 @@ class App:
     ) -> AbstractAsyncContextManager[None]:
         """Run inside another program: `FastAPI(lifespan=app.lifespan)`, or `async with app.lifespan():`.
 
-        `host` is not used. `consume=False` leaves out handlers and responders, for web processes beside workers.
-        `wait=False` enters the block while the broker is away, and connects in the background. If a service fails, the
-        `App` stops and logs the error, and the end of the block raises it.
+        `host` is not used. `consume=False` is for web processes beside workers: handlers, patterns and relays fetch
+        nothing, also those that services open. `wait=False` enters the block while the broker is away, and connects in
+        the background. If a service fails, the `App` stops and logs the error, and the end of the block raises it.
         """
         return self._lifespan(consume=consume, wait=wait)
 
@@ -219,23 +265,18 @@ class App:
         subscription: tuple[str, str] | None = None,
         is_private: bool = False,
         replies: bool = False,
+        takes: type[Any] = Message,
     ) -> Callable[[C], C]:
         normalized(options)  # refuses unknown options here
 
         def decorate(handler: C) -> C:
-            check_handler(handler, payload.into if isinstance(payload, PayloadType) else payload)
-            added = Registered(
-                handler,
-                source,
-                is_private,
-                lambda mq: opening(mq, handler),
-                payload=payload,
-                codec=options.get("codec"),
-                time_limit=options.get("handler_timeout"),
-                subscription=subscription,
-                replies=replies,
-            )
-            self._program.add_handler(added)
+            check_handler(handler, payload.into if isinstance(payload, PayloadType) else payload, takes)
+            codec, time_limit = options.get("codec"), options.get("handler_timeout")
+            added = Input(handler, source, payload, codec, time_limit, subscription, is_private, replies)
+            own = Topology() if subscription is None or is_private else group_topology(*subscription, source)
+            self._program.check_new(added)
+            part = HandlerPart(added, lambda mq: opening(mq, handler), own)
+            self._program.add(part, f"handler {callable_name(handler)!r}")
             return handler
 
         return decorate

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, get_args
 
 import msgspec
 
-from acemq._urls import read_scheme
-from acemq.app.program import Program, Registered
+from acemq._urls import read_scheme, without_secrets
+from acemq.app.parts import Input
+from acemq.app.program import Program
 from acemq.codec import OCTET_STREAM, Codecs, PayloadType
 from acemq.errors import ConfigurationError
 from acemq.headers import REPLY_TO, TYPE
@@ -24,17 +25,23 @@ _SCHEMAS = "#/components/schemas/"
 
 def describe(program: Program, *, title: str, version: str, url: str | None = None) -> Document:
     """Return the document as plain dicts and lists. `url`: the broker; its user and password are left out."""
-    schemas = _Schemas(each for handler in program.handlers for each in _classes(handler))
-    topologies = [topology for topology, _ in program.topologies]
-    declared = {queue.name: queue for topology in topologies for queue in topology.queues}
-    exchanges = {exchange.name: exchange for topology in topologies for exchange in topology.exchanges}
+    handlers, topology = program.handlers, program.topology
+    schemas = _Schemas(each for handler in handlers for each in _classes(handler))
+    declared = {queue.name: queue for queue in topology.queues}
+    exchanges = {exchange.name: exchange for exchange in topology.exchanges}
+    shared: dict[object, str] = {}
     ids = _Ids()
     channels: Document = {}
     operations: Document = {}
-    for handler in program.handlers:
-        channel = ids.of("channel", handler.source)
-        messages = _messages(handler, schemas, _codecs(program, handler).content_type)
-        channels[channel] = _channel(handler, declared, exchanges) | {"messages": messages}
+    for handler in handlers:
+        # The commands of a bus can share a queue.
+        place = handler if handler.subscription is not None else handler.source
+        if place not in shared:
+            shared[place] = ids.of("channel", handler.source)
+            channels[shared[place]] = _channel(handler, declared, exchanges) | {"messages": {}}
+        channel = shared[place]
+        messages = _messages(handler, schemas, _codecs(program, handler).content_type, partial(ids.of, f"in {channel}"))
+        channels[channel]["messages"] |= messages
         operation: Document = {
             "action": "receive",
             "channel": {"$ref": f"#/channels/{channel}"},
@@ -62,13 +69,16 @@ def _summary(handler: Any) -> str:
 
 
 def _server(url: str) -> Document:
-    scheme, rest = read_scheme(url)
+    scheme, rest = read_scheme(without_secrets(url))
     # Not by `urlsplit`, which takes a password with a slash for host and path.
     host, _, path = rest.rpartition("@")[2].partition("?")[0].partition("/")
     return {"host": host, "protocol": scheme.partition("+")[0]} | ({"pathname": f"/{path}"} if host and path else {})
 
 
-def _channel(handler: Registered, queues: Mapping[str, Queue], exchanges: Mapping[str, Exchange]) -> Document:
+def _channel(handler: Input, queues: Mapping[str, Queue], exchanges: Mapping[str, Exchange]) -> Document:
+    if handler.partitions:
+        numbers = {"enum": [str(number) for number in range(handler.partitions)]}
+        return {"address": f"{handler.source}.{{partition}}", "parameters": {"partition": numbers}}
     if handler.subscription is None:
         queue = queues.get(handler.source, Queue(handler.source))
         known = {"durable": queue.durable, "exclusive": queue.exclusive, "autoDelete": queue.auto_delete}
@@ -79,27 +89,26 @@ def _channel(handler: Registered, queues: Mapping[str, Queue], exchanges: Mappin
     return {"address": pattern, "bindings": {"amqp": {"is": "routingKey", "exchange": binding}}}
 
 
-def _messages(handler: Registered, schemas: _Schemas, content_type: str) -> Document:
+def _messages(handler: Input, schemas: _Schemas, content_type: str, id_of: Callable[[str], str]) -> Document:
     names = handler.payload.names if isinstance(handler.payload, PayloadType) else None
-    ids = _Ids()
     messages: Document = {}
     for kind in _classes(handler):
-        name = ids.of("message", getattr(kind, "__name__", str(kind)))
+        name = id_of(getattr(kind, "__name__", str(kind)))
         message: Document = {"name": name, "contentType": content_type, "payload": schemas.of(kind)}
         if kind is bytes:  # the body itself, and not base64 in JSON
             message |= {"contentType": OCTET_STREAM, "payload": {"type": "string", "format": "binary"}}
-        if types := [each for each, named in (names or {}).items() if named is kind]:
+        if types := [*handler.types, *(each for each, named in (names or {}).items() if named is kind)]:
             message["headers"] = {"type": "object", "properties": {TYPE: {"enum": types}}}
         messages[name] = message
     return messages
 
 
-def _codecs(program: Program, handler: Registered | None) -> Codecs:
+def _codecs(program: Program, handler: Input | None) -> Codecs:
     codec = handler.codec if handler is not None and handler.codec is not None else program.options.get("codec")
     return Codecs.default() if codec is None else Codecs.of(codec)
 
 
-def _classes(handler: Registered) -> Sequence[Any]:
+def _classes(handler: Input) -> Sequence[Any]:
     """The payload classes of a handler: several for `one_of`."""
     payload = handler.payload
     if not isinstance(payload, PayloadType):

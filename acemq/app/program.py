@@ -6,22 +6,24 @@ import asyncio
 import inspect
 import logging
 import os
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from datetime import timedelta
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeAlias, cast
 
 import msgspec
 
 from acemq._aio import Opening
+from acemq.app.control import control_of
 from acemq.app.no_broker import NO_BROKER_URL
+from acemq.app.parts import HandlerPart, Input, Part, RelayPart
 from acemq.app.supervisor import Run
-from acemq.codec import AnyCodec, Payload
+from acemq.connection import runtime_of
 from acemq.connection.options import CLOSE_TIMEOUT, ConnectOptions
 from acemq.consuming.shutdown import DrainResult
-from acemq.errors import CapabilityError, ConfigurationError
-from acemq.message import callable_name
+from acemq.errors import CapabilityError, ClosedError, ConfigurationError
 from acemq.mq import AceMQ
-from acemq.patterns.bus.subscriptions import group_topology
+from acemq.stores import OutboxStore
 from acemq.topology import Topology, merge_latest, union
 from acemq.transport import ApplyMode
 
@@ -35,23 +37,6 @@ log = logging.getLogger("acemq")
 
 URL_VARIABLE = "ACEMQ_URL"
 _LONGEST_DRAIN = timedelta(days=365)
-
-
-class Registered(msgspec.Struct, frozen=True, eq=False):
-    """A handler of an `App`."""
-
-    handler: Callable[..., Any]
-    source: str
-    """Its queue, or the exchange and pattern of a private subscription."""
-    is_private: bool
-    opening: Callable[[AceMQ], Opening[Any]]
-    """Makes its consumer. Refuses bad options, before any I/O."""
-    payload: Payload[Any]
-    codec: AnyCodec | None
-    time_limit: timedelta | None
-    subscription: tuple[str, str] | None = None
-    """Exchange and pattern, if it is a handler of `App.subscribe`."""
-    replies: bool = False
 
 
 class JobWork(msgspec.Struct, frozen=True):
@@ -77,7 +62,7 @@ class Program:
         self.url, self.options = url, options
         self.name = options.get("name", "acemq")
         self.topologies: list[tuple[Topology, ApplyMode]] = []
-        self.handlers: list[Registered] = []
+        self.parts: list[Part] = []
         self.workers: list[JobWork] = []
         self.services: list[Service] = []
         self.start_hooks: list[Hook] = []
@@ -88,12 +73,12 @@ class Program:
     @property
     def is_empty(self) -> bool:
         """Whether it has nothing to run."""
-        return not (self.handlers or self.workers or self.services)
+        return not (self.parts or self.workers or self.services)
 
     @property
     def needs_broker(self) -> bool:
         """An `App` with nothing to run needs one, too: it exists to publish."""
-        return bool(self.handlers or self.topologies) or self.is_empty
+        return bool(self.parts or self.topologies) or self.is_empty
 
     @property
     def jobs(self) -> list[Jobs]:
@@ -101,29 +86,55 @@ class Program:
         return list(dict.fromkeys(each.jobs for each in self.workers))
 
     @property
+    def outbox_stores(self) -> list[OutboxStore]:
+        """The stores of its relays."""
+        return [part.store for part in self.parts if isinstance(part, RelayPart)]
+
+    @property
+    def handlers(self) -> list[Input]:
+        """What the functions of its parts receive."""
+        return [each for part in self.parts for each in part.inputs()]
+
+    @property
     def topology(self) -> Topology:
-        """What `App.declare` was given, and the queues of the groups that subscribe."""
-        groups = [
-            group_topology(*each.subscription, each.source)
-            for each in self.handlers
-            if each.subscription is not None and not each.is_private
-        ]
-        return merge_latest(union(groups), union([topology for topology, _ in self.topologies]))
+        """What `App.declare` was given, and what its parts declare themselves."""
+        of_parts = union([part.topology() for part in self.parts])
+        return merge_latest(of_parts, union([topology for topology, _ in self.topologies]))
+
+    @cached_property
+    def draft(self) -> AceMQ:
+        """A connection that is never opened. Patterns are described on it, so that mistakes show at import."""
+        kept: dict[str, Any] = {name: value for name, value in self.options.items() if name in ("name", "codec")}
+        return AceMQ("memory://", **kept)
+
+    @property
+    def mq(self) -> AceMQ:
+        """See `App.mq`."""
+        run = self.current
+        if run is None:
+            raise ClosedError(
+                "this App is not started. Start it with `acemq run`, or enter app.lifespan() in the lifespan of the "
+                "application that the web server runs: servers run no lifespan of a mounted application"
+            )
+        if run.task.done():
+            raise ClosedError(f"this App has ended, because {run.why_failed}")
+        if not run.is_open:
+            raise ClosedError("this App is still connecting; use it when it has started")
+        return run.mq
 
     def check_open(self, what: str) -> None:
         """Refuse what is defined too late to be started."""
         if self.current is not None and not self.current.task.done() and self.current.has_handlers:
             raise ConfigurationError(f"{what} is defined too late: this App runs already. Import its module earlier")
 
-    def add_handler(self, added: Registered) -> None:
-        self.check_open(f"handler {callable_name(added.handler)!r}")
-        for other in self.handlers:
-            if other.source == added.source and not added.is_private:
-                raise ConfigurationError(
-                    f"queue {added.source!r} has two handlers, {_place(other.handler)} and {_place(added.handler)}: "
-                    "each would get a part of the messages. Remove one, or import its module under one name only"
-                )
-        self.handlers.append(added)
+    def add(self, part: Part, name: str) -> None:
+        """Register a part. `name`: what errors call it."""
+        self.check_open(name)
+        self.parts.append(part)
+
+    def check_new(self, added: Input) -> None:
+        """Refuse a second handler of a queue. Patterns are checked at the start, when they are complete."""
+        _check_sources([*(part.inputs() for part in self.parts if isinstance(part, HandlerPart)), [added]])
 
     def start(
         self,
@@ -142,7 +153,10 @@ class Program:
         limit = options["close_timeout"] = close_timeout or options.get("close_timeout", max([CLOSE_TIMEOUT, *drains]))
         url = url or self.url or os.environ.get(URL_VARIABLE) or NO_BROKER_URL
         if url != NO_BROKER_URL:
-            run = self.start_on(connection_to(url, options, wait=wait), consume=consume, wait=wait)
+            mq = connection_to(url, options, wait=wait)
+            may_consume = consume and bool(self.parts or self.services or self.start_hooks)
+            runtime_of(mq).control = control_of(options, mq.capabilities.transport, consumes=may_consume)
+            run = self.start_on(mq, consume=consume, wait=wait)
         elif self.needs_broker:
             raise ConfigurationError(f"this App has no URL of a broker; write App(url), or set {URL_VARIABLE}")
         else:
@@ -157,17 +171,26 @@ class Program:
                 )
         return run
 
-    def start_on(self, mq: AceMQ, *, consume: bool = True, wait: bool = True, may_join: bool = False) -> Run:
+    def start_on(
+        self,
+        mq: AceMQ,
+        *,
+        consume: bool = True,
+        wait: bool = True,
+        may_join: bool = False,
+        runs_jobs: bool = True,
+    ) -> Run:
         """Start a run with this connection, which is not open yet.
 
-        `may_join`: `App.lifespan` joins this run instead of starting another one.
+        `may_join`: `App.lifespan` joins this run instead of starting another one. `runs_jobs=False`: the caller does.
         """
         if self.current is not None and not self.current.task.done():
             raise ConfigurationError("this App runs already; it can start again when it has stopped")
-        if consume:
-            for each in self.handlers:
-                each.opening(mq).drop()
-        self.current = run = Run(self, mq, consume=consume, wait=wait, may_join=may_join)
+        _check_sources(part.inputs() for part in self.parts)
+        for part in self.parts if consume else ():
+            if (opening := part.opening(mq)) is not None:
+                opening.drop()
+        self.current = run = Run(self, mq, consume=consume, wait=wait, may_join=may_join, runs_jobs=runs_jobs)
         run.task.add_done_callback(self._ended)
         return run
 
@@ -188,6 +211,19 @@ def connection_to(url: str, options: ConnectOptions, *, wait: bool) -> AceMQ:
                 raise
             # Such as memory://, which connects at once.
     return AceMQ(url, **options)
+
+
+def _check_sources(of_parts: Iterable[Sequence[Input]]) -> None:
+    """Refuse a queue that two parts consume."""
+    first: dict[str, Input] = {}
+    for inputs in of_parts:
+        for each in inputs:
+            if (other := first.get(each.source)) is not None:
+                raise ConfigurationError(
+                    f"queue {each.source!r} has two handlers, {_place(other.handler)} and {_place(each.handler)}: "
+                    "each would get a part of the messages. Remove one, or import its module under one name only"
+                )
+        first |= {each.source: each for each in inputs if not (each.is_private or each.is_stream)}
 
 
 def _place(function: Any) -> str:

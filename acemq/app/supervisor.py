@@ -14,9 +14,10 @@ from acemq._aio import Deadline, is_cancelled, wait_until_done
 from acemq._reasons import reason_text
 from acemq._urls import without_secrets
 from acemq.app.no_broker import NoBroker
+from acemq.app.parts import Started
 from acemq.connection import opening, runtime_of
 from acemq.connection.job_workers import drain_workers
-from acemq.consuming.consumer import Consumer
+from acemq.consuming.any_consumer import AnyConsumer
 from acemq.consuming.shutdown import DrainResult, Stage
 from acemq.errors import AcemqError, ConfigurationError
 from acemq.message import callable_name
@@ -31,6 +32,8 @@ log = logging.getLogger("acemq")
 
 SERVICES_SHARE = timedelta(seconds=1)
 """Part of the time limit that handlers leave to services and `on_stop`. It is at most half of the limit."""
+HANDLER_TASKS_LIMIT = timedelta(seconds=3)
+"""Longest wait for tasks that handlers have left running. A client's keep-alive task ends only with its service."""
 _CLOSING_SECONDS = 0.5
 """For closing a job store, even after the time limit."""
 MAX_CANCEL_SECONDS = 0.1
@@ -40,7 +43,9 @@ MAX_CANCEL_SECONDS = 0.1
 class Run:
     """The supervisor. Its task owns all others, and each message is handled in a copy of the context of `__init__`."""
 
-    def __init__(self, program: Program, mq: AceMQ, *, consume: bool, wait: bool, may_join: bool = False) -> None:
+    def __init__(
+        self, program: Program, mq: AceMQ, *, consume: bool, wait: bool, may_join: bool, runs_jobs: bool
+    ) -> None:
         self.loop = loop = asyncio.get_running_loop()
         self.mq, self._connection, self.may_join = mq, mq, may_join
         self.is_open = False
@@ -55,16 +60,18 @@ class Run:
         self.is_alone = not wait
         """Whether no caller sees the error of a failed start, so that it has to be logged."""
         self.left_running: Callable[[], Collection[asyncio.Task[Any]]] = tuple
-        """Gives the tasks that handlers have started and not awaited. A stop waits for them."""
+        """Gives the tasks that handlers have started and not awaited. A stop waits for them for a short time."""
         self._program, self._runtime, self._consume, self._wait = program, runtime_of(mq), consume, wait
-        self._consumers: list[Consumer] = []
+        self._runs_jobs = runs_jobs
+        self._parts: list[tuple[Stage, Started]] = []
+        self._consumers: list[AnyConsumer] = []
         self.workers: list[Worker] = []
         self._services: list[_Service] = []
         self._are_start_hooks_done = self._ran_out_of_time = False
         self._opened: asyncio.Future[None] = loop.create_future()
         self._started: asyncio.Future[None] = loop.create_future()
         self._told_to_stop: asyncio.Future[None] = loop.create_future()
-        self._deadline, self._deadline_of_handlers = Deadline(), Deadline()
+        self._deadline, self._deadline_of_handlers, self._deadline_of_tasks = Deadline(), Deadline(), Deadline()
         self.task = asyncio.create_task(self._live(), name=f"{program.name} App")
 
     def hide_connection(self) -> None:
@@ -124,6 +131,7 @@ class Run:
         of_handlers = limit - min(SERVICES_SHARE, limit / 2) if has_more else limit
         self._deadline.within(limit)
         self._deadline_of_handlers.within(of_handlers)
+        self._deadline_of_tasks.within(of_handlers)
         self._runtime.limit_stops(limit)
         for consumer in self._consumers:
             consumer.within(of_handlers)
@@ -160,11 +168,27 @@ class Run:
             self.fail(error, "it could not start:")
 
     async def _start(self) -> None:
-        program, mq = self._program, self.mq
+        rules = self._runtime.app_rules
         await opening(self._connection)
-        self.is_open = True
+        self.is_open, rules.consumes = True, self._consume
         self._runtime.on_close(self._connection_closes)
         self._opened.set_result(None)
+        with rules.in_force():
+            await self._start_services()
+        self.has_handlers = True
+        # Patterns wait for the first connection, which jobs do not need.
+        steps = (self._start_parts, self._start_workers)
+        for step in reversed(steps) if self._runtime.is_postponing else steps:
+            await step()
+        self._started.set_result(None)
+        private = [each.source for each in self._program.handlers if each.is_private]
+        sources = ", ".join([*rules.end_start(), *private])
+        log.info(
+            "%s has started%s", self._program.name, f" and consumes {sources}" if sources and self._consume else ""
+        )
+
+    async def _start_services(self) -> None:
+        program, mq = self._program, self.mq
         for topology, mode in program.topologies:
             await mq.declare(topology, mode=mode)
         for hook in program.start_hooks:
@@ -176,17 +200,23 @@ class Run:
             self._services.append(running)
             await self._in_program(running.name, running.begin())
             running.task.add_done_callback(self._service_ended(running))
-        self.has_handlers = True
-        if self._consume:
-            for handler in program.handlers:
-                self._consumers.append(await handler.opening(mq))
-            for jobs in program.jobs:
+
+    async def _start_parts(self) -> None:
+        with self._runtime.app_rules.in_force():
+            for part in self._program.parts:  # all of them first: a handler or a relay may send to a later one
+                await part.declare(self.mq)
+            for part in self._program.parts if self._consume else ():
+                if (fetching := part.opening(self.mq)) is not None:
+                    before = set(self._runtime.consumers)
+                    self._parts.append((part.stage, await fetching))
+                    self._consumers += [each for each in self._runtime.consumers if each not in before]
+
+    async def _start_workers(self) -> None:
+        if self._consume and self._runs_jobs:
+            for jobs in self._program.jobs:
                 jobs.add_health_to(self._runtime)
-            for work in program.workers:
+            for work in self._program.workers:
                 self.workers.append(await work.opening(self.time_left))
-        self._started.set_result(None)
-        queues = ", ".join(each.source for each in program.handlers) if self._consume else ""
-        log.info("%s has started%s", program.name, f" and consumes {queues}" if queues else "")
 
     async def _in_program(self, name: str, call: Awaitable[None]) -> None:
         """Await a function of the program, which runs in a task of its own: no handler gets its context variables."""
@@ -232,7 +262,7 @@ class Run:
         self.stop()  # if the program has closed it, nothing is left to run
 
     async def _stop(self) -> DrainResult:
-        self.is_stopping = True
+        self.is_stopping, self._runtime.app_rules.waits = True, False
         self.within(self._runtime.time_left())
         if not self.is_open:
             if self.failure is None:
@@ -243,7 +273,7 @@ class Run:
         workers = {*self.workers, *self._runtime.workers}
         try:
             for stage in Stage:
-                stops = [each.drain(self._deadline_of_handlers.left) for each in self._consumers if each.stage is stage]
+                stops = [part.drain(self._deadline_of_handlers.left) for at, part in self._parts if at is stage]
                 await asyncio.gather(*stops, drain_workers(self.workers), return_exceptions=True)
             await self._wait_for_tasks_of_handlers()
             for service in reversed(self._services):
@@ -255,8 +285,9 @@ class Run:
                     await self._finish(asyncio.create_task(_call(hook, self.mq), name=name), name)
         finally:
             drained = await self.mq.close(self._deadline.left)
-            for jobs in self._program.jobs:
+            for jobs in self._program.jobs if self._runs_jobs else ():
                 await self._deadline.wait_for(jobs.close(), least=_CLOSING_SECONDS)
+            await self._cancel_tasks_of_handlers()
         drained = sum([await each.drain() for each in consumers], DrainResult(finished=drained.finished))
         drained += await drain_workers(workers)
         if self._ran_out_of_time:
@@ -273,15 +304,17 @@ class Run:
     async def _wait_for_tasks_of_handlers(self) -> None:
         if tasks := self.left_running():
             log.info("%s waits for %d tasks that handlers have started", self._program.name, len(tasks))
-            while tasks and await self._deadline_of_handlers.wait_for(asyncio.wait(tasks)):
+            self._deadline_of_tasks.within(HANDLER_TASKS_LIMIT)
+            while tasks and await self._deadline_of_tasks.wait_for(asyncio.wait(tasks)):
                 tasks = self.left_running()  # they may have started others
-            if late := self.left_running():
-                names = ", ".join(sorted({_coroutine_name(task) for task in late}))
-                log.warning("%d tasks that handlers have started are cancelled: %s", len(late), names)
-                for task in late:
-                    task.cancel()
-                await asyncio.wait(late, timeout=MAX_CANCEL_SECONDS)
-                self._ran_out_of_time = True
+
+    async def _cancel_tasks_of_handlers(self) -> None:
+        if late := self.left_running():
+            names = ", ".join(sorted({_coroutine_name(task) for task in late}))
+            log.warning("%d tasks that handlers have started are cancelled: %s", len(late), names)
+            for task in late:
+                task.cancel()
+            await asyncio.wait(late, timeout=MAX_CANCEL_SECONDS)
 
     async def _finish(self, task: asyncio.Task[None], name: str) -> None:
         """Wait for a function of the program until the time limit, then cancel it."""

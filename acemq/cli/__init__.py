@@ -1,9 +1,13 @@
 """The command `acemq`: results of the ops layer, as tables for people and as JSON for programs.
 
-commands.py    the commands, with outbox.py      options.py    options of several commands
-run/           the process of a worker           programs.py   imports `module:name`
-settings.py    broker, database and topology     databases.py  an outbox in a database, for one command
-exit_codes.py  how errors end a command          output.py     tables, JSON, the progress bar
+commands.py    the root, and broker commands     command.py    the decorator of every command
+run/           the process of a worker           jobs/         `acemq jobs`
+options.py     options of several commands       settings.py   broker, database and topology
+programs.py    imports `module:name`             output.py     tables, JSON, the progress bar
+exit_codes.py  how errors end a command          bulk.py       preview and confirmation of a bulk act
+
+`brokers.py`, `databases.py` and `sources.py` open what a command works on, and `audit.py` has the options of its audit.
+Each other file is named after its commands.
 """
 
 from __future__ import annotations

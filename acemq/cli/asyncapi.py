@@ -26,7 +26,7 @@ def print_asyncapi(
         str | None, typer.Option("--url", metavar="URL", help="Broker that the document names. Default: the App's.")
     ] = None,
 ) -> None:
-    """Print the AsyncAPI 3 document of an App: its queues, exchanges and payload classes. It connects to no broker."""
+    """Print the AsyncAPI 3 document of an App, without connecting. It has the queues, exchanges and payload classes."""
     with exit_on_error(StandardError()), redirect_stdout(sys.stderr):  # a program may print while it is imported
         try:
             declared = program_of(load_object(program, App))

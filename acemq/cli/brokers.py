@@ -4,14 +4,30 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
+from typing import TYPE_CHECKING, Annotated, TypeVar
 
+import typer
+
+from acemq.cli.audit import Auditor
 from acemq.cli.options import TEN_SECONDS, Json, Timeout, TopologyName, Url, Wide
 from acemq.cli.output import Output
 from acemq.cli.settings import broker_url
 from acemq.mq import AceMQ, connect
 
+if TYPE_CHECKING:
+    from acemq.jobs import Jobs
+
 T = TypeVar("T")
+
+Where = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--where",
+        metavar="FILTER",
+        help="FIELD=VALUE, FIELD!=VALUE or FIELD~TEXT; several must all hold. "
+        "Fields: id, type, correlation, attempt, replays, error, how, error-type, queue, by, body, header.NAME.",
+    ),
+]
 
 
 class BrokerAccess:
@@ -37,3 +53,14 @@ class BrokerAccess:
                 return await work(mq)
 
         return asyncio.run(run())
+
+    def run_audited(
+        self, auditor: Auditor, work: Callable[[AceMQ, Jobs | None], Awaitable[T]], *, interop: bool = False
+    ) -> T:
+        """Run `work` also with the job store that keeps the audit, if one is named."""
+
+        async def with_store(mq: AceMQ) -> T:
+            async with auditor.store() as jobs:
+                return await work(mq, jobs)
+
+        return self.run(with_store, interop=interop)

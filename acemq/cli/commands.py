@@ -11,44 +11,54 @@ import typer
 
 from acemq import __version__
 from acemq._urls import without_secrets
-from acemq.cli import asyncapi
-from acemq.cli.brokers import BrokerAccess
+from acemq.cli import asyncapi, deck, overview, purging
+from acemq.cli.audit import Auditor
+from acemq.cli.brokers import BrokerAccess, Where
 from acemq.cli.command import command
+from acemq.cli.control import consumers, ordered
 from acemq.cli.exit_codes import ExitCode, PartlyDone, confirm
 from acemq.cli.jobs import jobs
 from acemq.cli.logs import printable
 from acemq.cli.options import Names, OldLimit, TopologyName, Yes, duration
 from acemq.cli.outbox import outbox
-from acemq.cli.output import Output, counted, format_body, progress_bar
+from acemq.cli.output import Output, counted, progress_bar
 from acemq.cli.run.command import EPILOG, run_app
 from acemq.cli.schedules import schedules
 from acemq.cli.settings import broker_url, find_topology, require_topology
+from acemq.cli.streams import streams
 from acemq.cli.tables import tables
 from acemq.errors import AcemqError, ConnectionFailedError, ReplayError
 from acemq.ops import dead_letters, queues, replays
 from acemq.ops import doctor as doctors
 from acemq.ops.apply_outcome import outcome_between
 from acemq.ops.capabilities import TABLE_LABELS
+from acemq.ops.facts import format_body, message_facts
 from acemq.ops.replays import ReplayRequest
 from acemq.patterns.replay import ReplayResult, ReplayStopReason, name_counts, name_targets
+from acemq.patterns.replay.definition import DEAD_LETTER_SUFFIXES
 from acemq.topology import Declaration, Plan, Topology
 from acemq.transport import SchemaMissing
 
 app = typer.Typer(
     name="acemq",
-    help="Look at a broker, and correct what went wrong.",
+    help="Run services and jobs, look at them, and repair what failed. In an incident, begin with `acemq overview`.",
     no_args_is_help=True,
     rich_markup_mode=None,
     pretty_exceptions_enable=False,
     context_settings={"help_option_names": ["-h", "--help"]},
 )
-dlq = typer.Typer(help="Look at dead-lettered and parked messages.", no_args_is_help=True, rich_markup_mode=None)
+dlq = typer.Typer(
+    help="Show and delete dead-lettered and parked messages.", no_args_is_help=True, rich_markup_mode=None
+)
 topology_app = typer.Typer(
-    help="Compare your topology with the broker.",
+    help="Show your topology, compare it with the broker, and declare it.",
     no_args_is_help=True,
     rich_markup_mode=None,
 )
 app.add_typer(dlq, name="dlq")
+app.add_typer(consumers, name="consumers")
+app.add_typer(ordered, name="ordered")
+app.add_typer(streams, name="streams")
 app.add_typer(jobs, name="jobs")
 app.add_typer(schedules, name="schedules")
 app.add_typer(outbox, name="outbox")
@@ -71,6 +81,8 @@ def _main(
     pass
 
 
+app.add_typer(overview.commands)
+app.add_typer(deck.commands)
 app.command("run", epilog=EPILOG)(run_app)
 app.command("asyncapi", epilog=asyncapi.EPILOG)(asyncapi.print_asyncapi)
 
@@ -133,14 +145,15 @@ def show_dead_letters(
     messages = broker.run(lambda mq: dead_letters.peek(mq, source, limit=limit))
     output.json_items("dlq.messages", messages)
     if not messages:
-        output.line(f"{source} is empty.")
+        advice = "" if source.endswith(DEAD_LETTER_SUFFIXES) else f" `acemq dlq ls {source}` counts its dead letters."
+        output.line(f"{source} is empty.{advice}")
         return
     output.table(
         ("#", "ID", "TYPE", "ATTEMPT", "REPLAYS", "FAILED AT", "HOW", "ERROR"),
         [
             (
                 message.place,
-                message.id if output.wide else message.id[:12],
+                output.listed_id(message.id),
                 message.type,
                 message.attempt,
                 message.replays,
@@ -162,27 +175,14 @@ def _short_error(message: dead_letters.DeadLetter) -> str:
 
 
 def _show_dead_letter(message: dead_letters.DeadLetter, output: Output) -> None:
-    facts: list[tuple[str, object]] = [
-        ("id", message.id),
-        ("type", message.type),
-        ("correlation", message.correlation_id),
-        ("attempt", message.attempt),
-        ("replays", message.replays),
-        ("first seen", message.first_seen),
-        ("failed at", message.failed_at),
-        ("how", message.how),
-        ("error", message.error),
-        ("error type", message.error_type),
-        ("failed in", message.failed_queue),
-        ("failed by", message.failed_by),
-        ("content type", message.content_type),
-        ("size", f"{message.size:,} bytes"),
-    ]
-    output.table(("MESSAGE", f"{message.place} in the queue"), facts)
+    output.table(("MESSAGE", f"{message.place} in the queue"), message_facts(message))
     output.line()
     output.table(("HEADER", "VALUE"), [(name, str(value)) for name, value in sorted(message.headers.items())])
     output.line()
     output.line(format_body(message.body))
+
+
+dlq.registered_commands += purging.commands.registered_commands
 
 
 # Replaying
@@ -192,7 +192,7 @@ def _show_dead_letter(message: dead_letters.DeadLetter, output: Output) -> None:
     app,
     "replay",
     example="acemq replay orders.dlq --where error~timeout --limit 100 --rate 50",
-    codes="0, 2, 3, 4, 5",
+    codes="0, 1, 2, 3, 4, 5",
     note="Ctrl-C finishes the current message, returns the others, and shows the numbers.",
     without=["topology", "wide"],
 )
@@ -201,16 +201,9 @@ def replay(
     source: Annotated[str, typer.Argument(metavar="QUEUE", help="The queue, such as orders.dlq.")],
     into: Annotated[
         str | None,
-        typer.Option(metavar="QUEUE", help="Queue for all of them. Default: where each has failed."),
+        typer.Option(metavar="QUEUE", help="Target queue. Default: the one in which each message has failed."),
     ] = None,
-    where: Annotated[
-        list[str] | None,
-        typer.Option(
-            metavar="FILTER",
-            help="FIELD=VALUE, FIELD!=VALUE or FIELD~TEXT; several must all hold. "
-            "Fields: id, type, correlation, attempt, replays, error, how, error-type, queue, by, body, header.NAME.",
-        ),
-    ] = None,
+    where: Where = None,
     limit: Annotated[int | None, typer.Option(help="Largest number of messages to replay.")] = None,
     rate: Annotated[
         float | None, typer.Option(help="Largest number of messages a second. A dry run ignores it.")
@@ -228,12 +221,14 @@ def replay(
         bool, typer.Option("--dry-run", help="Count the messages that would be replayed, and move none.")
     ] = False,
     interop: Annotated[
-        bool, typer.Option("--interop", help="Write the copies as the sister libraries in other languages do.")
+        bool, typer.Option("--interop", help="Write the copies as acemq's libraries in other languages do.")
     ] = False,
     yes: Yes = False,
+    *,
+    auditor: Auditor,
 ) -> None:
-    """Put dead-lettered or parked messages back. They go to the queue that they came from, or to another."""
-    output = broker.output
+    """Put dead-lettered or parked messages back. By default, each returns to the queue in which it failed."""
+    output, actor = broker.output, auditor.actor
     request = ReplayRequest(
         source=source,
         into=into,
@@ -256,9 +251,11 @@ def replay(
 
             def progress(result: ReplayResult) -> None:
                 results[:] = [result]
-                update(result)
+                update(result.looked_at, result.put_back)
 
-            broker.run(lambda mq: replays.run(mq, request, progress), interop=interop)
+            broker.run_audited(
+                auditor, lambda mq, jobs: replays.run(mq, request, progress, by=actor, jobs=jobs), interop=interop
+            )
     except KeyboardInterrupt:
         if not results:
             raise
@@ -276,6 +273,9 @@ def replay(
         output.line("A dry run puts nothing back, so --rate did not slow it down.")
     if code or result.missing_targets or result.stopped is ReplayStopReason.HELD:
         raise typer.Exit(ExitCode.PARTLY)
+    if request.names_an_id and result.looked_at and not result.replayed:
+        output.line("id= takes a whole id, which `acemq dlq show --wide` prints. For a part of one, write id~TEXT.")
+        raise typer.Exit(ExitCode.ATTENTION)
 
 
 def _replay_question(request: ReplayRequest, before: replays.ReplayPreview) -> str:
@@ -328,7 +328,7 @@ def _description(declared: Declaration) -> str:
 
 @command(topology_app, "plan", example="acemq topology plan --topology shop:topology", without=["topology"])
 def plan_topology(broker: BrokerAccess, topology: TopologyName = None) -> None:
-    """Show objects that are missing on the broker or differ from your topology. Nothing is changed."""
+    """Show what the broker lacks, and what differs from your topology. Nothing is changed."""
     described = require_topology(topology)
     plan = broker.run(lambda mq: mq.plan(described))
     _show_plan("topology.plan", plan, broker.output)

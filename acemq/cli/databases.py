@@ -11,11 +11,13 @@ import typer
 from acemq.cli.options import TEN_SECONDS, Json, Timeout, Wide
 from acemq.cli.output import Output
 from acemq.cli.settings import database_url
+from acemq.errors import ConfigurationError
 from acemq.ops.databases import check_database_url, reaching
 from acemq.stores import MAX_ATTEMPTS
 
 if TYPE_CHECKING:
     from acemq.stores.sql.outbox import DbOutboxStore
+    from acemq.stores.sql.source import EngineSource
 
 T = TypeVar("T")
 
@@ -50,8 +52,8 @@ class OutboxAccess:
         as_json: Json = False,
         wide: Wide = False,
     ) -> None:
-        self._database, self.table, self._schema, self.max_attempts = database, table, schema, max_attempts
-        self._seconds = timeout.total_seconds()
+        self.database, self.table, self._schema, self.max_attempts = database, table, schema, max_attempts
+        self.timeout, self._seconds = timeout, timeout.total_seconds()
         self.output = Output(as_json=as_json, wide=wide)
 
     def run(self, work: Callable[[DbOutboxStore], Awaitable[T]]) -> T:
@@ -62,17 +64,10 @@ class OutboxAccess:
         return asyncio.run(self._run(work))
 
     async def _run(self, work: Callable[[DbOutboxStore], Awaitable[T]]) -> T:
-        check_database_url(url := database_url(self._database))
+        store, source = outbox_at(database_url(self.database), self.table, self._schema, self.max_attempts)
+        self.table = store.name
         from acemq._sql.address import endpoint_of
-        from acemq.stores.sql.outbox import DbOutboxStore
-        from acemq.stores.sql.source import EngineSource
 
-        # The application may have made its engine with any driver, and have installed no other.
-        source = EngineSource(url, None, None, lenient=True, schema=self._schema)
-        self.table = source.table_name(self.table, "outbox")
-        store = DbOutboxStore(
-            source.engine, self.table, schema=source.options["schema"], max_attempts=self.max_attempts
-        )
         try:
             with reaching(endpoint_of(source.engine.url), self._seconds):
                 async with asyncio.timeout(self._seconds):
@@ -80,3 +75,27 @@ class OutboxAccess:
                 return await work(store)
         finally:
             await source.close()
+
+
+def outbox_at(url: str, table: str, schema: str | None, max_attempts: int) -> tuple[DbOutboxStore, EngineSource]:
+    """Return the outbox, and its engine for the caller to close. Connects nowhere."""
+    check_database_url(url)
+    from acemq.stores.sql.outbox import DbOutboxStore
+    from acemq.stores.sql.source import EngineSource
+
+    # The application may have made its engine with any driver, and have installed no other.
+    source = EngineSource(url, None, None, lenient=True, schema=schema)
+    name = source.table_name(table, "outbox")
+    return DbOutboxStore(source.engine, name, schema=source.options["schema"], max_attempts=max_attempts), source
+
+
+def is_default_database(store: DbOutboxStore) -> bool:
+    """Whether a command finds this outbox without `--database`, and so needs no password in its arguments."""
+    from acemq._sql.address import endpoint_of
+
+    own = store.location
+    try:
+        found = outbox_at(database_url(None), own.table, own.schema, store.max_attempts)[0].location
+    except ConfigurationError:
+        return False
+    return (endpoint_of(found.url), found.schema, found.table) == (endpoint_of(own.url), own.schema, own.table)

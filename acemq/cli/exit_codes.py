@@ -94,8 +94,13 @@ def _interrupt(number: int, frame: FrameType | None) -> None:
 
 
 def log_errors_only() -> None:
-    """Log errors only. Warnings of a reconnecting library belong in the log of a service, not between tables."""
+    """Log errors only. Warnings of a reconnecting library belong in the log of a service, not between tables.
+
+    The audit is always logged, for any handler that its logger has. Standard error shows only its warnings.
+    """
+    logging.getLogger("acemq.audit").setLevel(logging.INFO)
     to_error = logging.StreamHandler()
+    to_error.setLevel(logging.WARNING)
     to_error.setFormatter(PrintableFormatter("%(message)s"))
     logging.basicConfig(level=logging.ERROR, handlers=[to_error])
 
@@ -154,12 +159,12 @@ def exit_code_of(error: AcemqError) -> ExitCode:
             return ExitCode.ATTENTION
 
 
-def confirm(question: str, *, yes: bool) -> None:
+def confirm(question: str, *, yes: bool, instead: str = "--yes") -> None:
     """Ask the operator at a terminal. Elsewhere raise `NotConfirmed`, unless `--yes` is given."""
     if yes:
         return
     if not sys.stdin.isatty():
-        raise NotConfirmed(f"{question} There is no terminal to ask at; add --yes. Nothing was done")
+        raise NotConfirmed(f"{question} There is no terminal to ask at; add {instead}. Nothing was done")
     try:
         answer = typer.confirm(question, err=True)
     except typer.Abort:

@@ -35,7 +35,7 @@ def set_up_logging(format: LogFormat | None, *, is_first: bool = True) -> None:
             log.warning("--log-format=%s has no effect, because the program sets up logging by itself", format)
         return
     handler = logging.StreamHandler()
-    handler.setFormatter(_JsonFormatter() if format is LogFormat.JSON else PrintableFormatter(_TEXT))
+    handler.setFormatter(_JsonFormatter() if format is LogFormat.JSON else PrintableFormatter(TEXT_FORMAT))
     handler.addFilter(_is_not_logged_yet)
     if format is LogFormat.JSON:
         handler.addFilter(_add_context)
@@ -44,7 +44,7 @@ def set_up_logging(format: LogFormat | None, *, is_first: bool = True) -> None:
         root.setLevel(logging.INFO)
 
 
-_TEXT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
+TEXT_FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
 
 
 def printable(text: str) -> str:

@@ -3,20 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import Annotated
 
 import typer
 
+from acemq.cli import bulk
+from acemq.cli.audit import Auditor
 from acemq.cli.command import command
 from acemq.cli.databases import OutboxAccess
 from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.logs import printable
 from acemq.cli.options import OldLimit, Yes
-from acemq.cli.output import Output, format_body
-from acemq.errors import ConfigurationError, ConnectionFailedError
+from acemq.cli.output import Output
+from acemq.errors import ConfigurationError
 from acemq.ops import outbox as outboxes
+from acemq.ops.bulk import BulkResult, Pace
 from acemq.ops.dead_letters import check_limit
-from acemq.ops.outbox import OutboxActionResult, Progress
+from acemq.ops.facts import format_body, record_facts
 from acemq.stores import OutboxKeeper
 
 outbox = typer.Typer(
@@ -35,7 +39,7 @@ def show_status(access: OutboxAccess) -> None:
     output.json_items("outbox", [line])
     output.table(
         ("OUTBOX", "PENDING", "RETIRED", "OLDEST THAT IS TRIED"),
-        [(line.outbox, line.pending, line.retired, line.oldest)],
+        [(line.outbox, line.pending - line.retired, line.retired, line.oldest)],
         right=("PENDING", "RETIRED"),
     )
     if line.retired:
@@ -77,7 +81,7 @@ def show_retired(
         ("ID", "TO", "KEY", "ATTEMPTS", "WRITTEN AT", "ERROR"),
         [
             (
-                record.id if output.wide else record.id[:12],
+                output.listed_id(record.id),
                 record.target,
                 record.key,
                 record.attempts,
@@ -97,18 +101,7 @@ def _short_error(record: outboxes.RetiredRecord) -> str:
 
 
 def _show_record(record: outboxes.RetiredRecord, output: Output) -> None:
-    facts: list[tuple[str, object]] = [
-        ("id", record.id),
-        ("type", record.type),
-        ("to", record.target),
-        ("key", record.key),
-        ("attempts", record.attempts),
-        ("written at", record.written_at),
-        ("error", record.error),
-        ("content type", record.content_type),
-        ("size", f"{record.size:,} bytes"),
-    ]
-    output.table(("RECORD", ""), facts)
+    output.table(("RECORD", ""), record_facts(record))
     output.line()
     output.table(("HEADER", "VALUE"), [(name, str(value)) for name, value in sorted(record.headers.items())])
     output.line()
@@ -127,6 +120,8 @@ def release_records(
     ids: Ids = None,
     everything: Annotated[bool, typer.Option("--all", help="All retired records, at most the 1,000 oldest.")] = False,
     yes: Yes = False,
+    *,
+    auditor: Auditor,
 ) -> None:
     """Publish retired or failing records again, from attempt 1. Correct the cause first, or they will fail again."""
     if bool(ids) is everything:
@@ -135,7 +130,7 @@ def release_records(
     named = access.run(outboxes.all_retired_ids if everything else lambda store: outboxes.whole_ids(store, ids or ()))
     if named:
         confirm(f"Release {_count_of(named)} of {access.table}?", yes=yes)
-    _act(access, "released", named, lambda store, progress: outboxes.release(store, named, progress))
+    _act(access, "released", named, auditor, partial(outboxes.release, by=auditor.actor))
 
 
 @command(
@@ -150,13 +145,15 @@ def discard_records(
     ids: Annotated[list[str], typer.Argument(metavar="ID...", help="Ids of records, or the beginnings of them.")],
     reason: Annotated[str, typer.Option(metavar="TEXT", help="The reason, which is kept with the record.")],
     yes: Yes = False,
+    *,
+    auditor: Auditor,
 ) -> None:
     """Give up retired or failing records. They are never published, and no longer hold back later records."""
     if not reason.strip():
         raise ConfigurationError("--reason is empty; say why, as it is kept with the record")
     named = access.run(lambda store: outboxes.whole_ids(store, ids))
     confirm(f"Discard {_count_of(named)} of {access.table}, never to be published?", yes=yes)
-    _act(access, "discarded", named, lambda store, progress: outboxes.discard(store, named, reason, progress))
+    _act(access, "discarded", named, auditor, partial(outboxes.discard, reason=reason, by=auditor.actor))
 
 
 def _count_of(ids: list[str]) -> str:
@@ -164,30 +161,21 @@ def _count_of(ids: list[str]) -> str:
 
 
 def _act(
-    access: OutboxAccess,
-    done: str,
-    ids: list[str],
-    act: Callable[[OutboxKeeper, Progress], Awaitable[OutboxActionResult]],
+    access: OutboxAccess, done: str, ids: list[str], auditor: Auditor, act: Callable[..., Awaitable[BulkResult]]
 ) -> None:
     """Release or discard the records, and report how many, also after an error."""
-    output, result = access.output, OutboxActionResult(len(ids))
 
-    def progress(so_far: OutboxActionResult) -> None:
-        nonlocal result
-        result = so_far
+    async def audited(store: OutboxKeeper, pace: Pace) -> BulkResult:
+        async with auditor.store(access.database) as jobs:
+            return await act(store, ids, pace=pace, jobs=jobs)
 
-    try:
-        access.run(lambda store: act(store, progress))
-    except ConnectionFailedError as error:
-        if not result.affected:
-            raise
-        output.error(type(error).__name__, str(error))
-    except KeyboardInterrupt:
-        if not result.affected:
-            raise
-        output.error("Interrupted", "interrupted; the other records are unchanged")
+    output = access.output
+    result = bulk.carry_out(
+        output, done, len(ids), access.timeout, lambda pace: access.run(partial(audited, pace=pace))
+    )
     output.json_result(result.affected, skipped=result.skipped, took=result.took, outbox=access.table)
-    left = f"; {result.not_retired:,} were no longer retired, or a relay was trying them" if result.not_retired else ""
+    skipped = sum(result.skipped.values())
+    left = f"; {skipped:,} were no longer retired, or a relay was trying them" if skipped else ""
     output.line(f"{result.affected:,} of {result.asked:,} {done}{left}")
-    if not result.is_whole:
+    if result.affected < result.asked:
         raise typer.Exit(ExitCode.PARTLY)

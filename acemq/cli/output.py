@@ -19,11 +19,12 @@ from rich.text import Text
 
 from acemq.cli.logs import printable
 from acemq.headers import as_json
-from acemq.patterns.replay import ReplayResult
+from acemq.ops.wording import counted as counted
+from acemq.telemetry import one_line
 
 MAX_TABLE_WIDTH = 100
 """Largest width of a table in characters, also on a wider terminal."""
-MAX_BODY_BYTES = 64 * 1024
+LISTED_ID_CHARACTERS = 12
 """Longest part of a body that is printed."""
 
 STYLES = {"ok": "green", "up": "green", "look": "yellow", "degraded": "yellow", "wrong": "red", "down": "red"}
@@ -64,6 +65,20 @@ class Output:
         if not self.as_json:
             self._console.print(Text(printable(line)), soft_wrap=not self._console.is_terminal)
 
+    def unbroken(self, line: str) -> None:
+        """Write one line without a line break, so that it can be pasted."""
+        if not self.as_json:
+            self._console.print(Text(one_line(line)), soft_wrap=True)
+
+    @property
+    def wraps(self) -> bool:
+        """Whether a table breaks or cuts long texts."""
+        return self._console.is_terminal and not self.wide
+
+    def listed_id(self, id: str) -> str:
+        """Return an id for a list: its beginning at a terminal, where room is scarce, and otherwise all of it."""
+        return id[:LISTED_ID_CHARACTERS] if self.wraps else id
+
     def _writable(self, text: str) -> str:
         """Escape characters that the encoding of the output lacks, so that columns stay aligned."""
         encoding = self._console.encoding
@@ -90,7 +105,7 @@ class Output:
         widths = [max(map(cell_len, column)) for column in zip(columns, *cells, strict=True)]
         before = sum(widths[:-1]) + len(_COLUMN_GAP) * (len(widths) - 1)
         is_below = False
-        if self._console.is_terminal and not self.wide:
+        if self.wraps:
             room = min(self._console.width, MAX_TABLE_WIDTH)
             least = before + widths[-1] if columns[-1] in right else before - len(_COLUMN_GAP)
             if least > room and len(columns) > 2:
@@ -152,26 +167,6 @@ def format_value(value: object) -> str:
             return str(value)
 
 
-def counted(count: int, thing: str) -> str:
-    """`1 message`, `2,000 messages`."""
-    return f"{count:,} {thing}{'' if count == 1 else 's'}"
-
-
-def format_body(body: bytes) -> str:
-    """Return the body as indented JSON, as text or as hex, cut at `MAX_BODY_BYTES`."""
-    cut = f"\n… and {len(body) - MAX_BODY_BYTES:,} bytes more" if len(body) > MAX_BODY_BYTES else ""
-    part = body[:MAX_BODY_BYTES]
-    if not cut:
-        try:
-            return msgspec.json.format(part, indent=2).decode()
-        except (msgspec.DecodeError, UnicodeDecodeError):
-            pass
-    try:
-        return part.decode() + cut
-    except UnicodeDecodeError:
-        return part.hex(" ", 4) + cut
-
-
 # JSON
 
 
@@ -209,8 +204,13 @@ def to_json(value: Any) -> Any:
 
 
 @contextmanager
-def progress_bar(label: str, total: int, output: Output) -> Generator[Callable[[ReplayResult], None]]:
-    """Show a progress bar on standard error if that is a terminal. Yields the function that updates it."""
+def progress_bar(
+    label: str, total: int, output: Output, *, hidden: bool = False
+) -> Generator[Callable[[int, int], None]]:
+    """Show a progress bar on standard error if that is a terminal.
+
+    Yields the function that updates it, with the numbers of items that were read and of those that stay.
+    """
     columns = (
         TextColumn("{task.description}"),
         BarColumn(),
@@ -219,12 +219,11 @@ def progress_bar(label: str, total: int, output: Output) -> Generator[Callable[[
         TimeRemainingColumn(),
     )
     console = Console(stderr=True)
-    hidden = output.as_json or not console.is_terminal
+    hidden = hidden or output.as_json or not console.is_terminal
     with Progress(*columns, console=console, disable=hidden) as progress:
         task = progress.add_task(escape(printable(label)), total=total, more="")
 
-        def update(result: ReplayResult) -> None:
-            more = f"{result.put_back:,} stay" if result.put_back else ""
-            progress.update(task, completed=min(result.looked_at, total), more=more)
+        def update(read: int, staying: int) -> None:
+            progress.update(task, completed=min(read, total), more=f"{staying:,} stay" if staying else "")
 
         yield update

@@ -6,11 +6,15 @@ import os
 import sys
 import traceback
 from importlib import import_module
-from typing import TypeVar
+from typing import TYPE_CHECKING, Literal, TypeVar
 
 from acemq._urls import without_secrets
 from acemq.errors import ConfigurationError
 from acemq.telemetry import own_traceback, text_of
+
+if TYPE_CHECKING:
+    from acemq.app.program import Program
+    from acemq.jobs import Jobs
 
 T = TypeVar("T")
 _PYTHON = (sys.prefix, sys.base_prefix)
@@ -50,6 +54,31 @@ def load_object(where: str, kind: type[T]) -> T:
         raise
     except Exception as error:  # by a property, or the `__getattr__` of a module
         raise ImportFailed(where, error) from error
+
+
+def load_app_or_jobs(where: str, *, expected: Literal["App", "Jobs"]) -> Program | Jobs:
+    """Import an `App` or a `Jobs`. If it is neither, the `ConfigurationError` lists those of the `expected` class."""
+    from acemq.app import App, program_of  # which most commands do not need
+    from acemq.jobs import Jobs
+
+    kinds: list[type[App | Jobs]] = [App, Jobs] if expected == "App" else [Jobs, App]
+    errors: list[ConfigurationError] = []
+    for kind in kinds:
+        try:
+            found = load_object(where, kind)
+        except ImportFailed as failure:
+            raise ConfigurationError(str(failure)) from failure
+        except ConfigurationError as error:
+            errors.append(error)
+        else:
+            return program_of(found) if isinstance(found, App) else found
+    raise errors[0]
+
+
+def name_beside(where: str, wanted: object) -> str | None:
+    """Return `module:name` of an object in the module from which `where` was loaded, if it has a name there."""
+    module = where.partition(":")[0]
+    return next((f"{module}:{name}" for name, each in vars(sys.modules[module]).items() if each is wanted), None)
 
 
 def _find(module: object, name: str, attribute: str, kind: type[T]) -> T:

@@ -2,50 +2,69 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from datetime import datetime
 from typing import Annotated
 
 import typer
 
 from acemq.cli.command import command
-from acemq.cli.exit_codes import confirm
+from acemq.cli.exit_codes import ExitCode, confirm
 from acemq.cli.jobs.access import By, Limit, StoreAccess, operator
-from acemq.cli.output import to_json
+from acemq.cli.output import Output, format_value, to_json
 from acemq.errors import ConfigurationError
 from acemq.jobs import Occurrence
 from acemq.jobs.schedules.planning import cron_of
 from acemq.ops import schedules as ops
 
-schedules = typer.Typer(help="Look at schedules, run and change them.", no_args_is_help=True, rich_markup_mode=None)
+schedules = typer.Typer(
+    help="List, trigger and change the schedules of jobs.", no_args_is_help=True, rich_markup_mode=None
+)
 
 Name = Annotated[str, typer.Argument(metavar="NAME", help="Name of a schedule.")]
 
 
 @command(schedules, "ls", example="acemq schedules ls")
 def list_schedules(store: StoreAccess) -> None:
-    """List the schedules, with their next due times."""
+    """List the schedules, with their next due times. It ends with 1 if an occurrence is overdue."""
     output, found = store.output, store.run(ops.list_all)
-    output.json_items("schedules.ls", [{**to_json(record), "next_due": due} for record, due in found])
+    output.json_items("schedules.ls", [_as_json(each) for each in found])
     if not found:
         output.line("There are no schedules. A worker stores those of its program when it starts.")
         return
     rows = [
-        (each.name, each.cron, each.zone, due if each.enabled else "disabled", each.call.task) for each, due in found
+        (each.name, each.cron, each.zone, due if each.enabled else "disabled", each.call.task) for each, due, _ in found
     ]
     output.table(("SCHEDULE", "CRON", "ZONE", "NEXT", "TASK"), rows)
-    for record, _ in found:
+    for record, *_ in found:
         if record.unreadable:
             output.line(f"{record.name}: {record.unreadable}")
+    _end_if_overdue(output, found)
+
+
+def _as_json(report: ops.ScheduleReport) -> dict[str, object]:
+    return {**to_json(report.record), "next_due": report.next_due, "overdue_since": report.overdue_since}
+
+
+def _end_if_overdue(output: Output, reports: Sequence[ops.ScheduleReport]) -> None:
+    overdue = [(record, since) for record, _, since in reports if since is not None]
+    for record, since in overdue:
+        output.line(f"{record.name} is overdue: no worker has recorded an occurrence since {format_value(since)}.")
+    if overdue:
+        output.line("Start a worker that has the task. To run a missed time: acemq schedules trigger NAME --for TIME")
+        raise typer.Exit(ExitCode.ATTENTION)
 
 
 @command(schedules, "show", example="acemq schedules show nightly")
 def show(store: StoreAccess, name: Name) -> None:
-    """Show a schedule with all its options."""
-    record, due = store.run(lambda jobs: ops.find(jobs, name))
-    store.output.json_items("schedules.show", [{**to_json(record), "next_due": due}])
+    """Show a schedule with all its options. It ends with 1 if an occurrence is overdue."""
+    record, due, _ = found = store.run(lambda jobs: ops.find(jobs, name))
+    store.output.json_items("schedules.show", [_as_json(found)])
     options = [each for each in record.__struct_fields__ if each not in ("name", "call", "declared")]
     call = [("task", record.call.task), ("queue", record.call.queue), ("arguments", record.call.payload)]
     rows = [*call, *((each.replace("_", " "), getattr(record, each)) for each in options), ("next", due)]
     store.output.table(("SCHEDULE", name), rows)
+    _end_if_overdue(store.output, [found])
 
 
 @command(schedules, "next", example="acemq schedules next nightly --count 10")
@@ -66,7 +85,7 @@ def list_next(
 
 @command(schedules, "history", example="acemq schedules history nightly --limit 50")
 def history(store: StoreAccess, name: Name, limit: Limit = 20) -> None:
-    """List what became of the occurrences of a schedule."""
+    """List the occurrences of a schedule: made, skipped or missed."""
     output, page = store.output, store.run(lambda jobs: ops.history(jobs, name, limit))
     output.json_items("schedules.history", page.rows, more=page.next is not None)
     if not page.rows:
@@ -87,16 +106,38 @@ def _detail(occurrence: Occurrence) -> str:
             return f"job {occurrence.job_id}" + (f", triggered by {by}" if by else "")
 
 
+def _instant(text: str) -> datetime:
+    try:
+        return datetime.fromisoformat(text.upper())
+    except ValueError:
+        raise typer.BadParameter(f"invalid time {text!r}; write 2027-01-31T02:30 or 2027-01-31T01:30:00Z") from None
+
+
 @command(schedules, "trigger", example="acemq schedules trigger nightly", codes="0, 1, 2, 3, 4")
 def trigger(
     store: StoreAccess,
     name: Name,
-    force: Annotated[bool, typer.Option("--force", help="Also while a job of the schedule has not ended.")] = False,
-    node: Annotated[str | None, typer.Option("--node", metavar="NAME", help="For a schedule per node.")] = None,
+    scheduled_for: Annotated[
+        datetime | None,
+        typer.Option(
+            "--for",
+            parser=_instant,
+            metavar="TIME",
+            help="The past due time to run it for, in RFC 3339. Without an offset it is in the schedule's zone.",
+        ),
+    ] = None,
+    force: Annotated[
+        bool, typer.Option("--force", help="Enqueue even if an earlier job has not ended, or this time has a job.")
+    ] = False,
+    node: Annotated[
+        str | None, typer.Option("--node", metavar="NAME", help="The node, for a schedule that runs on each node.")
+    ] = None,
     by: By = None,
 ) -> None:
     """Enqueue a job of a schedule now, even if it is disabled."""
-    job = store.run(lambda jobs: ops.trigger(jobs, name, by=operator(by), force=force, node=node))
+    job = store.run(
+        lambda jobs: ops.trigger(jobs, name, by=operator(by), force=force, node=node, scheduled_for=scheduled_for)
+    )
     store.acted(f"Job {job.id} is enqueued in {job.queue}.", sample=[job.id])
 
 
@@ -126,7 +167,7 @@ def edit(
     zone: Annotated[str | None, typer.Option("--zone", metavar="NAME", help="New time zone.")] = None,
     by: By = None,
 ) -> None:
-    """Change the times of a schedule, until a program declares a higher version."""
+    """Change the times of a schedule. The change lasts until a program declares a higher version."""
     if cron is None and zone is None:
         raise ConfigurationError("this edit changes nothing; give --cron or --zone")
     record = store.run(lambda jobs: ops.set_times(jobs, name, cron=cron, zone=zone, by=operator(by)))
@@ -137,7 +178,7 @@ def edit(
 def remove(
     store: StoreAccess,
     name: Name,
-    yes: Annotated[bool, typer.Option("--yes", help="Do not ask.")] = False,
+    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
     by: By = None,
 ) -> None:
     """Delete a schedule that no program declares any more. Its jobs and its history stay."""

@@ -25,6 +25,10 @@ def named_jobs_url() -> str | None:
     return os.environ.get(JOBS_VARIABLE) or _project_setting("jobs")
 
 
+def named_database_url() -> str | None:
+    return os.environ.get(DATABASE_VARIABLE) or _project_setting("database")
+
+
 def broker_url(option: str | None, *, creates_tables: bool = False) -> str:
     """Return the URL of the broker. Raises `ConfigurationError` if none is given.
 
@@ -44,7 +48,7 @@ def broker_url(option: str | None, *, creates_tables: bool = False) -> str:
 
 def database_url(option: str | None, flags: str = "--database") -> str:
     """Return the URL of the database. Raises `ConfigurationError` if none is given."""
-    url = option or os.environ.get(DATABASE_VARIABLE) or _project_setting("database")
+    url = option or named_database_url()
     if not url:
         raise ConfigurationError(
             f"no database is named; give {flags}, set {DATABASE_VARIABLE}, or write database under [tool.acemq] in "
@@ -55,7 +59,7 @@ def database_url(option: str | None, flags: str = "--database") -> str:
 
 def jobs_url(option: str | None) -> str:
     """Return the URL of the job store. Default: the database. Raises `ConfigurationError` if neither is given."""
-    url = option or named_jobs_url() or os.environ.get(DATABASE_VARIABLE) or _project_setting("database")
+    url = option or named_jobs_url() or named_database_url()
     if not url:
         raise ConfigurationError(
             f"no job store is named; give --jobs or --app, set {JOBS_VARIABLE}, or write jobs under [tool.acemq] in "

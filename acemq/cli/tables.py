@@ -28,10 +28,17 @@ if TYPE_CHECKING:
 
 tables = typer.Typer(help="Create and check the tables in a database.", no_args_is_help=True, rich_markup_mode=None)
 
-PartName = StrEnum("PartName", "messages jobs outbox idempotency")
+PartName = StrEnum("PartName", "messages jobs outbox idempotency schemas offsets")
+_ON_REQUEST = ("schemas", "offsets")
+"""Parts that few programs have. For a URL, they count only if `--only` names them."""
 Only = Annotated[
     list[PartName] | None,
-    typer.Option("--only", metavar="PART", help="messages, jobs, outbox or idempotency; repeat it. Default: all."),
+    typer.Option(
+        "--only",
+        metavar="PART",
+        help="messages, jobs, outbox, idempotency, schemas or offsets. Repeatable. "
+        "Default: the first four, or with --app all that it uses.",
+    ),
 ]
 ProgramName = Annotated[
     str | None,
@@ -61,7 +68,7 @@ class TablesAccess:
         if self._app is None:
             given = self._database or (named_jobs_url() if names == ["jobs"] else None)
             check_database_url(url := database_url(given, "--database or --app"), may_be_new=True)
-            return parts_at(url, names)
+            return parts_at(url, [name for name in names if self._only or name not in _ON_REQUEST])
         if self._database is not None:
             raise ConfigurationError("--app has its own databases; leave out --database")
         found = parts_among(_objects_of(self._app), named_broker_url())
@@ -108,7 +115,7 @@ def create_tables(access: TablesAccess) -> None:
 
 @command(tables, "sql", example="acemq tables sql --only jobs > jobs.sql", codes="0, 2", without=("timeout", "wide"))
 def print_tables(access: TablesAccess) -> None:
-    """Print the SQL statements that create the tables, for an administrator. Connects nowhere."""
+    """Print the SQL that creates the tables, without connecting."""
     parts = access.parts()
     from acemq.ops.tables import sql_of
 

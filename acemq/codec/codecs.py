@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 from functools import lru_cache
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from acemq._checks import check_object
 from acemq._inspection import implements
@@ -22,8 +22,6 @@ from acemq.codec.formats import (
     media_type,
 )
 from acemq.errors import AcemqError, ConfigurationError, DecodeError, EncodeError, PayloadStoreError
-
-T = TypeVar("T")
 
 
 class Codecs:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from acemq._inspection import implements
-from acemq.codec.codecs import is_async
-from acemq.codec.formats import ENCRYPTED, Codec, WrappingCodec, as_bytes, media_type
-from acemq.errors import ConfigurationError, DecodeError, DecryptError, MissingExtraError
+from acemq.codec.codecs import is_async, is_async_class
+from acemq.codec.formats import ENCRYPTED, AnyCodec, WrappingCodec, as_bytes, media_type
+from acemq.errors import ConfigurationError, DecodeError, DecryptError, MissingExtraError, PayloadStoreError
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.ciphers.aead import AESGCM
@@ -82,18 +83,24 @@ class EncryptedCodec:
 
     content_type = ENCRYPTED
 
-    def __init__(self, inner: Codec, keyring: Keyring) -> None:
+    def __new__(cls, inner: AnyCodec, keyring: Keyring) -> EncryptedCodec:
+        # The class of a codec tells whether it must be awaited.
+        is_awaited = cls is EncryptedCodec and is_async_class(type(inner)) and not implements(inner, WrappingCodec)
+        return object.__new__(_AwaitedEncryptedCodec) if is_awaited else super().__new__(cls)
+
+    def __init__(self, inner: AnyCodec, keyring: Keyring) -> None:
         try:
             from cryptography.exceptions import InvalidTag
             from cryptography.hazmat.primitives.ciphers.aead import AESGCM
         except ModuleNotFoundError:
             raise MissingExtraError("EncryptedCodec", "crypto") from None
-        if is_async(inner):
+        if is_async(inner) and not is_async(self):
             raise ConfigurationError(
                 "a codec that has to be awaited cannot be encrypted as it is; put it outside, for example "
                 "ClaimCheckCodec(EncryptedCodec(…), store)"
             )
-        self._inner, self._keyring = inner, keyring
+        self._inner: Any = inner
+        self._keyring = keyring
         self._wraps = implements(inner, WrappingCodec)
         self._aesgcm, self._invalid = AESGCM, InvalidTag
         self._ciphers: dict[bytes, AESGCM] = {}
@@ -124,13 +131,14 @@ class EncryptedCodec:
         plaintext = self.open(body)
         if into is bytes and not self._wraps:
             return plaintext
-        try:
+        with suppress(Exception):
             return self._inner.decode(plaintext, into)
-        except Exception:
-            name = getattr(into, "__name__", None) or str(into)
-        # Raised outside of the `except` block, so that it does not refer to the first error, whose text may quote the
-        # plaintext.
-        raise DecodeError(
+        raise self._misfit(body, into)
+
+    def _misfit(self, body: bytes, into: Any) -> DecodeError:
+        """Raise it outside of `except`: it must not refer to the first error, whose text may quote the plaintext."""
+        name = getattr(into, "__name__", None) or str(into)
+        return DecodeError(
             f"the decrypted body of key {self.key_id_of(body)!r} does not fit {name}", content_type=self.content_type
         )
 
@@ -169,3 +177,23 @@ class EncryptedCodec:
                 self._ciphers.clear()
             cipher = self._ciphers[key] = self._aesgcm(key)
         return cipher
+
+
+class _AwaitedEncryptedCodec(EncryptedCodec):
+    """Encrypts for a codec that must be awaited, such as Avro with a schema registry."""
+
+    async def encode(self, payload: object) -> bytes:  # type: ignore[override]  # pyright: ignore[reportIncompatibleMethodOverride]
+        raw = as_bytes(payload)
+        return self.seal(raw if raw is not None else await self._inner.encode(payload), os.urandom(_NONCE))
+
+    async def decode(self, body: bytes, into: Any) -> Any:
+        plaintext = self.open(body)
+        if into is bytes:
+            return plaintext
+        try:
+            return await self._inner.decode(plaintext, into)
+        except PayloadStoreError:
+            raise
+        except Exception:
+            misfit = self._misfit(body, into)
+        raise misfit

@@ -72,7 +72,7 @@ class WrappingCodec(Protocol):
         ...
 
 
-_UNREADABLE = (ValueError, TypeError, RecursionError)
+UNREADABLE = (ValueError, TypeError, RecursionError)
 """Exceptions for bodies that cannot be decoded: ValueErrors of msgspec, pydantic and UTF-8, TypeErrors of attrs."""
 
 
@@ -83,7 +83,7 @@ class JsonCodec:
 
     def __init__(self) -> None:
         self._encoder = msgspec.json.Encoder(enc_hook=encode_foreign)
-        self._decoders = _Decoders(msgspec.json.Decoder)
+        self._decoders = Decoders(msgspec.json.Decoder)
 
     def can_decode(self, content_type: str | None) -> bool:
         kind = media_type(content_type)
@@ -107,9 +107,9 @@ class JsonCodec:
             decode = self._decoders.of_unhashable(into)
         try:
             return decode(body.removeprefix(BOM_UTF8))  # .NET writes a byte order mark
-        except _UNREADABLE as error:
+        except UNREADABLE as error:
             said, cause = without_refused_value(error)
-            text = _other_encoding(body) or said + _class_hint(error, into)
+            text = _other_encoding(body) or said + class_hint(error, into)
             raise DecodeError(text, content_type=self.content_type) from cause
 
 
@@ -120,7 +120,7 @@ class MsgpackCodec:
 
     def __init__(self) -> None:
         self._encoder = msgspec.msgpack.Encoder(enc_hook=encode_foreign)
-        self._decoders = _Decoders(msgspec.msgpack.Decoder)
+        self._decoders = Decoders(msgspec.msgpack.Decoder)
 
     def can_decode(self, content_type: str | None) -> bool:
         return media_type(content_type) in ("application/msgpack", "application/x-msgpack")
@@ -138,12 +138,12 @@ class MsgpackCodec:
             decode = self._decoders.of_unhashable(into)
         try:
             return decode(body)
-        except _UNREADABLE as error:
+        except UNREADABLE as error:
             said, cause = without_refused_value(error)
-            raise DecodeError(said + _class_hint(error, into), content_type=self.content_type) from cause
+            raise DecodeError(said + class_hint(error, into), content_type=self.content_type) from cause
 
 
-def _class_hint(error: BaseException, into: Any) -> str:
+def class_hint(error: BaseException, into: Any) -> str:
     """Advice for a body that can be parsed but does not fit the payload class."""
     is_broken = type(error) is msgspec.DecodeError or isinstance(error, RecursionError)
     return "" if is_broken else f". The body does not fit {type_name(into)}: correct the sender or the class"
@@ -166,7 +166,7 @@ def _other_encoding(body: bytes) -> str | None:
     return None if encoding.startswith("utf-8") else f"the body is in {encoding}, which is not read; send UTF-8"
 
 
-class _Decoders(dict[Any, Callable[[bytes], Any]]):
+class Decoders(dict[Any, Callable[[Any], Any]]):
     """Decoders by payload class, each built at its first use."""
 
     def __init__(self, kind: Callable[..., Any]) -> None:

@@ -78,7 +78,6 @@ class Reader(Generic[T]):
 
     def __init__(self, codecs: Codecs, payload: Payload[T]) -> None:
         self._codecs = codecs
-        self._payload = payload
         self._names: Mapping[str, Any] | None = None
         self._into: Any = payload
         if isinstance(payload, PayloadType):

@@ -266,7 +266,7 @@ class Connection(ReleasedMembers, Closable):
                 ended=runtime.consumers.remove,
                 lanes=PriorityLanes(queue, check_lane_prefetch(queue, prefetch)) if has_lanes else None,
             )
-            return await runtime.consumers.start(stream)
+            return await runtime.consumers.start(stream) if runtime.may_consume(queue) else stream
 
         return Opening(f"receiving from {queue!r}", open_stream, lambda stream: stream.close())
 
@@ -324,6 +324,10 @@ class Connection(ReleasedMembers, Closable):
             log.warning("an empty topology is declared; its methods return a new one: topology = topology.queue(name)")
         self.capabilities.check(topology)
         topology.validate()
+        if runtime.app_rules.are_in_force and not runtime.app_rules.consumes:
+            runtime.topology.temporary.update(
+                each.name for each in topology.queues if each.exclusive or each.auto_delete
+            )
         if mode is ApplyMode.CREATE and runtime.is_postponing:
             return runtime.declare_later(topology)
         if mode is not ApplyMode.CREATE:

@@ -123,7 +123,10 @@ class Checks:
             return _status("down" if away >= AWAY_LIMIT else "degraded", f"no connection for {_seconds(away)}{reason}")
         if state.blocked is not None:
             return _status("up", f"blocked, no publishes now: {state.blocked}")
-        return await self._probe(min(within, PROBE_LIMIT))
+        found = await self._probe(min(within, PROBE_LIMIT))
+        if found.status == "up" and state.partly_blocked is not None:
+            return _status("up", f"blocked, no publishes to some queues: {state.partly_blocked}")
+        return found
 
     async def _probe(self, within: timedelta) -> HealthPart:
         try:
@@ -174,6 +177,8 @@ class Checks:
             return _status("degraded" if others else "up", f"{where}: on standby{others}")
         if consumer.halted is not None:
             return _status("degraded", consumer.halted)
+        if consumer.degraded_by is not None:
+            return _status("degraded", f"{where}: {consumer.degraded_by}")
         if isinstance(consumer, Consumer) and consumer.stuck:
             return _status("degraded", f"{where}: {len(consumer.stuck)} handlers run at twice their time limit")
         if (
@@ -185,6 +190,8 @@ class Checks:
                 "degraded",
                 f"{where}: the idempotency store fails; {consumer.idempotency_guard.consecutive_failures} in a row",
             )
+        if isinstance(consumer, Consumer) and consumer.registry_problem is not None:
+            return _status("degraded", f"{where}: {consumer.registry_problem}")
         if consumer.settler.consecutive_copy_failures:
             return _status("degraded", f"{where}: copies fail; {consumer.settler.consecutive_copy_failures} in a row")
         if (stalled := self._progress.stalled(consumer)) is not None:
@@ -198,7 +205,8 @@ class Checks:
         idle = await self._idle_for(consumer) if link.blocked is None else 0.0
         if idle >= IDLE_LIMIT.total_seconds():
             return _status("degraded", f"{where}: messages wait, and none was fetched for {idle:.0f} s")
-        if not self._transport.capabilities_of("queue", consumer.queue).counts_deliveries:
+        can = self._transport.capabilities_of("queue", consumer.queue)
+        if consumer.takes_max_deliveries and not can.counts_deliveries:
             return _status("up", f"{where} keeps no count of deliveries: max_deliveries has no effect")
         return _status("up")
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 from datetime import timedelta
-from typing import Any, TypedDict
+from typing import Any, Literal, TypeAlias, TypedDict, cast, get_args
 
 from acemq._checks import check_option_kinds, check_option_names, check_option_types, check_range
 from acemq.clock import Clock, check_duration
@@ -19,6 +19,8 @@ from acemq.telemetry import Diagnostic
 from acemq.topology import TopologyMode
 
 CLOSE_TIMEOUT = timedelta(seconds=20)
+
+Control: TypeAlias = Literal["off", "resume", "all"]
 
 
 class ConnectOptions(TypedDict, total=False):
@@ -45,7 +47,7 @@ class ConnectOptions(TypedDict, total=False):
     correlate: bool
     """Messages published by a handler carry the correlation id of its message. Default: true."""
     max_outstanding: int
-    """Most publishes that can wait for a confirm at once. Default: 1,000."""
+    """Most publishes to one exchange or queue that can wait for a confirm at once. Default: 1,000."""
     publish_timeout: timedelta
     """Longest wait of a publish. Default: 10 s."""
     connect_timeout: timedelta
@@ -71,6 +73,9 @@ class ConnectOptions(TypedDict, total=False):
     allowed_targets: Collection[str]
     """Queues and exchanges that a request, a routing slip, a scheduled or a replayed message may name. `shop.*` allows
     all that begin with `shop.`. Default: all."""
+    control: Control
+    """What operators may ask over the broker. `"resume"`: the status, and to resume a halted partition. `"all"`: also
+    to pause and skip. Default: `"resume"` in an `App` that consumes, otherwise `"off"`."""
     interop: bool
     """True: write hops, replays and scheduled messages as the sister libraries in other languages do. Reading is the
     same either way. Default: false."""
@@ -103,9 +108,16 @@ def check_connect(options: ConnectOptions) -> None:
     mode: object = options.get("topology", TopologyMode.CREATE)
     if not isinstance(mode, TopologyMode):
         raise ConfigurationError(f"topology={mode!r} must be one of TopologyMode: {', '.join(TopologyMode)}")
+    check_control("control", options.get("control", "off"))
     when = options.get("when_blocked", WhenBlocked.REFUSE)
     if not isinstance(when, WhenBlocked):  # pyright: ignore[reportUnnecessaryIsInstance]
         raise ConfigurationError(f"when_blocked={when!r} must be WhenBlocked.REFUSE or WhenBlocked.WAIT")
     name = options.get("name", "acemq")
     if not name or "@" in name or len(name.encode()) > 100:
         raise ConfigurationError(f"name={name!r} must have 1 to 100 bytes and no '@'")
+
+
+def check_control(setting: str, value: object) -> Control:
+    if value not in get_args(Control):
+        raise ConfigurationError(f'{setting}={value!r} must be "off", "resume" or "all"')
+    return cast("Control", value)

@@ -12,7 +12,7 @@ from acemq.retry import Backoff
 from acemq.telemetry import text_of
 
 _BACKOFF = Backoff()
-_NO_CONNECTION_SECONDS = 0.2
+NO_CONNECTION_SECONDS = 0.2
 """Pause between attempts without a connection. Most transports wait for one in the call itself."""
 
 
@@ -66,7 +66,7 @@ class Postponed:
                     return None
                 if isinstance(error, AuthenticationError) or not isinstance(error, ConnectionFailedError):
                     return error
-                await sleep(self._clock, _NO_CONNECTION_SECONDS)
+                await sleep(self._clock, NO_CONNECTION_SECONDS)
             except Exception as error:  # an error of a driver or a bug in acemq: try again
                 unexpected = AcemqError(f"{type(error).__name__}: {text_of(error)}")
                 unexpected.__cause__ = error

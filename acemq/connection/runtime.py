@@ -14,13 +14,14 @@ from acemq._aio import Opening, TaskSet, ThreadPool
 from acemq._aio.deadline import Deadline
 from acemq._inspection import implements
 from acemq.ack import Ack
-from acemq.clock import SYSTEM, Clock, check_duration
+from acemq.clock import SYSTEM, Clock, check_duration, sleep
 from acemq.codec import Codecs, Payload, Reader
+from acemq.connection.app_rules import AppRules
 from acemq.connection.blocked_loop import BlockedLoop
 from acemq.connection.health import Checks
 from acemq.connection.job_workers import JobWorker, drain_workers
-from acemq.connection.options import CLOSE_TIMEOUT, ConnectOptions, check_connect
-from acemq.connection.postponed import Postponed
+from acemq.connection.options import CLOSE_TIMEOUT, ConnectOptions, Control, check_connect
+from acemq.connection.postponed import NO_CONNECTION_SECONDS, Postponed
 from acemq.connection.stats import Statistics
 from acemq.connection.topology import BrokerTopology
 from acemq.consuming import internal
@@ -94,6 +95,9 @@ class Runtime:
         self.telemetry = Telemetry(self.transport.capabilities.transport)
         self.retry = options.get("retry", DEFAULT_RETRY)
         self.interop = options.get("interop", False)
+        self.control: Control = options.get("control", "off")
+        self.after_open: Callable[[], Awaitable[object]] | None = None
+        """Last step of the opening. It starts what higher layers run on each connection."""
         self.allowed_targets = AllowedTargets(options.get("allowed_targets", ("*",)))
         self.producer = Producer(
             self.transport,
@@ -132,6 +136,9 @@ class Runtime:
         self._connect_timeout = options.get("connect_timeout", timedelta(seconds=30))
         self._opens_at_once = None if options.get("wait", True) else _opens_at_once(self.transport)
         self.postponed = Postponed(self.clock)
+        self.app_rules = AppRules()
+        if self._opens_at_once is not None:
+            self.producer.hold = self.hold_service
         self._loop: asyncio.AbstractEventLoop | None = None
         self._lost = False
         self._counted_state = self.transport.state
@@ -139,7 +146,7 @@ class Runtime:
         self._background = TaskSet(
             lambda name, error: log.critical("%s: ended by a bug in acemq", name, exc_info=error)
         )
-        self._attached: dict[object, Callable[[timedelta], Awaitable[object]]] = {}
+        self.attached: dict[object, Callable[[timedelta], Awaitable[object]]] = {}
         self._on_close: list[Callable[[], Awaitable[object]]] = [self.pulling.settler.wait_until_idle]
         self.workers: set[JobWorker] = set()
         self._stop = ShutdownOnce(shorten=self._shorten_stops)
@@ -162,6 +169,12 @@ class Runtime:
         if self.telemetry.metering:
             Gauges.register(self.telemetry.meter_provider, self, self.statistics.reading)
             self.run_background(self.statistics.refresh(), "asks for depths")
+        if self.after_open is not None:
+            try:
+                await self.after_open()
+            except BaseException:
+                await self.close(timedelta())
+                raise
 
     @property
     def is_postponing(self) -> bool:
@@ -171,7 +184,12 @@ class Runtime:
 
     def declare_later(self, topology: Topology) -> Plan:
         """Declare a topology once there is a connection. Publishes wait for that."""
+        self._declare_later(functools.partial(self.topology.apply, topology, ApplyMode.CREATE))
+        note = "made as soon as there is a connection"
+        wanted = topology.in_lanes().describe()
+        return Plan(tuple(Finding(verdict="missing", kind=each.kind, name=each.name, note=note) for each in wanted))
 
+    def _declare_later(self, create: Callable[[], Awaitable[object]]) -> None:
         def failed(error: AcemqError) -> None:
             self.report(Diagnostic(DECLARE_FAILED, "error", f"not everything could be declared: {error}"))
 
@@ -181,11 +199,7 @@ class Runtime:
 
         gate = self.producer.gate
         gate.hold_for_declaration(why_not_yet)
-        create = functools.partial(self.topology.apply, topology, ApplyMode.CREATE)
         self.run_background(self.postponed.do(create, failed, gate.declaration_tried), "declares")
-        note = "made as soon as there is a connection"
-        wanted = topology.in_lanes().describe()
-        return Plan(tuple(Finding(verdict="missing", kind=each.kind, name=each.name, note=note) for each in wanted))
 
     def _transport_changed(self, state: TransportState) -> None:
         self.producer.gate.set_blocked(state.blocked)
@@ -196,7 +210,8 @@ class Runtime:
         if (is_away or state.phase is Phase.RECONNECTING) and not self._lost:
             self._lost = True
             what = "cannot connect to" if is_away else "lost"
-            text = f"{what} {state.endpoint}: {state.last_error}; connecting again"
+            reason = str(state.last_error).removeprefix(f"{state.endpoint}: ")
+            text = f"{what} {state.endpoint}: {reason}; connecting again"
             self.report(Diagnostic(CONNECTION_LOST, "warning", text))
         elif state.phase is Phase.CONNECTED and self._lost:
             self._lost = False
@@ -228,9 +243,16 @@ class Runtime:
         Postponed work must not call this, as it would wait for the work behind it.
         """
         self.check_usable()
+        await self.hold_service()
         if self.producer.gate.awaits_declaration:
             with translate_errors():
                 await self.producer.gate.until_declared(MAX_DECLARE_WAIT_SECONDS)
+
+    async def hold_service(self) -> None:
+        """Let a service of an `App` wait for the first connection, as an error would end the `App` for good."""
+        while self.app_rules.are_in_force and self.app_rules.waits and self.is_postponing:
+            await sleep(self.clock, NO_CONNECTION_SECONDS)
+            self.check_usable()
 
     async def ask(self, call: Coroutine[Any, Any, T]) -> T:
         """Await a call of the transport while the connection is usable. Raises the public error."""
@@ -288,6 +310,7 @@ class Runtime:
         in_place: bool = False,
         in_lanes: bool = True,
         may_postpone: bool = False,
+        is_private: bool = False,
         declare_first: Callable[[], Awaitable[object]] | None = None,
         on_end: Callable[[], object] | None = None,
     ) -> Opening[C]:
@@ -296,6 +319,7 @@ class Runtime:
         `in_place`: see `settler`. `in_lanes`: consume all three queues where the queue has priority lanes, which is not
         possible in place. `may_postpone`: with `wait=False` it opens at once, and starts when there is a connection.
         `declare_first`: declares the queue, which must exist otherwise. `on_end`: called when the consumer has closed.
+        `is_private`: no other process can consume the queue, so it is consumed in an `App` with `consume=False`, too.
         """
         check_name("queue", queue)
         options = normalized(options)
@@ -311,6 +335,8 @@ class Runtime:
                 queue, there, options, prefetch, handled_at_once=handled_at_once, in_place=in_place
             )
 
+        if reads_lanes := in_lanes and not in_place:
+            known.forget_answer(queue)
         lanes_if(known.cached(queue))  # refuses bad options here, as far as the lanes are known
         if "idempotency" in options:
             options["idempotency"] = Idempotency.of(options["idempotency"])
@@ -323,8 +349,12 @@ class Runtime:
                 await declare_first()
             # Looked up first: a mistyped name must not leave its dead-letter queues behind.
             await self.topology.require_queue(queue)
+            if can.retention is not None:  # that of this queue is known only now
+                check_retry_waits(policy, self.transport.capabilities_of("queue", queue))
+            if reads_lanes:
+                known.forget_answer(queue)  # one from a send since the call
             with translate_errors():
-                lanes = lanes_if(await known.has(queue) if in_lanes and not in_place else known.cached(queue))
+                lanes = lanes_if(await known.has(queue) if reads_lanes else known.cached(queue))
             if lanes is not None:
                 await self.topology.require_lanes(lanes)
             if options.get("declare", True):
@@ -370,7 +400,13 @@ class Runtime:
                 await begin()
                 self._blocked_loop.begin()
 
-            if may_postpone and self.is_postponing:
+            if not (is_private or self.may_consume(queue)):
+                if may_postpone and self.is_postponing:
+                    self._declare_later(ensure_topology)
+                else:
+                    await self.until_declared()
+                    await ensure_topology()
+            elif may_postpone and self.is_postponing:
                 self.consumers.add(consumer)  # also while its start is tried
                 first = functools.partial(start, consumer.start)
                 trying = self.postponed.do(first, consumer.report_failed_start)
@@ -394,6 +430,10 @@ class Runtime:
         options = internal.options(prefetch, concurrency)
         return self.create_consumer(internal.InternalConsumer, queue, bytes, handler, options, in_lanes=False)
 
+    def may_consume(self, queue: str) -> bool:
+        """False: the caller is a service of an `App` with `consume=False`, and leaves the queue to other processes."""
+        return queue in self.topology.temporary or self.app_rules.may_consume(queue)
+
     def _make_threads(self, most: int) -> ThreadPool:
         return ThreadPool(most, f"{self.name} handler")
 
@@ -402,7 +442,7 @@ class Runtime:
     def attach(self, what: object, close: Callable[[timedelta], Awaitable[object]]) -> None:
         """Close `what` together with the consumers, unless it is detached before. `close` gets the time limit."""
         self._check_not_closing()
-        self._attached[what] = close
+        self.attached[what] = close
 
     def add_worker(self, worker: JobWorker) -> None:
         """Drain it with the first stage of consumers, as its jobs may need the later ones."""
@@ -415,7 +455,7 @@ class Runtime:
             raise ClosedError("the connection is closing; connect again")
 
     def detach(self, what: object) -> None:
-        self._attached.pop(what, None)
+        self.attached.pop(what, None)
 
     def on_close(self, call: Callable[[], Awaitable[object]]) -> None:
         """Await `call` after the consumers have ended and before the transport closes, within the time that is left."""
@@ -457,7 +497,7 @@ class Runtime:
         self.pulling.settler.interrupt_waits()
         for task in self._background:
             task.cancel()
-        closing = [asyncio.ensure_future(close(deadline.left)) for close in tuple(self._attached.values())]
+        closing = [asyncio.ensure_future(close(deadline.left)) for close in tuple(self.attached.values())]
         try:
             try:
                 drained = await self.consumers.drain(deadline, drain_workers(tuple(self.workers)))

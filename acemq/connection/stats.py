@@ -151,7 +151,7 @@ class Statistics:
         return GaugeSnapshot(
             self._transport.capabilities.transport,
             state.phase is Phase.CONNECTED,
-            state.blocked is not None,
+            state.blocked is not None or state.partly_blocked is not None,
             state.outstanding,
             self.depths.known(GAUGE_MAX_AGE),
             {each.queue: each.halted is not None for each in self._consumers if each.halts},

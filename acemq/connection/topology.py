@@ -51,6 +51,8 @@ class BrokerTopology:
         self._delay_queues: asyncio.Task[tuple[str, ...]] | None = None
         self.declared = Topology()
         """Everything declared over this connection and not deleted, except queues that the broker deletes by itself."""
+        self.temporary: set[str] = set()
+        """Exclusive and auto-delete queues of an `App` with `consume=False`. They are this process's own."""
 
     @property
     def may_create(self) -> bool:
@@ -70,6 +72,7 @@ class BrokerTopology:
         if is_gone or not only_if_empty:
             self.declared = without(self.declared, kind, name)
             if kind == "queue":
+                self.temporary.discard(name)
                 self._lanes.remove_deleted(name)
         return is_gone
 

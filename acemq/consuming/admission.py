@@ -25,6 +25,8 @@ class Admission:
         """Name of the declared queue, where the broker has several queues for it. `None`: that of the delivery."""
         self.is_async = reader.is_async
         """Whether a codec must be awaited. Then messages get their payload by `decode_payload`, not by `check`."""
+        self.registry_problem: str | None = None
+        """Why the schema registry has failed for the last message. `None`: it has not."""
 
     def rejection(self, delivery: Delivery) -> Decision | None:
         """Return the decision about a delivery that must not reach a handler, whatever its payload is."""

@@ -20,6 +20,7 @@ class AnyConsumer(Closable):
 
     halts = False
     """Whether it can halt until an operator decides about a failed message."""
+    takes_max_deliveries = True
     stage = Stage.CONSUMERS
 
     def __init__(
@@ -59,6 +60,11 @@ class AnyConsumer(Closable):
     @property
     def halted(self) -> str | None:
         """Reason why it is halted. `None`: it is not."""
+        return None
+
+    @property
+    def degraded_by(self) -> str | None:
+        """A problem of its own kind of consumer, with which it still runs. `None`: it has none."""
         return None
 
     @property

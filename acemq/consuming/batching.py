@@ -113,7 +113,7 @@ class BatchProcessor(Processor):
 
     def next_work(self) -> Batch[Any] | None:
         poison, ready, messages = self._poison, self._buffer.ready, self._messages
-        if poison.isolated is not None or self._buffer.paused:
+        if poison.isolated is not None or self._buffer.paused or self._buffer.is_suspended:
             return None
         while ready and len(self._forming) < self._most:
             if poison.is_suspect(ready[0]):
@@ -158,7 +158,7 @@ class BatchProcessor(Processor):
         watched = telemetry.tracing or telemetry.metering
         spans: dict[Message[Any], Span] = {}
         if telemetry.tracing:
-            spans = {each: telemetry.process_span(each.queue, each.envelope, each.wire_headers) for each in batch}
+            spans = {each: telemetry.process_span(each) for each in batch}
         began, started = time.perf_counter() if watched else 0.0, len(batch)
         if telemetry.metering:
             telemetry.started(started)
@@ -177,7 +177,11 @@ class BatchProcessor(Processor):
             return  # the handler outlived its stop: the broker delivers the batch again
         accepted: list[Delivery] = []
         for message, outcome in outcomes:
-            if not watched and (outcome is None or outcome is ACCEPT) and message.listeners is None:
+            if (
+                (outcome is None or outcome is ACCEPT)
+                and message.listeners is None
+                and (not watched or self._settlements.observe_accepted(message, spans.get(message), began))
+            ):
                 accepted.append(message.delivery)
             else:
                 self._settlements.start(self._messages.decide(outcome, message), message, spans.get(message), began)

@@ -52,6 +52,8 @@ class PrefetchBuffer:
         self.ready: DeliveryQueue = deque[Delivery]()
         """The deliveries. This object is not replaced after the first delivery."""
         self.paused = False
+        self.is_suspended = False
+        """No delivery may start, because another consumer may have taken over the exclusive queue."""
         self._queue, self._settle, self._clock = queue, settle, clock
         self._keeps_order, self._on_return = keeps_order, on_return
         self._subscription: Subscription | None = None
@@ -88,9 +90,9 @@ class PrefetchBuffer:
             self._start_timer()
 
     def put_back(self, batch: Sequence[Delivery]) -> None:
-        """Put deliveries back at the front, as a pause has begun before their handler."""
+        """Put deliveries back at the front, as a pause or suspension has begun before their handler."""
         self.ready.extendleft(reversed(batch))
-        if self._timer is None:
+        if self.paused and self._timer is None:
             self._start_timer()
 
     def remove(self, gone: Collection[Delivery]) -> None:
@@ -98,6 +100,11 @@ class PrefetchBuffer:
         left = [delivery for delivery in self.ready if delivery not in gone]
         self.ready.clear()
         self.ready.extend(left)
+
+    def suspend(self, is_suspended: bool) -> None:
+        if self.is_suspended and not is_suspended:
+            self.wake(len(self._waiters))
+        self.is_suspended = is_suspended
 
     def pause(self, subscription: Subscription | None) -> None:
         """Start nothing more. After `MAX_PAUSED_BUFFER_TIME`, return the buffer with attempts unchanged.

@@ -68,12 +68,14 @@ class Consumer(AnyConsumer):
         poison = PoisonDetector(
             options.get("max_deliveries", DEFAULT_MAX_DELIVERIES), settler.transport.capabilities_of("queue", queue)
         )
+        settler.excuse = poison.excuse
         subscribing: dict[str, object] = {}
         if "priority" in options:
             subscribing["priority"] = options["priority"]
         if "arguments" in options:
             subscribing["arguments"] = options["arguments"]
         exclusive, stop = options.get("exclusive", False), ShutdownOnce()
+        keeps_order = exclusive or settler.in_place
         subscriber = Subscriber(
             queue,
             settler,
@@ -82,7 +84,7 @@ class Consumer(AnyConsumer):
             stop=stop,
             options=subscribing,
             exclusive=exclusive,
-            extends_prefetch="prefetch" not in options and not exclusive,
+            extends_prefetch="prefetch" not in options and not keeps_order,
             poison=poison,
             subscribe=subscribe,
             on_lost=self._lose,
@@ -116,10 +118,10 @@ class Consumer(AnyConsumer):
         self.stuck = runner.stuck
         """Messages whose handlers still run at twice their time limit."""
         self._call, self._runner, self._ended = call, runner, ended
-        self._is_exclusive, self._run_background = exclusive, run_background
+        self._keeps_order, self._run_background = keeps_order, run_background
         self._admission = admission(reader, poison, settler.clock, drops_expired=options.get("expired") == "drop")
         self._settlements = Settlements(
-            settler, subscriber, poison, keeps_order=exclusive, before_dead_letter=before_dead_letter
+            settler, subscriber, poison, keeps_order=keeps_order, before_dead_letter=before_dead_letter
         )
         self._workers = Workers(subscriber, self._settlements, poison, runner, settler, count=self.concurrency)
         messages = MessageProcessor(
@@ -173,6 +175,11 @@ class Consumer(AnyConsumer):
     def workers_ended(self) -> int:
         """Number of workers that have ended while the consumer is open. A healthy consumer has none."""
         return self._workers.ended
+
+    @property
+    def registry_problem(self) -> str | None:
+        """Why messages wait for the schema registry. `None`: they do not."""
+        return self._admission.registry_problem
 
     @property
     def is_prefetch_exhausted(self) -> bool:
@@ -271,7 +278,8 @@ class Consumer(AnyConsumer):
             await workers.end()
             if self.idempotency_guard is not None:
                 await self.idempotency_guard.wait_until_idle()
-            if self._is_exclusive and self._run_background is not None and self._handlers_left():
+            await self._processor.flush(deadline)
+            if self._keeps_order and self._run_background is not None and self._handlers_left():
                 self._run_background(self._close_after_handlers(), f"keeps {self.queue} for a handler")
             else:
                 await subscriber.close(deadline)

@@ -15,6 +15,7 @@ from typing import Any, TypeAlias, TypeVar
 from opentelemetry.trace import Span
 
 from acemq._aio import start_eagerly
+from acemq._aio.django_connections import as_async_request
 from acemq._reasons import contains_error
 from acemq.ack import Ack
 from acemq.clock import Clock
@@ -122,12 +123,13 @@ class HandlerRunner:
         """Run the handler in the current task. Return its result or error; raise only a cancellation of the worker."""
         current.set(given)
         try:
-            if chain is None and span is None:
-                return await self._call_limited(given)
-            with within_span(span):
-                if chain is None:
+            with as_async_request:
+                if chain is None and span is None:
                     return await self._call_limited(given)
-                return await chain.run_handler(given, self._call_limited, self.handler, worker.cancelling)
+                with within_span(span):
+                    if chain is None:
+                        return await self._call_limited(given)
+                    return await chain.run_handler(given, self._call_limited, self.handler, worker.cancelling)
         except BaseException as error:
             if isinstance(error, asyncio.CancelledError) and worker.cancelling():
                 raise

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 from weakref import WeakSet
 
 from acemq._inspection import check_plain_function
@@ -25,8 +25,6 @@ from acemq.publishing.interceptors import (
     report_hook_failure,
 )
 from acemq.telemetry import Reporter
-
-T = TypeVar("T")
 
 
 class ConsumeInterceptor:

@@ -80,7 +80,7 @@ class MessageStream(AnyConsumer, AsyncIterator[PulledMessage[T_co]], Generic[T_c
     async def __anext__(self) -> PulledMessage[T_co]:
         ready = self._buffer.ready
         while not self._stop.is_asked:
-            if ready and not self._buffer.paused:
+            if ready and not self._buffer.paused and not self._buffer.is_suspended:
                 delivery = ready.popleft()
                 if self._expired.dead_letter(delivery):
                     continue

@@ -16,6 +16,7 @@ from acemq.consuming.interceptors import ConsumeInterceptor
 from acemq.errors import CapabilityError, ConfigurationError
 from acemq.headers import HeaderValue
 from acemq.message import Message
+from acemq.publishing.delays import refusal_of_wait
 from acemq.retry import RetryPolicy, check_retry
 from acemq.stores import Idempotency, IdempotencyStore
 from acemq.transport import Capabilities
@@ -88,8 +89,12 @@ def normalized(options: ConsumeOptions) -> ConsumeOptions:
 
 
 def check_retry_waits(policy: RetryPolicy, can: Capabilities) -> None:
-    """Refuse a value that is not a retry policy, and waits in the consumer that are too long for the broker."""
+    """Refuse a value that is not a retry policy, and waits that are too long for the broker."""
     check_retry(policy)
+    if can.retention is not None:
+        longest = max(policy.schedule(), default=timedelta())
+        if refusal := refusal_of_wait(longest, can, f"retry= with a wait of {longest}"):
+            raise refusal
     if can.requeue_rewrites or can.hold_limit is None or (can.publish_delay and can.requeue_delay):
         return
     rungs = policy.rungs() if can.dead_letter_routes else ()
@@ -100,7 +105,9 @@ def check_retry_waits(policy: RetryPolicy, can: Capabilities) -> None:
             can.transport,
             f"holding a delivery for longer than {can.hold_limit}",
             f"retry= with a wait of {too_long[0]} in the consumer",
-            "Let whole seconds wait in the broker: wait_in_broker_from()",
+            "Let whole seconds wait in the broker: wait_in_broker_from()"
+            if can.dead_letter_routes
+            else "Wait for less",
         )
 
 

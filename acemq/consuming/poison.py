@@ -74,7 +74,9 @@ class PoisonDetector:
         trial_after = inf if most is None else max(most - _DELIVERIES_ON_TRIAL, earliest)
         self._can, self._trial_after = can, min(trial_after, delivery_limit.safe_deliveries(can))
         self._suspect_after = min(suspect_after, self._trial_after)
-        self._tries_in_order = most == self._trial_after + 1
+        self._returns_alone = can.lease is not None and can.requeue_place == "any"
+        """Messages keep no place: each returns at the end of its lease, in any order and at any time."""
+        self._tries_in_order = most == self._trial_after + 1 and not self._returns_alone
         """With one delivery for a trial, tied messages all have it, one by one. The first that returns has failed."""
 
     def reset(self) -> None:
@@ -162,7 +164,8 @@ class PoisonDetector:
         is_at_fault = self._is_at_fault.pop(message_key(delivery), None)
         if is_at_fault is None:
             is_first_to_return = self._tries_in_order and count == most + 1
-            is_at_fault = self._may_give_up and (is_first_to_return or delivery is not self._tied)
+            may_give_up = self._may_give_up or self._returns_alone
+            is_at_fault = may_give_up and (is_first_to_return or delivery is not self._tied)
         self._may_give_up, self._tied = False, None
         return is_at_fault
 

@@ -14,16 +14,18 @@ from acemq.ack import ACCEPT, Ack, Verdict
 from acemq.consuming.admission import Admission
 from acemq.consuming.handler_runner import HandlerRunner
 from acemq.consuming.idempotency import HeldClaim, IdempotencyGuard
+from acemq.consuming.interceptors import call_listeners
 from acemq.consuming.outcomes import Case, Decision, decide, give_up
 from acemq.consuming.poison import PoisonDetector
 from acemq.consuming.settlements import Settlements
 from acemq.consuming.settler import Settler
 from acemq.consuming.subscriber import ConsumerState, Subscriber
 from acemq.consuming.workers import Processor, Workers
-from acemq.errors import DecodeError
-from acemq.message import Message
+from acemq.errors import DecodeError, PayloadStoreError, SchemaRegistryError
+from acemq.message import Message, SettlementResult
 from acemq.retry import RetryPolicy
-from acemq.telemetry import INTERCEPTOR_FAILED, Diagnostic
+from acemq.stores import PUT_BACK_AFTER
+from acemq.telemetry import INTERCEPTOR_FAILED, REGISTRY_FAILED, Diagnostic, end_span, within_span
 from acemq.transport import Delivery
 
 RetryFor: TypeAlias = Callable[[Message[Any], BaseException], RetryPolicy | None]
@@ -59,7 +61,7 @@ class MessageProcessor(Processor):
         process crashes again, earlier messages are settled and no other message is counted as tried.
         """
         buffer, poison = self._buffer, self.poison
-        if not buffer.ready or poison.isolated is not None or buffer.paused:
+        if not buffer.ready or poison.isolated is not None or buffer.paused or buffer.is_suspended:
             return None
         if poison.is_suspect(buffer.ready[0]):
             if self.workers.is_busy():
@@ -80,7 +82,11 @@ class MessageProcessor(Processor):
         result = await self.runner.run(message, span, worker)
         if self.subscriber.state is ConsumerState.CLOSED:
             return  # the handler outlived its stop: the broker delivers the message again
-        if not began and (result is None or result is ACCEPT) and message.listeners is None:
+        if (
+            (result is None or result is ACCEPT)
+            and message.listeners is None
+            and (not began or self.settlements.observe_accepted(message, span, began))
+        ):
             if not self.settlements.acknowledge_in_batch(work):
                 await self.settlements.acknowledge(work)
             return
@@ -102,7 +108,7 @@ class MessageProcessor(Processor):
     async def decode_payload(self, message: Message[Any]) -> bool:
         """Decode the payload of a message. False: that failed, and the message is settled in the background."""
         delivery, taken_back = message.delivery, self.settlements.taken_back
-        failure = await self.admission.decode_payload(message)
+        failure = await self.try_decoding(message)
         if isinstance(failure, DecodeError):
             self.reject(give_up(Case.UNDECODABLE, failure), delivery)
         elif failure is not None:
@@ -113,6 +119,18 @@ class MessageProcessor(Processor):
             taken_back.discard(delivery)  # the broker has taken it back, and delivers it again
         return False
 
+    async def try_decoding(self, message: Message[Any]) -> DecodeError | PayloadStoreError | Ack | None:
+        """Decode the payload of a message. If that fails, return what takes the place of the handler's result."""
+        admission, report = self.admission, self.settler.report
+        failure = await admission.decode_payload(message)
+        if not isinstance(failure, SchemaRegistryError):
+            admission.registry_problem = None
+            return failure
+        if admission.registry_problem is None:
+            report(Diagnostic(REGISTRY_FAILED, "error", str(failure), message.queue, message_id=message.id))
+        admission.registry_problem = str(failure)
+        return Ack.in_progress(delay=PUT_BACK_AFTER)  # the message is not at fault, so it uses up no attempt
+
     def reject(self, rejection: Decision, delivery: Delivery) -> None:
         """Settle a delivery that does not reach the handler, in the background."""
         message: Message[Any] = Message(None, delivery, self.settler.clock)
@@ -120,16 +138,14 @@ class MessageProcessor(Processor):
 
     def open_span(self, message: Message[Any]) -> Span | None:
         telemetry = self._telemetry
-        if not telemetry.tracing:
-            return None
-        return telemetry.process_span(message.queue, message.envelope, message.wire_headers)
+        return telemetry.process_span(message) if telemetry.tracing else None
 
     def start_observing(self, message: Message[Any]) -> tuple[Span | None, float]:
         """Return the open span of the handling and its start time, or 0.0 without tracing and metrics."""
         telemetry = self._telemetry
-        if not (telemetry.tracing or telemetry.metering):
-            return None, 0.0
-        return self.open_span(message), time.perf_counter()
+        if telemetry.tracing:
+            return telemetry.process_span(message), time.perf_counter()
+        return None, time.perf_counter() if telemetry.metering else 0.0
 
     # The handler, and what its result means
 
@@ -169,6 +185,23 @@ class MessageProcessor(Processor):
         policy = self._policy if self._retry_for is None else self._policy_for(result, message, self._retry_for)
         age = message.age if policy.max_age is not None else None
         return decide(result, message.envelope.attempt, policy, age, self.runner.handler)
+
+    def record_try(
+        self, message: Message[Any], decision: Decision, span: Span | None, began: float, *, attempt: int, halts: bool
+    ) -> None:
+        """Count and log an attempt after which the message keeps its place. `halts`: it waits for an operator."""
+        outcome = "retried" if halts else decision.outcome.counter
+        handled = SettlementResult(outcome, None, decision.reason, message.attempt, decision.delay, landed=True)
+        if not halts:
+            self.settler.log_retry(decision, message.delivery, attempt)
+            with within_span(span):
+                self.settler.record(decision, handled, message.delivery, message.envelope)
+        if self._telemetry.metering:
+            took = time.perf_counter() - began
+            self._telemetry.consumed(self.subscriber.queue, message.type, outcome, message.attempt, took)
+        if span is not None:
+            end_span(span, outcome, decision.error if halts else None)
+        call_listeners(message, handled, self.settler.report)
 
     def _policy_for(self, result: object, message: Message[Any], retry_for: RetryFor) -> RetryPolicy:
         """Return the retry policy for this result."""

@@ -6,7 +6,7 @@ import asyncio
 import itertools
 from collections.abc import Awaitable, Iterable, Iterator
 from datetime import timedelta
-from typing import TypeVar
+from typing import Protocol, TypeVar
 
 from acemq._aio.deadline import Deadline
 from acemq.consuming.any_consumer import AnyConsumer
@@ -21,6 +21,15 @@ MAX_CLOSED_QUEUES = 1_000
 """Queues for which the counters of closed consumers are kept. With more, the oldest are dropped."""
 
 
+class Pausable(Protocol):
+    """A consumer of any kind, or the consumers of all partitions of an ordered queue."""
+
+    @property
+    def queues(self) -> tuple[str, ...]: ...
+    def pause(self) -> None: ...
+    def resume(self) -> None: ...
+
+
 class ConsumerRegistry:
     """The consumers of one connection, in the order in which they were started."""
 
@@ -31,8 +40,8 @@ class ConsumerRegistry:
         self._numbers = itertools.count(1)
         self._stage: Stage | None = None
         """Stage that is being drained. Consumers of this or an earlier stage can no longer start."""
-        self.ordered_queues: set[str] = set()
-        """Ordered queues that are consumed. A connection can consume each of them only once."""
+        self.ordered_queues: dict[str, Pausable] = {}
+        """Ordered queues that are consumed, by name. A connection can consume each of them only once."""
 
     def __iter__(self) -> Iterator[AnyConsumer]:
         return iter(tuple(self._open))

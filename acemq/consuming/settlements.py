@@ -77,7 +77,18 @@ class Settlements:
         """Number of acknowledgements that the server has not answered."""
         return len(self._ack_batcher)
 
-    # The hot path: no copy, no listener, no telemetry
+    # The hot path: no copy, no listener, no sampled span
+
+    def observe_accepted(self, message: Message[Any], span: Span | None, began: float) -> bool:
+        """Record an accepted message that the caller acknowledges next. False: it needs `settle` instead."""
+        if message.delivery in self.taken_back or (span is not None and span.is_recording()):
+            return False  # a sampled span lasts until the broker has answered
+        telemetry = self._settler.telemetry
+        if telemetry.metering:
+            telemetry.consumed(message.queue, message.type, "acked", message.attempt, time.perf_counter() - began)
+        if span is not None:
+            span.end()
+        return True
 
     def acknowledge_in_batch(self, delivery: Delivery) -> bool:
         """Acknowledge it in the next batch. False: this delivery must be acknowledged alone, by `acknowledge`."""
@@ -109,9 +120,11 @@ class Settlements:
 
     async def settle(self, decision: Decision, message: Message[Any], span: Span | None, began: float) -> None:
         """Settle a message. Return when the worker may go on. `began`: start of the handling by `time.perf_counter`."""
+        # A release may take later messages of its group with it, so the worker must not start the next one before.
+        may_go_on = not self._keeps_order and decision.outcome.case is not Case.RELEASED
         if decision.outcome.copy != "none":
             self.start(decision, message, span, began)
-        elif message.delivery.lease_until is not None and not self._keeps_order:
+        elif message.delivery.lease_until is not None and may_go_on:
             settling = self.start(decision, message, span, began)
             self._tasks_without_copy.add(settling)
             settling.add_done_callback(self._tasks_without_copy.discard)

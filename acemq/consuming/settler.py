@@ -7,7 +7,7 @@ queue.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from datetime import timedelta
 
 from msgspec.structs import replace
@@ -161,6 +161,8 @@ class Settler:
         self.in_place, self._may_keep = in_place, may_keep
         self.extra_prefetch: ExtraPrefetch | None = None
         """Fetches more while deliveries wait for a retry."""
+        self.excuse: Callable[[Delivery], None] | None = None
+        """Is told of a good message that returns only because its settlement has failed."""
         self._origin, self._dead_letter_queue_of = origin, dead_letter_queue_of
         self._retry_queue_delays = frozenset(policy.rungs())
         self.consecutive_copy_failures = 0
@@ -188,7 +190,7 @@ class Settler:
     async def acknowledge(self, delivery: Delivery) -> bool:
         """Acknowledge a delivery that needs no copy. Return whether that took effect."""
         settled = await self._settle(Settlement(delivery, _ACCEPT))
-        return settled is _DONE or self._took_effect(settled, delivery)
+        return settled is _DONE or self._ended_without_copy(settled, delivery)
 
     async def _settle(self, settlement: Settlement) -> Settled:
         if self.leases is not None:
@@ -206,7 +208,7 @@ class Settler:
         """Acknowledge many deliveries in one call."""
         settled = await self.settle_and_count([Settlement(delivery, Verb.ACCEPT) for delivery in deliveries])
         for each, delivery in zip(settled, deliveries, strict=True):
-            self._took_effect(each, delivery)
+            self._ended_without_copy(each, delivery)
 
     async def settle_and_count(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
         """Settle deliveries that need no copy in one call, and count them in the metrics."""
@@ -234,9 +236,11 @@ class Settler:
         if can.requeue_rewrites and can.delivery_limit is None:
             excess = unexplained_deliveries(delivery, can) - unexplained
             postponed = h.cap_integer(h.count(delivery.headers, h.POSTPONED) + excess)
-            await self.settle(
+            (settled,) = await self.settle(
                 [Settlement(delivery, Verb.REQUEUE, headers={**delivery.headers, h.POSTPONED: postponed})]
             )
+            if not unexplained:
+                self._excuse_if_failed(settled, delivery)
             return True
         copy = equal_copy(delivery, self.clock, unexplained=unexplained)
         result = await self.producer.publish_copy(copy)
@@ -244,7 +248,9 @@ class Settler:
             result = await publish_smaller_copy(self.producer, copy, delivery, keep_all=True)
         if result.outcome is not Published.ROUTED:
             return await self.save_from_limit(delivery, delivery.queue, result)
-        await self.settle([Settlement(delivery, Verb.ACCEPT)])
+        (settled,) = await self.settle([Settlement(delivery, Verb.ACCEPT)])
+        if not unexplained:
+            self._excuse_if_failed(settled, delivery)
         return True
 
     async def save_from_limit(self, delivery: Delivery, target: str, failed: port.PublishResult) -> bool:
@@ -295,8 +301,11 @@ class Settler:
             case "none":
                 verb = Verb.REQUEUE if outcome.original == "requeued" else Verb.ACCEPT
                 settled = await self._settle(Settlement(delivery, verb))
-                handled, held = _settlement_result(decision, envelope), self._took_effect(settled, delivery)
+                handled, held = _settlement_result(decision, envelope), self._ended_without_copy(settled, delivery)
             case "own queue":
+                can, wait = self.transport.capabilities_of("queue", delivery.queue), decision.delay
+                if refusal := delays.refusal_of_wait(wait, can, f"a wait of {wait}"):
+                    return await self._apply(give_up(Case.FATAL, refusal), delivery)
                 self.log_retry(decision, delivery, envelope.attempt)
                 try:
                     handled, held = await self._retry(decision, delivery, envelope)
@@ -323,7 +332,11 @@ class Settler:
         policy = decision.policy or self.policy
         delay = policy.jittered(decision.delay) if decision.outcome.case is Case.RETRY else decision.delay
         now_ms, stays = to_millis(self.clock.now()), decision.outcome.attempt == "unchanged"
-        if can.requeue_delay is not None and (can.requeue_rewrites or (stays and delay <= can.requeue_delay)):
+        # Without a header that explains it, the next delivery would be counted as a crash.
+        needs_headers = not stays or can.counts_deliveries
+        if can.requeue_delay is not None and (
+            can.requeue_rewrites or (not needs_headers and delay <= can.requeue_delay)
+        ):
             headers, first = delays.first_delay(copy.headers, delay, can.requeue_delay, now_ms)
             if postponed := (h.integer(delivery.headers.get(h.POSTPONED)) or 0) + stays:
                 headers = {**headers, h.POSTPONED: h.cap_integer(postponed)}
@@ -479,6 +492,14 @@ class Settler:
                 failure=decision.error,
             )
         )
+
+    def _ended_without_copy(self, settled: Settled, delivery: Delivery) -> bool:
+        self._excuse_if_failed(settled, delivery)
+        return self._took_effect(settled, delivery)
+
+    def _excuse_if_failed(self, settled: Settled, delivery: Delivery) -> None:
+        if settled is Settled.FAILED and self.excuse is not None:
+            self.excuse(delivery)
 
     def _took_effect(self, settled: Settled, delivery: Delivery) -> bool:
         if settled is not Settled.STALE:

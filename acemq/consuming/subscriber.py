@@ -87,7 +87,7 @@ class Subscriber:
         self.buffer = PrefetchBuffer(
             queue, settler.settle, settler.clock, keeps_order=exclusive, on_return=self._forget
         )
-        self.count_resets = CountResets(queue, settler, self.buffer, poison, keeps_order=exclusive)
+        self.count_resets = CountResets(queue, settler, self.buffer, poison, keeps_order=exclusive or settler.in_place)
         self._subscribe_instead = subscribe
         self._settler, self._prefetch, self._stop = settler, prefetch, stop
         self._options = {"name": name, **(options or {})}
@@ -215,6 +215,7 @@ class Subscriber:
         if state.error is not None and state.error != self.last_error:
             self._settler.report(Diagnostic(CONSUMER_LOST, "warning", state.error, self.queue))
         self.last_error = state.error
+        self.buffer.suspend(self._exclusive and state.phase is SubscriptionPhase.RECOVERING)
         if state.generation != self._generation:
             self._generation = state.generation
             if self._poison is not None:

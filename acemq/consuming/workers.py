@@ -61,6 +61,9 @@ class Processor(ABC):
         """Start nothing more. Deliveries put back into the buffer are returned to the broker."""
         self.pause()
 
+    async def flush(self, deadline: Deadline) -> None:  # noqa: B027
+        """Called when the handlers have ended, for what must be stored before the consumer is closed."""
+
     def close(self) -> None:  # noqa: B027
         """Called when the consumer has stopped."""
 
@@ -196,7 +199,7 @@ class Workers:
         if self._subscriber.state is ConsumerState.DRAINING:
             self._settlements.give_back(deliveries)
             return False
-        if self._buffer.paused:
+        if self._buffer.paused or self._buffer.is_suspended:
             self._buffer.put_back(deliveries)
             return False
         return True

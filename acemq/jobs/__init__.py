@@ -12,6 +12,9 @@ from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.jobs import Jobs
 from acemq.jobs.lag import Lag
 from acemq.jobs.limits import JobLimits
+from acemq.jobs.saga_log import SagaProgress
+from acemq.jobs.sagas import SagaOptions
+from acemq.jobs.snooze import JobSnooze
 from acemq.jobs.task import Call, ConfiguredTask, JobIdempotency, Register, Task
 from acemq.jobs.worker.failures import Failure
 from acemq.jobs.worker.options import WorkerOptions
@@ -74,6 +77,7 @@ __all__ = [
     "JobLimits",
     "JobReader",
     "JobRecord",
+    "JobSnooze",
     "JobState",
     "JobView",
     "Jobs",
@@ -90,6 +94,8 @@ __all__ = [
     "Rate",
     "Register",
     "Retention",
+    "SagaOptions",
+    "SagaProgress",
     "ScheduleRecord",
     "ScheduledCall",
     "Schedules",

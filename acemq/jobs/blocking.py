@@ -40,12 +40,14 @@ class BlockingJobs:
         if isinstance(task, Call):
             raise ConfigurationError("enqueue() takes a task and its arguments; for task.call(), use enqueue_many()")
         check_kind("task", task, ConfiguredTask)
-        return self.run(lambda _: task.enqueue(*args, **kwargs))
+        call, enqueuer = task.call(*args, **kwargs), task._enqueuer.with_context_read()  # pyright: ignore[reportPrivateUsage]
+        return self.run(lambda _: enqueuer.enqueue(call))
 
     def enqueue_many(self, calls: Iterable[Call]) -> list[JobHandle]:
         """Store calls in one transaction, all or none. At most 10,000."""
         given = check_batch(calls)  # in this thread: the iterable may read a database
-        return self.run(lambda jobs: jobs.enqueue_many(given))
+        enqueuer = self._jobs._enqueuer.with_context_read()  # pyright: ignore[reportPrivateUsage]
+        return self.run(lambda _: enqueuer.enqueue_many(given))
 
     def get(self, job_id: str) -> JobRecord | None:
         """Return a job as the store has it."""

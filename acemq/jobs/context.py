@@ -65,6 +65,8 @@ class RunControl(Protocol):
     results: Mapping[str, Any]
 
     @property
+    def worker(self) -> str: ...
+    @property
     def has_lease(self) -> bool: ...
     @property
     def steps(self) -> StepControl: ...
@@ -102,6 +104,15 @@ class JobContext:
     @property
     def queue(self) -> str:
         return self._job.queue
+
+    @property
+    def priority(self) -> int:
+        return self._job.priority
+
+    @property
+    def worker(self) -> str:
+        """Id of the worker that runs the job."""
+        return self._run.worker
 
     @property
     def attempt(self) -> int:
@@ -155,7 +166,8 @@ class JobContext:
 
     @property
     def headers(self) -> Mapping[str, str]:
-        return self._job.headers
+        """Those of `headers=` and of `Jobs(context=…)`, and acemq's own, read-only."""
+        return MappingProxyType(self._job.headers)
 
     @property
     def cancelled(self) -> CancelReason | None:
@@ -190,14 +202,14 @@ class JobContext:
         `name` is unique within the job. The result has at most 64 KiB, and is decoded by the return annotation of
         `call`. A plain function runs in a thread. Raises `LeaseLostError` if another worker has the job.
         """
-        with _within_step(name, call):
+        with within_step(name, call):
             return await self._run.steps.run(name, partial(call, *args, **kwargs))
 
     def step_sync(self, name: str, call: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
         """The same for a handler that is a plain function. The call runs in the handler's thread."""
         if is_async(call):
             raise FatalError(f"step {name!r} must be awaited; make the handler async, and use `await job.step(…)`")
-        with _within_step(name, call):
+        with within_step(name, call):
             result: T = self._run.steps.run_sync(name, partial(call, *args, **kwargs))
             return result
 
@@ -224,8 +236,13 @@ class JobContext:
         return f"<JobContext {self.task} {self.id}, attempt {self.attempt}>"
 
 
+def run_of(job: JobContext) -> RunControl:
+    return job._run  # pyright: ignore[reportPrivateUsage]
+
+
 @contextmanager
-def _within_step(name: str, call: object) -> Generator[None]:
+def within_step(name: str, call: object) -> Generator[None]:
+    """Make `name` the step of `step_key`."""
     try:
         check_text("step name", name, STEP_NAME_LIMIT)
     except JobRefusedError as error:
@@ -268,6 +285,7 @@ class DirectCall:
 
     cancelled: CancelReason | None = None
     has_lease = True
+    worker = ""
     results: Mapping[str, Any] = MappingProxyType({})
     steps: StepControl
 

@@ -38,5 +38,6 @@ class DeathReports:
             f"the job is dead, {reason}: {death.error or reason.meaning}; next step: {reason.next_step} "
             f"[task={death.task} fence={job.fence}]"
         )
-        level: Level = "info" if is_cancelled else "error"
-        self._report(Diagnostic(JOB_DEAD, level, text, death.queue, None, job.id, death.attempt, error))
+        level: Level = "info" if is_cancelled or reason is DeadReason.COMPENSATED else "error"
+        facts = death.queue, None, job.id, death.attempt, error
+        self._report(Diagnostic(JOB_DEAD, level, text, *facts, task=death.task, reason=reason.value))

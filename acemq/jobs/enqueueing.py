@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+import copy
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from datetime import timedelta
 from itertools import count
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypeVar, cast
+
+from msgspec.structs import replace
 
 from acemq._inspection import implements
-from acemq.clock import check_duration, sleep
+from acemq.clock import check_duration
 from acemq.errors import (
     CapabilityError,
     ConfigurationError,
@@ -22,6 +25,7 @@ from acemq.errors import (
 )
 from acemq.jobs.deaths import error_line
 from acemq.jobs.graphs import jobs_of_graph
+from acemq.jobs.headers import check_headers, has_expiry
 from acemq.jobs.ids import new_job_ids
 from acemq.jobs.limits import check_batch, check_id
 from acemq.jobs.runtime import JobRuntime
@@ -40,6 +44,8 @@ else:
     R_co = TypeVar("R_co", covariant=True)
 
 T = TypeVar("T")
+HeaderSource: TypeAlias = Callable[[], Mapping[str, str | None]]
+"""Returns headers for the jobs that are being enqueued."""
 
 _ENDED = (JobState.SUCCEEDED, JobState.DEAD)
 _POLL_SECONDS = (0.02, 1.0)
@@ -106,7 +112,7 @@ class JobHandle(Generic[R_co]):
             except StoreUnavailableError as error:
                 if not error.transient:
                     raise
-            await sleep(self._runtime.clock, pause)
+            await self._runtime.pause_between_reads(pause)
             pause = min(pause * 1.5, longest)
 
     async def _read_if_ended(self, store: JobStore) -> JobRecord | None:
@@ -123,14 +129,28 @@ class JobHandle(Generic[R_co]):
 class Enqueuer:
     """Writes the calls of tasks into the store."""
 
-    def __init__(self, runtime: JobRuntime) -> None:
-        self.runtime, self._telemetry = runtime, runtime.telemetry
+    def __init__(self, runtime: JobRuntime, context: HeaderSource | None = None) -> None:
+        self.runtime, self._telemetry, self._context = runtime, runtime.telemetry, context
+
+    def with_context_read(self) -> Enqueuer:
+        """Return an enqueuer that has this thread's context, for a call in another one: it may be thread-local."""
+        if self._context is None:
+            return self
+        changed, headers = copy.copy(self), self._context()
+        changed._context = lambda: headers
+        return changed
 
     def handle(self, job_id: str, task: str, queue: str) -> JobHandle:
         return JobHandle(self.runtime, check_id(job_id), task, queue, was_new=False)
 
     async def enqueue(self, call: Call) -> JobHandle:
         return (await self.enqueue_all((call,)))[0]
+
+    async def enqueue_as(self, job_id: str, call: Call) -> JobHandle:
+        """Store a call under this id, unless the store has that job in any state."""
+        with self._span(call):
+            jobs = [replace(job, id=job_id) for job in self._jobs((call,))]
+            return self._handles(jobs, await (await self.runtime.opened()).insert(jobs, repeated=True))[0]
 
     async def enqueue_many(self, calls: Iterable[Call]) -> list[JobHandle]:
         """Store the calls in one transaction, all or none."""
@@ -173,13 +193,19 @@ class Enqueuer:
 
     def _jobs(self, calls: Sequence[Call]) -> list[NewJob]:
         headers = self._telemetry.headers()
+        if self._context is not None:
+            headers = {**check_headers("the result of context=", self._context()), **headers}
         if any(call.options.after for call in calls):
             jobs = jobs_of_graph(calls, headers)
         else:
             jobs = [call.job(id, headers) for call, id in zip(calls, new_job_ids(len(calls)), strict=True)]
-        around = sum(len(name) + len(value) for name, value in headers.items())
+        common = _size_of(headers)
         most = min(self.runtime.limits.payload, self.runtime.store.capabilities.max_payload)
         for number, job in enumerate(jobs):
+            around = common
+            if job.headers is not headers or job.dedupe is not None:
+                check_capabilities(job, self.runtime.store)
+                around = _size_of(job.headers)
             # A character has at most four bytes, so that most need no count.
             if len(job.payload) * 4 + around > most and (size := len(job.payload.encode()) + around) > most:
                 which = "payload" if len(jobs) == 1 else f"payload of call {number}"
@@ -207,3 +233,15 @@ class Enqueuer:
         except StoreUnavailableError as error:
             ids = tuple(job.id for job in jobs)
             raise StoreUnavailableError(str(error), transient=error.transient, job_ids=ids) from error
+
+
+def check_capabilities(job: NewJob, store: JobStore) -> None:
+    """Refuse options that the store would ignore."""
+    if job.dedupe is not None and job.dedupe.replace and not store.capabilities.debounce:
+        raise CapabilityError(f"the {store.name} job store", "debounce", "replace=True")
+    if has_expiry(job.headers) and not store.capabilities.expiry:
+        raise CapabilityError(f"the {store.name} job store", "expiry", "expires_in= or expires_at=")
+
+
+def _size_of(headers: Mapping[str, str]) -> int:
+    return sum(len(name) + len(value.encode()) for name, value in headers.items())

@@ -13,14 +13,13 @@ from acemq.jobs.lag import lag_of
 from acemq.jobs.limits import DEFAULT_LAG
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
-from acemq.jobs.schedules.planning import cron_of
+from acemq.jobs.schedules.planning import OVERDUE_AFTER, cron_of
 from acemq.jobs.worker.worker import Worker
 from acemq.stores.job_values import BreakerState, QueueView
 from acemq.stores.job_values.schedules import ScheduleRecord
 
 _ORDER: tuple[Status, ...] = ("up", "degraded", "down")
 _MAX_NAMED_SCHEDULES = 5
-_SCHEDULE_LAG = timedelta(seconds=60)
 
 
 async def health_of(runtime: JobRuntime, workers: Collection[Worker], declared: DeclaredSchedules) -> Health:
@@ -78,7 +77,7 @@ def _schedule_problem(schedule: ScheduleRecord, declared: DeclaredSchedules, now
     revision, stall = declared.stalled.get(schedule.name, (None, ""))
     if lag and revision == schedule.revision:
         return f"a worker could not tick it: {without_secrets(stall)}"
-    if lag > _SCHEDULE_LAG:
+    if lag > OVERDUE_AFTER:
         return f"an occurrence has waited {lag.total_seconds():.0f} s for a worker"
     if twin := declared.twin_of(schedule):
         return f"not declared in this program, and has the same call as {twin!r}; remove it if it was renamed"

@@ -6,11 +6,11 @@ import asyncio
 import itertools
 import logging
 import os
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextvars import Context
 from datetime import datetime, timedelta
 from types import TracebackType
-from typing import Any, Self, TypedDict, Unpack, cast
+from typing import Any, Self, TypedDict, TypeVar, Unpack, cast
 
 from msgspec import UNSET, UnsetType
 
@@ -21,6 +21,7 @@ from acemq._checks import check_count, check_kind, check_option_kinds, check_opt
 from acemq._inspection import check_plain_function
 from acemq.clock import SYSTEM, Clock
 from acemq.codec import AnyCodec, Codecs
+from acemq.connection.app_rules import may_run_jobs
 from acemq.connection.health import Health, HealthPart
 from acemq.connection.runtime import Runtime
 from acemq.errors import AcemqError, ClosedError, ConfigurationError, LoopError, TaskDefinitionError
@@ -29,7 +30,7 @@ from acemq.jobs.admin.queues import Breakers, Queues, with_arguments
 from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
 from acemq.jobs.admin.schedules import Schedules
 from acemq.jobs.context import Middleware
-from acemq.jobs.enqueueing import Enqueuer, JobHandle
+from acemq.jobs.enqueueing import Enqueuer, HeaderSource, JobHandle
 from acemq.jobs.health import as_one_part, health_of
 from acemq.jobs.limits import (
     JOB_RETRY,
@@ -54,6 +55,7 @@ from acemq.jobs.limits import (
 )
 from acemq.jobs.records import readable
 from acemq.jobs.runtime import JobRuntime
+from acemq.jobs.sagas import SagaHandler, SagaOptions
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.task import Call, JobIdempotency, Register, Task, TaskOptions
 from acemq.jobs.worker.failures import Failure
@@ -63,6 +65,7 @@ from acemq.jobs.worker.until_signal import check_kill_after, run_until_signal
 from acemq.jobs.worker.worker import Worker, WorkerDrainResult
 from acemq.message import callable_name
 from acemq.retry import RetryPolicy, check_retry
+from acemq.saga import Saga
 from acemq.stores.job_values import (
     Actor,
     Breaker,
@@ -76,10 +79,13 @@ from acemq.stores.job_values import (
 )
 from acemq.stores.job_values.schedules import NODE_TIMEOUT, Misfire, Overlap, ScheduleRecord, Scope
 from acemq.stores.jobs import JobStore
+from acemq.stores.jobs.half_done import SAGA_PREFIX
 from acemq.stores.registry import job_store_at
 from acemq.telemetry import Diagnostic, Reporter
 
 log = logging.getLogger("acemq")
+
+S = TypeVar("S")
 
 _CLOSED_WHILE_OPENING = "these jobs were closed while the worker opened; open it again"
 
@@ -93,6 +99,7 @@ class JobsOptions(TypedDict, total=False):
     timeout: timedelta
     limits: JobLimits
     retention: Retention
+    context: HeaderSource | None
 
 
 class Jobs:
@@ -108,6 +115,7 @@ class Jobs:
         timeout: timedelta = TIMEOUT,
         limits: JobLimits = JobLimits(),  # noqa: B008 - frozen
         retention: Retention = Retention(),  # noqa: B008 - frozen
+        context: HeaderSource | None = None,
         on_diagnostic: Callable[[Diagnostic], None] | None = None,
         clock: Clock = SYSTEM,
     ) -> None:
@@ -116,6 +124,8 @@ class Jobs:
         A URL as `store` stands for a `DbJobStore` or `RedisJobStore` with default options.
 
         `node` is the stable name of this machine, for schedules that run on each. Default: the variable `ACEMQ_NODE`.
+
+        `context` is called at each enqueue. It returns headers for the jobs, such as the tenant and the request id.
         """
         store = job_store_at(store) if isinstance(store, str) else store
         if not hasattr(store, "capabilities"):  # not shown: it may be a URL with a password
@@ -125,13 +135,16 @@ class Jobs:
         check_option_kinds({"clock": clock, "on_diagnostic": on_diagnostic})
         check_kind("limits", limits, JobLimits)
         check_kind("retention", retention, Retention)
+        if context is not None:
+            check_plain_function("context", context, "returns headers, such as lambda: {'tenant': tenant.get()}")
+            check_function("context", context)
         given = os.environ.get("ACEMQ_NODE", "") if node is None else node
         self._node = check_job_name("node", given, NODE_LIMIT) if given else ""
         self._retry, self._timeout = _check_policy(retry), check_span("timeout", timeout)
         self.retention = retention
         codecs = Codecs.default() if codec is None else Codecs.of(codec)
         self._runtime = JobRuntime(store, codecs, limits, clock, Reporter(on_diagnostic))
-        self._enqueuer = Enqueuer(self._runtime)
+        self._enqueuer = Enqueuer(self._runtime, context)
         self.dead: DeadJobs = DeadJobs(self._runtime)
         self.queues: Queues = Queues(self._runtime)
         self.breakers: Breakers = Breakers(self._runtime)
@@ -187,6 +200,7 @@ class Jobs:
         keep_result: timedelta | None = None,
         aliases: Sequence[str] = (),
         redact: Sequence[str] = (),
+        process: bool = False,
     ) -> Register:
         """Decorate a function that jobs call by `name`. Stored jobs have this name, so keep it when you rename the
         function.
@@ -196,6 +210,7 @@ class Jobs:
         otherwise a job whose worker was lost is dead, for a person to look at.
 
         `rate` limits the starts of all workers together. `keep_result` keeps the return value for `JobHandle.result`.
+        `process=True` runs a plain function in a child process, which a time limit, a cancel or a drain kills.
         """
         if callable(name):
             raise TaskDefinitionError(f"a task needs a name: write @jobs.task({callable_name(name)!r})")
@@ -209,6 +224,7 @@ class Jobs:
             lambda: max_age is None or max_age is UNSET or check_span("max_age", max_age),
             lambda: timeout is None or check_span("timeout", timeout),
             lambda: check_kind("retry_after_crash", retry_after_crash, bool),
+            lambda: check_kind("process", process, bool),
             lambda: None if breaker is None else check_breaker(breaker),
             lambda: None if classify is None else check_function("classify", classify, "error"),
             lambda: None if idempotency is None else check_kind("idempotency", idempotency, JobIdempotency),
@@ -238,6 +254,7 @@ class Jobs:
             keep_result=keep_result,
             aliases=names[1:],
             redact=check_list("redact", redact),
+            process=process,
         )
 
         def register(function: Callable[..., Any]) -> Task[..., Any]:
@@ -255,6 +272,21 @@ class Jobs:
             return task
 
         return cast("Register", register)
+
+    def saga(self, saga: Saga[S], **options: Unpack[SagaOptions]) -> Task[[S], Awaitable[None]]:
+        """Make a task `saga.{name}` that runs a saga for one subject, and continues it after a crash.
+
+        Each step has the attempts of `retry`. After its last one, or after `timeout` from the start of the saga, the
+        completed steps are undone. The job is then dead as `compensated`, or as `unresolved` if an undo has failed.
+        """
+        check_kind("saga", saga, Saga)
+        check_option_names("saga", options, SagaOptions.__annotations__)
+        if _check_policy(options.get("retry") or self._retry).max_attempts is None:
+            raise ConfigurationError(f"saga {saga.name!r} would never undo its steps; give retry= a limit of attempts")
+        handler = SagaHandler(saga, self._runtime)
+        task: Task[..., Any] = self.task(SAGA_PREFIX + saga.name, retry_after_crash=True, **options)(handler.function)
+        handler.adopt(task, options.get("timeout"), self._timeout)
+        return task
 
     def schedule(
         self,
@@ -300,7 +332,7 @@ class Jobs:
         return await self._runtime.get(job_id)
 
     async def cancel(self, job_id: str, *, by: str | Actor, note: str = "") -> CancelResult:
-        """Cancel a job. A running one is asked to stop, wherever it runs."""
+        """Cancel a job. A running one is asked to stop, wherever it runs. A saga undoes its steps."""
         return await self._runtime.cancel(job_id, by, note)
 
     async def edit(
@@ -334,20 +366,21 @@ class Jobs:
     def work(self, *queues: str, **options: Unpack[WorkerOptions]) -> Opening[Worker]:
         """Run the jobs of these queues, in this process: `async with jobs.work("default"):`.
 
-        The end of the block drains the worker. Several workers may run in one process.
+        The end of the block drains the worker. Several workers may run in one process. In a service of an `App` with
+        `consume=False`, the worker does nothing.
         """
         if not queues:
             raise ConfigurationError("work() needs the name of a queue; that of a task without queue= is 'default'")
         check_option_names("work", options, WorkerOptions.__annotations__)
         settings = WorkerSettings(**options)
         names = [check_job_name("queue", queue) for queue in queues]
-        served = {task.defaults.queue for task in self._tasks.values()}
-        if unserved := [name for name in names if name not in served]:
-            log.warning("no task of this program is in queue %s: is its module imported?", ", ".join(unserved))
         what = f"a worker on {', '.join(names)}"
         return Opening(what, lambda: self._open_worker(names, settings), Worker.drain)
 
     async def _open_worker(self, queues: Sequence[str], settings: WorkerSettings) -> Worker:
+        served = {task.defaults.queue for task in self._tasks.values()}
+        if unserved := [name for name in queues if name not in served]:
+            log.warning("no task of this program is in queue %s: is its module imported?", ", ".join(unserved))
         await self._runtime.opened(hold=True)
         if not self._runtime.is_open:
             raise ClosedError(_CLOSED_WHILE_OPENING)
@@ -361,7 +394,10 @@ class Jobs:
             retention=self.retention,
             on_end=self._worker_ended,
         )
-        await worker.open()
+        if may_run_jobs():
+            await worker.open()
+        else:
+            worker.stand_by()
         self._workers[worker] = asyncio.get_running_loop()
         drain_at_program_end(worker)
         try:
@@ -453,6 +489,16 @@ class Jobs:
 
     def __repr__(self) -> str:
         return f"<Jobs with {len(set(self._tasks.values()))} tasks in the job store {self._runtime.store.name}>"
+
+
+def tasks_of(jobs: Jobs) -> Mapping[str, Task[..., Any]]:
+    """Return the tasks of these jobs, by name and by alias."""
+    return jobs._runtime.tasks  # pyright: ignore[reportPrivateUsage]
+
+
+async def opened_store(jobs: Jobs) -> JobStore:
+    """Return the store of these jobs, open and for calls from any event loop."""
+    return await jobs._runtime.opened()  # pyright: ignore[reportPrivateUsage]
 
 
 def _check_policy(policy: RetryPolicy) -> RetryPolicy:

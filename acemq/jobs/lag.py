@@ -8,6 +8,9 @@ import msgspec
 
 from acemq.stores.job_values import QueueView
 
+LATE_AFTER = timedelta(seconds=60)
+"""Lag from which the commands ask for attention."""
+
 
 class Lag(msgspec.Struct, frozen=True):
     """For how long the oldest due job of a queue has waited. Jobs that are due later do not count."""

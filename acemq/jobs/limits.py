@@ -227,3 +227,13 @@ def check_due(delay: timedelta | None, run_at: datetime | None) -> None:
         check_span("delay", delay, zero=True)
     if run_at is not None and check_instant("run_at", run_at) - datetime.now(UTC) > LONGEST_DELAY:
         raise JobRefusedError("run_at", run_at.isoformat(), "must be within ten years")
+
+
+def check_expiry(expires_in: timedelta | None, expires_at: datetime | None) -> None:
+    """Refuse an expiry that is ambiguous or too far away."""
+    if expires_in is not None:
+        if expires_at is not None:
+            raise ConfigurationError("expires_in= and expires_at= exclude each other; give one of them")
+        check_span("expires_in", expires_in)
+    if expires_at is not None and abs(check_instant("expires_at", expires_at) - datetime.now(UTC)) > LONGEST_DELAY:
+        raise JobRefusedError("expires_at", expires_at.isoformat(), "must be within ten years")

@@ -9,7 +9,8 @@ from typing import Any
 import msgspec
 
 from acemq.errors import ConfigurationError, DecodeError, EncodeError, UnknownTaskError
-from acemq.jobs.task import REDACT_HEADER, Task
+from acemq.jobs.headers import REDACT_HEADER
+from acemq.jobs.task import Task
 from acemq.stores.job_values import JobRecord
 
 REDACTED = "•••"

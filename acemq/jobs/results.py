@@ -19,6 +19,7 @@ from acemq.codec import Codecs, Reader
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
 from acemq.jobs.arguments import from_stored, to_stored
 from acemq.jobs.round_trip import are_equal, find_garbling
+from acemq.jobs.snooze import JobSnooze
 from acemq.stores.job_values import MAX_RESULT_BYTES, EncodedResult
 
 _READER_CACHE_SIZE = 512
@@ -131,7 +132,8 @@ def _value_type(annotation: Any) -> Any:
     if origin in (Awaitable, Coroutine) and parts:
         return _value_type(parts[-1])
     if is_union(annotation):
-        return reduce(lambda one, other: one | other, [_value_type(each) for each in parts if each is not Ack])
+        values = [_value_type(each) for each in parts if each not in (Ack, JobSnooze)]
+        return reduce(lambda one, other: one | other, values) if values else annotation
     return Any if isinstance(annotation, typing.TypeVar) else annotation
 
 

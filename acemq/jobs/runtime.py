@@ -4,22 +4,25 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from collections.abc import AsyncGenerator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import AsyncGenerator, Callable, Generator
+from contextlib import asynccontextmanager, contextmanager, suppress
+from dataclasses import dataclass
 from functools import partial
 from typing import Any, cast
+from weakref import WeakSet
 
 from acemq._aio.forks import after_fork
-from acemq.clock import Clock
+from acemq.clock import Clock, sleep
 from acemq.codec import Codecs
 from acemq.errors import StoreUnavailableError
 from acemq.jobs.deaths import DeathReports
 from acemq.jobs.limits import JobLimits, actor_of, check_id, check_note
 from acemq.jobs.records import readable
+from acemq.jobs.saga_log import has_begun, is_saga
 from acemq.jobs.store_loop import StoreLoop
 from acemq.jobs.task import Task
 from acemq.jobs.telemetry import JobTelemetry
-from acemq.stores.job_values import Actor, CancelResult, JobRecord, JobStoreCapabilities, RateLimit
+from acemq.stores.job_values import Actor, CancelResult, JobRecord, JobStoreCapabilities, RateLimit, Requeue
 from acemq.stores.jobs import JobStore
 from acemq.stores.jobs.deaths import deaths_of
 from acemq.telemetry import Reporter
@@ -27,16 +30,41 @@ from acemq.telemetry import Reporter
 _IN_LOOP_OF_CALLER = frozenset({"insert_in", "finish_in"})
 """These calls use only the connection of their caller."""
 _READS = frozenset({
-    "attempts", "audit", "breakers", "count", "faults", "get", "now", "occurrences", "page", "queues", "results",
-    "schedule", "schedules", "series", "state_of_job", "steps", "wait", "watch", "workers",
+    "attempts", "audit", "breakers", "count", "faults", "get", "live_workers", "now", "occurrences", "page", "queues",
+    "results", "schedule", "schedules", "series", "state_of_job", "steps", "wait", "watch", "workers",
 })  # fmt: skip
+
+_runtimes: WeakSet[JobRuntime] = WeakSet()
+_visitors: list[Callable[[JobRuntime], None]] = []
+
+
+@contextmanager
+def visiting_runtimes(visit: Callable[[JobRuntime], None]) -> Generator[None]:
+    """Call `visit` with each runtime of this process, and with each that is made within the block."""
+    _visitors.append(visit)
+    try:
+        for runtime in list(_runtimes):
+            visit(runtime)
+        yield
+    finally:
+        _visitors.remove(visit)
+
+
+@dataclass(eq=False)
+class StoreUse:
+    """A store and clock of a runtime: its own, or those of a test."""
+
+    store_loop: StoreLoop
+    clock: Clock
+    is_open: bool = False
+    closed_in: asyncio.AbstractEventLoop | None = None
 
 
 class JobRuntime:
     """Store, clock, codecs and tasks. It opens the store at its first use."""
 
     def __init__(self, store: JobStore, codecs: Codecs, limits: JobLimits, clock: Clock, report: Reporter) -> None:
-        self.codecs, self.limits, self.clock, self.report = codecs, limits, clock, report
+        self.codecs, self.limits, self.report = codecs, limits, report
         self.telemetry = JobTelemetry()
         self.tasks: dict[str, Task[..., Any]] = {}
         """Tasks by name and by alias."""
@@ -44,20 +72,35 @@ class JobRuntime:
         self.rates: dict[str, RateLimit] = {}
         """Rate limits of tasks, by the same names."""
         self.on_open: Callable[[], None] = lambda: None
-        self.is_open = False
-        self._closed_in: asyncio.AbstractEventLoop | None = None
-        self._use(StoreLoop.of(store))
+        self.worker_contexts: WeakSet[Any] = WeakSet()
+        """The contexts of its workers, also of ended ones."""
+        self._uses = [StoreUse(StoreLoop.of(store), clock)]
+        """Its own store, then the replacements. The last one is in use."""
+        self._use_last()
         after_fork(self, JobRuntime._forget_parent)
+        _runtimes.add(self)
+        for visit in tuple(_visitors):
+            visit(self)
 
-    def _use(self, store_loop: StoreLoop) -> None:
-        self.store_loop = store_loop
-        self.store = cast("JobStore", _StoreInAnyLoop(store_loop, self._rejoin))
+    def _use_last(self) -> None:
+        self._use = use = self._uses[-1]
+        self.store_loop, self.clock = use.store_loop, use.clock
+        self.store = cast("JobStore", _StoreInAnyLoop(use.store_loop, self._rejoin))
         """Takes calls from any event loop."""
+
+    @property
+    def is_open(self) -> bool:
+        return self._use.is_open
+
+    @property
+    def own_store(self) -> JobStore:
+        """The store that the program has given, also while a test replaces it."""
+        return self._uses[0].store_loop.store
 
     async def opened(self, *, hold: bool = False) -> JobStore:
         """Return the store, open. `hold`: keep it in the caller's event loop, unless another one holds it."""
         stay = self.store_loop.stay
-        if hold or not self.is_open or stay is None or stay.ready is None:
+        if hold or not self._use.is_open or stay is None or stay.ready is None:
             self._join()
             await self.store_loop.call(_nothing, can_repeat=True, hold=hold)
         return self.store
@@ -78,35 +121,56 @@ class JobRuntime:
             self.on_open()
             self.telemetry.begin()
             deaths_of(self.store).listen(self.deaths)
-            self.is_open, self._closed_in = True, None
+            self._use.is_open, self._use.closed_in = True, None
             self.store_loop.join(self)
 
     def _rejoin(self) -> None:
         """Let work that is under way outlast a `close()` of another loop, but not one of its own."""
-        if self._closed_in is asyncio.get_running_loop():
+        if self._use.closed_in is asyncio.get_running_loop():
             raise StoreUnavailableError("the job store is closed; open it again", transient=False)
         self._join()
 
     async def close(self) -> None:
-        self.is_open, self._closed_in = False, asyncio.get_running_loop()
+        self._use.is_open, self._use.closed_in = False, asyncio.get_running_loop()
         await self.store_loop.leave(self)
 
     def _forget_parent(self) -> None:
-        self.is_open = False
+        for use in self._uses:
+            use.is_open = False
+
+    def replace(self, store: JobStore, clock: Clock, *, is_fallback: bool = False) -> StoreUse:
+        """Use another store and clock until `restore`. The own store stays as it is, open or closed.
+
+        `is_fallback`: earlier replacements go first.
+        """
+        use = StoreUse(StoreLoop.of(store), clock)
+        use.store_loop.join(use)  # the program may close its jobs, and the test still needs the store
+        self._uses.insert(1 if is_fallback else len(self._uses), use)
+        self._use_last()
+        return use
+
+    async def restore(self, use: StoreUse) -> None:
+        """End a replacement, and close its store unless others use it."""
+        self._uses.remove(use)
+        self._use_last()
+        await use.store_loop.leave(self)
+        await use.store_loop.leave(use)
 
     @asynccontextmanager
     async def replaced(self, store: JobStore, clock: Clock) -> AsyncGenerator[None]:
-        """Use another store and clock within the block. The own store stays as it is, open or closed."""
-        own, state, other = self.store_loop, (self.clock, self.is_open), StoreLoop.of(store)
-        self._use(other)
-        self.clock, self.is_open = clock, False
+        """Use another store and clock within the block. The store is held in the caller's event loop."""
+        use = self.replace(store, clock)
         try:
             await self.opened(hold=True)
             yield
         finally:
-            self._use(own)
-            self.clock, self.is_open = state
-            await other.leave(self)
+            await self.restore(use)
+
+    async def pause_between_reads(self, seconds: float) -> None:
+        """Wait by the clock. In a harness real time counts, too: its clock stands while the test waits."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds if len(self._uses) > 1 else None):
+                await sleep(self.clock, seconds)
 
     async def get(self, job_id: str) -> JobRecord | None:
         check_id(job_id)
@@ -115,7 +179,17 @@ class JobRuntime:
 
     async def cancel(self, job_id: str, by: str | Actor, note: str) -> CancelResult:
         checked = check_id(job_id), actor_of(by), check_note(note)
-        return await (await self.opened()).cancel(*checked)
+        store = await self.opened()
+        result = await store.cancel(*checked)
+        if result is CancelResult.DONE and await _has_begun_saga(store, job_id):
+            # A worker undoes a saga that comes back from a cancel.
+            return CancelResult.REQUESTED if (await store.requeue([job_id], Requeue(), checked[1])).affected else result
+        return result
+
+
+async def _has_begun_saga(store: JobStore, job_id: str) -> bool:
+    job = await store.get(job_id)
+    return job is not None and is_saga(job) and has_begun(await store.attempts(job_id))
 
 
 class _StoreInAnyLoop:

@@ -9,12 +9,14 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, overload
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq._checks import check_kind
 from acemq._inspection import check_plain_function, is_async, signature_of
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError, JobRefusedError, TaskDefinitionError
 from acemq.jobs.arguments import Arguments
 from acemq.jobs.context import DirectCall, JobContext
+from acemq.jobs.headers import REDACT_HEADER, SAGA_HEADER, check_headers, option_headers
 from acemq.jobs.limits import (
     BATCH_LIMIT,
     CREATED_BY_LIMIT,
@@ -23,6 +25,7 @@ from acemq.jobs.limits import (
     TAG_LIMIT,
     JobLimits,
     check_due,
+    check_expiry,
     check_id,
     check_job_name,
     check_list,
@@ -31,6 +34,7 @@ from acemq.jobs.limits import (
     check_text,
 )
 from acemq.jobs.results import ResultCodec, result_type
+from acemq.jobs.tracking import TrackingHandler, tracked_job_id, tracking_handler
 from acemq.retry import RetryPolicy
 from acemq.stores.job_values import Breaker, Dedupe, KeptResult, NewJob, RateLimit
 
@@ -42,8 +46,6 @@ P = ParamSpec("P")
 R = TypeVar("R")
 R_co = TypeVar("R_co", covariant=True)
 
-REDACT_HEADER = "redact"
-"""Names the redacted arguments, so that programs without the task hide them too."""
 _NO_DELAY = timedelta()
 
 
@@ -76,6 +78,9 @@ class TaskOptions(msgspec.Struct, frozen=True, kw_only=True):
     redact: tuple[str, ...] = ()
     rate: RateLimit | None = None
     keep_result: timedelta | None = None
+    process: bool = False
+    is_saga: bool = False
+    """The handler itself acts on a cancel, on the expiry and on the time limit of a call."""
     longest_retry_after: timedelta = LONGEST_DELAY
     """Limit of a wait that another service asks for. It may send a timestamp instead of seconds."""
 
@@ -92,6 +97,21 @@ class EnqueueOptions(msgspec.Struct, frozen=True, kw_only=True):
     after: tuple[str | int, ...] = ()
     """Ids of jobs, and positions in a batch."""
     after_end: bool = False
+    expires_in: timedelta | None = None
+    expires_at: datetime | None = None
+    timeout: timedelta | None = None
+    headers: Mapping[str, str] = {}
+    stored_headers: Mapping[str, str] = {}
+    """`headers`, and those that store the expiry and the time limit."""
+
+    def completed(self) -> EnqueueOptions:
+        """Refuse options that contradict each other, and return them with their `stored_headers`."""
+        if self.after and self.dedupe is not None and self.dedupe.replace:
+            raise ConfigurationError("replace=True cannot give a waiting job other dependencies; leave out after=")
+        if self.expires_in is None and self.expires_at is None and self.timeout is None and not self.headers:
+            return self
+        within = _start_within(self)
+        return replace(self, stored_headers={**self.headers, **option_headers(self.timeout, within, self.expires_at)})
 
 
 class Call(msgspec.Struct, frozen=True, kw_only=True):
@@ -105,6 +125,10 @@ class Call(msgspec.Struct, frozen=True, kw_only=True):
 
     def job(self, id: str, headers: Mapping[str, str]) -> NewJob:
         options, defaults = self.options, self.defaults
+        if options.stored_headers:
+            headers = {**headers, **options.stored_headers}
+        if defaults.is_saga:
+            headers = {**headers, SAGA_HEADER: "1"}
         return NewJob(
             id=id,
             task=self.task,
@@ -148,6 +172,10 @@ class ConfiguredTask(Generic[P, R_co]):
         lock: str | None = None,
         after: Iterable[JobHandle | str | int] | None = None,
         after_end: bool | None = None,
+        expires_in: timedelta | None = None,
+        expires_at: datetime | None = None,
+        timeout: timedelta | None = None,
+        headers: Mapping[str, str | None] | None = None,
     ) -> ConfiguredTask[P, R_co]:
         """Return the task with these options for the jobs that are enqueued through it.
 
@@ -156,12 +184,16 @@ class ConfiguredTask(Generic[P, R_co]):
 
         Jobs with one `lock` run one at a time, in the order of enqueue. A job waits until all jobs in `after` have
         succeeded, or with `after_end` have ended. Name them by handle, by id, or by position in `enqueue_many`.
+
+        No run of a job begins after `expires_at`, or later than `expires_in` after the enqueue: it is dead as
+        `expired`. `timeout` replaces that of the task. The handler reads `headers` as `job.headers`.
         """
         if after_end is not None:
             check_kind("after_end", after_end, bool)
             if after_end and after is None and not self._options.after:
                 raise ConfigurationError("after_end=True names no job to wait for; give after= with it")
         check_due(delay, run_at)
+        check_expiry(expires_in, expires_at)
         if dedupe is not None:
             check_kind("dedupe", dedupe, Dedupe)
             check_text("dedupe key", dedupe.key, KEY_LIMIT)
@@ -170,6 +202,8 @@ class ConfiguredTask(Generic[P, R_co]):
         changed, old = copy.copy(self), self._options
         if delay is None and run_at is None:
             delay, run_at = old.delay, old.run_at
+        if expires_in is None and expires_at is None:
+            expires_in, expires_at = old.expires_in, old.expires_at
         changed._options = EnqueueOptions(
             delay=delay,
             run_at=run_at,
@@ -181,7 +215,11 @@ class ConfiguredTask(Generic[P, R_co]):
             lock=old.lock if lock is None else check_text("lock", lock, KEY_LIMIT),
             after=old.after if after is None else _check_after(after),
             after_end=old.after_end if after_end is None else after_end,
-        )
+            expires_in=expires_in,
+            expires_at=expires_at,
+            timeout=old.timeout if timeout is None else check_span("timeout", timeout),
+            headers=old.headers if headers is None else check_headers("headers=", headers),
+        ).completed()
         return changed
 
     def call(self, /, *args: P.args, **kwargs: P.kwargs) -> Call:
@@ -254,6 +292,8 @@ class Task(ConfiguredTask[P, R_co]):
         """Parameters from which its idempotency key is made."""
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
             raise TaskDefinitionError(f"task {name!r} is a generator, so a call would run none of it; remove `yield`")
+        if defaults.process:
+            _check_for_process(name, function)
         for option, names in (("redact=", defaults.redact), ("the idempotency key", self.key_parameters)):
             if unknown := [each for each in names if each not in self.arguments.names]:
                 known = ", ".join(self.arguments.names) or "none"
@@ -263,6 +303,28 @@ class Task(ConfiguredTask[P, R_co]):
             self.result_codec = None if defaults.keep_result is None else ResultCodec(result_type(function), codecs)
         except HandlerTypeError as error:
             raise TaskDefinitionError(f"task {name!r} cannot keep its result: {error}") from error
+
+    def tracking(self) -> TrackingHandler:
+        """Return a handler that makes one job of each message, with the payload as the task's one argument.
+
+        It acknowledges the message after the commit. A second delivery makes no second job while the first is kept.
+        While the store is away, the message returns after 5 s with the same attempt.
+        """
+        return tracking_handler(self, self._enqueuer)
+
+    @overload
+    def tracked(self: Task[P, Awaitable[R]], message_id: str) -> JobHandle[R]: ...
+    @overload
+    def tracked(self, message_id: str) -> JobHandle[R_co]: ...
+    def tracked(self, message_id: str) -> JobHandle:
+        """Return a handle for the job of a message. Until `tracking()` has received it, `get()` returns `None`."""
+        return self.handle(tracked_job_id(self.name, message_id))
+
+    def with_timeout(self, timeout: timedelta) -> Task[P, R_co]:
+        """Return the task as it runs a job that has a time limit of its own."""
+        changed = copy.copy(self)
+        changed.defaults = replace(self.defaults, timeout=timeout)
+        return changed
 
     def kept(self, value: object) -> KeptResult | None:
         """Encode a return value, if the task keeps it. Refuses one that a caller could not decode."""
@@ -294,6 +356,16 @@ class Register(Protocol):
     def __call__(self, function: Callable[P, R], /) -> Task[P, R]: ...
 
 
+def _check_for_process(task: str, function: Callable[..., Any]) -> None:
+    if is_async(function):
+        raise TaskDefinitionError(f"task {task!r}: process=True runs a plain function; write `def`, not `async def`")
+    if inspect.isfunction(function) and "<" in function.__qualname__:
+        raise TaskDefinitionError(
+            f"task {task!r}: a child process cannot import {function.__qualname__}; "
+            "for process=True, define the function at the top level of a module"
+        )
+
+
 def _key_parameters(task: str, key: Callable[..., str]) -> tuple[str, ...]:
     try:
         signature = signature_of(key)
@@ -303,6 +375,20 @@ def _key_parameters(task: str, key: Callable[..., str]) -> tuple[str, ...]:
             f"task {task!r}: key={key!r} must take parameters of the task by name, for example lambda order: order.id"
         ) from None
     return tuple(signature.parameters)
+
+
+def _start_within(options: EnqueueOptions) -> timedelta | None:
+    """Return `expires_in` as a time from the first due time. Refuses a job that would expire before it is due."""
+    run_at, expires_at, expires_in = options.run_at, options.expires_at, options.expires_in
+    if run_at is not None and expires_at is not None and expires_at <= run_at:
+        raise ConfigurationError("the job would expire before it is due; give an expires_at= after run_at=")
+    if expires_in is None:
+        return None
+    if run_at is not None:
+        raise ConfigurationError("expires_in= counts from the enqueue; with run_at=, give expires_at=")
+    if expires_in <= (delay := options.delay or _NO_DELAY):
+        raise ConfigurationError("the job would expire before it is due; give an expires_in= longer than delay=")
+    return expires_in - delay
 
 
 def _check_after(after: Iterable[object]) -> tuple[str | int, ...]:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, nullcontext
-from weakref import WeakKeyDictionary
+from functools import lru_cache
 
 import msgspec
 from opentelemetry import metrics, trace
 from opentelemetry.context import Context
-from opentelemetry.metrics import Meter, MeterProvider, Observation
+from opentelemetry.metrics import MeterProvider, Observation
 from opentelemetry.trace import Link, Span, SpanKind
 
 from acemq.jobs.context import CURRENT_JOB
@@ -18,7 +18,9 @@ from acemq.message import current_message
 from acemq.stores.job_values import FetchedJob
 from acemq.telemetry.instruments import LONG_DURATION_BUCKETS, LimitedNames, operation
 from acemq.telemetry.logs import CORRELATION
-from acemq.telemetry.spans import SCOPE, W3C, is_sdk, span_context_in
+from acemq.telemetry.meter import SERIES_CACHE_SIZE, BufferedMeter, Instrument, Record
+from acemq.telemetry.per_provider import PerProvider
+from acemq.telemetry.spans import SCOPE, headers_of, is_sdk, span_context_in, within_span
 
 MAX_QUEUES, MAX_TASKS = 100, 500
 """Names in the tags of metrics. Further ones count as `other`."""
@@ -41,8 +43,9 @@ class WorkerGauges(msgspec.Struct, frozen=True):
 class _Gauges:
     """The gauges of all workers in this process, as an SDK keeps only the first callback of a gauge."""
 
-    def __init__(self, meter: Meter) -> None:
+    def __init__(self, provider: MeterProvider) -> None:
         self.workers: dict[str, Callable[[], WorkerGauges]] = {}
+        meter = provider.get_meter(SCOPE)
         meter.create_observable_gauge("acemq.job.concurrency", [self._concurrency])
         meter.create_observable_gauge("acemq.job.running", [self._running])
         meter.create_observable_gauge("acemq.job.lag", [self._lag], "s")
@@ -61,7 +64,7 @@ class _Gauges:
         return (Observation(lag[queue], {"queue": queue}) for queue in sorted(lag, key=lag.__getitem__)[-MAX_QUEUES:])
 
 
-_gauges: WeakKeyDictionary[MeterProvider, _Gauges] = WeakKeyDictionary()
+_gauges = PerProvider(_Gauges)
 
 
 class JobTelemetry:
@@ -76,22 +79,21 @@ class JobTelemetry:
             "task": LimitedNames(MAX_TASKS),
             "schedule": LimitedNames(MAX_TASKS),
         }
+        self._series = lru_cache(SERIES_CACHE_SIZE)(self._find_series)
 
     def begin(self) -> None:
         """Look for an SDK, and create the instruments."""
         tracer_provider, meter_provider = trace.get_tracer_provider(), metrics.get_meter_provider()
         self._tracer = tracer_provider.get_tracer(SCOPE)
-        meter = meter_provider.get_meter(SCOPE)
+        meter = BufferedMeter.of(meter_provider)
         self._counters = {name: meter.create_counter(f"acemq.job.{name}.total") for name in COUNTERS}
         self._duration, self._wait = (
-            meter.create_histogram(name, "s", explicit_bucket_boundaries_advisory=LONG_DURATION_BUCKETS)
+            meter.create_histogram(name, "s", buckets=LONG_DURATION_BUCKETS)
             for name in ("acemq.job.run.duration", "acemq.job.wait.duration")
         )
         self.tracing, self.metering, self._has_begun = is_sdk(tracer_provider), is_sdk(meter_provider), True
         if self.metering:
-            if meter_provider not in _gauges:
-                _gauges[meter_provider] = _Gauges(meter)
-            self.workers = _gauges[meter_provider].workers
+            self.workers = _gauges(meter_provider).workers
 
     def enqueue_span(self, task: str, queue: str) -> AbstractContextManager[object]:
         """Return the span around an enqueue."""
@@ -100,7 +102,8 @@ class JobTelemetry:
         if not self.tracing:
             return nullcontext()
         attributes = {**_ENQUEUE, "messaging.destination.name": queue}
-        return self._tracer.start_as_current_span(f"{task} enqueue", kind=SpanKind.PRODUCER, attributes=attributes)
+        span = self._tracer.start_span(f"{task} enqueue", kind=SpanKind.PRODUCER, attributes=attributes)
+        return trace.use_span(span, end_on_exit=True) if span.is_recording() else within_span(span)
 
     def headers(self) -> Mapping[str, str]:
         """Return the headers of a job that is enqueued here: its trace, and the correlation id of what enqueues it."""
@@ -111,7 +114,7 @@ class JobTelemetry:
         elif message is not None:
             headers[CORRELATION] = message.envelope.correlation_id
         if self.tracing:
-            W3C.inject(headers)
+            headers.update(headers_of(trace.get_current_span()))
         return headers
 
     def run_span(self, job: FetchedJob) -> Span:
@@ -127,18 +130,18 @@ class JobTelemetry:
 
     def count(self, counter: str, amount: int = 1, **tags: str) -> None:
         if self.metering:
-            self._counters[counter].add(amount, self._tags(**tags))
+            self._series(self._counters[counter], **tags)(amount)
 
     def enqueued(self, queue: str, task: str, *, is_new: bool) -> None:
         self.count("enqueued" if is_new else "duplicate", queue=queue, task=task)
 
     def started(self, queue: str, task: str, waited: float) -> None:
-        self._wait.record(max(waited, 0.0), self._tags(queue=queue, task=task))
+        self._series(self._wait, queue=queue, task=task)(max(waited, 0.0))
 
     def ended(self, queue: str, task: str, outcome: str, seconds: float) -> None:
-        tags = self._tags(queue=queue, task=task, outcome=outcome)
-        self._counters["run"].add(1, tags)
-        self._duration.record(seconds, tags)
+        self._series(self._counters["run"], queue=queue, task=task, outcome=outcome)(1)
+        self._series(self._duration, queue=queue, task=task, outcome=outcome)(seconds)
 
-    def _tags(self, **tags: str) -> dict[str, str]:
-        return {tag: self._limited[tag](None, name) if tag in self._limited else name for tag, name in tags.items()}
+    def _find_series(self, instrument: Instrument, **tags: str) -> Record:
+        limited = {tag: self._limited[tag](None, name) for tag, name in tags.items() if tag in self._limited}
+        return instrument.series(tags | limited)

@@ -54,6 +54,8 @@ def format_capability(value: object) -> str:
 
 def _time(length: timedelta) -> str:
     seconds = round(length.total_seconds())
+    if seconds > 86_400 and seconds % 86_400 == 0:
+        return f"{seconds // 86_400} days"
     for unit, size in (("h", 3600), ("min", 60)):
         if seconds % size == 0:
             return f"{seconds // size} {unit}"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
 
 import msgspec
@@ -46,6 +46,27 @@ class DeadLetter(msgspec.Struct, frozen=True):
     body: bytes
 
 
+class MessageFault(msgspec.Struct, frozen=True):
+    """Messages of one queue that have failed in the same way."""
+
+    source: str
+    how: str
+    error_type: str
+    messages: tuple[DeadLetter, ...]
+
+    @property
+    def times(self) -> list[datetime]:
+        """When they failed, as far as that is recorded. The first comes first."""
+        return sorted(each.failed_at for each in self.messages if each.failed_at is not None)
+
+
+def faults_of(source: str, messages: Iterable[DeadLetter]) -> list[MessageFault]:
+    groups: dict[tuple[str, str], list[DeadLetter]] = {}
+    for each in messages:
+        groups.setdefault((each.how or "", each.error_type or ""), []).append(each)
+    return [MessageFault(source, *cause, tuple(group)) for cause, group in sorted(groups.items())]
+
+
 def check_limit(limit: int) -> int:
     """Return the limit, or raise `ConfigurationError` if one call cannot read so many."""
     check_range("limit", limit, 1, MAX_MESSAGES)
@@ -63,7 +84,7 @@ async def peek(mq: Connection, source: str, *, limit: int = 20) -> list[DeadLett
     async with explain_missing_queue(mq, source):
         fetched = await mq.pull_many(source, bytes, most=limit, wait=PULL_WAIT)
     try:
-        return [_dead_letter(place, message) for place, message in enumerate(fetched, 1)]
+        return [dead_letter_of(place, message) for place, message in enumerate(fetched, 1)]
     finally:
         # Through the settler, which ends the renewal of their leases.
         await runtime_of(mq).pulling.settler.settle([Settlement(each.delivery, Verb.REQUEUE) for each in fetched])
@@ -80,7 +101,7 @@ async def find(mq: Connection, source: str, id: str) -> DeadLetter:
     raise ConfigurationError(f"no message {id!r} is among the first {len(messages):,} of {source}")
 
 
-def _dead_letter(place: int, message: Message[bytes]) -> DeadLetter:
+def dead_letter_of(place: int, message: Message[bytes]) -> DeadLetter:
     failure, envelope, wire = message.failure, message.envelope, message.wire_headers
     return DeadLetter(
         place=place,

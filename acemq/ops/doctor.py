@@ -11,7 +11,8 @@ from urllib.parse import urlsplit
 
 import msgspec
 
-from acemq._urls import without_secrets
+from acemq._urls import read_query, without_secrets
+from acemq.connection import runtime_of
 from acemq.connection.health import Status
 from acemq.errors import (
     AcemqError,
@@ -26,8 +27,9 @@ from acemq.ops.capabilities import CAPABILITY_ROWS, format_capability
 from acemq.ops.queues import list_queues
 from acemq.ops.worker_health import HealthEndpoint
 from acemq.security import is_loopback
+from acemq.security.url_settings import split_tls
 from acemq.topology import Finding, Topology
-from acemq.transport import SchemaMissing, ServerTooOld
+from acemq.transport import Capabilities, SchemaMissing, ServerTooOld
 from acemq.transports.registry import TRANSPORTS
 
 Verdict = Literal["ok", "look", "wrong"]
@@ -102,6 +104,8 @@ async def _check_broker(url: str, topology: Topology | None, within: timedelta) 
             capabilities = {
                 what.replace("`", ""): format_capability(value(can)) for what, value in CAPABILITY_ROWS.items()
             }
+            if can.retention is not None:
+                capabilities["messages are deleted after"] = format_capability(can.retention)
             return DoctorReport(tuple(checks), capabilities, (*advice, *can.notes), answered=True)
     except (ConnectionFailedError, SecurityError, ConfigurationError) as error:
         if isinstance(error, ConfigurationError) and checks:
@@ -113,7 +117,7 @@ async def _check_broker(url: str, topology: Topology | None, within: timedelta) 
 def _hint(error: AcemqError, url: str) -> str:
     place = "virtual host" if url.lower().startswith("amqp") else "database"
     if isinstance(error, SecurityError):
-        return f". Correct {error.setting}"
+        return "" if "?tls_" in str(error) else f". Correct {error.setting}"
     if isinstance(error, ConfigurationError) or isinstance(error.__cause__, SchemaMissing | ServerTooOld):
         return ""  # its text says what to do
     if isinstance(error, AuthenticationError):
@@ -127,7 +131,11 @@ def _check_security(url: str, mq: AceMQ) -> list[DoctorCheck]:
     if known is None or known.tls_scheme is None:
         return []
     hosts = [host.rpartition(":")[0].strip("[]") for host in mq.state.endpoint.partition("/")[0].split(",")]
-    if scheme == known.tls_scheme:
+    tls, _ = split_tls(read_query(url.partition("?")[2]))
+    if tls is not None and not tls.is_verified:
+        detail = "TLS, but the certificate is not checked; name its authority with ?tls_ca_file=… instead"
+        encrypted = DoctorCheck("encryption", "look", detail)
+    elif scheme == known.tls_scheme:
         encrypted = DoctorCheck("encryption", "ok", "TLS with a checked certificate")
     elif all(map(is_loopback, hosts)):
         encrypted = DoctorCheck("encryption", "ok", "none; the connection stays on this machine")
@@ -161,7 +169,9 @@ async def _check_answers(mq: AceMQ) -> list[DoctorCheck]:
 
 async def _check_topology(mq: AceMQ, topology: Topology) -> tuple[list[DoctorCheck], tuple[str, ...]]:
     plan = await mq.plan(topology)
-    checks = [_check_of(finding) for finding in plan.findings if finding.verdict in ("missing", "drift")]
+    checks = [
+        _check_of(finding, mq.capabilities) for finding in plan.findings if finding.verdict in ("missing", "drift")
+    ]
     if not checks:
         checks.append(DoctorCheck("topology", "ok", f"as described; objects: {len(plan.findings):,}"))
     missing = {finding.name for finding in plan.findings if finding.verdict == "missing"}
@@ -172,7 +182,23 @@ async def _check_topology(mq: AceMQ, topology: Topology) -> tuple[list[DoctorChe
         if line.needs_attention:
             detail = f"{line.dead or 0:,} dead-lettered, {line.parked or 0:,} parked; `acemq dlq ls {line.queue}`"
             checks.append(DoctorCheck(f"queue {line.queue}", "look", detail))
-    return checks, plan.advice
+    queues = [finding.name for finding in plan.findings if finding.kind == "queue" and finding.name not in missing]
+    return [*checks, *_check_retentions(mq, queues)], plan.advice
+
+
+def _check_retentions(mq: AceMQ, queues: Sequence[str]) -> list[DoctorCheck]:
+    """Return a check for each queue that deletes its messages sooner than a queue that acemq creates."""
+    transport, usual = runtime_of(mq).transport, mq.capabilities.retention
+    checks: list[DoctorCheck] = []
+    for queue in dict.fromkeys(queues):
+        retention = transport.capabilities_of("queue", queue).retention
+        if usual is not None and retention is not None and retention < usual:
+            detail = (
+                f"the broker deletes its messages after {format_capability(retention)}, without a dead letter; "
+                f"raise its retention to {format_capability(usual)}"
+            )
+            checks.append(DoctorCheck(f"queue {queue}", "look", detail))
+    return checks
 
 
 async def _check_backlogs(mq: AceMQ, ready: dict[str, int]) -> list[DoctorCheck]:
@@ -199,16 +225,16 @@ async def _check_backlogs(mq: AceMQ, ready: dict[str, int]) -> list[DoctorCheck]
     return checks
 
 
-def _check_of(finding: Finding) -> DoctorCheck:
+def _check_of(finding: Finding, can: Capabilities) -> DoctorCheck:
     what = f"{finding.kind} {finding.name}"
     if finding.verdict == "drift":
         detail = f"{finding.argument} is {finding.found!r}; your topology says {finding.wanted!r}"
         return DoctorCheck(what, "wrong", detail)
     detail = "is missing; `acemq topology apply` creates it"
-    # The note names the queue that is used until this one is created.
-    return (
-        DoctorCheck(what, "look", f"{detail}. {finding.note}") if finding.note else DoctorCheck(what, "wrong", detail)
-    )
+    if not finding.note:
+        return DoctorCheck(what, "wrong", detail)
+    # Where retry queues exist, the note names the one that is used until this one is created.
+    return DoctorCheck(what, "look" if can.dead_letter_routes else "wrong", f"{detail}. {finding.note}")
 
 
 def _milliseconds(seconds: float) -> str:

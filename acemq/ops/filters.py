@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from datetime import UTC, datetime, timedelta
 
 from acemq.errors import ConfigurationError
+from acemq.headers import Headers
 from acemq.message import FailureInfo, Message
 from acemq.patterns.replay import replay_count
+from acemq.patterns.replay.copies import has_moved_since
 
 MessageFilter = Callable[[Message[bytes]], bool]
 
@@ -50,6 +53,25 @@ def parse(text: str) -> MessageFilter:
         case _:
             wanted = value.casefold()
             return lambda message: wanted in read(message).casefold()
+
+
+def failed_before(moment: datetime) -> MessageFilter:
+    """Return a filter that refuses a message whose headers show that it was sent or has failed since the moment."""
+
+    def accepts(message: Message[bytes]) -> bool:
+        sent = () if message.age is None else (message.envelope.first_seen,)
+        times = (*sent, *_times_of_death(message.wire_headers))
+        return not has_moved_since(message.wire_headers, moment) and all(at < moment for at in times)
+
+    return accepts
+
+
+def _times_of_death(headers: Headers) -> Iterator[datetime]:
+    """Yield when RabbitMQ itself has dead-lettered the message, at the latest: it writes whole seconds."""
+    deaths = headers.get("x-death")
+    for death in deaths if isinstance(deaths, Sequence) else ():
+        if isinstance(death, Mapping) and isinstance(at := death.get("time"), datetime):
+            yield at.replace(tzinfo=at.tzinfo or UTC) + timedelta(seconds=1)
 
 
 def _reader(field: str) -> Callable[[Message[bytes]], str]:

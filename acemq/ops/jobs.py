@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import NamedTuple
 
 import msgspec
 
+from acemq._inspection import implements
 from acemq.codec import JsonCodec
 from acemq.errors import ConfigurationError, EncodeError, UnknownQueueError
 from acemq.jobs import (
+    Acted,
     Actor,
     AttemptRecord,
     CancelResult,
     Count,
+    DeadReason,
     JobEvent,
     JobFilter,
     JobRecord,
@@ -23,13 +26,23 @@ from acemq.jobs import (
     Page,
     Place,
     QueueView,
+    SagaProgress,
 )
+from acemq.jobs.admin.dead_jobs import newest_jobs
+from acemq.jobs.jobs import tasks_of
 from acemq.jobs.lag import Lag, lag_of
 from acemq.jobs.limits import check_span
+from acemq.ops.audit import audit_act
+from acemq.stores.jobs import AddressedJobStore, JobStore
+
+MAX_SEARCHED_JOBS = 1_000
+"""Of each kind: active, succeeded and dead."""
+_ID_CHARACTERS = 36
 
 SKIP_REASONS = {
     "gone": "not dead, or not in this store",
     "dependency": "a job that it waits for is dead; requeue that one",
+    "half_done": "a saga that is neither done nor undone; requeue it, or purge it by its id",
     "key_held": "another job holds the dedupe key",
     "needs_inspection": "the work may be half done; check its effects, then add --inspected",
 }
@@ -40,9 +53,15 @@ class JobDetails(NamedTuple):
     job: JobRecord
     history: list[JobEvent]
     steps: list[str]
-    """Names of its recorded steps."""
+    """Names of its recorded steps. Those of a saga are in `saga`."""
     next_step: str | None
     """Advice for a dead job."""
+    saga: SagaProgress | None = None
+
+
+class EnqueuedJob(NamedTuple):
+    id: str
+    queue: str
 
 
 class QueueReport(NamedTuple):
@@ -52,6 +71,11 @@ class QueueReport(NamedTuple):
     """Jobs that have died in the last 24 hours."""
 
 
+def address_of(store: JobStore) -> str | None:
+    """Name the server and the tables or keys of a store in a database or in Redis, without secrets."""
+    return store.display_address if implements(store, AddressedJobStore) else None
+
+
 async def list_jobs(jobs: Jobs, place: Place, match: JobFilter, most: int) -> Page[JobRecord]:
     page = await jobs.read.page(place, match, most=most)
     return Page([_with_plain_arguments(job) for job in page.rows], page.next)
@@ -59,18 +83,53 @@ async def list_jobs(jobs: Jobs, place: Place, match: JobFilter, most: int) -> Pa
 
 async def details(jobs: Jobs, job_id: str, *, revealed_by: Actor | None = None) -> JobDetails:
     """Return a job with its history. `revealed_by` shows its redacted arguments, which the audit records."""
+    job_id = await _whole_id(jobs, job_id)
     revealed = None if revealed_by is None else await jobs.read.reveal(job_id, by=revealed_by)
     job = _with_plain_arguments(revealed or await _find_job(jobs, job_id))
-    next_step = job.reason.next_step if job.reason and job.state is JobState.DEAD else None
-    return JobDetails(job, await jobs.read.explain(job_id), sorted(await jobs.store.steps(job_id)), next_step)
+    saga = await jobs.read.saga(job_id)
+    steps = sorted(await jobs.store.steps(job_id)) if saga is None else []
+    return JobDetails(job, await jobs.read.explain(job_id), steps, _next_step(job, saga), saga)
+
+
+def _next_step(job: JobRecord, saga: SagaProgress | None) -> str | None:
+    if job.reason is None or job.state is not JobState.DEAD:
+        return None
+    if saga is not None and job.reason is DeadReason.CANCELLED:
+        return "the saga is half done; requeue to undo its steps" if saga.is_half_done else "none"
+    return f"the saga is half done; {job.reason.next_step}" if saga and saga.is_half_done else job.reason.next_step
 
 
 async def attempts(jobs: Jobs, job_id: str) -> list[AttemptRecord]:
-    return await jobs.read.attempts((await _find_job(jobs, job_id)).id)
+    return await jobs.read.attempts(await _whole_id(jobs, job_id))
 
 
 async def cancel(jobs: Jobs, job_id: str, *, by: Actor, note: str) -> CancelResult:
     return await jobs.cancel((await _find_job(jobs, job_id)).id, by=by, note=note)
+
+
+async def enqueue(
+    jobs: Jobs,
+    name: str,
+    arguments: Mapping[str, object],
+    *,
+    by: Actor,
+    queue: str | None = None,
+    priority: int | None = None,
+    delay: timedelta | None = None,
+) -> EnqueuedJob:
+    """Enqueue a job in the operator's name. The task checks the arguments."""
+    tasks = tasks_of(jobs)
+    if (task := tasks.get(name)) is None:
+        known = ", ".join(sorted({each.name for each in tasks.values()}))
+        advice = f"the tasks are: {known}" if known else "name its Jobs with --app MODULE:NAME"
+        raise ConfigurationError(f"there is no task {name!r} in this program; {advice}")
+    try:
+        call = task.options(queue=queue, priority=priority, delay=delay, created_by=by.by).call(**arguments)
+    except TypeError as error:
+        raise ConfigurationError(f"{error}; its parameters are: {', '.join(task.arguments.names) or 'none'}") from None
+    (handle,) = await jobs.enqueue_many([call])
+    await audit_act(by, "enqueue", task.name, Acted(affected=1, sample=(handle.id,)), jobs=jobs)
+    return EnqueuedJob(handle.id, handle.queue)
 
 
 async def edit(
@@ -87,22 +146,29 @@ async def edit(
     job = await _find_job(jobs, job_id)
     arguments = _changed_arguments(job, changes, unset) if changes or unset else None
     if job.state is JobState.PENDING:
-        run_at = None if delay is None else await jobs.store.now() + check_span("--delay", delay)
+        run_at = None if delay is None else await jobs.store.now() + check_span("--delay", delay, zero=True)
         return await jobs.edit(
             job_id, revision=job.revision, by=by, arguments=arguments, priority=priority, run_at=run_at
         )
     if job.state is not JobState.DEAD:
         raise ConfigurationError(f"the state of job {job_id} is {job.state}; only pending and dead jobs can be edited")
-    if arguments is None or delay or priority is not None:
+    if arguments is None or delay is not None or priority is not None:
         raise ConfigurationError(f"job {job_id} is dead; give --priority and --delay to `acemq jobs requeue`")
     return await jobs.dead.edit(job_id, revision=job.revision, by=by, arguments=arguments)
 
 
 async def list_queues(jobs: Jobs) -> list[QueueReport]:
     queues, now = await jobs.queues.all(), await jobs.store.now()
-    since = now - timedelta(days=1)
-    dead = [await jobs.read.count(Place.DEAD, JobFilter(queue=queue.name, since=since)) for queue in queues]
-    return [QueueReport(queue, lag_of(queue, now), count) for queue, count in zip(queues, dead, strict=True)]
+    return [await _report(jobs, queue, now) for queue in queues]
+
+
+async def queue_report(jobs: Jobs, name: str) -> QueueReport:
+    return await _report(jobs, await _find_queue(jobs, name), await jobs.store.now())
+
+
+async def _report(jobs: Jobs, queue: QueueView, now: datetime) -> QueueReport:
+    dead = await jobs.read.count(Place.DEAD, JobFilter(queue=queue.name, since=now - timedelta(days=1)))
+    return QueueReport(queue, lag_of(queue, now), dead)
 
 
 async def cap_queue(jobs: Jobs, name: str, most: int | None, *, by: Actor) -> int:
@@ -121,8 +187,30 @@ async def set_retention(jobs: Jobs, name: str, *, done: timedelta | None, dead: 
 async def _find_job(jobs: Jobs, job_id: str) -> JobRecord:
     job = await jobs.get(job_id)
     if job is None:
-        raise ConfigurationError(f"there is no job {job_id!r}; ended jobs are deleted after a time")
+        raise _no_job(job_id, "give its whole id, which `acemq jobs show` prints")
     return job
+
+
+async def _whole_id(jobs: Jobs, start: str) -> str:
+    """Complete the beginning of an id. Only for reading: an older job, which is not looked at, may begin alike."""
+    if await jobs.get(start) is not None:
+        return start
+    found = {
+        id
+        for place in Place
+        for _, id in await newest_jobs(jobs.store, place, JobFilter(), MAX_SEARCHED_JOBS)
+        if id.startswith(start)
+    }
+    if len(found) > 1:
+        raise ConfigurationError(f"{len(found):,} jobs begin with {start!r}; give more of the id")
+    if not found:
+        raise _no_job(start, f"give its whole id, as only the newest {MAX_SEARCHED_JOBS:,} are found by a beginning")
+    return found.pop()
+
+
+def _no_job(job_id: str, advice_for_part: str) -> ConfigurationError:
+    advice = advice_for_part if len(job_id) < _ID_CHARACTERS else "ended jobs are deleted after a time"
+    return ConfigurationError(f"there is no job {job_id!r}; {advice}")
 
 
 async def _find_queue(jobs: Jobs, name: str) -> QueueView:

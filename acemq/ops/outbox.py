@@ -6,9 +6,10 @@ its largest number of attempts.
 
 from __future__ import annotations
 
-import time
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from datetime import datetime, timedelta
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from datetime import UTC, datetime, timedelta
+from functools import partial
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -16,9 +17,15 @@ from acemq import headers as h
 from acemq._inspection import implements
 from acemq.errors import ConfigurationError
 from acemq.headers import HeaderValue
+from acemq.ops.audit import audit_act
+from acemq.ops.bulk import MAX_EXAMPLES, UNLIMITED, BulkResult, BulkScope, Pace, Preview, Tally
 from acemq.ops.dead_letters import MAX_MESSAGES, check_limit
 from acemq.patterns.relay import OLD_RECORD_AGE
 from acemq.stores import OutboxDiagnosing, OutboxKeeper, OutboxRecord
+from acemq.stores.job_values import Acted, Actor
+
+if TYPE_CHECKING:
+    from acemq.jobs import Jobs
 
 
 class FailingRecord(msgspec.Struct, frozen=True):
@@ -73,28 +80,6 @@ class RetiredRecord(msgspec.Struct, frozen=True):
         return f"{self.exchange} on {self.routing_key!r}" if self.exchange else self.routing_key
 
 
-class OutboxActionResult(msgspec.Struct, frozen=True):
-    """Result of releasing or discarding records, also when it was interrupted."""
-
-    asked: int
-    affected: int = 0
-    not_retired: int = 0
-    """Records that another program released, discarded or published meanwhile, or that a relay is trying now."""
-    took: timedelta = timedelta()
-
-    @property
-    def skipped(self) -> dict[str, int]:
-        return {"not_retired": self.not_retired} if self.not_retired else {}
-
-    @property
-    def is_whole(self) -> bool:
-        return self.affected == self.asked
-
-
-Progress = Callable[[OutboxActionResult], None]
-"""Called after each record."""
-
-
 async def summarize(store: OutboxKeeper) -> OutboxSummary:
     """Return how many records are pending and how many are retired, and why they wait."""
     status = await store.status()
@@ -134,32 +119,60 @@ async def all_retired_ids(store: OutboxKeeper) -> list[str]:
     return [record.id for record in await store.retired(MAX_MESSAGES)]
 
 
-async def release(store: OutboxKeeper, ids: Sequence[str], progress: Progress) -> OutboxActionResult:
-    """Set the attempts of these records to 0. The next pass of a relay tries them again."""
-    return await _for_each(ids, store.release, progress)
+async def preview(store: OutboxKeeper, verb: str, ids: Collection[str] = ()) -> Preview[RetiredRecord]:
+    """Count the oldest 1,000 retired records, or those of them that have these ids."""
+    retired = await store.retired(MAX_MESSAGES)
+    found = [each for each in retired if not ids or each.id in ids]
+    # By the records' own times: the clock of their writers may be ahead of this one.
+    newest = max((each.created_at for each in found), default=datetime.now(UTC))
+    scope = BulkScope(most=len(found), before=newest + timedelta.resolution)
+    examples = [_retired_record(each) for each in found[:MAX_EXAMPLES]]
+    more, ticked = not ids and len(retired) == MAX_MESSAGES, tuple(each.id for each in found if ids)
+    return Preview(verb=verb, scope=scope, examples=examples, more=more, ids=ticked)
 
 
-async def discard(store: OutboxKeeper, ids: Sequence[str], reason: str, progress: Progress) -> OutboxActionResult:
+async def ids_in(store: OutboxKeeper, scope: BulkScope, ids: Collection[str] = ()) -> list[str]:
+    """Return the ids of those records of a preview that are still retired."""
+    found = (each for each in await store.retired(MAX_MESSAGES) if not ids or each.id in ids)
+    return [each.id for each in found if each.created_at < scope.before][: scope.most]
+
+
+async def release(
+    store: OutboxKeeper, ids: Sequence[str], *, by: Actor, pace: Pace = UNLIMITED, jobs: Jobs | None = None
+) -> BulkResult:
+    """Set the attempts of these records to 0. A relay then tries them again. `jobs` keep the audit record."""
+    tally = Tally(len(ids), pace)
+    try:
+        return await _for_each(ids, store.release, tally)
+    finally:
+        await audit_act(by, "release_records", store.name, tally.result.acted, jobs=jobs)
+
+
+async def discard(
+    store: OutboxKeeper, ids: Sequence[str], reason: str, *, by: Actor, pace: Pace = UNLIMITED, jobs: Jobs | None = None
+) -> BulkResult:
     """Give these records up. They are kept with the reason and never published; the records behind them are."""
     if not reason.strip():
         raise ConfigurationError("the reason is empty; say why, as it is kept with the discarded record")
-    return await _for_each(ids, lambda id: store.discard(id, reason), progress)
+    tally = Tally(len(ids), pace)
+    try:
+        return await _for_each(ids, lambda id: store.discard(id, reason), tally)
+    finally:
+        await audit_act(by, "discard_records", store.name, tally.result.acted, detail=reason, jobs=jobs)
 
 
-async def _for_each(
-    ids: Sequence[str], act: Callable[[str], Awaitable[bool]], progress: Progress
-) -> OutboxActionResult:
-    # One transaction for each record: after an interruption some are done, and the others are unchanged.
-    began, affected, left = time.monotonic(), 0, 0
-    result = OutboxActionResult(len(ids))
+async def _for_each(ids: Sequence[str], act: Callable[[str], Awaitable[bool]], tally: Tally) -> BulkResult:
+    """Change one record in each transaction, in order. The last `left` ids remain for the next slice."""
+
+    async def change(id: str) -> Acted:
+        # Skipped: another program has released, discarded or published it, or a relay is trying it now.
+        return Acted(affected=1, sample=(id,)) if await act(id) else Acted(skipped={"not_retired": 1})
+
     for id in ids:
-        if await act(id):
-            affected += 1
-        else:
-            left += 1
-        result = OutboxActionResult(len(ids), affected, left, timedelta(seconds=time.monotonic() - began))
-        progress(result)
-    return result
+        if not tally.goes_on:
+            break
+        await tally.change(1, partial(change, id))
+    return tally.result
 
 
 async def _failing(store: OutboxKeeper, most: int) -> list[OutboxRecord]:

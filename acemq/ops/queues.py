@@ -12,6 +12,7 @@ from acemq.connection import Connection
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.patterns.replay import DEAD_LETTER_SUFFIXES
 from acemq.topology import Topology, check_name
+from acemq.topology.names import MAX_NAME_BYTES
 from acemq.transport import Depth
 
 MAX_QUEUES = 200
@@ -83,6 +84,11 @@ async def explain_missing_queue(mq: Connection, name: str) -> AsyncGenerator[Non
     except TopologyError as error:
         if await mq.exists(name):
             raise
+        if len(name.encode()) < MAX_NAME_BYTES - 1 and await mq.exists(first := f"{name}.0"):
+            raise TopologyError(
+                f"there is no queue {name!r}, but {first!r}, as of an ordered queue",
+                advice="Name its partitions, which `acemq ordered ls` lists with their halts",
+            ) from error
         raise missing_queue(name) from error
 
 
@@ -96,7 +102,7 @@ def missing_queue(name: str) -> TopologyError:
 
 def queue_names(names: Sequence[str], topology: Topology | None) -> list[str]:
     """Return the given names. Default: the queues of the topology that programs consume."""
-    found = [check_name("queue", name) for name in names] or _consumed_queues(topology)
+    found = [check_name("queue", name) for name in names] or consumed_queues(topology)
     if not found:
         raise ConfigurationError(
             "no queue is named, and the broker does not list its queues over this protocol; "
@@ -107,7 +113,7 @@ def queue_names(names: Sequence[str], topology: Topology | None) -> list[str]:
     return found
 
 
-def _consumed_queues(topology: Topology | None) -> list[str]:
+def consumed_queues(topology: Topology | None) -> list[str]:
     queues: Iterable[str] = () if topology is None else (queue.name for queue in topology.in_lanes().queues)
     return [name for name in dict.fromkeys(queues) if not name.endswith(DEAD_LETTER_SUFFIXES) and ".retry." not in name]
 

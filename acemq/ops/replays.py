@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
-from datetime import timedelta
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -12,8 +13,13 @@ from acemq._checks import check_range
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.mq import AceMQ
 from acemq.ops import dead_letters, filters
+from acemq.ops.audit import audit_act
 from acemq.ops.queues import explain_missing_queue
 from acemq.patterns.replay import MAX_BATCH_SIZE, Replay, ReplayResult, target_of
+from acemq.stores.job_values import Acted, Actor
+
+if TYPE_CHECKING:
+    from acemq.jobs import Jobs
 
 
 class ReplayRequest(msgspec.Struct, frozen=True, kw_only=True):
@@ -24,6 +30,8 @@ class ReplayRequest(msgspec.Struct, frozen=True, kw_only=True):
     where: tuple[str, ...] = ()
     """Filters as `filters.parse` reads them. A message must pass all of them."""
     limit: int | None = None
+    before: datetime | None = None
+    """The time of a preview. Messages that have failed since then stay."""
     rate: float | None = None
     """Largest number of messages a second."""
     within: timedelta | None = None
@@ -46,12 +54,19 @@ class ReplayRequest(msgspec.Struct, frozen=True, kw_only=True):
     def target(self) -> str:
         return self.into if self.into is not None else target_of(self.source)
 
+    @property
+    def names_an_id(self) -> bool:
+        """Whether it asks for one message, so that finding none is a mistake."""
+        return any(text.partition("=")[0].strip() == "id" for text in self.where)
+
     def replay(self, mq: AceMQ) -> Replay:
         replay = mq.replay(self.source).in_batches(self.batch)
         if self.into is not None:
             replay = replay.into(self.into)
         for text in self.where:
             replay = replay.where(filters.parse(text))
+        if self.before is not None:
+            replay = replay.where(filters.failed_before(self.before))
         if self.rate is not None:
             replay = replay.at_rate(self.rate)
         if self.within is not None:
@@ -92,13 +107,29 @@ async def _has_other_targets(mq: AceMQ, request: ReplayRequest) -> bool:
     return any(message.failed_queue not in (None, request.target) for message in first)
 
 
-async def run(mq: AceMQ, request: ReplayRequest, progress: Callable[[ReplayResult], None]) -> ReplayResult:
+async def run(
+    mq: AceMQ, request: ReplayRequest, progress: Callable[[ReplayResult], None], *, by: Actor, jobs: Jobs | None = None
+) -> ReplayResult:
     """Replay the messages, or only count them with `dry_run`. Raises what `Replay.run` raises.
 
     `progress` is called after each message or batch, and at the end, also after a failure.
+    `jobs` keep the audit record.
     """
-    replay = request.replay(mq).reporting(progress, every=1)
-    return await (replay.dry_run(request.limit) if request.dry_run else replay.run(request.limit))
+    acted = Acted()
+
+    def report(so_far: ReplayResult) -> None:
+        nonlocal acted
+        acted = Acted(affected=so_far.replayed, skipped=skipped(so_far))
+        progress(so_far)
+
+    replay = request.replay(mq).reporting(report, every=1)
+    if request.dry_run:
+        return await replay.dry_run(request.limit)
+    try:
+        return await replay.run(request.limit)
+    finally:
+        detail = "; ".join((f"into {request.target}", *request.where))
+        await audit_act(by, "replay", request.source, acted, detail=detail, jobs=jobs)
 
 
 def skipped(result: ReplayResult) -> dict[str, int]:

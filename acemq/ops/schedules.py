@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from datetime import datetime
 from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from acemq.errors import ConfigurationError, ScheduleError
+from acemq.errors import ConfigurationError, ScheduleError, UnknownScheduleError
 from acemq.jobs import Actor, JobHandle, Jobs, Occurrence, Page, ScheduleRecord, Scope
-from acemq.jobs.schedules.planning import cron_of
+from acemq.jobs.schedules.planning import cron_of, overdue_since
+
+MAX_RECENT_OCCURRENCES = 20
 
 
 class ScheduleReport(NamedTuple):
     record: ScheduleRecord
     next_due: datetime | None
+    overdue_since: datetime | None = None
+    """The oldest occurrence that no worker has recorded for over a minute."""
 
 
 async def list_all(jobs: Jobs) -> list[ScheduleReport]:
@@ -22,11 +27,21 @@ async def list_all(jobs: Jobs) -> list[ScheduleReport]:
     while page := await jobs.schedules.all(records[-1].name if records else None):
         records += page
     now = await jobs.store.now()
-    return [_report(record, now) for record in records]
+    return [await report(jobs, record, now) for record in records]
+
+
+async def beginning_with(jobs: Jobs, start: str, after: str | None, most: int) -> list[ScheduleReport]:
+    """Return the first schedules whose names begin with `start`, or those that follow the name `after`."""
+    records = await jobs.schedules.all(after or start or None, most)
+    if start and after is None:
+        with suppress(UnknownScheduleError):
+            records.insert(0, await jobs.schedules.get(start))
+    now = await jobs.store.now()
+    return [await report(jobs, record, now) for record in records[:most] if record.name.startswith(start)]
 
 
 async def find(jobs: Jobs, name: str) -> ScheduleReport:
-    return _report(await jobs.schedules.get(name), await jobs.store.now())
+    return await report(jobs, await jobs.schedules.get(name), await jobs.store.now())
 
 
 async def next_times(jobs: Jobs, name: str, count: int) -> tuple[ScheduleRecord, list[datetime]]:
@@ -42,11 +57,18 @@ async def history(jobs: Jobs, name: str, most: int) -> Page[Occurrence]:
     return page
 
 
-async def trigger(jobs: Jobs, name: str, *, by: Actor, force: bool, node: str | None) -> JobHandle:
-    """Enqueue a job of the schedule, also if this program lacks its task."""
-    if node is None and (await jobs.schedules.get(name)).scope is Scope.NODE:
+async def trigger(
+    jobs: Jobs, name: str, *, by: Actor, force: bool, node: str | None, scheduled_for: datetime | None = None
+) -> JobHandle:
+    """Enqueue a job of the schedule, also if this program lacks its task. A time without an offset is in its zone."""
+    record = await jobs.schedules.get(name)
+    if scheduled_for is not None and scheduled_for.tzinfo is None:
+        scheduled_for = scheduled_for.replace(tzinfo=cron_of(record).tzinfo)
+    if node is None and record.scope is Scope.NODE:
         raise ConfigurationError(f"schedule {name!r} runs per node; name one with --node")
-    return await jobs.schedules.trigger(name, by=by, force=force, node=node, unchecked=True)
+    return await jobs.schedules.trigger(
+        name, by=by, force=force, node=node, unchecked=True, scheduled_for=scheduled_for
+    )
 
 
 async def set_enabled(jobs: Jobs, name: str, enabled: bool, *, by: Actor) -> bool:
@@ -62,8 +84,15 @@ async def set_times(jobs: Jobs, name: str, *, cron: str | None, zone: str | None
     return await jobs.schedules.edit(name, revision=revision, by=by, cron=cron, zone=zone)
 
 
-def _report(record: ScheduleRecord, now: datetime) -> ScheduleReport:
+async def report(jobs: Jobs, record: ScheduleRecord, now: datetime) -> ScheduleReport:
+    seen = record.checked_until
+    if record.scope is Scope.NODE and record.enabled:
+        # Each node has its own `checked_until`. The history tells when the last of them has recorded an occurrence.
+        newest = (await jobs.schedules.occurrences(record.name, most=MAX_RECENT_OCCURRENCES)).rows
+        recorded = [each.made_at for each in newest if each.triggered_by is None]
+        seen = max(*recorded, record.edited_at or recorded[0]) if recorded else None
     try:
-        return ScheduleReport(record, cron_of(record).next(now) if record.enabled else None)
+        overdue = overdue_since(replace(record, checked_until=seen), now)
+        return ScheduleReport(record, cron_of(record).next(now) if record.enabled else None, overdue)
     except ScheduleError as error:  # for example a zone that this host lacks
         return ScheduleReport(replace(record, unreadable=str(error)), None)

@@ -1,4 +1,4 @@
-"""The tables that a program uses for messages, jobs, outbox and idempotency: finds, creates, prints and checks them."""
+"""The tables that a program uses for its messages and stores: finds, creates, prints and checks them."""
 
 from __future__ import annotations
 
@@ -19,11 +19,17 @@ from acemq.errors import SchemaMissingError, TopologyError
 from acemq.jobs import Jobs
 from acemq.mq import AceMQ
 from acemq.ops.databases import reaching
-from acemq.stores.sql import DbIdempotencyStore, DbJobStore, DbOutboxStore
+from acemq.stores.sql import DbIdempotencyStore, DbJobStore, DbOffsetStore, DbOutboxStore, DbSchemaRegistry
 from acemq.transport import SchemaMissing
 from acemq.transports.registry import is_database, transport_for
 
-_STORES = {"jobs": DbJobStore, "outbox": DbOutboxStore, "idempotency": DbIdempotencyStore}
+_STORES: dict[str, type[Any]] = {
+    "jobs": DbJobStore,
+    "outbox": DbOutboxStore,
+    "idempotency": DbIdempotencyStore,
+    "schemas": DbSchemaRegistry,
+    "offsets": DbOffsetStore,
+}
 
 
 class TableOwner(Protocol):
@@ -41,7 +47,7 @@ class TableOwner(Protocol):
 
 
 Part: TypeAlias = tuple[str, TableOwner]
-"""`messages`, `jobs`, `outbox` or `idempotency`, and the owner of its tables."""
+"""`messages`, `jobs`, `outbox`, `idempotency`, `schemas` or `offsets`, and the owner of its tables."""
 
 
 class TablesReport(msgspec.Struct, frozen=True):
@@ -57,7 +63,13 @@ class TablesReport(msgspec.Struct, frozen=True):
 
 def parts_at(url: str, names: Iterable[str]) -> list[Part]:
     """Return these parts, with the names of tables that the URL gives them."""
-    return [(name, _STORES[name](url) if name in _STORES else _message_tables(transport_for(url))) for name in names]
+    return [(name, _owner_at(url, name)) for name in names]
+
+
+def _owner_at(url: str, name: str) -> TableOwner:
+    if name == "offsets":
+        return DbOffsetStore(url, "any")  # all readers share the table
+    return _STORES[name](url) if name in _STORES else _message_tables(transport_for(url))
 
 
 def parts_among(objects: Iterable[object], default_url: str | None) -> list[Part]:
@@ -69,7 +81,9 @@ def parts_among(objects: Iterable[object], default_url: str | None) -> list[Part
             program = program_of(cast("App", each))
             if (url := program.url or default_url) and is_database(url):
                 found.append(("messages", _message_tables(runtime_of(AceMQ(url, **program.options)).transport)))
-            found += parts_among(program.jobs, None)
+            found += parts_among(
+                [*program.jobs, *program.outbox_stores, *(each.offsets for each in program.handlers)], None
+            )
         elif issubclass(kind, Jobs):
             found += parts_among([cast("Jobs", each).store], None)
         found += [(name, cast("TableOwner", each)) for name, store in _STORES.items() if issubclass(kind, store)]

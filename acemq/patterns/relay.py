@@ -113,6 +113,8 @@ class OutboxPublisher:
     async def sweep(self, most: int) -> RelaySweep:
         """Make passes until one publishes nothing, since each has one record of a key. No record is tried twice."""
         total, seen = RelaySweep(), set[str]()
+        if not self._runtime.app_rules.may_publish_from(self._store):
+            return total
         while (room := most - len(seen)) > 0:
             # A store without backoff offers the failed records again.
             batch, lease_until = await self.fetch(room + total.failed)
@@ -309,7 +311,7 @@ class OutboxRelay(Closable):
         self.last_error: str | None = None
         self.name = f"outbox {getattr(store, 'name', 'relay')}"
         """Name of its part in the connection's health."""
-        self._wake = asyncio.Event()
+        self._wake, self._is_waiting = asyncio.Event(), False
         self._tasks: list[asyncio.Task[None]] = []
         self._passes: set[asyncio.Task[RelaySweep]] = set()
         self._maintenance = TaskSet()
@@ -318,6 +320,10 @@ class OutboxRelay(Closable):
     async def start(self) -> Self:
         store = self._store
         self._runtime.check_usable()
+        rules = self._runtime.app_rules
+        if not (rules.may_consume(self.name) and rules.may_publish_from(store)):
+            self.state = RelayState.CLOSED
+            return self
         if implements(store, OutboxKeeper):
             await store.check()
         self._runtime.attach(self, self.close)  # after the last wait, so that a close finds all tasks
@@ -331,6 +337,12 @@ class OutboxRelay(Closable):
             self._start_task(self._maintain(store))
         return self
 
+    @property
+    def is_busy(self) -> bool:
+        """Whether it fetches or publishes records, or is about to. Otherwise it waits for a commit or for its clock."""
+        is_running = bool(self._tasks) and not self._tasks[0].done()
+        return is_running and (bool(self._passes) or self._wake.is_set() or not self._is_waiting)
+
     def wake(self) -> None:
         """Fetch records now. Call it after a commit that the store cannot notice."""
         self._wake.set()
@@ -342,7 +354,13 @@ class OutboxRelay(Closable):
         """
         await self._stop.once(self._close, timeout, timedelta(seconds=10))
 
+    async def drain(self, timeout: timedelta | None = None) -> None:
+        """The same as `close()`."""
+        await self.close(timeout)
+
     async def _close(self, deadline: Deadline) -> DrainResult:
+        if not self._tasks:
+            return DrainResult()
         self.wake()
         main, *others = self._tasks
         try:
@@ -419,9 +437,11 @@ class OutboxRelay(Closable):
     async def _wait(self, length: float) -> None:
         """Return after `wake`, or after `length` seconds. A call of `wake` since the last wait counts."""
         timer = self._runtime.clock.call_later(length, self._wake.set)
+        self._is_waiting = True
         try:
             await self._wake.wait()
         finally:
+            self._is_waiting = False
             timer.cancel()
         if not self._stop.is_asked:
             self._wake.clear()
@@ -475,7 +495,8 @@ class OutboxRelay(Closable):
         if implements(self._store, OutboxKeeper):
             status = await self._store.status()
             if status.retired:
-                return HealthPart("", "degraded", f"{status.retired} records are retired; see retired()")
+                command = f"acemq outbox retired --max-attempts {self._store.max_attempts}"
+                return HealthPart("", "degraded", f"{status.retired} records are retired; see `{command}`")
             if status.oldest is not None and status.oldest > OLD_RECORD_AGE:
                 detail = f"the oldest record waits for {status.oldest.total_seconds():.0f} s"
                 for record in await self._store.failing(1) if implements(self._store, OutboxDiagnosing) else ():

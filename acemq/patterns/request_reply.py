@@ -9,6 +9,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
+from contextvars import Context
 from datetime import timedelta
 from typing import Any, TypeAlias, TypedDict, TypeVar, cast
 
@@ -147,8 +148,9 @@ class Requester:
         timeout: timedelta,
         options: RequestOptions,
     ) -> R:
-        began = time.perf_counter()
         self._check(exchange, routing_key, timeout, options)
+        await self._runtime.hold_service()
+        began = time.perf_counter()
         reader = self._reader_of(reply, options)
         identity = options.get("message_id") or new_id()
         if identity in self._waiting:
@@ -280,7 +282,8 @@ class Requester:
         if consumer is None:
             if self._opening is None:
                 # In a task of its own, which goes on if the request that started it times out.
-                self._opening = asyncio.create_task(self._open(queue), name=f"opens {queue.name}")
+                # The consumer serves all requests, so it gets nothing of the context of this handler or service.
+                self._opening = asyncio.create_task(self._open(queue), name=f"opens {queue.name}", context=Context())
                 self._opening.add_done_callback(self._opened)
             await shielded(self._opening)
         elif consumer.state is ConsumerState.RECOVERING and self._runtime.transport.state.phase is Phase.CONNECTED:

@@ -102,6 +102,7 @@ class Scheduler(Closable):
 
     async def _open(self) -> Scheduler:
         if self._has_control_queue:
+            await self._runtime.until_declared()
             await self._runtime.topology.ensure_delay_queues()
             self._consumer = await self._runtime.consume_internal(
                 SCHEDULE_QUEUE, self._move, prefetch=CONTROL_QUEUE_PREFETCH, concurrency=CONTROL_QUEUE_PREFETCH

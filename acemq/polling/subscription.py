@@ -8,6 +8,7 @@ from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from typing import Protocol
 
+from acemq._reasons import failure_text
 from acemq.clock import SYSTEM
 from acemq.transport import Delivery, Sink, SubscriptionPhase
 from acemq.transports.base.subscription import PolledSubscription
@@ -64,7 +65,7 @@ class PollingSubscription(PolledSubscription):
                 wait = poll
             except Exception as error:
                 wait = min(2 * wait, MAX_RETRY_SECONDS)
-                self._fail(str(error) or type(error).__name__)
+                self._fail(failure_text(error))
             if wait > 0:
                 await self.wake_up.wait(wait)
             else:

@@ -11,6 +11,7 @@ from typing import Any, NoReturn, TypeVar
 from weakref import WeakSet
 
 from acemq._aio import Pauses, TaskSet, shielded
+from acemq._reasons import failure_text
 from acemq.clock import SYSTEM
 from acemq.errors import AcemqError, CapabilityError
 from acemq.polling.life_cycle import PollingLifeCycle
@@ -156,7 +157,7 @@ class PollingTransport(ABC):
             async with asyncio.timeout(DISCONNECT_TIMEOUT_SECONDS):
                 await self.disconnect()
         except Exception as error:
-            log.warning("%s: disconnecting failed: %s", self.endpoint, _error_text(error))
+            log.warning("%s: disconnecting failed: %s", self.endpoint, failure_text(error))
 
     # Topology
 
@@ -337,7 +338,7 @@ class PollingTransport(ABC):
                 "%s: %d settlements failed (%s); these messages are requeued",
                 self.endpoint,
                 len(deliveries),
-                _error_text(error),
+                failure_text(error),
             )
             self._under_way.start(self._put_back(deliveries))
             return Settled.FAILED
@@ -368,7 +369,7 @@ class PollingTransport(ABC):
                     "%s: %d deliveries could not be requeued yet: %s",
                     self.endpoint,
                     len(deliveries),
-                    _error_text(error),
+                    failure_text(error),
                 )
             await asyncio.sleep(pauses.next())
         self._poll_soon()
@@ -409,8 +410,4 @@ class PollingTransport(ABC):
         if isinstance(error, AcemqError):
             raise error
         kind = TimedOut if isinstance(error, TimeoutError) else NotConnected
-        raise kind(f"{self.endpoint}: {_error_text(error)}") from error
-
-
-def _error_text(error: BaseException) -> str:
-    return str(error) or type(error).__name__
+        raise kind(f"{self.endpoint}: {failure_text(error)}") from error

@@ -75,6 +75,18 @@ def check_max_delay(delay: timedelta) -> None:
         )
 
 
+def refusal_of_wait(wait: timedelta, can: Capabilities, option: str) -> CapabilityError | None:
+    """Return the error for a wait after which the retention would leave too little time to handle the message."""
+    if can.retention is None or wait <= can.retention / 2:
+        return None
+    return CapabilityError(
+        can.transport,
+        f"a retention of twice that time instead of {can.retention}",
+        option,
+        "Use a job for such a wait: see acemq.jobs",
+    )
+
+
 def check_kept_options(way: DelayMethod, options: Mapping[str, object], transport: str) -> None:
     """Refuse options that the message would lose on this way."""
     lost = [

@@ -240,6 +240,9 @@ class Encoder:
         )
         if method is None:
             raise CapabilityError(can.transport, "delayed publishes of this length", f"delay={delay}")
+        waits_in = self._control_queue_capabilities() if method is DelayMethod.HOPS else can
+        if delay and (refusal := delays.refusal_of_wait(delay, waits_in, f"delay={delay}")):
+            raise refusal
         if method is not DelayMethod.NATIVE:
             delays.check_max_delay(delay or _ZERO)
             delays.check_kept_options(method, options, can.transport)

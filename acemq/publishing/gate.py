@@ -5,6 +5,7 @@ They wait or fail while publishing is paused, the broker is blocked, or their qu
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
 from enum import StrEnum
 
@@ -13,6 +14,8 @@ from acemq.clock import Clock, InterruptibleSleep
 from acemq.errors import AcemqError, PublishingPausedError
 
 PAUSED_TEXT = "publishing is paused; resume_publishing() ends that"
+RETRY_SECONDS = 0.2
+"""Pause before another attempt at a queue whose part of the broker is blocked."""
 
 
 class WhenBlocked(StrEnum):
@@ -78,6 +81,16 @@ class Gate:
             return
         self._blocked = blocked
         self._update()
+
+    async def may_retry(self, state: port.TransportState, within: float) -> bool:
+        """After the broker has refused a publish as blocked: wait, and return whether to publish again."""
+        self.set_blocked(state.blocked)
+        # A broker that is blocked in part leaves the gate open, so only another attempt shows whether it has room.
+        pause = RETRY_SECONDS if state.partly_blocked is not None else 0.0
+        if within <= 2 * pause:
+            return False
+        await asyncio.sleep(pause)  # otherwise nothing here might let other tasks run
+        return await self.refusal(within - pause, internal=True) is None
 
     def close(self) -> None:
         """End all waits, and allow no new one."""

@@ -34,6 +34,10 @@ class LaneCache:
             self._declared.discard(name)
             self._answers.pop(name, None)
 
+    def forget_answer(self, queue: str) -> None:
+        """Ask the broker again next time. A consumer does, as it keeps the answer for as long as it runs."""
+        self._answers.pop(queue, None)
+
     def cached(self, queue: str) -> bool | None:
         """Whether the queue has priority lanes, as far as is known. `None`: the broker has to be asked."""
         lanes = lane_queues_of(queue)
@@ -47,7 +51,7 @@ class LaneCache:
         return asked[1]
 
     async def has(self, queue: str) -> bool:
-        """Whether the queue has priority lanes. Asks the broker, if needed, for the lane that is declared last."""
+        """Whether the queue has priority lanes. Asks the broker, if needed, for the high lane."""
         known = self.cached(queue)
         if known is not None:
             return known

@@ -107,6 +107,8 @@ class Producer:
         self.gate = Gate(when_blocked, clock)
         self.chain: PublishChain | None = None
         """Interceptors of publishes by the application. Copies by acemq skip them."""
+        self.hold: Callable[[], Awaitable[None]] | None = None
+        """Waits before the time limit of a publish begins. See `wait_for_start`."""
         self.sent: dict[str, int] = {}
         """Confirmed sends of the application, by queue."""
         self._loop: OwnLoop | None = None
@@ -123,6 +125,11 @@ class Producer:
 
     # For the application
 
+    async def wait_for_start(self, options: PublishOptions | None) -> None:
+        """Let the connection hold back a publish, unless that has a time limit of its own or is in a transaction."""
+        if self.hold is not None and not (options and options.keys() & {"timeout", "transaction"}):
+            await self.hold()
+
     async def publish(
         self,
         exchange: str,
@@ -134,15 +141,17 @@ class Producer:
     ) -> Receipt:
         """Return once the broker has confirmed the message. `internal`: publish it even while publishing is paused."""
         self._check_usable()
+        if self.hold is not None:
+            await self.wait_for_start(options)
         within = options.get("timeout", self.timeout) if options else self.timeout
         transaction = self._check_transaction(options) if options and "transaction" in options else None
         if self.chain is not None or self.encoder.codecs_of(options).is_async:
             check_duration("timeout", within)
             draft = build_draft(exchange, routing_key, payload, options)
             return await self._publish_draft(draft, within, internal, transaction)
-        if options and "priority" in options:
+        if options and ("priority" in options or "delay" in options):
             began = time.perf_counter()
-            routing_key, options = await self._choose_lane(exchange, routing_key, options, within)
+            routing_key, options = await self._choose_queue(exchange, routing_key, options, within)
             within = _time_left(within, began)
         outgoing = self.encoder.encode(exchange, routing_key, payload, options)
         if options and "delay" in options and not self._has_delay_queues and delays.is_delayed_copy(outgoing):
@@ -170,6 +179,7 @@ class Producer:
         """
         self._check_usable()
         _check_payloads("payloads", payloads)
+        await self.wait_for_start(options)
         if self.gate.is_paused:
             raise PublishingPausedError(PAUSED_TEXT, exchange=exchange, routing_key=routing_key)
         if options and (options.keys() & {"message_id", "envelope"}):
@@ -183,12 +193,14 @@ class Producer:
             )
         if self.chain is not None or self.encoder.codecs_of(options).is_async:
             check_destination(exchange, routing_key)
-            self.encoder.check_options(exchange, *await self._choose_lane(exchange, routing_key, options or {}, within))
+            self.encoder.check_options(
+                exchange, *await self._choose_queue(exchange, routing_key, options or {}, within)
+            )
             return await self.publish_batch(
                 (build_draft(exchange, routing_key, payload, options) for payload in payloads), within
             )
-        if options and "priority" in options:
-            routing_key, options = await self._choose_lane(exchange, routing_key, options, within)
+        if options and ("priority" in options or "delay" in options):
+            routing_key, options = await self._choose_queue(exchange, routing_key, options, within)
         if options and options.get("delay"):
             method = self.encoder.check_options(exchange, routing_key, options)
             if method in (DelayMethod.DELAY_QUEUES, DelayMethod.HOPS):
@@ -249,7 +261,7 @@ class Producer:
                     results.append(error)
             return receipts_or_raise(results)
         within = options.get("timeout", self.timeout)
-        routing_key, options = await self._choose_lane(exchange, routing_key, options, within)
+        routing_key, options = await self._choose_queue(exchange, routing_key, options, within)
         drafts = self.encoder.encode_many(exchange, routing_key, payloads, options)
         while window := _next_window(drafts, MAX_WINDOW_MESSAGES):
             results.extend(await self._publish_window(window, within, "", transaction=transaction))
@@ -266,10 +278,13 @@ class Producer:
                 options = cast("PublishOptions", {name: value for name, value in options.items() if name != "priority"})
         self.encoder.check_options(exchange, routing_key, options)
 
-    async def _choose_lane(
+    async def _choose_queue(
         self, exchange: str, routing_key: str, options: PublishOptions, within: timedelta
     ) -> tuple[str, PublishOptions]:
-        """Return the routing key and options, which change if the priority selects one of the queue's lanes."""
+        """Ask the broker what the options need. Return routing key and options, which change for a priority lane."""
+        may_outlast = options.get("delay") and self._transport.capabilities.retention is not None
+        if may_outlast and not exchange:
+            await self._look_up(routing_key, within)
         priority = options.get("priority")
         if exchange or priority is None:
             return routing_key, options
@@ -285,6 +300,21 @@ class Producer:
                 routing_key=routing_key,
             ) from error
         return self.encoder.choose_lane(routing_key, options) if has_lanes else (routing_key, options)
+
+    async def _look_up(self, queue: str, within: timedelta) -> None:
+        """Let the transport learn the retention and the longest delay of a queue that another program has declared."""
+        check_destination("", queue)
+        if queue in self.sent:
+            return
+        try:
+            async with asyncio.timeout(within.total_seconds()):
+                await self._transport.exists(queue)
+        except (port.TransportError, TimeoutError) as error:
+            raise PublishRefusedError(
+                f"the broker could not be asked how long queue {queue!r} keeps a message, and "
+                f"nothing was written: {error or f'no answer within {within}'}",
+                routing_key=queue,
+            ) from error
 
     def _check_transaction(self, options: PublishOptions) -> object:
         transaction = options.get("transaction")
@@ -359,6 +389,7 @@ class Producer:
         """Publish drafts like `publish_many`. If a hook or the codec refuses one, the others are still published."""
         self._check_usable()
         _check_payloads("messages", messages)
+        await self.wait_for_start(None if timeout is None else {"timeout": timeout})
         if self.gate.is_paused:
             raise PublishingPausedError(PAUSED_TEXT)
         within = self.timeout if timeout is None else check_duration("timeout", timeout)
@@ -445,7 +476,7 @@ class Producer:
         draft, telemetry = intercepted.draft, self._telemetry
         began, trace_headers = time.perf_counter(), dict[str, HeaderValue]()
         check_destination(draft.exchange, draft.routing_key)
-        lane, given = await self._choose_lane(draft.exchange, draft.routing_key, draft.given, within)
+        lane, given = await self._choose_queue(draft.exchange, draft.routing_key, draft.given, within)
         self.encoder.check_options(draft.exchange, lane, given)
         draft.complete(self.encoder.envelope, self.encoder.codecs)
         where = draft.exchange, draft.routing_key
@@ -457,7 +488,7 @@ class Producer:
                 self.encoder.delay_method(draft.exchange, draft.routing_key, draft.delay) is DelayMethod.DELAY_QUEUES
             )
             options = draft.options_without_envelope() if uses_delay_queues else draft.options()
-            lane, options = await self._choose_lane(draft.exchange, draft.routing_key, options, within)
+            lane, options = await self._choose_queue(draft.exchange, draft.routing_key, options, within)
             codecs, encoded = self.encoder.codecs_of(options), None
             if codecs.is_async:
                 # The other options are checked before a store is asked.
@@ -564,14 +595,11 @@ class Producer:
         while self.gate.waits:
             held = [at for at, result in enumerate(ended) if isinstance(result.error, port.Blocked)]
             left = (within - timedelta(seconds=time.perf_counter() - began)).total_seconds()
-            if not held or left <= 0:
+            if not held or not await self.gate.may_retry(self._transport.state, left):
                 break
-            self.gate.set_blocked(self._transport.state.blocked)
-            await asyncio.sleep(0)  # otherwise nothing here might let other tasks run
-            if await self.gate.refusal(left, internal=True) is None:
-                again = await self._transport.publish([batch[at] for at in held], within=_time_left(within, began))
-                for at, result in zip(held, again, strict=True):
-                    ended[at] = result
+            again = await self._transport.publish([batch[at] for at in held], within=_time_left(within, began))
+            for at, result in zip(held, again, strict=True):
+                ended[at] = result
         return ended
 
     def _check_usable(self) -> None:

@@ -8,7 +8,7 @@ from typing import Any
 
 from acemq.errors import SecurityError
 from acemq.security.development import check_presented
-from acemq.security.tls import Tls, refused_certificate
+from acemq.security.tls import AUTHORITY_ADVICE, Tls, refused_certificate
 
 
 def make_tls_context(tls: Tls, endpoint: str) -> ssl.SSLContext:
@@ -57,7 +57,7 @@ def handshake_error(endpoint: str, error: BaseException) -> SecurityError | None
         )
     if "certificate verify failed" in text:  # libpq's text
         return SecurityError(
-            f"the certificate of {endpoint} is refused. If it has not expired, give its authority as Tls(ca_file=…)",
+            f"the certificate of {endpoint} is refused: it is not trusted, or has expired. {AUTHORITY_ADVICE}",
             setting="ca_file",
         )
     if "does not match host name" in text:

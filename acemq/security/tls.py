@@ -6,7 +6,7 @@ No `repr` and no error of this file shows a secret.
 from __future__ import annotations
 
 import ssl
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from ipaddress import ip_address
 from typing import Literal
 
@@ -57,9 +57,7 @@ class Tls:
     @staticmethod
     def unverified_for_testing() -> Tls:
         """Encrypt without checking any certificate: an attacker on the network can read and change everything."""
-        tls = Tls()
-        object.__setattr__(tls, "_is_verified", False)
-        return tls
+        return without_verification(Tls())
 
     @property
     def is_verified(self) -> bool:
@@ -115,11 +113,20 @@ class Tls:
 _VERSIONS = {"1.2": ssl.TLSVersion.TLSv1_2, "1.3": ssl.TLSVersion.TLSv1_3}
 
 
+def without_verification(tls: Tls) -> Tls:
+    """Return settings that accept any certificate, and still show the client's."""
+    unverified = replace(tls, ca_file=None)
+    object.__setattr__(unverified, "_is_verified", False)
+    return unverified
+
+
 def check_tls(tls: object) -> None:
     if not isinstance(tls, Tls):
         raise ConfigurationError(f"tls= is of type {type(tls).__name__}; it must be a Tls, for example Tls(ca_file=…)")
 
 
+AUTHORITY_ADVICE = "Name its authority with ?tls_ca_file=… in the URL, or with Tls(ca_file=…)"
+NAME_ADVICE = "Give the name that it has with ?tls_server_name=… in the URL, or with Tls(server_name=…)"
 _WRONG_NAME = (62, 64)
 """OpenSSL's X509_V_ERR_HOSTNAME_MISMATCH and X509_V_ERR_IP_ADDRESS_MISMATCH."""
 _WRONG_TIME = (9, 10)
@@ -128,13 +135,13 @@ _WRONG_TIME = (9, 10)
 
 def refused_certificate(endpoint: str, error: ssl.SSLCertVerificationError) -> SecurityError:
     """The error for a refused server certificate: the reason, and the setting that may correct it."""
-    text = f"the certificate of {endpoint} is refused: {error.verify_message}"
+    text = f"the certificate of {endpoint} is refused: {error.verify_message.removesuffix('.')}"
     if error.verify_code in _WRONG_NAME:
-        return SecurityError(f"{text}. The name that it has may be given as Tls(server_name=…)", setting="server_name")
+        return SecurityError(f"{text}. {NAME_ADVICE}", setting="server_name")
     if error.verify_code in _WRONG_TIME:
         advice = "The server needs another one, unless the clock of this machine is wrong"
         return SecurityError(f"{text}. {advice}", setting="tls")
-    return SecurityError(f"{text}. Its authority may be given as Tls(ca_file=…)", setting="ca_file")
+    return SecurityError(f"{text}. {AUTHORITY_ADVICE}", setting="ca_file")
 
 
 def is_loopback(host: str) -> bool:

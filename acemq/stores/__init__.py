@@ -1,4 +1,4 @@
-"""The ports to a store, and the stores in memory and in a database.
+"""The ports to a store, and the stores in memory, SQL databases, Redis and S3.
 
 Each port is a small Protocol that an application can implement itself. A relay needs the five methods of `OutboxStore`.
 Every other ability of a store is a Protocol of its own, and is used if the store has it.
@@ -20,6 +20,8 @@ from acemq.stores.idempotency import claim_key as claim_key
 from acemq.stores.idempotency import envelope_id as envelope_id
 from acemq.stores.idempotency import hashed_key as hashed_key
 from acemq.stores.idempotency import queue_and_id as queue_and_id
+from acemq.stores.offsets import OffsetStore as OffsetStore
+from acemq.stores.offsets import check_offset as check_offset
 from acemq.stores.outbox import ERROR_LIMIT as ERROR_LIMIT
 from acemq.stores.outbox import ID_LIMIT as ID_LIMIT
 from acemq.stores.outbox import MAX_ATTEMPTS as MAX_ATTEMPTS
@@ -27,6 +29,7 @@ from acemq.stores.outbox import RELAY_LEASE as RELAY_LEASE
 from acemq.stores.outbox import OutboxBatch as OutboxBatch
 from acemq.stores.outbox import OutboxDiagnosing as OutboxDiagnosing
 from acemq.stores.outbox import OutboxFailingMany as OutboxFailingMany
+from acemq.stores.outbox import OutboxFinding as OutboxFinding
 from acemq.stores.outbox import OutboxKeeper as OutboxKeeper
 from acemq.stores.outbox import OutboxListening as OutboxListening
 from acemq.stores.outbox import OutboxRecord as OutboxRecord

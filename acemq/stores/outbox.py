@@ -272,6 +272,15 @@ class OutboxDiagnosing(Protocol):
 
 
 @runtime_checkable
+class OutboxFinding(Protocol):
+    """A store that shows an operator one record."""
+
+    async def find(self, id: str, /) -> tuple[OutboxRecord, datetime | None] | None:
+        """Return the record, and when it was published or discarded. `None`: the store does not have it."""
+        ...
+
+
+@runtime_checkable
 class OutboxListening(Protocol):
     """A store that notifies relays of new records."""
 

@@ -32,12 +32,16 @@ from acemq.telemetry.diagnostics import (
     LEASE_LOST,
     LOOP_BLOCKED,
     MOVE_FAILED,
+    OFFSET_GONE,
+    OFFSET_NOT_SAVED,
     OUTBOX_FAILED,
     OUTBOX_RETIRED,
     OUTBOX_RETRYING,
     OWNER_CHANGED,
     PARKED,
     PARTITION_HALTED,
+    READER_STOPPED,
+    REGISTRY_FAILED,
     REPLAY_STOPPED,
     REPLY_UNDELIVERED,
     RETRIED,
@@ -51,6 +55,7 @@ from acemq.telemetry.diagnostics import (
     Level,
     Reporter,
 )
+from acemq.telemetry.fast_metrics import use_fast_metrics
 from acemq.telemetry.gauges import Gauges, GaugeSnapshot
 from acemq.telemetry.instruments import SagaSpans, Telemetry
 from acemq.telemetry.logs import LogContext, Tracebacks, one_line, own_traceback, text_of, without_text
@@ -88,12 +93,16 @@ __all__ = [
     "LEASE_LOST",
     "LOOP_BLOCKED",
     "MOVE_FAILED",
+    "OFFSET_GONE",
+    "OFFSET_NOT_SAVED",
     "OUTBOX_FAILED",
     "OUTBOX_RETIRED",
     "OUTBOX_RETRYING",
     "OWNER_CHANGED",
     "PARKED",
     "PARTITION_HALTED",
+    "READER_STOPPED",
+    "REGISTRY_FAILED",
     "REPLAY_STOPPED",
     "REPLY_UNDELIVERED",
     "RETRIED",
@@ -119,6 +128,7 @@ __all__ = [
     "one_line",
     "own_traceback",
     "text_of",
+    "use_fast_metrics",
     "within_span",
     "without_text",
 ]

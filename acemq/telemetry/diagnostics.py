@@ -29,6 +29,10 @@ class Diagnostic(msgspec.Struct, frozen=True):
     message_id: str | None = None
     attempt: int = 0
     failure: BaseException | None = None
+    task: str | None = None
+    """The task of a dead job."""
+    reason: str | None = None
+    """The `DeadReason` of a dead job."""
 
 
 MOVE_FAILED = "acemq.move.failed"
@@ -49,12 +53,16 @@ INTERCEPTOR_FAILED = "acemq.interceptor.failed"
 REPLAY_STOPPED = "acemq.replay.stopped"
 PARTITION_HALTED = "acemq.partition.halted"
 OWNER_CHANGED = "acemq.partition.owner.changed"
+READER_STOPPED = "acemq.stream.reader.stopped"
+OFFSET_GONE = "acemq.stream.offset.gone"
+OFFSET_NOT_SAVED = "acemq.stream.offset.unsaved"
 REPLY_UNDELIVERED = "acemq.reply.undelivered"
 SAGA_COMPENSATING = "acemq.saga.compensating"
 SAGA_UNRESOLVED = "acemq.saga.unresolved"
 SCHEDULE_FOREIGN = "acemq.schedule.foreign.message"
 LEASE_LOST = "acemq.lease.lost"
 IDEMPOTENCY_FAILED = "acemq.idempotency.failed"
+REGISTRY_FAILED = "acemq.schema.registry.failed"
 OUTBOX_RETIRED = "acemq.outbox.retired"
 OUTBOX_RETRYING = "acemq.outbox.retrying"
 OUTBOX_FAILED = "acemq.outbox.failed"

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import ClassVar, TypeAlias
-from weakref import WeakKeyDictionary
+from typing import TypeAlias
 
 import msgspec
 from opentelemetry.metrics import MeterProvider, Observation
 
+from acemq.telemetry.per_provider import PerProvider
 from acemq.telemetry.spans import SCOPE
 from acemq.transport import Depth
 
@@ -37,8 +37,6 @@ class Gauges:
     callbacks read the connections that are open at that moment.
     """
 
-    _of: ClassVar[WeakKeyDictionary[MeterProvider, Gauges]] = WeakKeyDictionary()
-
     def __init__(self, provider: MeterProvider) -> None:
         self._sources: dict[object, Source] = {}
         meter = provider.get_meter(SCOPE)
@@ -49,16 +47,14 @@ class Gauges:
         meter.create_observable_gauge("acemq.ordered.halted", [lambda _: self._halted()])
         meter.create_observable_gauge("acemq.outbox.oldest", [lambda _: self._oldest()], "s")
 
-    @classmethod
-    def register(cls, provider: MeterProvider, key: object, source: Source) -> None:
+    @staticmethod
+    def register(provider: MeterProvider, key: object, source: Source) -> None:
         """Include a connection in the gauges until `unregister(key)`."""
-        if provider not in cls._of:
-            cls._of[provider] = cls(provider)
-        cls._of[provider]._sources[key] = source
+        _gauges(provider)._sources[key] = source
 
-    @classmethod
-    def unregister(cls, key: object) -> None:
-        for gauges in tuple(cls._of.values()):
+    @staticmethod
+    def unregister(key: object) -> None:
+        for gauges in _gauges:
             gauges._sources.pop(key, None)
 
     def _read(self) -> dict[str, list[GaugeSnapshot]]:
@@ -97,3 +93,6 @@ class Gauges:
                 halted[queue] = halted.get(queue, False) or is_halted
         for queue, is_halted in halted.items():
             yield Observation(int(is_halted), {"queue": queue})
+
+
+_gauges = PerProvider(Gauges)

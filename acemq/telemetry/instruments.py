@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager
+from functools import lru_cache
 
 from opentelemetry import metrics, trace
 from opentelemetry.context import Context
@@ -16,8 +17,11 @@ from opentelemetry.trace import Span, SpanKind
 from acemq import headers as h
 from acemq.envelope import Envelope
 from acemq.headers import Headers, HeaderValue
+from acemq.message import Message
 from acemq.telemetry.diagnostics import Reporter
-from acemq.telemetry.spans import SCOPE, W3C, context_in, end_span, fail_span, is_sdk, span_context_in
+from acemq.telemetry.meter import SERIES_CACHE_SIZE, BufferedMeter, Record
+from acemq.telemetry.spans import SCOPE, context_of, end_span, fail_span, headers_of, is_sdk, span_context_in
+from acemq.telemetry.unsampled import UnsampledSpans
 from acemq.transport import TransportState
 from acemq.transports.registry import TRANSPORTS
 
@@ -69,6 +73,9 @@ class Telemetry:
         self.outbox_oldest: dict[object, float] = {}
         """Age of the oldest outbox record in seconds, by relay, at its last query. The gauge reads it."""
         self._type, self._routing_key = LimitedNames(MAX_TYPES), LimitedNames(MAX_ROUTING_KEYS)
+        self._publish_series = lru_cache(SERIES_CACHE_SIZE)(self._find_publish_series)
+        self._consume_series = lru_cache(SERIES_CACHE_SIZE)(self._find_consume_series)
+        self._settle_series = lru_cache(SERIES_CACHE_SIZE)(self._find_settle_series)
 
     def begin(self) -> None:
         """Look for an SDK and create the instruments. Called when the connection opens: it may exist before the SDK."""
@@ -76,32 +83,23 @@ class Telemetry:
         self.tracing = is_sdk(tracer_provider)
         self.metering = is_sdk(meter_provider)
         self.tracer = tracer_provider.get_tracer(SCOPE)
+        self._unsampled = UnsampledSpans(self.tracer)
         self.meter_provider = meter_provider
-        meter = meter_provider.get_meter(SCOPE)
-        self._publish_duration = meter.create_histogram(
-            "acemq.publish.duration", "s", explicit_bucket_boundaries_advisory=_DURATION_BUCKETS
-        )
+        meter = BufferedMeter.of(meter_provider)
+        self._publish_duration = meter.create_histogram("acemq.publish.duration", "s", buckets=_DURATION_BUCKETS)
         self._publish_total = meter.create_counter("acemq.publish.total")
-        self._consume_duration = meter.create_histogram(
-            "acemq.consume.duration", "s", explicit_bucket_boundaries_advisory=_DURATION_BUCKETS
-        )
+        self._consume_duration = meter.create_histogram("acemq.consume.duration", "s", buckets=_DURATION_BUCKETS)
         self._consume_total = meter.create_counter("acemq.consume.total")
-        self._consume_attempts = meter.create_histogram(
-            "acemq.consume.attempts", explicit_bucket_boundaries_advisory=_ATTEMPT_BUCKETS
-        )
-        self._in_flight = meter.create_up_down_counter("acemq.consume.in.flight")
+        self._consume_attempts = meter.create_histogram("acemq.consume.attempts", buckets=_ATTEMPT_BUCKETS)
+        self._in_flight = meter.create_up_down_counter("acemq.consume.in.flight").series({})
         self._retried = meter.create_counter("acemq.messages.retried.total")
         self._dead_lettered = meter.create_counter("acemq.messages.dead.lettered.total")
         self._set_aside_failed = meter.create_counter("acemq.messages.set.aside.failed")
         self._rung_missing = meter.create_counter("acemq.retry.rung.missing")
-        self._run_duration = meter.create_histogram(
-            "acemq.pipeline.run.duration", "s", explicit_bucket_boundaries_advisory=LONG_DURATION_BUCKETS
-        )
+        self._run_duration = meter.create_histogram("acemq.pipeline.run.duration", "s", buckets=LONG_DURATION_BUCKETS)
         self._run_total = meter.create_counter("acemq.pipeline.run.total")
         self._replays = meter.create_counter("acemq.replay.total")
-        self._request_duration = meter.create_histogram(
-            "acemq.request.duration", "s", explicit_bucket_boundaries_advisory=_DURATION_BUCKETS
-        )
+        self._request_duration = meter.create_histogram("acemq.request.duration", "s", buckets=_DURATION_BUCKETS)
         self._request_total = meter.create_counter("acemq.request.total")
         self._schedules = meter.create_counter("acemq.schedule.total")
         self._settled = meter.create_counter("acemq.settle.total")
@@ -110,9 +108,7 @@ class Telemetry:
         self._leases_lost = meter.create_counter("acemq.lease.lost.total")
         self._messages_lost = meter.create_counter("acemq.messages.lost.total")
         self._restores = meter.create_counter("acemq.topology.restored.total")
-        self._outbox_lag = meter.create_histogram(
-            "acemq.outbox.lag", "s", explicit_bucket_boundaries_advisory=LONG_DURATION_BUCKETS
-        )
+        self._outbox_lag = meter.create_histogram("acemq.outbox.lag", "s", buckets=LONG_DURATION_BUCKETS)
         self._outbox_total = meter.create_counter("acemq.outbox.total")
 
     def transport_changed(self, before: TransportState, state: TransportState) -> None:
@@ -127,7 +123,7 @@ class Telemetry:
 
     def publish_span(self, exchange: str, routing_key: str, headers: dict[str, HeaderValue]) -> Span:
         """Open the producer's span and write its trace context into `headers`."""
-        span = self.tracer.start_span(
+        span = self._unsampled.child_of(trace.get_current_span().get_span_context()) or self.tracer.start_span(
             f"{exchange or routing_key} publish",
             kind=SpanKind.PRODUCER,
             attributes={
@@ -140,9 +136,7 @@ class Telemetry:
                 "messaging.acemq.message_type": str(headers[h.TYPE]),
             },
         )
-        carrier: dict[str, str] = {}
-        W3C.inject(carrier, trace.set_span_in_context(span))
-        headers.update(carrier)
+        headers.update(headers_of(span))
         return span
 
     def draft_span(self, exchange: str, routing_key: str, envelope: Envelope) -> tuple[Span, dict[str, HeaderValue]]:
@@ -162,28 +156,33 @@ class Telemetry:
         span.set_attribute("messaging.rabbitmq.destination.routing_key", routing_key)
 
     def published(self, exchange: str, routing_key: str, type: str, outcome: str, seconds: float) -> None:
+        duration, total = self._publish_series(exchange, routing_key, type, outcome)
+        duration(seconds)
+        total(1)
+
+    def _find_publish_series(self, exchange: str, routing_key: str, type: str, outcome: str) -> tuple[Record, Record]:
         key = self._routing_key(exchange, routing_key)
         type = self._type((exchange, key), type)
         tags = {"exchange": exchange, "routing.key": key, "message.type": type, "outcome": outcome}
-        self._publish_duration.record(seconds, tags)
-        self._publish_total.add(1, tags)
+        return self._publish_duration.series(tags), self._publish_total.series(tags)
 
     # Consuming
 
-    def process_span(self, queue: str, envelope: Envelope, headers: Headers) -> Span:
+    def process_span(self, message: Message[object]) -> Span:
         """Open the consumer's span, child of the publish that the headers name."""
-        return self.tracer.start_span(
+        queue, parent = message.queue, span_context_in(message.wire_headers)
+        return self._unsampled.child_of(parent) or self.tracer.start_span(
             f"{queue} process",
-            context=context_in(headers),
+            context=context_of(parent),
             kind=SpanKind.CONSUMER,
             attributes={
                 "messaging.system": self._system,
                 "messaging.destination.name": queue,
                 **_PROCESS,
-                "messaging.message.id": envelope.id,
-                "messaging.message.conversation_id": envelope.correlation_id,
-                "messaging.acemq.message_type": envelope.type,
-                "messaging.acemq.attempt": envelope.attempt,
+                "messaging.message.id": message.id,
+                "messaging.message.conversation_id": message.correlation_id,
+                "messaging.acemq.message_type": message.type,
+                "messaging.acemq.attempt": message.attempt,
             },
         )
 
@@ -203,16 +202,24 @@ class Telemetry:
         )
 
     def started(self, count: int = 1) -> None:
-        self._in_flight.add(count)
+        self._in_flight(count)
 
     def ended(self, count: int = 1) -> None:
-        self._in_flight.add(-count)
+        self._in_flight(-count)
 
     def consumed(self, queue: str, type: str, outcome: str, attempt: int, seconds: float) -> None:
+        duration, total, attempts = self._consume_series(queue, type, outcome)
+        duration(seconds)
+        total(1)
+        attempts(attempt)
+
+    def _find_consume_series(self, queue: str, type: str, outcome: str) -> tuple[Record, Record, Record]:
         tags = {"queue": queue, "message.type": self._type(queue, type), "outcome": outcome}
-        self._consume_duration.record(seconds, tags)
-        self._consume_total.add(1, tags)
-        self._consume_attempts.record(attempt, tags)
+        return (
+            self._consume_duration.series(tags),
+            self._consume_total.series(tags),
+            self._consume_attempts.series(tags),
+        )
 
     def retried(self, queue: str, type: str) -> None:
         self._retried.add(1, {"queue": queue, "message.type": self._type(queue, type)})
@@ -224,7 +231,10 @@ class Telemetry:
         self._set_aside_failed.add(1, {"queue": queue, "target": target})
 
     def settled(self, queue: str, verb: str, outcome: str) -> None:
-        self._settled.add(1, {"queue": queue, "verb": verb, "outcome": outcome, "transport": self._transport})
+        self._settle_series(queue, verb, outcome)(1)
+
+    def _find_settle_series(self, queue: str, verb: str, outcome: str) -> Record:
+        return self._settled.series({"queue": queue, "verb": verb, "outcome": outcome, "transport": self._transport})
 
     def rung_missing(self, queue: str, rung: str) -> None:
         self._rung_missing.add(1, {"queue": queue, "rung": rung})
@@ -282,10 +292,7 @@ class Telemetry:
 
     def trace_headers(self) -> dict[str, HeaderValue]:
         """Return the current trace context as headers, for a message that is published later."""
-        carrier: dict[str, str] = {}
-        if self.tracing:
-            W3C.inject(carrier)
-        return {**carrier}
+        return {**headers_of(trace.get_current_span())} if self.tracing else {}
 
     def run_finished(self, pipeline: str, step: str, outcome: str, age_seconds: float) -> None:
         if self.metering:

@@ -73,7 +73,7 @@ def own_traceback(error: BaseException) -> TracebackType | None:
 
 
 _FOREIGN = sys.stdlib_module_names | {
-    *("acemq", "aiormq", "aiosqlite", "asyncmy", "asyncpg", "greenlet", "psycopg", "sqlalchemy")
+    *("acemq", "aiormq", "aiosqlite", "asgiref", "asyncmy", "asyncpg", "greenlet", "psycopg", "sqlalchemy")
 }
 """Packages between the event loop and the program, or below acemq. Their frames are left out."""
 

@@ -2,33 +2,39 @@
 
 from __future__ import annotations
 
-import asyncio
 import gc
 from collections import Counter
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from collections.abc import Sequence
+from contextlib import AsyncExitStack
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from math import ceil
 from types import TracebackType, UnionType
-from typing import Any, Generic, Self, TypeVar, Unpack, cast, get_origin, is_typeddict
+from typing import Any, Self, TypeVar, Unpack, cast, get_origin, is_typeddict
 
 from acemq import headers as h
+from acemq._checks import check_kind
+from acemq._inspection import implements
 from acemq.app import App, Program, Run, program_of
 from acemq.clock import MovableClock, check_duration
 from acemq.codec import BytesCodec, Codecs, Payload, Reader
 from acemq.connection import opening, runtime_of
 from acemq.connection.options import ConnectOptions
-from acemq.consuming.any_consumer import AnyConsumer
-from acemq.consuming.consumer import Consumer
-from acemq.consuming.interceptors import ConsumeInterceptor
 from acemq.envelope import Envelope, EnvelopeChanges
 from acemq.errors import ClosedError, ConfigurationError, EncodeError, TopologyError
 from acemq.headers import Headers
-from acemq.message import Message, SettlementResult
+from acemq.jobs import ConfiguredTask, JobHandle, Jobs
+from acemq.jobs.limits import check_span
+from acemq.message import Message
 from acemq.mq import AceMQ
-from acemq.publishing.draft import Draft
-from acemq.publishing.interceptors import PublishInterceptor
-from acemq.publishing.producer import Receipt
+from acemq.patterns.streams.reader import StreamConsumer
+from acemq.stores import OutboxStore
+from acemq.stores.job_values import JobRecord
+from acemq.testing.isolated_jobs import IsolatedJobs
+from acemq.testing.outboxes import may_relay, relays_of, wait_for_relays
+from acemq.testing.recording import Handling, HandlingRecorder, Log, LoopErrors, PublishRecorder, Sent
+from acemq.testing.streams import WithStreams, without_streams
+from acemq.testing.timeline import Timeline
 from acemq.topology import dead_letter_queue_of, parked_queue_of
 from acemq.transport import ApplyMode, Delivery, Transport
 from acemq.transports.memory import MemoryBroker, Profile, StoredMessage
@@ -37,26 +43,6 @@ from acemq.transports.registry import transport_for
 __all__ = ["Handling", "MessageHarness", "Sent", "message"]
 
 T = TypeVar("T")
-T_co = TypeVar("T_co", covariant=True)
-
-
-@dataclass(frozen=True)
-class Sent(Generic[T_co]):
-    """Message that the program has published and the broker has confirmed."""
-
-    payload: T_co
-    envelope: Envelope
-    exchange: str
-    """Empty if it was sent to the queue `routing_key`."""
-    routing_key: str
-
-
-@dataclass(frozen=True)
-class Handling(Generic[T_co]):
-    """One attempt at a message, and its result."""
-
-    message: Message[T_co]
-    handled: SettlementResult
 
 
 class MessageHarness:
@@ -64,6 +50,14 @@ class MessageHarness:
 
     With an `App` it starts everything that the `App` defines, and `app.mq` is `h.mq`. The URL of the `App` is not used.
     Within the block, `app.lifespan()` joins the running `App`, so that a web application can be tested with it.
+
+    With an `App` or `jobs`, every `Jobs` of the process has a memory store on this clock, unless a `JobsHarness` or a
+    running worker has it. Jobs run in the queues of `App.work`, and in all queues of `jobs`. The clock stands while a
+    job runs, for `patience` of real time at most. Outbox, idempotency and payload stores are not replaced.
+    So the `App` relays only outboxes in memory or in a temporary SQLite file, and those of `outbox`.
+
+    If the `App` declares a stream, or with a profile of RabbitMQ, streams are lists in memory that remove nothing.
+    The readers of the `App` ignore their `offsets`, as those belong to the real streams.
 
     `options` are those of `connect`, without `clock`; they replace those of the `App`. `close_timeout` is 2 s of real
     time by default; only a handler that does not end uses it up. Leaving the block drains the consumers. It raises
@@ -75,8 +69,11 @@ class MessageHarness:
         self,
         app: App | None = None,
         *,
+        jobs: Jobs | Sequence[Jobs] = (),
+        outbox: OutboxStore | Sequence[OutboxStore] = (),
         profile: Profile = Profile.FULL,
         at: datetime = datetime(2027, 1, 1, tzinfo=UTC),
+        patience: timedelta = timedelta(seconds=10),
         **options: Unpack[ConnectOptions],
     ) -> None:
         if "clock" in options:
@@ -85,13 +82,22 @@ class MessageHarness:
             raise ConfigurationError(f"{app!r} is no App; import yours, and give the object: MessageHarness(app)")
         if not isinstance(profile, Profile):  # pyright: ignore[reportUnnecessaryIsInstance]
             raise ConfigurationError(f"profile={profile!r} must be a Profile, for example Profile.FULL")
+        more = list(jobs) if isinstance(jobs, list | tuple) else [cast("Jobs", jobs)]
+        for each in more:
+            check_kind("jobs", each, Jobs)
+        outboxes = list(outbox) if isinstance(outbox, list | tuple) else [cast("OutboxStore", outbox)]
+        if others := [each for each in outboxes if not implements(each, OutboxStore)]:
+            raise ConfigurationError(f"outbox= must be an outbox store, not {type(others[0]).__name__}")
         self.clock = MovableClock(at)
         self.broker = MemoryBroker(clock=self.clock, profile=profile)
-        self._log = _Log()
+        self._log = Log()
         self._program = None if app is None else program_of(app)
-        self._run: Run | None = None
+        self._patience = check_span("patience", patience)
+        self._jobs = IsolatedJobs(self.clock, self._program, more, self._patience)
+        self._has_jobs = app is not None or bool(more)
+        self._exit = AsyncExitStack()
         # The first interceptors also see what a later one refuses.
-        interceptors = [_PublishRecorder(self._log), _HandlingRecorder(self._log), *options.get("interceptors", ())]
+        interceptors = [PublishRecorder(self._log), HandlingRecorder(self._log), *options.get("interceptors", ())]
         if self._program is not None:
             of_app = self._program.options
             interceptors[2:2] = of_app.get("interceptors", ())
@@ -100,22 +106,37 @@ class MessageHarness:
         options["interceptors"] = interceptors
         options.setdefault("close_timeout", timedelta(seconds=2))
         options["clock"] = self.clock
-        self.mq: AceMQ = _HarnessMQ(self.broker, options)
+        declared = () if self._program is None else self._program.topologies
+        has_streams = any(queue.type == "stream" for topology, _ in declared for queue in topology.queues)
+        self.mq: AceMQ = _HarnessMQ(self.broker, options, streams=has_streams or profile.native == "rabbitmq")
         self._runtime = runtime_of(self.mq)
+        self._runtime.app_rules.keeps_offsets = False
+        self._runtime.app_rules.may_relay = partial(may_relay, outboxes)
         self._log.consumers = self._runtime.consumers
-        self._errors = _LoopErrors(self._log)
+        self._errors = LoopErrors(self._log)
         self._was_entered = False
 
     async def __aenter__(self) -> Self:
         if self._was_entered:
             raise ClosedError("a MessageHarness can be entered once; make a new one for each test")
         self._was_entered = True
-        if self._program is None:
-            await opening(self.mq)
-        else:
-            await self._create_what_is_verified(self._program)
-            self._run = self._program.start_on(self.mq, may_join=True)
-            await self._run.started()
+        async with AsyncExitStack() as stack:
+            if self._has_jobs:
+                await stack.enter_async_context(self._jobs.isolating())
+            if self._program is None:
+                await opening(self.mq)
+                stack.push_async_callback(self.mq.close)
+            else:
+                await self._create_what_is_verified(self._program)
+                run = self._program.start_on(self.mq, may_join=True, runs_jobs=False)
+                await run.started()
+                stack.push_async_callback(self._stop, run)
+            for jobs in self._jobs.worked:
+                jobs.add_health_to(self._runtime)
+            failed = partial(self._log.failed, "the worker for jobs has failed")
+            with self._runtime.app_rules.in_force():
+                await stack.enter_async_context(self._jobs.working(self._runtime.time_left(), failed))
+            self._exit = stack.pop_all()
         self._errors.listen()
         return self
 
@@ -124,13 +145,13 @@ class MessageHarness:
         for topology, mode in program.topologies:
             if mode is ApplyMode.VERIFY:
                 async with opening(_HarnessMQ(self.broker, {"clock": self.clock})) as operator:
-                    await operator.declare(topology)
+                    await operator.declare(without_streams(topology))
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         try:
-            await self._close()
+            await self._exit.aclose()
             await self.clock.rest()
             gc.collect(1)  # asyncio reports an unawaited failure when the task is collected
         finally:
@@ -142,38 +163,64 @@ class MessageHarness:
         elif problems:
             raise AssertionError("; ".join(problems)) from next(iter(self._log.failures.values()), None)
 
-    async def _close(self) -> None:
-        if self._run is None:
-            await self.mq.close()
-            return
-        self._run.stop()
+    async def _stop(self, run: Run) -> None:
+        run.stop()
         try:
-            await self._run.ended()
+            await run.ended()
         except Exception as error:
-            self._log.failed(f"the App has ended, because {self._run.why_failed}", error)
+            self._log.failed(f"the App has ended, because {run.why_failed}", error)
 
     async def advance(self, by: timedelta) -> None:
-        """Move the clock forward. Retries, delays and expiries on the way happen in order, each at its own time."""
-        await self.clock.advance(by)
+        """Move the clock forward. Retries, delays, expiries, jobs and occurrences happen in order, each at its time."""
+        await (self._timeline() if self._jobs.workers else self.clock).advance(by)
 
     async def run_until_idle(self, bound: timedelta = timedelta(seconds=10)) -> None:
-        """Move the clock, by `bound` at most, until no message is ready, unacknowledged, delayed or being handled.
+        """Move the clock, by `bound` at most, until all messages are settled and no job is due within it.
 
-        Dead-lettered and parked messages do not count. Raises `AssertionError` with what is still open. It does not
-        wait for threads, so a `def` handler may still run.
+        Jobs that are due later stay in the store. Dead-lettered and parked messages do not count. Raises
+        `AssertionError` with the open messages. The clock stands while a `def` handler runs or a relay publishes, for
+        `patience` at most.
         """
-        left = check_duration("bound", bound, zero=True)
-        await self.clock.rest()
-        while open := self._open():
-            ahead = self.clock.next()
-            if ahead is None or ahead > left + timedelta.resolution:
+        timeline, began = self._timeline(), self.clock.now()
+        check_duration("bound", bound, zero=True)
+        for relay in relays_of(self._runtime):
+            relay.wake()  # the notice of a commit may still be on its way
+        await self._settle(timeline)
+        while (open := self._open()) or (timeline.has_job_until(began + bound) and await self._jobs.has_unfinished()):
+            ahead, passed = timeline.ahead(), self.clock.now() - began
+            if ahead is None or passed + ahead > bound + timedelta.resolution:
+                if not open:
+                    return
                 text = f"not idle after {bound}: {'; '.join(open)}"
                 if ahead is not None:
-                    due = timedelta(seconds=ceil((bound - left + ahead).total_seconds()))
+                    due = timedelta(seconds=ceil((passed + ahead + timedelta.resolution).total_seconds()))
                     text += f". The next timer is due within {due}; to reach it, pass a longer bound"
                 raise AssertionError(text)
-            left -= min(ahead, left)
             await self.clock.advance(ahead)
+            await self._settle(timeline)
+
+    async def _settle(self, timeline: Timeline) -> None:
+        await timeline.settle()
+        while await self._log.wait_for_threads(self._patience) or await wait_for_relays(self._runtime, self._patience):
+            await timeline.settle()
+
+    async def run(self, handle: JobHandle, bound: timedelta = timedelta(days=7)) -> JobRecord:
+        """Move the clock, by `bound` at most, until this job has succeeded or is dead. Return it.
+
+        Raises `AssertionError` with the reason why it has not ended.
+        """
+        return await self._timeline().run(handle, bound)
+
+    def _timeline(self) -> Timeline:
+        return Timeline(self.clock, self._jobs.workers)
+
+    def enqueued(self, task: ConfiguredTask[..., Any]) -> list[JobRecord]:
+        """Return the jobs of a task in the order of enqueue, each in its present state."""
+        return self._jobs.enqueued(task)
+
+    async def dead_jobs(self) -> list[JobRecord]:
+        """Return the dead jobs, in the order of their ends."""
+        return await self._jobs.dead()
 
     def published(self, payload: type[T], *, exchange: str | None = None, queue: str | None = None) -> list[Sent[T]]:
         """Return the published messages of this class, in the order of their confirms.
@@ -232,12 +279,18 @@ class MessageHarness:
             if each.queue in consumed or not each.queue.endswith(_FAILURE_SUFFIXES) or each.state == "held"
         )
         open = [f"{count} {state} in {queue!r}" for (queue, state), count in counts.items()]
+        readers = [each for each in self._runtime.consumers if isinstance(each, StreamConsumer)]
+        open += [
+            each.halted or f"a reader of stream {each.queue!r} has entries to handle"
+            for each in readers
+            if each.halted or each.in_flight or each.waiting
+        ]
         return open + [f"{self._log.name(each)} runs with {each!r}" for each in self._log.running]
 
 
 _FAILURE_SUFFIXES = (".dlq", ".parked")
 _OF_REAL_BROKERS = frozenset(
-    {"close_timeout", "connect_timeout", "credentials", "engine", "reconnect", "tls", "topology", "wait"}
+    {"close_timeout", "connect_timeout", "control", "credentials", "engine", "reconnect", "tls", "topology", "wait"}
 )
 """Options of an `App` that are for real time, or for the broker that the harness replaces."""
 
@@ -294,105 +347,13 @@ def _class_of(payload: Any) -> type[Any]:
     return cast("type[Any]", kind)
 
 
-class _Log:
-    """Record of everything that one harness has seen."""
-
-    consumers: Iterable[AnyConsumer] = ()
-    """The open consumers."""
-
-    def __init__(self) -> None:
-        self.sent: list[Sent[Any]] = []
-        self.handled: list[Handling[Any]] = []
-        self.running: dict[Message[Any], None] = {}
-        self.failures: dict[str, BaseException | None] = {}
-        """Errors of tasks, by their description."""
-        self.handlers: dict[str, list[str]] = {}
-        """Names of handlers, by queue, as they were when a message arrived."""
-
-    def name(self, message: Message[Any]) -> str:
-        return f"handler {' or '.join(self.handlers[message.queue])} of {message.queue!r}"
-
-    def problems(self) -> list[str]:
-        never = [f"{self.name(each)} never ended; it was handling {each!r}" for each in self.running]
-        return [*self.failures, *never]
-
-    def took(self, message: Message[Any]) -> None:
-        self.running[message] = None
-        here = (each for each in self.consumers if isinstance(each, Consumer) and message.queue in each.queues)
-        self.handlers[message.queue] = list(dict.fromkeys(consumer.handler for consumer in here))
-
-    def ended(self, message: Message[Any], error: BaseException | None = None) -> None:
-        self.running.pop(message, None)
-        # For the consumer it is a failed attempt. In a test it is more: `pytest.fail()` raises a BaseException.
-        if error is not None and not isinstance(error, (Exception, asyncio.CancelledError)):
-            self.failed(f"{self.name(message)} failed with {message!r}", error)
-
-    def failed(self, what: str, error: BaseException | None) -> None:
-        self.failures[f"{what}: {type(error).__name__}: {error}" if error else what] = error
-
-
-class _PublishRecorder(PublishInterceptor):
-    def __init__(self, log: _Log) -> None:
-        self._log = log
-
-    def after_publish(self, draft: Draft, receipt: Receipt, /) -> None:
-        self._log.sent.append(Sent(draft.payload, draft.envelope, draft.exchange, draft.routing_key))
-
-
-class _HandlingRecorder(ConsumeInterceptor):
-    def __init__(self, log: _Log) -> None:
-        self._log = log
-
-    def before_handle(self, message: Message[Any], /) -> None:
-        self._log.took(message)
-
-    def after_handle(self, message: Message[Any], decision: object, /) -> None:
-        self._log.ended(message)
-
-    def handle_failed(self, message: Message[Any], error: BaseException, /) -> None:
-        self._log.ended(message, error)
-
-    def when_settled(self, message: Message[Any], handled: SettlementResult, /) -> None:
-        self._log.ended(message)
-        self._log.handled.append(Handling(message, handled))
-
-
 class _HarnessMQ(AceMQ):
     """Connection that always uses the broker of the harness."""
 
-    def __init__(self, broker: MemoryBroker, options: ConnectOptions) -> None:
-        self._broker = broker
+    def __init__(self, broker: MemoryBroker, options: ConnectOptions, *, streams: bool = False) -> None:
+        self._broker, self._has_streams = broker, streams
         super().__init__("memory://", **options)
 
     def make_transport(self, url: str, **options: object) -> Transport:
-        return transport_for(url, broker=self._broker, **options)
-
-
-class _LoopErrors:
-    """Collects errors that the event loop reports while the block is open: failed tasks that nothing awaited."""
-
-    def __init__(self, log: _Log) -> None:
-        self._log = log
-        self._loop: asyncio.AbstractEventLoop | None = None
-        self._before: Callable[[asyncio.AbstractEventLoop, dict[str, Any]], object] | None = None
-
-    def listen(self) -> None:
-        self._loop = asyncio.get_running_loop()
-        self._before = self._loop.get_exception_handler()
-        self._loop.set_exception_handler(self._on_error)
-
-    def stop(self) -> None:
-        loop, self._loop = self._loop, None
-        if loop is not None and loop.get_exception_handler() == self._on_error:
-            loop.set_exception_handler(self._before)
-
-    def _on_error(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-        if self._loop is None:  # a harness opened later still calls this one as its predecessor
-            if self._before is None:
-                loop.default_exception_handler(context)
-            else:
-                self._before(loop, context)
-            return
-        task = context.get("task") or context.get("future")
-        name = f"task {task.get_name()!r} failed" if isinstance(task, asyncio.Task) else context.get("message", "")
-        self._log.failed(name, context.get("exception"))
+        transport = transport_for(url, broker=self._broker, **options)
+        return cast("Transport", WithStreams(transport, self._broker.clock)) if self._has_streams else transport

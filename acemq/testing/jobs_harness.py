@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
-from contextlib import AsyncExitStack
+from collections.abc import AsyncGenerator, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager
 from datetime import UTC, datetime, timedelta
 from typing import Any, Self
 from weakref import WeakSet
@@ -12,12 +12,15 @@ from acemq._checks import check_kind
 from acemq.clock import MovableClock
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.jobs import ConfiguredTask, JobHandle, Jobs
+from acemq.jobs.admin.readers import JobReader
 from acemq.jobs.limits import check_span
 from acemq.jobs.records import readable
-from acemq.stores.job_values import JobRecord, Place
+from acemq.jobs.runtime import JobRuntime
+from acemq.stores.job_values import JobFilter, JobRecord, Place
 from acemq.stores.jobs import JobStore
 from acemq.stores.jobs.rules import PAGE_LIMIT
 from acemq.testing.stepped_worker import HarnessStore, SteppedWorker
+from acemq.testing.timeline import Timeline
 
 MAX_JOBS_IN_ERROR = 10
 
@@ -57,23 +60,17 @@ class JobsHarness:
 
     async def __aenter__(self) -> Self:
         jobs = self._jobs
-        workers, middlewares, schedules = jobs._workers, jobs._middlewares, jobs._declared  # pyright: ignore[reportPrivateUsage]
         if jobs in _in_a_harness:
             raise ConfigurationError("these jobs are in a JobsHarness already; use one at a time")
-        if workers:
-            raise ConfigurationError("a worker runs on the real store of these jobs; enter the JobsHarness first")
+        check_no_worker(jobs, "JobsHarness")
         async with AsyncExitStack() as stack:
             _in_a_harness.add(jobs)
             stack.callback(_in_a_harness.remove, jobs)
-            stack.callback(setattr, schedules, "node", schedules.node)
-            schedules.node = schedules.node or "harness"
             await stack.enter_async_context(self._runtime.replaced(self._store, self.clock))
             if await self._store.now() != self.clock.now():
                 raise ConfigurationError("the store has another clock; give one MovableClock to both as clock=")
-            worker = SteppedWorker(self._runtime, middlewares, schedules, self._patience)
-            stack.push_async_callback(worker.close)
-            await worker.open()
-            self._worker, self._exit = worker, stack.pop_all()
+            self._worker = await stack.enter_async_context(worker_on(jobs, self._patience))
+            self._exit = stack.pop_all()
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -82,82 +79,70 @@ class JobsHarness:
 
     async def advance(self, by: timedelta) -> None:
         """Move the clock forward. Jobs, retries and occurrences on the way run in order, each at its own time."""
-        end, worker = self._after("by", by), await self._opened()
-        while await self._move(await worker.run_due(), end):
-            pass
+        await (await self._timeline()).advance(by)
 
     async def run_until_idle(self, bound: timedelta = timedelta(seconds=10)) -> None:
         """Run jobs, and move the clock by `bound` at most, until each job has succeeded or is dead.
 
         Raises `AssertionError` with the unfinished jobs.
         """
-
-        async def unfinished() -> Sequence[JobRecord]:
-            return (await self._jobs.read.page(Place.ACTIVE, most=MAX_JOBS_IN_ERROR)).rows
-
-        await self._finish(unfinished, bound)
+        await (await self._timeline()).finish(lambda: unfinished_jobs(self._runtime), bound)
 
     async def run(self, handle: JobHandle, bound: timedelta = timedelta(days=7)) -> JobRecord:
         """Run jobs, and move the clock by `bound` at most, until this job has succeeded or is dead. Return it.
 
         Raises `AssertionError` with the reason why it has not ended.
         """
-
-        async def read() -> JobRecord:
-            if (job := await self._jobs.get(handle.id)) is None:
-                raise AssertionError(f"{handle!r} is not in the store of this harness; enqueue it within the block")
-            return job
-
-        async def unfinished() -> Sequence[JobRecord]:
-            return [] if (job := await read()).finished_at else [job]
-
-        check_kind("handle", handle, JobHandle)
-        await self._finish(unfinished, bound)
-        return await read()
+        return await (await self._timeline()).run(handle, bound)
 
     def enqueued(self, task: ConfiguredTask[..., Any]) -> list[JobRecord]:
         """Return the jobs of a task in the order of enqueue, each in its present state."""
         check_kind("task", task, ConfiguredTask)
-        if not isinstance(self._store, HarnessStore):
-            raise ConfigurationError("enqueued() cannot read the store given as store=; use jobs.read.page()")
-        return [readable(job, self._runtime.tasks) for job in self._store.of_task(task.name)]
+        return jobs_of_task(self._store, self._runtime, task.name)
 
     async def dead(self) -> list[JobRecord]:
         """Return the dead jobs, in the order of their ends."""
-        await self._opened()
-        pages = [await self._jobs.dead.page(most=PAGE_LIMIT)]
-        while pages[-1].next is not None:
-            pages.append(await self._jobs.dead.page(after=pages[-1].next, most=PAGE_LIMIT))
-        return [job for page in pages for job in page.rows][::-1]
+        await self._timeline()
+        return await dead_jobs(self._runtime)
 
-    async def _opened(self) -> SteppedWorker:
+    async def _timeline(self) -> Timeline:
         if self._worker is None:
             raise ClosedError("this harness is not open; use it within `async with JobsHarness(jobs) as h:`")
         await self._runtime.opened(hold=True)  # the program may have closed its jobs
-        return self._worker
-
-    def _after(self, option: str, span: timedelta) -> datetime:
-        return self.clock.now() + check_span(option, span, zero=True)
-
-    async def _finish(self, unfinished: Callable[[], Awaitable[Sequence[JobRecord]]], bound: timedelta) -> None:
-        end, worker = self._after("bound", bound), await self._opened()
-        due = await worker.run_due()
-        while left := await unfinished():
-            if not await self._move(due, end):
-                raise AssertionError(f"unfinished after bound={bound}: {'; '.join(map(_describe, left))}")
-            due = await worker.run_due()
-
-    async def _move(self, due: datetime | None, end: datetime) -> bool:
-        """Move the clock to the next instant at which something can happen. `False`: it is at `end` already."""
-        now = self.clock.now()
-        if now >= end:
-            return False
-        ahead = min(due or end, end) - now
-        await self.clock.advance(min(ahead, self.clock.next() or ahead))
-        return True
+        return Timeline(self.clock, [self._worker])
 
 
-def _describe(job: JobRecord) -> str:
-    until = f" until {job.until:%Y-%m-%d %H:%M:%S} UTC" if job.until else ""
-    error = f" ({job.last_error})" if job.last_error else ""
-    return f"job {job.id} of {job.task!r} is {job.view or job.state}{until}{error}"
+def check_no_worker(jobs: Jobs, harness: str) -> None:
+    if jobs._workers:  # pyright: ignore[reportPrivateUsage]
+        raise ConfigurationError(f"a worker runs on the real store of these jobs; enter the {harness} first")
+
+
+@asynccontextmanager
+async def worker_on(jobs: Jobs, patience: timedelta, **options: Any) -> AsyncGenerator[SteppedWorker]:
+    """Open a `SteppedWorker` with these `options`. The store of the jobs must be replaced."""
+    runtime, middlewares, schedules = jobs._runtime, jobs._middlewares, jobs._declared  # pyright: ignore[reportPrivateUsage]
+    async with AsyncExitStack() as stack:
+        stack.callback(setattr, schedules, "node", schedules.node)
+        schedules.node = schedules.node or "harness"
+        worker = SteppedWorker(runtime, middlewares, schedules, patience, **options)
+        stack.push_async_callback(worker.close)
+        await worker.open()
+        yield worker
+
+
+def jobs_of_task(store: JobStore, runtime: JobRuntime, task: str) -> list[JobRecord]:
+    if not isinstance(store, HarnessStore):
+        raise ConfigurationError("enqueued() cannot read the store given as store=; use jobs.read.page()")
+    return [readable(job, runtime.tasks) for job in store.of_task(task)]
+
+
+async def unfinished_jobs(runtime: JobRuntime, queue: str | None = None) -> Sequence[JobRecord]:
+    return (await JobReader(runtime).page(Place.ACTIVE, JobFilter(queue=queue), most=MAX_JOBS_IN_ERROR)).rows
+
+
+async def dead_jobs(runtime: JobRuntime) -> list[JobRecord]:
+    reader = JobReader(runtime)
+    pages = [await reader.page(Place.DEAD, most=PAGE_LIMIT)]
+    while pages[-1].next is not None:
+        pages.append(await reader.page(Place.DEAD, after=pages[-1].next, most=PAGE_LIMIT))
+    return [job for page in pages for job in page.rows][::-1]

@@ -1,8 +1,9 @@
-"""A worker without loops of its own: it ticks, fetches and runs jobs only when a test asks."""
+"""A worker for tests: it ticks, fetches and runs jobs when a test asks, and has no timers but those of its jobs."""
 
 from __future__ import annotations
 
 import asyncio
+import itertools
 import os
 from collections.abc import Sequence
 from datetime import datetime, timedelta
@@ -14,13 +15,16 @@ from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.options import WorkerSettings
+from acemq.jobs.worker.threads import HandlerThreads
 from acemq.jobs.worker.worker import worker_parts
-from acemq.stores.job_values import FencedId, JobRecord, WorkerRecord
+from acemq.stores.job_values import FencedId, Fetched, JobRecord, WorkerRecord
 from acemq.stores.memory import MemoryJobStore
 
 MAX_RUNS_PER_INSTANT = 100_000
-_SETTINGS = WorkerSettings(heartbeat_timeout=timedelta(days=3_650))
+NEVER = timedelta(days=3_650)
+_SETTINGS = WorkerSettings(heartbeat_timeout=NEVER)
 """No lease expires, however far the clock moves without a heartbeat."""
+_open_workers: list[SteppedWorker] = []
 
 
 class HarnessStore(MemoryJobStore):
@@ -41,32 +45,51 @@ class SteppedWorker:
     """Made of the parts of a real worker, so that jobs end as they do in production."""
 
     def __init__(
-        self, runtime: JobRuntime, middlewares: Sequence[Middleware], schedules: DeclaredSchedules, patience: timedelta
+        self,
+        runtime: JobRuntime,
+        middlewares: Sequence[Middleware],
+        schedules: DeclaredSchedules,
+        patience: timedelta,
+        *,
+        queues: Sequence[str] | None = None,
+        concurrency: int = _SETTINGS.concurrency,
+        threads: HandlerThreads | None = None,
     ) -> None:
-        self._runtime, self._patience = runtime, patience.total_seconds()
+        """`queues`: those that it serves. Default: all. `threads` replace those that call plain functions."""
+        self.runtime, self.clock, self.queues = runtime, runtime.clock, queues
+        self.progress = 0
+        """Grows when jobs start or end."""
+        self._patience, self._fetching = patience.total_seconds(), asyncio.Lock()
         self._record = WorkerRecord(
-            id="harness", node=schedules.node, host="harness", pid=os.getpid(), version="", queues=(), tasks=(),
-            concurrency=_SETTINGS.concurrency, in_flight=0, started_at=runtime.clock.now(),
+            id=_free_id(), node=schedules.node, host="harness", pid=os.getpid(), version="", queues=(), tasks=(),
+            concurrency=concurrency, in_flight=0, started_at=runtime.clock.now(),
         )  # fmt: skip
         self._context = WorkerContext(runtime, middlewares, _SETTINGS, lambda: self._record, _interrupt_test)
+        self._context.threads = threads or self._context.threads
         self._runs, self._heartbeats, self._fetcher, self._ticker = worker_parts(self._context, schedules)
+        self._runs.concurrency = concurrency
         self._slow: set[tuple[FencedId, CancelReason | None]] = set()
         """Runs that have used up the patience. A cancelled one gets it once more, to clean up."""
         self._context.life = asyncio.create_task(self._runs.settler.run(), name="acemq harness records ends")
 
+    @staticmethod
+    def of(runtime: JobRuntime) -> SteppedWorker | None:
+        """Return the worker on the store that the runtime uses now: that of the innermost harness."""
+        return next((each for each in reversed(_open_workers) if each.runtime is runtime), None)
+
     async def open(self) -> None:
+        _open_workers.append(self)
         await self._serve_new_queues()
         await self._ticker.refresh()
 
     async def run_due(self) -> datetime | None:
         """Run all that is due at this instant. Returns when the next job or occurrence is due."""
-        store, now, started = self._runtime.store, self._runtime.clock.now(), 0
+        store, started = self._context.store, 0
         while True:
-            while (occurrence := self._ticker.next_due) is not None and occurrence <= now:
-                await self._ticker.tick()
+            await self._tick()
             if isinstance(store, HarnessStore) and store.is_idle:  # saves every second fetch of a schedule
-                return occurrence
-            found = await self._fetcher.fetch_and_start(self._record)
+                return self._ticker.next_due
+            found = await self._fetch()
             if (started := started + len(found.jobs)) > MAX_RUNS_PER_INSTANT:
                 raise AssertionError(
                     f"{MAX_RUNS_PER_INSTANT:,} jobs have run while the clock stood, the last of task "
@@ -74,21 +97,70 @@ class SteppedWorker:
                 )
             if self._slow:
                 await self._heartbeats.send()  # stores their progress, and brings cancel requests
-            if not (await self._wait_for_runs() or found.jobs or found.contended or await self._serve_new_queues()):
-                return min((at for at in (occurrence, found.next_due) if at is not None and at > now), default=None)
+            if not (await self.wait_for_runs() or found.jobs or found.contended or await self._serve_new_queues()):
+                return self._next_due(found)
+
+    async def run_unasked(self) -> None:
+        """Start each job when it is due, as a real worker does, until the call is cancelled."""
+        while True:
+            self._runs.changed.clear()
+            seen = due = None
+            if self.of(self.runtime) is self:
+                await self._serve_new_queues()
+                await self._tick()
+                if (found := await self._fetch()).jobs:
+                    continue
+                seen, due = found.seen, self._next_due(found)
+            longest = NEVER if due is None else due - self.clock.now()
+            waits = [
+                asyncio.create_task(self._context.store.wait(self._record.queues, longest, since=seen)),
+                asyncio.create_task(self._runs.changed.wait()),
+            ]
+            try:
+                await asyncio.wait(waits, return_when="FIRST_COMPLETED")
+            finally:
+                for wait in waits:
+                    wait.cancel()
+            if waits[0].done():
+                waits[0].result()
+
+    async def _tick(self) -> None:
+        async with self._fetching:
+            if self._runs.may_be_due.is_set():  # as after each run of a task with a circuit breaker
+                self._runs.may_be_due.clear()
+                await self._runs.breakers.flush()
+            while (occurrence := self._ticker.next_due) is not None and occurrence <= self.clock.now():
+                await self._ticker.tick()
+
+    async def _fetch(self) -> Fetched:
+        async with self._fetching:
+            if self._runs.room <= 0:
+                return Fetched(jobs=(), now=self.clock.now())
+            found = await self._fetcher.fetch_and_start(self._record)
+        self.progress += len(found.jobs)
+        return found
+
+    def _next_due(self, found: Fetched) -> datetime | None:
+        times = (self._ticker.next_due, found.next_due)
+        return min((at for at in times if at is not None and at > self.clock.now()), default=None)
 
     async def _serve_new_queues(self) -> bool:
         """Return whether there were any. A job can name another queue than that of its task."""
-        tasks = self._runtime.tasks
-        queues = {queue.name for queue in await self._runtime.store.queues()}
-        queues.update(task.defaults.queue for task in tasks.values())
+        tasks, queues = self.runtime.tasks, set(self.queues or ())
+        if self.queues is None:
+            queues.update(queue.name for queue in await self.runtime.store.queues())
+            queues.update(task.defaults.queue for task in tasks.values())
         if queues.issubset(self._record.queues) and len(tasks) == len(self._record.tasks):
             return False
         self._record = replace(self._record, queues=tuple(sorted(queues)), tasks=tuple(tasks))
         await self._heartbeats.send()
         return True
 
-    async def _wait_for_runs(self) -> bool:
+    @property
+    def has_runs(self) -> bool:
+        return bool(self._runs.leased)
+
+    async def wait_for_runs(self) -> bool:
         """Wait in real time until the handlers have ended, and their ends are stored. `False`: there were none."""
         runs = self._runs
         if not self._is_busy():
@@ -102,15 +174,14 @@ class SteppedWorker:
             except TimeoutError:
                 self._check_settler()
                 self._slow.update((run.job.job, run.cancelled) for run in runs.unfinished())
-        if runs.may_be_due.is_set():  # as after each run of a task with a circuit breaker
-            runs.may_be_due.clear()
-            await runs.breakers.flush()
+        self.progress += 1
         return True
 
     def _is_busy(self) -> bool:
         return any(
             (run.is_over and not run.is_finishing) or (not run.is_over and (job, run.cancelled) not in self._slow)
             for job, run in self._runs.leased.items()
+            if not run.is_pausing or run.cancelled is not None
         )
 
     def _check_settler(self) -> None:
@@ -124,12 +195,21 @@ class SteppedWorker:
         runs = self._runs
         try:
             runs.interrupt()
-            await self._wait_for_runs()
+            await self.wait_for_runs()
         finally:
+            if self in _open_workers:
+                _open_workers.remove(self)
             runs.leave()
             runs.close()
             self._context.life.cancel()
             await asyncio.wait((self._context.life,))
+
+
+def _free_id() -> str:
+    """Two workers may share a store."""
+    taken = {each._record.id for each in _open_workers}  # pyright: ignore[reportPrivateUsage]
+    names = ("harness" if number == 1 else f"harness {number}" for number in itertools.count(1))
+    return next(name for name in names if name not in taken)
 
 
 def _interrupt_test() -> None:

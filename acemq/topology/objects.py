@@ -13,7 +13,7 @@ from typing import Any, Literal, TypedDict, Unpack, get_args
 
 import msgspec
 
-from acemq._checks import check_option_names, check_option_types
+from acemq._checks import check_count, check_option_names, check_option_types
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError
 from acemq.headers import HeaderValue
@@ -161,6 +161,27 @@ def make_queue(name: str, **options: Unpack[QueueOptions]) -> Queue:
     if priorities != "lanes" and (not isinstance(priorities, int) or not 0 <= priorities <= 256):
         raise ConfigurationError(f"priorities={priorities!r} of queue {name!r} must be 0 to 256 levels, or 'lanes'")
     return Queue(name, **given)
+
+
+def make_stream(name: str, max_age: timedelta | None, max_bytes: int | None, segment_bytes: int | None) -> Queue:
+    """See `fixtures/wire/CONTRACT.md`, section 15."""
+    arguments: dict[str, HeaderValue] = {}
+    if max_age is not None:
+        arguments["x-max-age"] = _in_largest_unit(max_age)
+    if max_bytes is not None:
+        arguments["x-max-length-bytes"] = check_count("max_bytes", max_bytes, most=2**63 - 1)
+    if segment_bytes is not None:
+        arguments["x-stream-max-segment-size-bytes"] = check_count("segment_bytes", segment_bytes, most=2**63 - 1)
+    native = {"rabbitmq": arguments} if arguments else NO_NATIVE_ARGUMENTS
+    return Queue(check_name("stream", name), "stream", native=native)
+
+
+def _in_largest_unit(max_age: timedelta) -> str:
+    if check_duration("max_age", max_age).microseconds:
+        raise ConfigurationError(f"max_age={max_age} must be whole seconds")
+    seconds = max_age // timedelta(seconds=1)
+    units = {"D": 86_400, "h": 3_600, "m": 60, "s": 1}
+    return next(f"{seconds // length}{unit}" for unit, length in units.items() if not seconds % length)
 
 
 def default_type(options: Mapping[str, Any]) -> QueueType:

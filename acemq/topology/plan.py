@@ -65,7 +65,7 @@ def problem_text(finding: Finding) -> str:
     """Text of a finding in an error: a drift or a missing object."""
     what = f"{finding.kind} {finding.name if finding.kind == 'binding' else repr(finding.name)}"
     if finding.verdict == "missing":
-        return f"{what} is missing"
+        return f"{what} is missing ({finding.note})" if finding.note else f"{what} is missing"
     if finding.argument is None:
         return f"{what}: {finding.note}"
     return (

@@ -34,6 +34,7 @@ from acemq.topology.objects import (
     Queue,
     QueueOptions,
     make_queue,
+    make_stream,
 )
 from acemq.topology.retry_queues import retry_queue
 from acemq.transports.registry import TRANSPORTS
@@ -74,6 +75,20 @@ class Topology(msgspec.Struct, frozen=True):
 
     def queue(self, name: str, **options: Unpack[QueueOptions]) -> Topology:
         return self | Topology(queues=(make_queue(name, **options),))
+
+    def stream(
+        self,
+        name: str,
+        *,
+        max_age: timedelta | None = None,
+        max_bytes: int | None = None,
+        segment_bytes: int | None = None,
+    ) -> Topology:
+        """Add a stream of RabbitMQ: a log that keeps its entries, without a limit by default.
+
+        The broker removes whole segments of `segment_bytes` (its default: 500 MB) beyond `max_age` or `max_bytes`.
+        """
+        return self | Topology(queues=(make_stream(name, max_age, max_bytes, segment_bytes),))
 
     def bind(self, queue: str, exchange: str, routing_key: str = "") -> Topology:
         check_key("routing key", routing_key)
@@ -160,9 +175,13 @@ class Topology(msgspec.Struct, frozen=True):
 def _queue_problems(queue: Queue) -> Iterator[str]:
     if queue.type == "quorum" and (queue.exclusive or queue.auto_delete or not queue.durable):
         yield f"queue {queue.name!r}: a quorum queue is durable and shared; use type='classic'"
+    if queue.type == "stream" and queue != Queue(
+        queue.name, "stream", priorities=queue.priorities, native=queue.native
+    ):
+        yield f"queue {queue.name!r}: a stream has none of the options of a queue; use .stream({queue.name!r})"
     if queue.priorities == "lanes":
         yield from (f"queue {queue.name!r}: {refused}" for refused in _refused_of_lanes(queue))
-    elif queue.type == "quorum" and queue.priorities:
+    elif queue.type != "classic" and queue.priorities:
         yield f"queue {queue.name!r}: priorities need type='classic'"
     for transport, arguments in queue.native.items():
         if transport not in TRANSPORTS:
@@ -178,8 +197,9 @@ def _queue_problems(queue: Queue) -> Iterator[str]:
 def _lanes(queue: Queue) -> tuple[Queue, ...]:
     if queue.priorities != "lanes":
         return (queue,)
-    # The queue for high priority comes last: senders that find it assume that the others exist, too.
-    return tuple(replace(queue, name=lane, priorities=0) for lane in lane_queues_of(queue.name))
+    # The queue itself comes last. A consumer that found it without its high lane would never read the other lanes.
+    low, normal, high = lane_queues_of(queue.name)
+    return tuple(replace(queue, name=lane, priorities=0) for lane in (low, high, normal))
 
 
 def _refused_of_lanes(queue: Queue) -> Iterator[str]:

@@ -37,15 +37,16 @@ TRANSPORTS = {
     "rabbitmq": Known(schemes=("amqp", "amqps"), messaging_system="rabbitmq", tls_scheme="amqps", default_user="guest"),
     "redis": Known(schemes=("redis", "rediss"), messaging_system="redis", tls_scheme="rediss"),
     "sql": Known(schemes=("sqlite", "postgresql", "mariadb", "mysql"), messaging_system="acemq_sql"),
-    "aws": Known(messaging_system="aws_sqs"),
+    "aws": Known(schemes=("sqs",), messaging_system="aws_sqs"),
 }
-"""Transports by name. The folder, `Capabilities.transport` and `native=` use the same name. AWS has no folder yet."""
+"""Transports by name. The folder, `Capabilities.transport` and `native=` use the same name."""
 
 _GROUP = "acemq.transports"
 """Group of entry points by which other packages offer a transport."""
 _MISTAKEN_SCHEMES = {
     "rabbitmq": "amqp",
     "http": "amqp",
+    "aws": "sqs",
     "file": "sqlite",
     "valkey": "redis",
     "valkeys": "rediss",
@@ -56,6 +57,8 @@ _MISTAKEN_SCHEMES = {
 def transport_for(url: str, **options: object) -> Transport:
     """Create the transport for a URL. Raises `ConfigurationError` for a wrong URL. No I/O."""
     scheme, rest = read_scheme(url)
+    if scheme == "https" and rest.startswith("sqs."):
+        raise ConfigurationError("this is the URL of one queue. Write sqs://region, and give the queue by its name")
     return _factory_of(scheme)(f"{scheme}://{rest}", **options)
 
 

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from datetime import timedelta
 from importlib import import_module
 from statistics import quantiles
 from typing import Any
 
-from acemq import DbJobStore
-from acemq.jobs import Jobs
+from acemq import DbJobStore, Saga
+from acemq.jobs import JobContext, Jobs
 from acemq.stores.job_values import JobFetchRequest, Start, Succeed
 from benches.order import Order, new_order, now
 from benches.running import Arrivals, Figures, Meter, Task, pump, serve
@@ -71,6 +71,28 @@ async def work(task: Task, tasks: int = 1) -> Figures:
 
 async def ten_tasks(task: Task) -> Figures:
     return await work(task, tasks=10)
+
+
+async def sagas(task: Task) -> Figures:
+    meter = Meter(task.count, task.limit)
+
+    async def step(order: Order) -> int:
+        return order.t
+
+    async def undo(order: Order, result: int) -> None: ...
+
+    async def count(job: JobContext, proceed: Callable[[], Awaitable[object]]) -> None:
+        await proceed()
+        meter.hit(now())
+
+    saga = Saga("place", Order).step("pay", step).undo(undo).step("reserve", step).undo(undo).step("book", step)
+    async with _jobs(task) as jobs:
+        jobs.use(count)
+        await _fill(jobs, task.count, jobs.saga(saga, queue=task.queue))
+        await _execute(task, "ANALYZE")
+        figures = await _work_off(jobs, task, meter)
+        assert not (await jobs.dead.page()).rows
+        return figures
 
 
 async def old_snapshot(task: Task) -> Figures:
@@ -226,6 +248,7 @@ if __name__ == "__main__":
             for job in (
                 work,
                 ten_tasks,
+                sagas,
                 old_snapshot,
                 burst,
                 enqueue,

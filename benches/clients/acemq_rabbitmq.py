@@ -6,6 +6,7 @@ import asyncio
 
 import acemq
 from acemq import Message
+from benches.clients.watching import watch
 from benches.order import Order, new_order, orders
 from benches.running import Figures, Task, meter_of, pump, rss_mb, serve
 
@@ -19,12 +20,14 @@ async def publish(task: Task) -> Figures:
 
 
 async def fill(task: Task) -> Figures:
+    watch(task.promises)
     async with acemq.connect(task.url) as mq:
         receipts = await mq.send_many(task.queue, orders(task.count, task.size))
     return {"messages": len(receipts)}
 
 
 async def consume(task: Task) -> Figures:
+    watch(task.promises)
     meter = meter_of(task)
 
     async def handle(message: Message[Order]) -> None:

@@ -40,10 +40,10 @@ async def consume(task: Task) -> Figures:
         channel = await connection.channel()
         await channel.set_qos(task.prefetch)
         queue = await channel.get_queue(task.queue, ensure=False)
-        await queue.consume(handle)
+        await queue.consume(handle, arguments={"x-stream-offset": "first"} if task.job == "read" else None)
         await meter.over.wait()
     return meter.figures()
 
 
 if __name__ == "__main__":
-    serve({"publish": publish, "consume": consume, "receive": consume})
+    serve({"publish": publish, "consume": consume, "receive": consume, "read": consume})

@@ -19,17 +19,18 @@ from acemq.transports.rabbitmq.connection import connect
 from acemq.transports.rabbitmq.frames import PublishFrames
 from acemq.transports.rabbitmq.protocol import CloseReason
 from acemq.transports.registry import transport_for
+from benches.clients.watching import watch
 from benches.order import Order, new_order, orders
 from benches.running import Figures, Meter, Task, pump, serve
 
-CONFIRMS, MANDATORY, ENVELOPE, TRACING, METRICS = "confirms", "mandatory", "envelope", "tracing", "metrics"
+CONFIRMS, MANDATORY, ENVELOPE = "confirms", "mandatory", "envelope"
 WITHIN = timedelta(seconds=30)
 
 
 async def publish(task: Task) -> Figures:
     if CONFIRMS not in task.promises:
         return await _unconfirmed(task)
-    _watch(task.promises)
+    watch(task.promises)
     order, encoder = new_order(), msgspec.json.Encoder()
     if ENVELOPE in task.promises:
         async with acemq.connect(task.url) as mq:
@@ -97,7 +98,7 @@ class _IgnoringHandler:
 
 
 async def fill(task: Task) -> Figures:
-    _watch(task.promises)
+    watch(task.promises)
     async with acemq.connect(task.url) as mq:
         receipts = await mq.send_many(task.queue, orders(task.count))
     return {"messages": len(receipts)}
@@ -107,7 +108,7 @@ async def consume(task: Task) -> Figures:
     meter = Meter(task.count, task.limit)
     if ENVELOPE not in task.promises:
         return await _deliveries(task, meter)
-    _watch(task.promises)
+    watch(task.promises)
 
     async def handle(message: Message[Order]) -> None:
         assert message.id
@@ -157,28 +158,6 @@ async def _opened(task: Task) -> Transport:
     transport = transport_for(task.url)
     await transport.open(within=WITHIN)
     return transport
-
-
-def _watch(promises: Sequence[str]) -> None:
-    """Set up an OpenTelemetry SDK that records all spans and metrics. Its exporter discards them."""
-    if TRACING in promises:
-        from opentelemetry import trace
-        from opentelemetry.sdk.trace import ReadableSpan, TracerProvider
-        from opentelemetry.sdk.trace.export import BatchSpanProcessor, SpanExporter, SpanExportResult
-
-        class Nowhere(SpanExporter):
-            def export(self, spans: Sequence[ReadableSpan]) -> SpanExportResult:
-                return SpanExportResult.SUCCESS
-
-        tracing = TracerProvider()
-        tracing.add_span_processor(BatchSpanProcessor(Nowhere(), max_queue_size=100_000))
-        trace.set_tracer_provider(tracing)
-    if METRICS in promises:
-        from opentelemetry import metrics
-        from opentelemetry.sdk.metrics import MeterProvider
-        from opentelemetry.sdk.metrics.export import InMemoryMetricReader
-
-        metrics.set_meter_provider(MeterProvider([InMemoryMetricReader()]))
 
 
 if __name__ == "__main__":

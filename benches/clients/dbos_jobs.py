@@ -1,4 +1,4 @@
-"""DBOS: a backlog of workflows on its durable queue, run in this process."""
+"""DBOS: a backlog of workflows on its durable queue, run in this process. As sagas, each has three steps."""
 
 from __future__ import annotations
 
@@ -28,8 +28,14 @@ def work(task: Task) -> Figures:
     }
     DBOS(config=config)
 
+    @DBOS.step()
+    def step(order: dict[str, Any]) -> Any:
+        return order["t"]
+
     @DBOS.workflow(name="job")
     def handle(order: dict[str, Any]) -> None:
+        for _ in range(3 if task.job == "sagas" else 0):
+            step(order)
         with lock:
             meter.hit(order["t"])
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import logging
+import math
 from typing import Any
 
 import msgspec
 from faststream.rabbit import Channel, QueueType, RabbitBroker, RabbitQueue
 
+from benches.clients.watching import watch
 from benches.order import new_order
 from benches.running import Figures, Task, meter_of, pump, serve
 
@@ -17,10 +19,20 @@ def _queue(task: Task) -> Any:
     return RabbitQueue(task.queue, durable=True, queue_type=kind)
 
 
+def _broker(task: Task) -> RabbitBroker:
+    if not task.promises:
+        return RabbitBroker(task.url, logger=None)
+    from faststream.rabbit.opentelemetry import RabbitTelemetryMiddleware
+
+    watch(task.promises)
+    # It writes spans and metrics. The middleware for Prometheus would count each message a second time.
+    return RabbitBroker(task.url, logger=None, middlewares=[RabbitTelemetryMiddleware(include_messages_counters=True)])
+
+
 async def publish(task: Task) -> Figures:
     order = new_order(task.size)
     document = msgspec.to_builtins(order)
-    broker = RabbitBroker(task.url, logger=None)
+    broker = _broker(task)
     publisher = broker.publisher(_queue(task), persist=True)
 
     def send_one() -> Any:
@@ -34,9 +46,13 @@ async def publish(task: Task) -> Figures:
         await broker.stop()
 
 
+async def fill(task: Task) -> Figures:
+    return await publish(msgspec.structs.replace(task, window=256, limit=math.inf))
+
+
 async def consume(task: Task) -> Figures:
     meter = meter_of(task)
-    broker = RabbitBroker(task.url, logger=None)
+    broker = _broker(task)
 
     async def handle(document: dict[str, Any]) -> None:
         meter.hit(document["t"])
@@ -52,4 +68,4 @@ async def consume(task: Task) -> Figures:
 
 if __name__ == "__main__":
     logging.disable(logging.CRITICAL)
-    serve({"publish": publish, "consume": consume, "receive": consume})
+    serve({"publish": publish, "fill": fill, "consume": consume, "receive": consume})

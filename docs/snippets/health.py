@@ -3,17 +3,9 @@ import os
 from datetime import timedelta
 
 import acemq
-from acemq import Ack, HealthPart, Message, Topology
+from acemq import HealthPart, Topology
 
 URL = os.environ.get("ACEMQ_URL", "memory://")
-
-
-async def ship(message: Message[str]) -> Ack | None:
-    return (
-        Ack.reject("there is no such street")
-        if message.payload == "o-2"
-        else None
-    )
 
 
 async def database() -> HealthPart:
@@ -22,33 +14,13 @@ async def database() -> HealthPart:
 
 async def main() -> None:
     async with acemq.connect(URL) as mq:
-        await mq.declare(Topology().queue("orders", type="classic"))
+        await mq.declare(Topology().queue("orders"))
         mq.add_health("database", database)
-        async with mq.consume("orders", str, ship, name="shipping") as consumer:
+        async with mq.consume("orders", str, print, name="shipping"):
             health = await mq.health(timeout=timedelta(seconds=2))
-            print(health.status)
-            for part in health.parts:
-                print(
-                    f"- {part.name}: {part.status}"
-                    + (f", {part.detail}" if part.detail else "")
-                )
-
-            await mq.send_many("orders", ["o-1", "o-2"])
-            failed = await mq.pull(
-                "orders.dlq", str, wait=timedelta(seconds=10)
-            )
-            await consumer.drain()
-            stats = await mq.stats("orders")
-            print(
-                stats.published,
-                "sent,",
-                stats.counters.acked,
-                "acked,",
-                stats.counters.rejected,
-                "rejected",
-            )
-            if failed:
-                await failed.accept()
+    print(health.status)
+    for part in health.parts:
+        print(f"- {part.name}: {part.status}")
 
 
 asyncio.run(main())

@@ -21,12 +21,7 @@ store = DbOutboxStore(engine)
 
 app = App(name="shop")
 app.declare(Topology().queue("orders", dead_letter=True))
-
-
-@app.running
-async def relay(mq: AceMQ) -> AsyncIterator[None]:
-    async with mq.outbox(store).relay():
-        yield
+app.relay(store)
 
 
 @app.consume("orders", str)

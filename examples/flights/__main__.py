@@ -4,6 +4,7 @@
     ACEMQ_URL=amqp://localhost make demo       the same on RabbitMQ
     ACEMQ_URL=redis://localhost make demo      the same on Redis
     ACEMQ_URL=memory:// make demo              the same in memory
+    ACEMQ_URL=sqs://eu-west-1 make demo ARGS="--departures 150"      the first 150 on SQS
 
 Then two processes write each aircraft's flights to a ledger, in order. One of them is killed.
 
@@ -27,24 +28,24 @@ from pathlib import Path
 from typing import Any
 
 import acemq
-from acemq import AceMQ, AcemqError, Pipeline, RetryPolicy, RunningPipeline
+from acemq import AceMQ, AcemqError, MemoryIdempotencyStore, Pipeline, RetryPolicy, RunningPipeline
 from examples.flights import ledger, report, tables
-from examples.flights.account import Sums, dead_letters_of, take_stock
+from examples.flights.account import Sums, dead_letters_of, remove_queue, sums_of, take_stock
 from examples.flights.flights import Desk, Row, UnknownAirport
 from examples.flights.logbook import Logbook, Sender, log_of, sender_to
 
 FIRST = Sums(recorded=1_721, ended_early=12, dead=52)
-AFTER_REPLAY = Sums(recorded=1_773, ended_early=12, dead=0)
 
 WINDOW = 100
 """Departures that are sent at once."""
 FILE = "sqlite:///"
 
 
-async def demo(url: str, data: Path, limit: timedelta) -> None:
-    """Run all stages. Raises `WrongSums` after the first stage whose sums are wrong."""
-    rows = [Row(**line) for line in tables.read(data / "flights-2013-01.csv")]
+async def demo(url: str, data: Path, limit: timedelta, departures: int | None = None) -> None:
+    """Run all stages, with all departures or the first ones. Raises `WrongSums` after a stage with wrong sums."""
+    rows = [Row(**line) for line in tables.read(data / "flights-2013-01.csv")][:departures]
     airports = tables.read_airports(data / "airports.csv")
+    expected = FIRST if departures is None else sums_of(rows, airports)
     database = Path(url.removeprefix(FILE)) if url.startswith(FILE) else None
     with closing(Logbook(database and log_of(database))) as logbook:
         desk = Desk(airports, logbook.note)
@@ -54,14 +55,16 @@ async def demo(url: str, data: Path, limit: timedelta) -> None:
         async with acemq.connect(url, name="flights-demo", publish_timeout=patience) as mq:
             # A row that cannot be parsed, and an unknown airport, would fail again. They are dead-lettered at once.
             retry = RetryPolicy.fixed(3, timedelta(seconds=1)).except_for(UnknownAirport)
+            # SQS can deliver a message twice without any fault. The steps would then count it twice.
+            once: dict[str, Any] = {"idempotency": MemoryIdempotencyStore()} if url.startswith("sqs") else {}
             flights = (
                 mq.pipeline("flights", Row)
-                .step("parse", desk.parse, retry=RetryPolicy.none())
-                .step("enrich", desk.enrich, retry=retry)
-                .step("record", desk.record)
+                .step("parse", desk.parse, retry=RetryPolicy.none(), **once)
+                .step("enrich", desk.enrich, retry=retry, **once)
+                .step("record", desk.record, **once)
             )
             async with sender_to(database) as sender:
-                await run(mq, flights, desk, rows, airports, data, limit, sender, logbook)
+                await run(mq, flights, desk, rows, expected, airports, data, limit, sender, logbook)
 
     keyed = sum(tables.known(row.tailnum) is not None for row in rows)
     with tempfile.TemporaryDirectory() as folder, report.progress("ledger", keyed) as show:
@@ -78,6 +81,7 @@ async def run(
     flights: Pipeline[Row, Any],
     desk: Desk,
     rows: Sequence[Row],
+    expected: Sums,
     airports: dict[str, tables.Airport],
     data: Path,
     limit: timedelta,
@@ -105,27 +109,27 @@ async def run(
                     while goes_on and await accounted_for(mq, running, desk) < len(rows):
                         await asyncio.sleep(0.02)
             first = await take_stock(mq, running, desk, rows, goes_on)
-            report.check("1. All departures sent", first, FIRST)
+            report.check("1. All departures sent", first, expected)
             report.show_dead_letters(first.dead_letters)
             logbook.note("replay", "all of them")
             before, waiting = ended(running), 0
 
         airports |= tables.read_airports(data / "missing-airports.csv")
-        with report.progress("replayed", FIRST.dead) as show:
+        with report.progress("replayed", expected.dead) as show:
             async with at_most(limit):
                 replayed = await mq.replay(dead_letters_of(running, "enrich")).run()
                 await until_ended(running, waiting + replayed.replayed, show, since=before)
 
     # The pipeline is closed: messages that it had not acknowledged would be in their queues again, and be counted.
     last = await take_stock(mq, running, desk, rows, goes_on)
-    report.check("2. Airports added, dead letters replayed", last, AFTER_REPLAY)
+    report.check("2. Airports added, dead letters replayed", last, expected.after_replay())
     report.show_arrivals(desk.arrivals.values(), tables.read_airlines(data / "airlines.csv"))
 
 
 async def remove_queues(mq: AceMQ, pipeline: Pipeline[Any, Any]) -> int:
     """Delete the queues of an earlier run, whose messages would be counted in this one. Returns their number."""
     names = [queue.name + kind for queue in pipeline.topology().queues for kind in ("", ".dlq", ".parked")]
-    return sum([await mq.delete(name) for name in names])
+    return sum([await remove_queue(mq, name) for name in names])
 
 
 async def send(
@@ -190,7 +194,10 @@ def main() -> int:
     parser.add_argument("--data", type=Path, default=Path(__file__).with_name("data"), help="folder of the CSV files")
     parser.add_argument("--file", type=Path, default=Path("flights-demo.db"), help="file of the broker (%(default)s)")
     parser.add_argument("--limit", type=float, default=300, help="time limit of a stage in seconds (%(default)s)")
+    parser.add_argument("--departures", type=int, metavar="N", help="use only the first N departures (default: all)")
     options = parser.parse_args()
+    if options.departures is not None and options.departures < 1:
+        parser.error("--departures must be 1 or more")
     # acemq would log each dead-lettered message and the halted partition. This program reports them itself.
     logging.getLogger("acemq").setLevel(logging.CRITICAL)
     began = time.monotonic()
@@ -198,7 +205,7 @@ def main() -> int:
     if url.startswith(FILE):
         report.say(f"The messages are in {Path(url.removeprefix(FILE)).absolute()}")
     try:
-        asyncio.run(demo(url, options.data, timedelta(seconds=options.limit)))
+        asyncio.run(demo(url, options.data, timedelta(seconds=options.limit), options.departures))
     except report.WrongSums as wrong:
         print(f"Wrong:\n{wrong}", file=sys.stderr)
         remove_file(url)

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Any
 
 from acemq import AceMQ, PipelineCounters, RunningPipeline
 from examples.flights.flights import Departure, Desk, Row
+from examples.flights.tables import known
+
+SECOND = timedelta(seconds=1)
 
 
 @dataclass(frozen=True)
@@ -17,6 +21,16 @@ class Sums:
     recorded: int
     ended_early: int
     dead: int
+
+    def after_replay(self) -> Sums:
+        return Sums(self.recorded + self.dead, self.ended_early, dead=0)
+
+
+def sums_of(rows: Sequence[Row], airports: Container[str]) -> Sums:
+    """Return the sums that a part of the file must have before the replay."""
+    flown = [row for row in rows if known(row.dep_time) is not None]
+    dead = sum(row.dest not in airports for row in flown)
+    return Sums(recorded=len(flown) - dead, ended_early=len(rows) - len(flown), dead=dead)
 
 
 @dataclass(frozen=True)
@@ -122,6 +136,17 @@ async def look_at(mq: AceMQ, queue: str) -> list[DeadLetter]:
             break
         await asyncio.sleep(0.01)
     return letters
+
+
+async def remove_queue(mq: AceMQ, queue: str) -> bool:
+    """Delete a queue of an earlier run. On SQS, only empty it: AWS refuses a deleted name for a minute."""
+    if mq.capabilities.transport != "aws":
+        return await mq.delete(queue)
+    if not await mq.exists(queue):
+        return False
+    while (depth := await mq.depth(queue)).ready or depth.held or depth.delayed:
+        await asyncio.gather(*(message.accept() for message in await mq.pull_many(queue, bytes, wait=SECOND)))
+    return True
 
 
 def dead_letters_of(running: RunningPipeline[Any, Any], step: str) -> str:

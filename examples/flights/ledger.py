@@ -20,6 +20,7 @@ from typing import NamedTuple, Protocol
 
 import acemq
 from acemq import AceMQ, BatchPublishError, Diagnostic, Message, Ordered, PartitionFailure
+from examples.flights.account import remove_queue
 from examples.flights.flights import Row
 from examples.flights.tables import known
 
@@ -67,28 +68,40 @@ class Journal:
     def halts(self) -> list[str]:
         return [entry.text for entry in self.read() if entry.what == "halted"]
 
-    def ground(self) -> None:
-        self._grounded.touch()
+    def ground(self, flight: str) -> None:
+        self._grounded.write_text(flight)
 
     def release(self) -> None:
         self._grounded.unlink()
 
     @property
-    def is_grounded(self) -> bool:
-        return self._grounded.exists()
+    def grounded(self) -> str | None:
+        """The flight that fails, until it is released."""
+        try:
+            return self._grounded.read_text()
+        except FileNotFoundError:
+            return None
 
 
 # What a process does
 
 
 def described(mq: AceMQ) -> Ordered[Row]:
-    return (
+    aircraft = (
         mq.ordered("aircraft", Row)
         .partitions(PARTITIONS)
         .keyed_by(aircraft_of)
         .on_failure(PartitionFailure.STOP, attempts=2, delay=timedelta(milliseconds=50))
-        .sharing(at_most=PARTITIONS // 2, take_over_after=timedelta(seconds=1))
     )
+    if not mq.capabilities.exclusive:  # SQS shares the partitions out by itself
+        return aircraft
+    return aircraft.sharing(at_most=PARTITIONS // 2, take_over_after=timedelta(seconds=1))
+
+
+def grounded_of(rows: Sequence[Row]) -> Row:
+    """Return the flight that fails. If a part of the file lacks `GROUNDED`, that is its last flight."""
+    flights = {row.key: row for row in rows if known(row.tailnum)}
+    return flights.get(GROUNDED) or list(flights.values())[-1]
 
 
 def aircraft_of(row: Row) -> str:
@@ -104,7 +117,7 @@ async def keep(url: str, journal: Journal) -> None:
     async def apply(message: Message[Row]) -> None:
         row = message.payload
         await asyncio.sleep(WORK)  # the work itself
-        if journal.is_grounded and row.key == GROUNDED:
+        if row.key == journal.grounded:
             raise Grounded(row)
         journal.write("applied", row.tailnum, row.key)
 
@@ -116,7 +129,7 @@ async def keep(url: str, journal: Journal) -> None:
         aircraft = await described(mq).declare()
         async with aircraft.consume(apply):
             while True:
-                if not journal.is_grounded:
+                if journal.grounded is None:
                     aircraft.resume()  # halted partitions; in a real service, an operator does this
                 await asyncio.sleep(0.05)
 
@@ -181,11 +194,12 @@ class Kept:
     def faults(self, rows: Sequence[Row]) -> Iterator[str]:
         """Yield a line for each error."""
         wanted = by_aircraft((row.tailnum, row.key) for row in rows if known(row.tailnum))
+        grounded = grounded_of(rows).key
         for aircraft, flights in wanted.items():
             found = self.applied.get(aircraft, ())
             if list(found) != flights:
                 yield f"{aircraft} has {', '.join(found) or 'no flights'}; expected {', '.join(flights)}"
-            if GROUNDED in flights and list(self.before_release) != flights[: flights.index(GROUNDED)]:
+            if grounded in flights and list(self.before_release) != flights[: flights.index(grounded)]:
                 yield f"{aircraft} went on while it was grounded: {', '.join(self.before_release)}"
         without = [row.key for row in rows if not known(row.tailnum)]
         named = [key for key, why in zip(without, self.refused, strict=False) if key in why]
@@ -205,8 +219,8 @@ async def run(url: str, rows: Sequence[Row], folder: Path, show: Callable[[int],
     """Return the ledger once every row with an aircraft is applied. `folder`: for the file of the ledger."""
     in_memory = url.startswith("memory://")
     url = "memory://aircraft" if in_memory else url
-    journal = Journal(folder)
-    journal.ground()
+    journal, grounded = Journal(folder), grounded_of(rows)
+    journal.ground(grounded.key)
 
     async def until(holds: Callable[[], bool]) -> None:
         while not holds():
@@ -236,8 +250,7 @@ async def run(url: str, rows: Sequence[Row], folder: Path, show: Callable[[int],
         await processes[0].kill()
 
         # One partition is halted by the row that cannot be applied. The others go on.
-        (grounded,) = (row.tailnum for row in rows if row.key == GROUNDED)
-        stands = aircraft.partition_of(grounded)
+        stands = aircraft.partition_of(grounded.tailnum)
         others = {row.key for row in rows if known(row.tailnum) and aircraft.partition_of(row.tailnum) != stands}
         await until(lambda: others <= {flight for _, flight in journal.applied()} and bool(journal.halts()))
         before = by_aircraft(journal.applied())
@@ -248,7 +261,7 @@ async def run(url: str, rows: Sequence[Row], folder: Path, show: Callable[[int],
     return Kept(
         refused=refused,
         halted=journal.halts()[-1],
-        before_release=before.get(grounded, []),
+        before_release=before.get(grounded.tailnum, []),
         applied=by_aircraft(journal.applied()),
         repeated=len(journal.applied()) - sent,
         by_process=Counter(entry.process for entry in journal.read() if entry.what == "applied"),
@@ -259,7 +272,7 @@ async def remove_queues(mq: AceMQ) -> None:
     """Delete the queues of an earlier run, whose messages would be applied in this one."""
     for queue in described(mq).topology().queues:
         for kind in ("", ".dlq", ".parked"):
-            await mq.delete(queue.name + kind)
+            await remove_queue(mq, queue.name + kind)
 
 
 async def as_a_process(folder: Path) -> None:

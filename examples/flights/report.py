@@ -39,6 +39,8 @@ def check(title: str, account: Account, expected: Sums) -> None:
 
 
 def show_dead_letters(letters: Sequence[DeadLetter]) -> None:
+    if not letters:
+        return
     table = _table("unknown airport", "dead letters")
     for code, count in Counter(letter.departure.destination for letter in letters).most_common():
         table.add_row(code, f"{count:,}")

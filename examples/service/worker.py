@@ -1,7 +1,6 @@
 """The worker, which publishes the records of the outbox and ships orders."""
 
 import os
-from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
 
 from sqlalchemy import update
@@ -13,12 +12,11 @@ from messages import ORDERS, OrderPlaced
 
 app = App(os.environ.get("ACEMQ_URL", "sqlite:///broker.db"), name="shop")
 app.declare(Topology().queue(ORDERS, dead_letter=True))
+app.relay(outbox)
 
 
-@app.running
-async def relay(mq: AceMQ) -> AsyncIterator[None]:
-    async with mq.outbox(outbox).relay():
-        yield
+@app.on_stop
+async def disconnect(mq: AceMQ) -> None:
     await engine.dispose()
 
 

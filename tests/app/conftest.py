@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import secrets
 import signal
 import subprocess
 import sys
@@ -21,6 +22,7 @@ import acemq
 from acemq import AceMQ, Topology
 from tests.crash.recording import Recorder
 from tests.leftovers import nothing_left_behind as nothing_left_behind
+from tests.services import RabbitMQ
 from tests.waiting import until
 
 ONE_REQUEST_SECONDS = 0.8
@@ -163,6 +165,15 @@ def url(request: pytest.FixtureRequest, tmp_path: Path) -> str:
         return f"sqlite:///{tmp_path}/broker.db"
     address: str = request.getfixturevalue("rabbit_url")
     return address
+
+
+@pytest.fixture
+def rabbit_host(rabbitmq: RabbitMQ) -> str:
+    """The URL of a virtual host, as other tests call their queues `orders`, too."""
+    host = f"shop-{secrets.token_hex(4)}"
+    rabbitmq.ctl("add_vhost", host)
+    rabbitmq.ctl("set_permissions", "-p", host, "guest", ".*", ".*", ".*")
+    return f"{rabbitmq.url}/{host}"
 
 
 @pytest.fixture

@@ -88,6 +88,11 @@ def test_every_reference_leads_to_something():
             found = found[key]
 
 
+def test_it_shows_no_password_of_the_query():
+    document = document_of(APP, url="postgresql://me:p@db/shop?tls_cert_file=crt&tls_key_password=a@s3cret")
+    assert document["servers"]["broker"] == {"host": "db", "protocol": "postgresql", "pathname": "/shop"}
+
+
 @pytest.mark.parametrize("sign", "-/?#[@")
 def test_it_shows_where_the_broker_is_and_no_password(sign):
     document = document_of(APP, url=f"amqps://me:s3cret{sign}s3cret@broker.example:5671/shop?heartbeat=5")

@@ -112,9 +112,7 @@ async def test_an_endless_thread_cannot_keep_the_process_or_the_services_open(
 
 
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
-async def test_tasks_that_handlers_left_running_get_the_time_that_is_left(
-    start: Start, mq: AceMQ, url: str, queue: str
-) -> None:
+async def test_tasks_that_handlers_left_running_get_a_short_time(start: Start, mq: AceMQ, url: str, queue: str) -> None:
     await mq.send_many(queue, [{"do": "leave", "seconds": 1}] * 20)
     worker = shop(start, url, queue)
     await until(lambda: len(start.recorder.ids("began")) == 20)
@@ -125,7 +123,7 @@ async def test_tasks_that_handlers_left_running_get_the_time_that_is_left(
     worker = shop(start, url, queue, "--close-timeout", "1s")
     await until(lambda: len(start.recorder.ids("began")) == 23)
     code, took = await worker.ends_on(signal.SIGTERM)
-    assert (code, took < 2) == (ExitCode.PARTLY, True), worker.output
+    assert (code, took < 2) == (ExitCode.DONE, True), worker.output
     assert "3 tasks that handlers have started are cancelled: work" in worker.output
 
 
@@ -178,6 +176,59 @@ async def test_a_stop_waits_for_a_publish_that_a_handler_or_its_task_has_left_ru
     assert "audited: 1" in worker.output
 
 
+KEEPS_ALIVE = """
+import asyncio, os, signal
+import acemq
+
+app, tasks = acemq.App(), []
+app.declare(acemq.Topology().queue("q"))
+
+@app.running
+async def client(mq):
+    await mq.send("q", 1)
+    yield
+    print("still kept alive:", tasks[0].cancel())
+
+@app.consume("q", int)
+async def handle(message):
+    tasks.append(asyncio.create_task(asyncio.Event().wait()))
+    os.kill(os.getpid(), signal.SIGTERM)
+"""
+
+
+async def test_a_service_ends_the_keep_alive_task_of_its_client_long_before_the_time_limit(start):
+    write(start.folder, KEEPS_ALIVE)
+    worker = start("shop:app", "--close-timeout", "1h", url="memory://")
+    assert await worker.ended() == ExitCode.DONE, worker.output
+    assert "still kept alive: True" in worker.output
+    assert "are cancelled" not in worker.output
+
+
+USES_CONNECTION = """
+import os, signal
+import acemq
+
+app = acemq.App()
+app.declare(acemq.Topology().queue("QUEUE").queue("QUEUE.blocking").queue("QUEUE.gone"))
+app.respond("QUEUE.blocking", int)(lambda message: 1)
+
+@app.consume("QUEUE", int)
+async def handle(message):
+    await app.mq.send("QUEUE.gone", 1)
+    await app.mq.depth("QUEUE.gone")
+    await app.mq.request("", "QUEUE.blocking", 1, int)
+    os.kill(os.getpid(), signal.SIGTERM)
+"""
+
+
+async def test_a_stop_does_not_wait_for_tasks_of_the_connection_that_a_handler_needed_first(start, mq, url, queue):
+    await mq.send(queue, 1)
+    write(start.folder, USES_CONNECTION.replace("QUEUE", queue))
+    worker = start("shop:app", url=url)
+    assert await worker.ended() == ExitCode.DONE, worker.output
+    assert "tasks that handlers have started" not in worker.output
+
+
 # The words of the command
 
 
@@ -198,7 +249,8 @@ def test_every_option_is_read_as_typer_reads_it() -> None:
     assert options - {"--help"} == {*READERS, "--reload"}
     words = [
         *("--url", "memory://", "--close-timeout=5s", "--log-format", "json", "--health-port", "1"),
-        *("--metrics-port=2", "--processes", "3", "--parent=4", "--number=5", "--reload", "--", "shop:app"),
+        *("--metrics-port=2", "--processes", "3", "--parent=4", "--number=5", "--reload"),
+        *("--max-jobs=6", "--max-memory", "1.5GiB", "--", "shop:app"),
     ]
     app(words, standalone_mode=False)
     assert read == [parse_run_arguments(words)]
@@ -206,7 +258,17 @@ def test_every_option_is_read_as_typer_reads_it() -> None:
 
 @pytest.mark.parametrize(
     "words",
-    ["", "a:b c:d", "--help", "a:b --processes 0", "a:b --log-format xml", "a:b --url", "a:b --port=1"],
+    [
+        "",
+        "a:b c:d",
+        "--help",
+        "a:b --processes 0",
+        "a:b --log-format xml",
+        "a:b --url",
+        "a:b --port=1",
+        "a:b --max-jobs 0",
+        "a:b --max-memory 512",
+    ],
 )
 def test_words_with_a_mistake_are_left_to_typer(words: str) -> None:
     assert parse_run_arguments(words.split()) is None

@@ -18,6 +18,7 @@ from benches import (
     c_client,
     costs,
     databases,
+    django,
     imports,
     jobs,
     memory,
@@ -28,6 +29,7 @@ from benches import (
     patterns,
     peers,
     rabbitmq,
+    telemetry,
 )
 from benches.order import SIZE, new_order, now, orders
 from benches.results import Results, conclude, read, summary, write
@@ -158,8 +160,13 @@ def test_every_target_speaks_of_what_is_measured() -> None:
         (million.TARGETS, million.measures("amqp://localhost")),
         (databases.TARGETS, databases.measures(databases.Places({}, Path()))),
         (with_installed_peers, jobs.measures(databases.Places({}, Path()))),
+        (
+            [target for target in django.TARGETS if target.peer not in django.left_out()],
+            django.measures(databases.Places({}, Path()), "redis://localhost"),
+        ),
         (others.TARGETS, others.measures(databases.Places({}, Path()))),
         (memory.TARGETS, memory.measures()),
+        (telemetry.TARGETS, telemetry.measures()),
         (imports.TARGETS, imports.measures()),
     ):
         candidates = {measure.name: {*measure.candidates} for measure in measures}
@@ -241,6 +248,10 @@ def test_the_page_shows_a_target_that_is_missed_and_who_is_left_out(tmp_path: Pa
     assert "**C** is left out: there is no C compiler." in shown
 
 
+def test_the_published_page_has_no_table_without_figures() -> None:
+    assert "| --- |" not in page.benchmarks().splitlines()
+
+
 def test_the_page_of_costs_shows_what_each_step_leaves(tmp_path: Path) -> None:
     before, after = list(costs.STEPS[costs.CONSUME])[:2]
     done = [
@@ -312,6 +323,38 @@ def test_a_look_at_some_measures_judges_them_alone_and_is_not_published(
     (path,) = tmp_path.rglob("*.json")
     assert path.parent.name == "scratch"
     assert [verdict.target.name for verdict in read(path).verdicts] == ["b"]
+
+
+def test_jobs_includes_the_suite_for_django_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    ran: list[str] = []
+
+    def run(suite: str, rounds: int, quick: bool, only: str) -> Results:
+        ran.append(suite)
+        return conclude(suite, [], [], rounds=rounds, quick=quick)
+
+    monkeypatch.setattr(benches, "RUN", {suite: partial(run, suite) for suite in benches.RUN})
+    for named in (["jobs"], ["jobs", "django"]):
+        benches.main([*named, "--into", str(tmp_path)])
+
+    assert ran == ["jobs", "django"] * 2
+
+
+@pytest.mark.parametrize(
+    ("module", "left_out"),
+    [
+        ("celery", {django.CELERY}),
+        ("django_tasks_db", {django.TASKS_DB}),
+        ("django", {django.OURS, django.CREATE, django.CELERY, django.TASKS_DB}),
+    ],
+)
+def test_a_candidate_for_django_is_left_out_without_its_package(
+    module: str, left_out: set[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(django, "find_spec", lambda name: None if name == module else name)
+    measures = django.measures(databases.Places({}, Path()), "redis://localhost")
+
+    assert django.left_out().keys() == left_out
+    assert all(measure.candidates and left_out.isdisjoint(measure.candidates) for measure in measures)
 
 
 def _measure(name: str) -> Measure:

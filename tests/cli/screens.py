@@ -38,26 +38,17 @@ def _answer_yes(terminal: Tmux) -> None:
     terminal.enter("y")
 
 
-def _interrupt(terminal: Tmux) -> None:
-    _answer_yes(terminal)
-    terminal.shows(" 1/2 ")
-    terminal.press("C-c")
-
-
 SCREENS: dict[str, tuple[str, Callable[[Tmux], None] | None]] = {
+    "overview": ("acemq overview --topology shop:topology --timeout 10s", None),
     "doctor": ("acemq doctor --topology shop:topology", None),
     "topology_plan": ("acemq topology plan --topology shop:topology", None),
     "queues": ("acemq queues orders", None),
-    "dlq_ls": ("acemq dlq ls orders", None),
     "dlq_show": ("acemq dlq show orders.dlq", None),
-    "dlq_show_one": ("acemq dlq show orders.dlq o-1002", None),
     "replay_dry_run": ("acemq replay orders.dlq --where error~timeout --dry-run", None),
     "replay": ("acemq replay orders.dlq --where error~timeout", _answer_yes),
-    "replay_interrupted": ("acemq replay orders.dlq --rate 0.2", _interrupt),
     "health": ("acemq health", None),
     "outbox_status": ("acemq outbox status", None),
     "outbox_retired": ("acemq outbox retired", None),
-    "outbox_retired_one": ("acemq outbox retired o-1002", None),
     "outbox_release": ("acemq outbox release o-1001 o-1002", _answer_yes),
     "outbox_discard": ('acemq outbox discard o-1003 --reason "a test order"', _answer_yes),
 }

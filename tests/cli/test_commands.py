@@ -73,6 +73,20 @@ async def test_dlq_show_says_what_lies_there_and_why_and_leaves_it_there(run: Ru
     assert await ids(mq, dead) == ["o-1", "o-2", "o-3"]
 
 
+async def test_dlq_show_of_the_queue_itself_points_to_its_dead_letters(run: Run, queue: str, dead: str) -> None:
+    assert f"`acemq dlq ls {queue}`" in (await run("dlq", "show", queue)).out
+
+
+async def test_a_pipe_gets_whole_ids_and_a_replay_of_a_part_of_one_says_so(run, mq, queue, dead):
+    whole = "0199c0de-0000-7000-8000-000000000001"
+    await mq.send(dead, "lost", envelope=acemq.Envelope.of(id=whole, type="order.placed"))
+    assert whole in (await run("dlq", "show", dead)).out
+    missed = await run("replay", dead, "--where", f"id={whole[:12]}", "--yes")
+    assert (missed.code, "id~TEXT" in missed.out) == (ExitCode.ATTENTION, True)
+    assert (await run("replay", dead, "--where", f"id={whole}", "--yes")).code == ExitCode.DONE
+    assert await ids(mq, queue) == [whole]
+
+
 async def test_dlq_show_of_one_message_has_its_headers_and_body(run: Run, mq: AceMQ, dead: str) -> None:
     shown = await run("dlq", "show", dead, "o-2")
     assert '{\n  "order": 2\n}' in shown.out

@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import pytest
 
-from acemq import DbJobStore, FatalError, JobContext, Jobs, MovableClock, RetryPolicy
+from acemq import DbJobStore, FatalError, JobContext, Jobs, MovableClock, Place, RetryPolicy, StoreUnavailableError
 from acemq.cli.exit_codes import ExitCode
 from acemq.testing import JobsHarness
 from tests.cli.test_jobs import run
@@ -75,11 +75,85 @@ async def test_a_dead_job_is_found_by_its_fault_corrected_and_requeued(jobs, dea
     assert [(each["action"], each["by"]) for each in audit] == [("requeue", "amy"), ("edit_dead", "amy")]
 
 
+@pytest.fixture
+async def fault(jobs, dead):
+    """A fault of 120 jobs, beside that of `dead`."""
+
+    @jobs.task("print")
+    async def print_page(page: int):
+        raise FatalError("no paper")
+
+    await jobs.enqueue_many(print_page.call(page) for page in range(120))
+    async with jobs.work("default", concurrency=120, until_idle=True) as worker:
+        await worker.stopped()
+    return (await jobs.dead.faults())[0].fault
+
+
+async def test_all_jobs_of_a_fault_are_requeued_after_a_preview_and_at_a_rate(jobs, dead, fault):
+    dry = (await acemq(f"requeue --fault {fault} --dry-run --json")).json
+    assert (dry["affected"], dry["dry"]) == (120, True)
+    unasked = await acemq(f"requeue --fault {fault}")
+    assert (unasked.code, "Requeue 120 dead jobs?" in unasked.err) == (ExitCode.REFUSED, True)
+    assert not (await jobs.audit.page()).rows
+
+    began = await jobs.store.now()
+    done = await acemq(f"requeue --fault {fault} --rate 0.1 --delay 1h --priority 5 --yes")
+    assert (done.code, done.out.strip()) == (ExitCode.DONE, "120 jobs requeued.")
+    assert [job.id for job in (await jobs.dead.page()).rows] == [dead.id]
+    waiting = (await jobs.read.page(Place.ACTIVE, most=200)).rows
+    due = sorted(job.due_at - began for job in waiting)
+    assert {job.priority for job in waiting} == {5}
+    assert HOUR <= due[0] <= due[-1] - timedelta(seconds=1_190)
+
+
+async def test_a_requeue_that_loses_its_store_says_how_far_it_came(jobs, fault, monkeypatch):
+    requeue = DbJobStore.requeue
+
+    async def only_full_batches(self, ids, *rest):
+        if len(ids) < 100:
+            raise StoreUnavailableError("the database is away")
+        return await requeue(self, ids, *rest)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(DbJobStore, "requeue", only_full_batches)
+        cut = await acemq(f"requeue --fault {fault} --yes")
+    assert (cut.code, cut.err) == (ExitCode.PARTLY, "the database is away\n")
+    assert cut.out.splitlines() == [
+        "100 jobs requeued.",
+        "For 20 there was no answer; they may or may not be requeued.",
+        "20 left; the same command continues.",
+    ]
+    assert (await acemq(f"requeue --fault {fault} --yes --json")).json["affected"] == 20
+
+
+async def test_the_beginning_of_an_id_is_enough_to_read_a_job_but_not_to_change_it(jobs, dead):
+    await jobs.task("other")(lambda: None).enqueue()
+    assert dead.id in (await acemq(f"show {dead.id[:20]}")).out
+    assert "no address" in (await acemq(f"attempts {dead.id[:20]}")).out
+    assert "2 jobs begin with" in (await acemq(f"show {dead.id[:1]}")).err
+    assert "give its whole id" in (await acemq("show ffff")).err
+    assert "give its whole id" in (await acemq(f"cancel {dead.id[:20]}")).err
+
+
 async def test_arguments_that_no_longer_fit_are_renamed_and_the_job_is_postponed(jobs):
     handle = await jobs.task("send")(lambda address: None).enqueue("bob")
     await acemq(f"edit {handle.id} {APP} --unset address --set to=bob --priority -5 --delay 1h")
     job = await handle.get()
     assert (job.payload, job.priority, job.view) == ('{"to":"bob"}', -5, "delayed")
+
+
+async def test_a_job_is_enqueued_for_later_and_then_made_due(jobs):
+    words = '--set order={"number":7} --set at=2027-01-01T08:00:00 --queue express --priority 3 --delay 1h'
+    id = (await acemq(f"enqueue ship {APP} {words} --json")).json["id"]
+    job = await jobs.get(id)
+    assert (job.queue, job.priority, job.created_by, job.view) == ("express", 3, "amy", "delayed")
+    assert job.arguments == {"order": {"number": 7}, "at": "2027-01-01T08:00:00"}
+    assert (await acemq(f"edit {id} --now")).code == ExitCode.DONE
+    assert (await jobs.get(id)).due_at <= await jobs.store.now()
+    assert [(each.action, each.sample) for each in (await jobs.audit.page()).rows] == [
+        ("edit", (id,)),
+        ("enqueue", (id,)),
+    ]
 
 
 async def test_a_secret_is_revealed_with_an_audit_record(jobs, dead):
@@ -123,7 +197,8 @@ async def test_create_makes_the_tables_that_check_asks_for(tmp_path):
     assert "there is no table" in (await acemq(f"check --jobs sqlite:///{tmp_path}/empty.db")).err
     store = f"--jobs sqlite:///{tmp_path}/new.db"
     assert [(await acemq(f"create {store} --json")).json["affected"] for _ in range(2)] == [1, 0]
-    assert (await acemq(f"check {store}")).code == ExitCode.DONE
+    checked = await acemq(f"check {store}")
+    assert (checked.code, f"at sqlite:///{tmp_path}/new.db (table acemq_" in checked.out) == (ExitCode.DONE, True)
 
 
 async def test_wrong_usage_changes_nothing_and_says_what_to_do(jobs, dead):
@@ -135,6 +210,25 @@ async def test_wrong_usage_changes_nothing_and_says_what_to_do(jobs, dead):
         f"edit ID {APP} --unset cc": "it has: to, token",
         "edit ID --delay 1h": "requeue",
         "requeue ID --priority 101": "100",
+        "edit ID --now": "requeue",
+        "edit ID --now --delay 1h": "exclude each other",
+        "enqueue send": "--app",
+        f"enqueue sned {APP}": "the tasks are: send, ship",
+        f"enqueue send {APP}": "its parameters are: to, token",
+        f"enqueue send {APP} --set to=5": "do not fit",
+        "cancel --yes": "no jobs are selected",
+        "cancel ID --all": "not both",
+        "purge --yes": "no jobs are selected",
+        "purge --queue= --yes": "queue",
+        "purge --tag= --yes": "tag",
+        "purge --all --task send --yes": "leave it out",
+        "purge --older-than 99999d --yes": "ten years",
+        "requeue --all --rate nan --yes": "0.001",
+        "requeue --all --priority 101": "100",
+        "requeue": "no jobs are selected",
+        "requeue ID --fault 3fa91c02": "not both",
+        "requeue ID --dry-run": "is for a filter",
+        "requeue --fault 3fa91c02 --yes": "acemq jobs faults",
         "pause misspelt": "misspelt",
         "cap default many": "whole number",
         "limit default 0": "0",
@@ -196,6 +290,17 @@ async def test_arguments_of_the_types_of_a_program_are_shown_as_they_are_stored(
     assert '{"number":7}' in (await acemq(f"show {handle.id} {APP}")).out
     for command in ("ls", f"show {handle.id}"):
         assert (await acemq(f"{command} {APP} --json")).json["items"][0]["arguments"] == given
+
+
+async def test_show_has_the_options_of_the_call_and_no_expiry_after_a_requeue(jobs):
+    task = jobs.task("t")(lambda: None).options(expires_in=HOUR, timeout=2 * HOUR, headers={"tenant": "acme"})
+    handle = await task.enqueue()
+    facts = dict(line.split(maxsplit=1) for line in (await acemq(f"show {handle.id}")).out.splitlines() if line)
+    assert f"{(await handle.get()).created_at + HOUR:%H:%M:%S}" in facts["expires"]
+    assert (facts["timeout"].strip(), facts["headers"].strip()) == ("7200.0 s", '{"tenant":"acme"}')
+    await handle.cancel()
+    await jobs.dead.requeue(handle.id, by="amy")
+    assert "expires" not in (await acemq(f"show {handle.id}")).out
 
 
 async def test_a_period_that_rounds_to_zero_is_not_taken_for_the_default(dead):

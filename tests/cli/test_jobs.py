@@ -97,7 +97,7 @@ async def test_the_printed_schema_is_all_that_a_store_needs(tmp_path):
     with closing(sqlite3.connect(tmp_path / "own.db")) as database:
         database.executescript((await run("schema", "sqlite", "--prefix", "shop_")).out)
     listed = await run("ls", "--database", f"sqlite:///{tmp_path}/own.db", "--prefix", "shop_")
-    assert (listed.out, listed.err) == ("There are no such jobs.\n", "")
+    assert (listed.out, listed.err) == ("There are no such jobs. --done and --dead list those that have ended.\n", "")
 
 
 @pytest.mark.parametrize(

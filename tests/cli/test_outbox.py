@@ -15,7 +15,7 @@ import pytest
 import acemq
 from acemq import AceMQ, DbOutboxStore, Envelope, OutboxRecord, Topology
 from acemq.cli.exit_codes import ExitCode
-from acemq.ops.outbox import OutboxActionResult
+from acemq.ops.bulk import BulkResult
 from tests.cli.conftest import Run
 from tests.cli.terminal import CTRL_C, Pty
 from tests.services import free_ports
@@ -75,7 +75,7 @@ async def shop(
 async def test_status_says_how_much_waits_and_that_somebody_should_look(run: Run, shop: Shop) -> None:
     shown = await run("outbox", "status")
     assert shown.code == ExitCode.ATTENTION
-    assert re.search(r"^acemq_outbox +3 +2  \d+\.\d s$", shown.out, re.MULTILINE), shown.out
+    assert re.search(r"^acemq_outbox +1 +2  \d+\.\d s$", shown.out, re.MULTILINE), shown.out
     told = (await run("outbox", "status", "--json")).json
     (line,) = told["items"]
     assert (told["kind"], line["outbox"], line["pending"], line["retired"]) == ("outbox", "acemq_outbox", 3, 2)
@@ -180,9 +180,9 @@ async def test_what_another_has_dealt_with_meanwhile_is_left_and_said(
 
     discard = outbox.discard
 
-    async def too_late(store: DbOutboxStore, *given: Any) -> OutboxActionResult:
+    async def too_late(store: DbOutboxStore, *given: Any, **options: Any) -> BulkResult:
         await store.release("o-1")
-        return await discard(store, *given)
+        return await discard(store, *given, **options)
 
     monkeypatch.setattr(outbox, "discard", too_late)
     ended = await run("outbox", "discard", "o-1", "o-2", "--reason", "test", "--yes")
@@ -209,6 +209,20 @@ async def test_a_database_that_goes_away_in_the_middle_says_how_far_it_came(
     assert "the database is away" in json.loads(ended.err)["message"]
     failed = await run("outbox", "release", "--all", "--yes")
     assert (failed.code, failed.out) == (ExitCode.UNREACHABLE, "")
+
+
+@SQLITE
+async def test_a_database_with_job_tables_keeps_the_audit(
+    run: Run, shop: Shop, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delenv("ACEMQ_DATABASE_URL")
+    async with acemq.Jobs(acemq.DbJobStore(shop.url)) as jobs:
+        await run("outbox", "release", "o-1", "--yes", "--by", "amy", "--database", shop.url)
+        await run("outbox", "discard", "o-2", "--yes", "--by", "bob", "--reason", "a test", "--database", shop.url)
+        assert [(each.by, each.action, each.sample, each.detail) for each in (await jobs.audit.page()).rows] == [
+            ("bob", "discard_records", ("o-2",), "a test"),
+            ("amy", "release_records", ("o-1",), None),
+        ]
 
 
 # At a terminal

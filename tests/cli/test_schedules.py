@@ -3,11 +3,12 @@
 import asyncio
 import sqlite3
 from contextlib import closing
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from typer.testing import CliRunner
 
-from acemq import DbJobStore, Jobs, Scope
+from acemq import DbJobStore, Jobs, MovableClock, Scope
 from acemq.cli.commands import app
 from acemq.cli.exit_codes import ExitCode
 from tests.cli.conftest import Ended
@@ -48,7 +49,7 @@ async def test_schedules_are_shown_with_their_next_times():
     assert shown["next_due"] == due
     assert " ".join(shown) == (
         "name cron zone call misfire window tolerance overlap scope node_timeout enabled version declared revision "
-        "edited_by edited_at checked_until unreadable next_due"
+        "edited_by edited_at checked_until unreadable next_due overdue_since"
     )
 
 
@@ -101,3 +102,32 @@ async def test_an_unreadable_schedule_stops_no_worker_and_can_be_seen_and_remove
         await run("disable", "leap", code=ExitCode.USAGE)
     await run("remove", "leap", "--yes")
     assert (await jobs.health()).status == "up"
+
+
+async def test_a_schedule_without_a_worker_is_overdue_until_its_times_are_made_up(tmp_path):
+    clock = MovableClock(datetime.now(UTC) - timedelta(days=2, minutes=5))
+    first = (clock.now() + timedelta(days=1)).replace(second=0, microsecond=0)
+    async with Jobs(DbJobStore(f"sqlite:///{tmp_path}/jobs.db", clock=clock), clock=clock) as past:
+
+        @past.task("report")
+        async def report(): ...
+
+        cron = f"{first.minute} {(first.hour + 9) % 24} * * *"
+        await past.schedules.save("night", cron, report.call(), zone="Asia/Tokyo", overlap="allow", by="amy")
+
+    assert "night is overdue" in (await run("ls", code=ExitCode.ATTENTION)).out
+    (shown,) = (await run("show", "night", "--json", code=ExitCode.ATTENTION)).json["items"]
+    assert datetime.fromisoformat(shown["overdue_since"]) == first
+
+    in_tokyo = f"{first + timedelta(days=1, hours=9):%Y-%m-%d %H:%M}"
+    await run("trigger", "night", "--for", in_tokyo)
+    assert "was made for" in (await run("trigger", "night", "--for", in_tokyo, code=ExitCode.REFUSED)).err
+    await run("ls", code=ExitCode.ATTENTION)
+    await run("trigger", "night", "--for", shown["overdue_since"])
+    assert "overdue" not in (await run("ls")).out
+
+
+@pytest.mark.parametrize("time", ["yesterday", "2024-02-29T02:01", "2096-02-29T02:00", "0001-01-01", "9999-12-31"])
+async def test_a_run_for_another_time_than_a_past_due_one_is_wrong_usage(time):
+    assert "time" in (await run("trigger", "leap", "--for", time, code=ExitCode.USAGE)).err
+    assert "no recorded occurrences" in (await run("history", "leap")).out

@@ -47,11 +47,29 @@ async def test_one_command_creates_all_that_a_program_uses(run, url):
         assert (await run(*older, *at)).code == ExitCode.DONE
 
 
+async def test_the_table_of_schemas_is_created_on_request(run, url):
+    at = ("--database", url, "--only", "schemas")
+    assert await states(run, "check", *at) == (ExitCode.ATTENTION, [("schemas", "missing")])
+    assert await states(run, "create", *at) == (ExitCode.DONE, [("schemas", "created")])
+    registry = acemq.DbSchemaRegistry(url)
+    assert (registry.name, (await registry.register("s", "avro", "a")).id) == ("shop_schema_registry", 1)
+    await registry.close()
+
+
 async def test_the_tables_of_jobs_are_created_where_the_commands_for_jobs_look(run, tmp_path, monkeypatch):
     monkeypatch.setenv("ACEMQ_DATABASE_URL", f"sqlite:///{tmp_path}/shop.db")
     monkeypatch.setenv("ACEMQ_JOBS_URL", f"sqlite:///{tmp_path}/jobs.db")
     assert await states(run, "create", "--only", "jobs") == (ExitCode.DONE, [("jobs", "created")])
     assert (await run("jobs", "check")).code == ExitCode.DONE
+
+
+async def test_the_table_of_offsets_is_created_on_request(run, url):
+    at = ("--database", url, "--only", "offsets")
+    assert await states(run, "check", *at) == (ExitCode.ATTENTION, [("offsets", "missing")])
+    assert await states(run, "create", *at) == (ExitCode.DONE, [("offsets", "created")])
+    store = acemq.DbOffsetStore(url, "view")
+    assert (store.name, await store.load("audit")) == ("shop_stream_offsets", None)
+    await store.close()
 
 
 async def test_the_printed_statements_leave_nothing_to_create(run, url):

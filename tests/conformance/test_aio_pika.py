@@ -11,6 +11,7 @@ import pytest
 
 from acemq.clock import SYSTEM, Clock
 from acemq.contrib.aio_pika import AioPikaOwner
+from acemq.testing.conformance import Impossible
 from acemq.transport import Transport
 from acemq.transports.rabbitmq.address import parse
 from acemq.transports.rabbitmq.borrowed import BorrowedTransport
@@ -68,10 +69,14 @@ class TestAioPika(OnRabbitMQ):
     known_gaps = {  # noqa: RUF012 (nobody changes it)
         "C-039": "what exists is used as it is: the program may declare it with arguments of its own",
         "C-108": "from a blocked connection RabbitMQ reads nothing, and there is only one",
+        "C-136": "the program connects, and sets the time limit of an attempt",
     }
 
     def make(self, **options: object) -> Transport:
         return self.tcp.behind(lambda url: Borrowing(f"{url}?heartbeat={HEARTBEAT}", **options))
+
+    def unverified(self) -> Transport:
+        raise Impossible("the program sets up TLS")
 
     @pytest.mark.skip(reason="this transport takes no reconnect=, and its default pauses make 25 cuts take minutes")
     def test_c132_lost_connections(self) -> None: ...

@@ -35,6 +35,11 @@ class TestLikeRabbitMQ4(OnMemory):
     profile = Profile.RABBITMQ_4
 
 
+class TestLikeAWS(OnMemory):
+    label = "memory, as AWS"
+    profile = Profile.AWS
+
+
 class TestBare(OnMemory):
     label = "memory, bare"
     profile = Profile.BARE

@@ -26,7 +26,7 @@ HEARTBEAT = 2
 
 class OnRabbitMQ(TransportConformance):
     version = acemq.__version__
-    slow = frozenset({"C-101", "C-104", "C-105", "C-110", "C-111"})
+    slow = frozenset({"C-101", "C-104", "C-105", "C-110", "C-111", "C-136", "C-137"})
     timing = Timing(
         step=timedelta(milliseconds=50), silence=timedelta(seconds=12), takeover=timedelta(seconds=3 * HEARTBEAT)
     )
@@ -60,6 +60,9 @@ class OnRabbitMQ(TransportConformance):
     def no_access(self) -> tuple[Transport, str]:
         secret = "not-the-password"
         return self.tcp.behind(lambda url: transport(url.replace(PASSWORD, secret))), secret
+
+    def unverified(self) -> Transport:
+        return transport(f"{self.tcp.url.replace('amqp', 'amqps', 1)}?tls_verify=false")
 
     def _block(self, on: bool) -> None:
         """The alarm goes off at the next look at the memory, not at once."""

@@ -24,7 +24,7 @@ WRONG_PASSWORD = "not-the-password"
 TIMED = {f"C-{number:03}" for number in (70, 71, *range(79, 91), 95, 122, 124, 126)}
 """Scenarios in which a call must end within a few steps. The others only wait for that long."""
 WAIT_FOR_DEFAULT_LEASE = {"C-078", "C-082"}
-LONG = frozenset(f"C-{number:03}" for number in (23, 66, 78, 80, 82, 83, 85, 92, 101, 103, 105, 107, 111))
+LONG = frozenset(f"C-{number:03}" for number in (23, 66, 78, 80, 82, 83, 85, 92, 101, 103, 105, 107, 111, 136, 137))
 
 
 class OnRedis(TransportConformance):
@@ -53,6 +53,9 @@ class OnRedis(TransportConformance):
 
     def no_access(self) -> tuple[Transport, str]:
         return self.make(credentials=acemq.Credentials("stranger", WRONG_PASSWORD)), WRONG_PASSWORD
+
+    def unverified(self) -> Transport:
+        return transport(f"{self.nodes[0].url.replace('redis', 'rediss', 1)}?tls_verify=false")
 
     def _add(self, queue: str, *fields: str | bytes) -> None:
         start = f"acemq:q:{{{queue}}}:"
@@ -132,9 +135,9 @@ class TestRedisCluster(OnRedis):
         """Nodes announce their own ports, so each connection is led to its proxy when it is opened."""
         connect = RedisConnector.connect
 
-        async def connect_through_proxy(connector, node):
+        async def connect_through_proxy(connector, node, *check):
             route = self.proxies.routes[connector._name][node.port]
-            connection = await connect(connector, RedisNode(node.host, route.port))
+            connection = await connect(connector, RedisNode(node.host, route.port), *check)
             connection.node = node
             return connection
 
@@ -148,6 +151,10 @@ class TestRedisCluster(OnRedis):
 
     def make(self, **options: object) -> Transport:
         return transport(self.cluster.url + self.query, **{**options, "name": self.proxies.new_client()})
+
+    def unverified(self) -> Transport:
+        url = self.cluster.url.replace("redis", "rediss", 1)
+        return transport(f"{url}?tls_verify=false", name=self.proxies.new_client())
 
     def node_of(self, key: str) -> RedisServer:
         return self.cluster.node_of(key)

@@ -266,6 +266,7 @@ URLS = {
     "memory": "memory://",
     "rabbitmq": "amqp://localhost",
     "redis": "redis://localhost",
+    "aws": "sqs://eu-west-1",
     "sqlite": "sqlite:///messages.db",
     "postgresql": "postgresql://localhost/shop",
     "mariadb": "mariadb://localhost/shop",
@@ -281,7 +282,7 @@ def test_a_published_report_is_of_this_kit_and_of_this_transport(path: Path) -> 
     from_server = ["notes"] if report["transport"] == "redis" else []  # known only once it is connected
     for field in Capabilities.__struct_fields__:
         if field not in ("lease", "max_message", *from_server):  # of memory, settings of its broker
-            assert report["capabilities"][field] == now[field], field
+            assert report["capabilities"].get(field) == now[field], field  # an older report lacks a new field
     assert not [each for each in report["scenarios"] if each["outcome"] in ("failed", "gap")]
     cells = guarantees(report["capabilities"], {each["id"]: each for each in report["scenarios"]})
     assert [each["value"] for each in report["guarantees"]] == [each.value for each in cells]

@@ -129,6 +129,9 @@ class TestSQLite(TransportConformance):
     def no_access(self) -> tuple[Transport, str]:
         raise Impossible("a file has no users and no passwords")
 
+    def unverified(self) -> Transport:
+        raise Impossible("a file has no TLS")
+
     def transaction(self) -> AbstractAsyncContextManager[Mine]:
         return transaction_on(f"sqlite:///{self.path}", "sqlite+aiosqlite")
 
@@ -138,6 +141,7 @@ class OnServer(TransportConformance):
     timing = Timing(step=STEP, silence=timedelta(seconds=12))
     slow = frozenset(
         {"C-023", "C-066", "C-078", "C-082", "C-086", "C-092", "C-101", "C-103", "C-104", "C-105", "C-110", "C-111"}
+        | {"C-136", "C-137"}
     )
     hex: str
     """How the server writes bytes."""
@@ -155,6 +159,9 @@ class OnServer(TransportConformance):
 
     def make(self, **options: object) -> Transport:
         return self.tcp.behind(lambda url: transport(f"{url}?create_schema=true", **options))
+
+    def unverified(self) -> Transport:
+        return transport(f"{self.tcp.url}?tls_verify=false")
 
     def faults(self) -> TcpFaults:
         return self.tcp

@@ -13,7 +13,8 @@ ROOT = Path(__file__).parents[2]
 PROJECT = ROOT / "docs" / "snippets" / "django_project"
 
 REQUESTS = """
-from shop.jobs import place
+import django; django.setup()
+from shop.tasks import place
 from django.db import connection, transaction
 from shop.models import Order
 
@@ -35,9 +36,9 @@ def test_a_job_ships_what_was_committed(postgresql: PostgreSQL, postgres_url: st
         "PYTHONPATH": f"{ROOT}{os.pathsep}{PROJECT}",
     }
     for arguments in (
-        ["-m", "acemq", "jobs", "create", "--jobs", postgres_url],
+        ["-m", "django", "migrate"],
         ["-c", REQUESTS],
-        ["-m", "acemq", "jobs", "work", "shop.jobs:jobs", "default", "--until-idle"],
+        ["-m", "django", "acemq_worker", "--until-idle"],
     ):
         subprocess.run([sys.executable, *arguments], env=environment, check=True, timeout=60)
     database = postgres_url.rpartition("/")[2]

@@ -240,7 +240,7 @@ app.declare(Topology().queue(queue))
 
 @app.consume(queue, str)
 async def ship(message: Message[str]) -> None:
-    print("shipping", message.payload, flush=True)
+    os.write(1, f"shipping {message.payload}\\n".encode())  # in one piece, as two processes share the output
 
 web = FastAPI(lifespan=lambda web: app.lifespan(web, consume="CONSUME" in os.environ))
 

@@ -26,12 +26,13 @@ STARTS_WITHIN = 20.0
 class Worker:
     """One process of `module`, which is given its plan."""
 
-    def __init__(self, module: str, plan: Any, output: Path) -> None:
+    def __init__(self, module: str, plan: Any, output: Path, **environment: str) -> None:
         self._recorder, self._output = Recorder(plan.record), output
         with output.open("ab") as written:
             self._process = subprocess.Popen(
                 [sys.executable, "-W", "error", "-m", module, msgspec.json.encode(plan).decode()],
                 cwd=ROOT,
+                env={**os.environ, **environment},
                 stdin=subprocess.PIPE,
                 stdout=written,
                 stderr=written,

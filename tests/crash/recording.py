@@ -49,14 +49,17 @@ class Recorder:
             self.note("free", queue)
 
     def lines(self, what: str | None = None, *, pid: int | None = None) -> list[Line]:
+        self._lines.extend(self.take_new())
+        return [line for line in self._lines if what in (None, line.what) and pid in (None, line.pid)]
+
+    def take_new(self) -> list[Line]:
+        """Return the lines that were not read yet, without keeping them. `lines` then lacks them."""
         with self._path.open("rb") as file:
             file.seek(self._read_to)
             whole = b"".join(file.read().rpartition(b"\n")[:2])  # a line that is being written may be there in part
-        for text in whole.decode().splitlines():
-            kind, id, *numbers = text.split(" ")
-            self._lines.append(Line(kind, id, *map(int, numbers)))
         self._read_to += len(whole)
-        return [line for line in self._lines if what in (None, line.what) and pid in (None, line.pid)]
+        rows = (text.split(" ") for text in whole.decode().splitlines())
+        return [Line(kind, id, *map(int, numbers)) for kind, id, *numbers in rows]
 
     def ids(self, what: str) -> list[str]:
         return [line.id for line in self.lines(what)]

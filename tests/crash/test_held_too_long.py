@@ -81,6 +81,7 @@ async def test_what_is_held_too_long_comes_again_is_counted_and_ends_and_no_othe
     assert sorted(handled) == [2, 3, 4, 5]
 
 
+@pytest.mark.slow
 async def test_what_is_released_for_ever_ends_in_the_dead_letters_before_the_broker_drops_it(
     rabbit_url: str, limited: str, foreign: Foreign
 ) -> None:

@@ -152,6 +152,7 @@ async def test_an_exchange_that_goes_away_fails_its_own_message_by_name_and_leav
     assert missing.value.code == 404
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(150)
 async def test_an_exchange_deleted_under_load_costs_its_own_messages_and_comes_back_without_help(
     rabbitmq: RabbitMQ, mq: AceMQ, queue: str
@@ -451,6 +452,7 @@ async def test_fifty_forced_reconnects_leave_broker_and_process_as_after_the_fir
     await remove(mq, *queues)
 
 
+@pytest.mark.slow
 async def test_two_thousand_publishers_leave_nothing_behind(
     rabbitmq: RabbitMQ, mq: AceMQ, queue: str, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -22,7 +22,11 @@ from tests.services import RIPE
 from tests.stores.places import Sql, place_at, url_for
 from tests.waiting import until, until_async
 
-EACH = pytest.mark.parametrize("place", ["sqlite", "postgresql", "mariadb"], indirect=True)
+EACH = pytest.mark.parametrize(
+    "place",
+    ["postgresql", *(pytest.param(kind, marks=pytest.mark.slow) for kind in ("sqlite", "mariadb"))],
+    indirect=True,
+)
 
 
 @pytest.fixture

@@ -29,6 +29,8 @@ from docs.hooks import INTERNAL, TEST
 from docs.messages import LOG, said
 from docs.update import PART, main, updated
 
+pytestmark = pytest.mark.timeout(450)  # the first test of the site waits for its build
+
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
 SNIPPETS = DOCS / "snippets"
@@ -67,7 +69,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("site")
     command = [sys.executable, "-m", "mkdocs", "build", "--strict", "--site-dir", str(folder)]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-    done = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, timeout=140, check=False)
+    done = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, timeout=400, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     return folder
 
@@ -318,7 +320,7 @@ def test_every_metric_is_shown() -> None:
 
 @pytest.mark.parametrize("path", PAGES, ids=called)
 def test_a_page_shows_no_program_that_nobody_runs(path):
-    assert {language for language, _ in blocks(path)} <= {"python", "text", "sh", "yaml"}
+    assert {language for language, _ in blocks(path)} <= {"python", "text", "sh", "yaml", "json"}
     for language, text in FENCE.findall(PART.sub("", path.read_text())):
         assert language == "sh", f"{called(path)} has a block that is not written from a file:\n{text}"
 
@@ -391,6 +393,9 @@ def test_every_command_exists() -> None:
                         assert here.is_dir(), line
                     case ["uvicorn", program, *_]:
                         assert (here / f"{program.partition(':')[0]}.py").exists(), line
+                    case ["python", "manage.py", command, *_]:
+                        own = ROOT / "acemq" / "contrib" / "django" / "management" / "commands" / f"{command}.py"
+                        assert command in ("migrate", "test") or own.exists(), line
                     case ["python", program] | ["pytest", "--asyncio-mode=auto", program]:
                         assert (here / program).exists() or (ROOT / program).exists(), line
                     case ["python", _, "--management", _, "--driver", '"python', driver]:
@@ -414,7 +419,7 @@ def _known(given: list[str]) -> set[str]:
 def test_every_command_is_described_with_an_example_and_its_codes() -> None:
     shown, reference = page("operations/command-line.md"), page("reference/commands.md")
     for words, command in tables.command_tree():
-        assert f"| [`{words.removeprefix('acemq ')}`]" in shown
+        assert f"| [`{words.removeprefix('acemq ')}`]" in reference
         section = reference.partition(f"### {words}\n")[2].partition("### ")[0]
         assert "Example: " in section
         options = [name for each in command.params if not getattr(each, "hidden", False) for name in each.opts]
@@ -432,7 +437,7 @@ def test_the_links_of_the_readme_lead_somewhere() -> None:
     for link in links:
         file, _, anchor = link.partition("#")
         assert (ROOT / file).is_file(), link
-        headings = re.findall(r"^#+ (.+)$", (ROOT / file).read_text(), re.MULTILINE)
+        headings = re.findall(r"^#+ (.+)$", (ROOT / file).read_text(), re.MULTILINE) if anchor else ()
         assert not anchor or anchor in [re.sub(r"[^\w]+", "-", heading.lower()) for heading in headings], link
 
 

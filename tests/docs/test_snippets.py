@@ -13,6 +13,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+from opentelemetry import metrics
 
 from tests.services import RabbitMQ, free_ports
 
@@ -20,7 +21,7 @@ ROOT = Path(__file__).parents[2]
 SNIPPETS = ROOT / "docs" / "snippets"
 SERVED = {"service.py", "web.py"}
 """A server runs them until it is told to end: `acemq run` below, uvicorn in `tests/contrib`."""
-NEEDS_RABBITMQ = {"beside_aio_pika.py"}
+NEEDS_RABBITMQ = {"beside_aio_pika.py", "stream.py"}
 PROGRAMS = sorted(
     path.name for path in SNIPPETS.glob("*.py") if not path.name.startswith("test_") and path.name not in SERVED
 )
@@ -33,6 +34,9 @@ Run = Callable[..., str]
 @pytest.fixture
 def run(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Run:
     """What a program prints. It runs in this process, where warnings are errors; a fresh one takes ten times longer."""
+    providers = [metrics.get_meter_provider()]  # a process can set the real one only once
+    monkeypatch.setattr(metrics, "set_meter_provider", providers.append)
+    monkeypatch.setattr(metrics, "get_meter_provider", lambda: providers[-1])
 
     def run(name: str, url: str | None = None) -> str:
         if url is None:

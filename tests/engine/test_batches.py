@@ -29,7 +29,7 @@ from acemq.connection import runtime_of
 from acemq.envelope import to_millis
 from acemq.transport import Outgoing
 from acemq.transports.memory import MemoryBroker, Profile
-from tests.waiting import until, until_async
+from tests.waiting import until
 
 JSON = "application/json"
 SECOND = timedelta(seconds=1)
@@ -45,13 +45,6 @@ class Noting:
 
     async def __call__(self, batch: Batch[Any]) -> None:
         self.batches.append([message.payload for message in batch])
-
-
-async def ready(mq: AceMQ, queue: str, count: int) -> None:
-    async def is_ready() -> bool:
-        return (await mq.depth(queue)).ready == count
-
-    await until_async(is_ready)
 
 
 async def test_250_messages_come_in_batches_of_at_most_100_in_order_and_the_last_in_time(mq: AceMQ, queue: str) -> None:

@@ -693,3 +693,18 @@ async def test_the_first_command_can_be_sent_in_a_transaction_that_has_written_t
             await mq.bus(Routes().command(BookCourier)).send(BookCourier("o-1"), transaction=transaction)
         assert (await mq.depth("book-courier")).ready == 1
     await engine.dispose()
+
+
+async def test_a_command_without_a_handler_may_share_a_queue_and_be_an_event_too():
+    routes = Routes().command(BookCourier, queue="couriers").command(CancelCourier, queue="couriers")
+    booked = []
+
+    async def book(message):
+        booked.append(message.payload)
+
+    async with acemq.connect("memory://", name="shipping") as mq:
+        bus = mq.bus(routes.event(CancelCourier)).handle(BookCourier, book)
+        async with bus.start(retry=TWICE) as consumers:
+            await bus.send_many([CancelCourier("o-1"), BookCourier("o-2")])
+            await until(lambda: booked and consumers.counters.dead_lettered)
+    assert booked == [BookCourier("o-2")]

@@ -40,9 +40,9 @@ BIG = "x" * 1_048_576
 class Store(MemoryPayloadStore):
     """One that is down, or hangs, for so many calls."""
 
-    def __init__(self, *, down: int = 0) -> None:
+    def __init__(self) -> None:
         super().__init__()
-        self.down, self.hangs = down, False
+        self.down, self.hangs = 0, False
         self.kept: dict[str, bytes] = self._payloads
 
     async def _answers(self) -> None:

@@ -110,6 +110,8 @@ async def test_a_queue_that_exists_with_other_arguments_names_itself_the_argumen
 async def test_an_option_that_the_transport_lacks_is_refused_by_name_and_nothing_is_made(
     mq: AceMQ, named: str, queue: Queue, capability: str
 ) -> None:
+    if capability == "streams" and mq.capabilities.streams:
+        pytest.skip("this transport has streams")
     described = Topology().queue(f"{named}-a", **CLASSIC) | Topology(queues=(queue,))
     for mode in ApplyMode:
         with pytest.raises(CapabilityError, match=capability) as refused:

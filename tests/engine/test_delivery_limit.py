@@ -115,6 +115,28 @@ async def test_long_pauses_make_no_dead_letter(name):
             await until(lambda: handled == [0, 1])
 
 
+@pytest.mark.parametrize("concurrency", [1, 4])
+async def test_failed_acknowledgements_make_no_dead_letter(name, concurrency):
+    clock, handled, failed = acemq.MovableClock(), [], []
+    broker = MemoryBroker.named(name, clock=clock, lease=timedelta(seconds=30))
+
+    async def handle(message):
+        handled.append(message.payload)
+
+    async with acemq.connect(f"memory://{name}", clock=clock) as mq:
+        await mq.declare(Topology().queue("q", dead_letter=True))
+        await mq.send("q", 7)
+        broker.faults.next("settle", "fail", times=20, match=lambda settlement: not failed.append(settlement))
+        async with mq.consume("q", int, handle, concurrency=concurrency) as consumer:
+            for count in range(1, 21):
+                await until(lambda count=count: len(failed) == count)
+                await asyncio.sleep(0.002)
+                broker.expire_leases("q")
+            handled.clear()
+            await until(lambda: handled or consumer.counters.dead_lettered)
+        assert await left_in(mq, "q.dlq") == []
+
+
 async def test_a_message_whose_move_keeps_failing_is_kept_and_not_handled_again(name):
     clock, runs = acemq.MovableClock(), []
     broker = MemoryBroker.named(name, clock=clock, profile=Profile.RABBITMQ_4)

@@ -252,8 +252,9 @@ async def test_place_4_m059_before_handle_refuses_the_message_which_goes_to_its_
     assert (letter.failure.how, letter.failure.error_type) == ("refused", "builtins.PermissionError")
     await letter.accept()
     assert [name for _, name, _ in places(book, "before_handle")] == ["a", "b", "c", "a", "b"]
-    # The second time, only one hook had let it through.
-    assert [name for _, name, _ in places(book, "when_settled")] == ["c", "b", "a", "a"]
+    # The second time, only one hook had let it through. The first attempt is settled once the broker has confirmed its
+    # copy, which can be after the second.
+    assert [name for _, name, _ in places(book, "when_settled")] in (["c", "b", "a", "a"], ["a", "c", "b", "a"])
     assert places(book, "handle_failed") == []
     assert len(places(book, "after_handle")) == 3
     assert [told.name for told in diagnostics] == ["acemq.message.dead.lettered"]

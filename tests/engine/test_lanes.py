@@ -663,3 +663,17 @@ async def test_a_low_one_that_kills_is_given_up_although_high_ones_come_before_i
             await until(lambda: "good low" in handled)
             await mq.close()
     assert sorted(handled) == ["good low", *(f"high {death}" for death in range(4))]
+
+
+@pytest.mark.parametrize("options", [{}, {"lower_lane_every": 5}])
+async def test_a_consumer_finds_lanes_that_were_declared_after_an_earlier_answer(options) -> None:
+    got: list[int] = []
+    url = f"memory://late-lanes-{len(options)}"
+    async with acemq.connect(url) as owner, acemq.connect(url) as mq:
+        await owner.declare(Topology().queue("q"))
+        with pytest.raises(CapabilityError):
+            await mq.send("q", 0, priority=HIGH)
+        await owner.declare(Topology().queue("q", priorities="lanes"))
+        await owner.send("q", 1, priority=HIGH)
+        async with mq.consume("q", int, lambda message: got.append(message.payload), **options):
+            await until(lambda: got == [1])

@@ -185,7 +185,7 @@ URLS = {
     "no host of a database": url("postgresql:///d", "names no host", "@host"),
     "several hosts of a database": url("postgresql://a:1,b:2/d", "several hosts", "name one"),
     "sslmode": url("postgresql://u:secret@h/d?sslmode=required", "sslmode='required'", "verify-full"),
-    "files of TLS": url("amqps://h/?cacertfile=ca.pem", "'cacertfile'", "tls=Tls("),
+    "files of TLS": url("amqps://h/?capath=/etc/ssl", "'capath'", "tls_ca_file"),
     "time limits of pika": url("amqp://h/?connection_attempts=3", "'connection_attempts'", "reconnect="),
     "a time limit of PostgreSQL": url("postgresql://h/d?login_timeout=3", "'login_timeout'", "give connect()"),
     "a misspelt key": url("amqp://h?hartbeat=5", "'hartbeat'", "the only key is 'heartbeat'"),

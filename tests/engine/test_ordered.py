@@ -161,8 +161,9 @@ async def test_a_failure_stops_its_partition_and_nothing_else_until_it_is_resume
         assert halt.message_id == receipts[entries(20).index(Entry("a", 7))].message_id
         (told,) = (each for each in diagnostics if each.name == "acemq.partition.halted")
         assert (told.level, told.queue, told.message_id) == ("error", ledger.queues[partition], halt.message_id)
-        again = f"To try it again, call resume({partition}); "
-        assert told.message.endswith(f"{again}to dead-letter it and continue, call skip({partition})")
+        again = f"To try it again: `acemq ordered resume {ledger.name} {partition}`; "
+        skip = f"`acemq ordered skip {ledger.name} {partition} --message {told.message_id}`"
+        assert told.message.endswith(f"{again}to dead-letter it and continue: {skip}")
 
         book.fails = lambda entry: False
         ledger.resume(partition)
@@ -742,7 +743,7 @@ async def test_health_is_degraded_by_a_halted_partition_and_says_what_to_do(
         assert health.status == "degraded"
         (part,) = (part for part in health.parts if part.status == "degraded")
         assert f"partition {partition} of {ledger.name!r} is halted by message" in part.detail
-        assert f"resume({partition})" in part.detail
+        assert f"acemq ordered resume {ledger.name} {partition}" in part.detail
         book.fails = lambda entry: False
         ledger.resume()
         await until(book.has(1, "a"))

@@ -592,6 +592,7 @@ async def test_leases_are_counted_as_they_are_renewed_and_lost(reader: InMemoryM
     assert points(reader)["acemq.lease.lost.total"] == [({"queue": "q", "of": "delivery", "transport": "memory"}, 3)]
 
 
+@pytest.mark.slow
 async def test_a_lease_that_nobody_could_renew_is_counted_as_lost_once(reader: InMemoryMetricReader, name: str) -> None:
     lease, clock = timedelta(seconds=30), MovableClock()
     broker = MemoryBroker.named(name, clock=clock, lease=lease)

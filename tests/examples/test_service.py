@@ -23,7 +23,8 @@ from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
 
 import acemq
 from tests.app.conftest import Command
-from tests.services import RabbitMQ, free_ports
+from tests.app.conftest import rabbit_host as rabbit_host
+from tests.services import free_ports
 from tests.waiting import until_async
 
 ROOT = Path(__file__).parents[2]
@@ -130,15 +131,6 @@ class Shop:
         """The messages in the queue, and those that have failed."""
         async with acemq.connect(self.broker) as mq:
             return {queue: (await mq.depth(queue)).ready for queue in ("orders", "orders.dlq")}
-
-
-@pytest.fixture
-def rabbit_host(rabbitmq: RabbitMQ) -> str:
-    """The URL of a virtual host, as other tests call their queues `orders`, too."""
-    host = f"shop-{secrets.token_hex(4)}"
-    rabbitmq.ctl("add_vhost", host)
-    rabbitmq.ctl("set_permissions", "-p", host, "guest", ".*", ".*", ".*")
-    return f"{rabbitmq.url}/{host}"
 
 
 @pytest.fixture(params=["files", "servers"])

@@ -84,6 +84,7 @@ def test_deaths_are_reported_after_the_store_has_moved_to_another_event_loop(req
 
     ids = [asyncio.run(cancel_one()) for _ in range(4)]
     asyncio.run(jobs.close())
+    asyncio.run(until(lambda: len(deaths(told)) >= len(ids)))  # the background loop reports through its log thread
     assert [each.message_id for each in deaths(told)] == ids
 
 

@@ -61,17 +61,17 @@ async def counted(cluster_url):
     server.close()
 
 
-async def trips_of_each_call(bench, trips, size):
+async def trips_of_each_call(bench, trips, size, name):
     store, used = bench.store, {}
 
-    async def count(name, call):
+    async def count(step, call):
         before, result = len(trips), await call
-        used[name] = len(trips) - before
+        used[step] = len(trips) - before
         return result
 
     def keyed(until):
         return [
-            bench.job(dedupe=Dedupe(f"{size} {until} {n}", until), lock=f"{size} {n}", tags=("t",)) for n in range(size)
+            bench.job(dedupe=Dedupe(f"{name} {until} {n}", until), lock=f"{name} {n}", tags=("t",)) for n in range(size)
         ]
 
     def failure(run):
@@ -109,6 +109,24 @@ async def trips_of_each_call(bench, trips, size):
 async def test_round_trips_do_not_grow_with_the_batch(counted, opened):
     url, trips = counted
     bench = await opened(url)
-    few, many = [await trips_of_each_call(bench, trips, size) for size in (FEW, MANY)]
+    few, many = [await trips_of_each_call(bench, trips, size, size) for size in (FEW, MANY)]
     # A driver prepares each new statement in a round trip of its own.
     assert {name: (few[name], many[name]) for name in few if many[name] > few[name] + (MANY - FEW) / 2} == {}
+
+
+async def test_later_calls_add_nothing_to_the_engines_cache_of_statements(cluster_url, opened):
+    """A value in the text of a statement would push the program's own statements out of that cache."""
+    bench, compiled = await opened(cluster_url), []
+
+    def note(connection, cursor, statement, parameters, context, executemany):
+        if context.cache_hit is context.dialect.CACHE_MISS:
+            compiled.append(statement)
+
+    for run in ("first", "second"):
+        await trips_of_each_call(bench, [], FEW, run)
+    sa.event.listen(sa.Engine, "before_cursor_execute", note)
+    try:
+        await trips_of_each_call(bench, [], FEW, "third")
+    finally:
+        sa.event.remove(sa.Engine, "before_cursor_execute", note)
+    assert compiled == []

@@ -9,6 +9,7 @@ import pytest
 import acemq
 from acemq import AceMQ, Ack, ConfigurationError, Message, Topology, TopologyError
 from acemq.connection import runtime_of
+from acemq.jobs import Actor
 from acemq.ops import dead_letters, filters, queues, replays
 from acemq.ops.replays import ReplayRequest
 from tests.waiting import until
@@ -81,7 +82,7 @@ async def test_a_message_is_found_by_the_beginning_of_its_id(mq: AceMQ, dead: st
 async def test_a_filter_in_words_picks_those(mq: AceMQ, dead: str, text: str, ids: list[str]) -> None:
     order = ReplayRequest(source=dead, into="mails", where=(text,))
     assert (await replays.preview(mq, order)).waiting == 4
-    result = await replays.run(mq, order, lambda _: None)
+    result = await replays.run(mq, order, lambda _: None, by=Actor(by="amy"))
     moved = await mq.pull_many("mails", int, most=10)
     assert [each.id for each in moved] == ids
     assert (result.replayed, result.put_back) == (len(ids), 4 - len(ids))

@@ -9,8 +9,11 @@ import pytest
 
 from acemq import ConfigurationError, Envelope, MemoryOutboxStore, OutboxRecord
 from acemq.clock import MovableClock
+from acemq.jobs import Actor
 from acemq.ops import outbox
-from acemq.ops.outbox import OutboxActionResult
+from acemq.ops.bulk import BulkResult, Pace
+
+AMY = Actor(by="amy")
 
 
 def record(id: str, *, key: str | None = None) -> OutboxRecord:
@@ -36,16 +39,12 @@ async def store(clock: MovableClock) -> MemoryOutboxStore:
     return store
 
 
-def nobody(so_far: OutboxActionResult) -> None:
-    """Who is not interested in how far it came."""
-
-
 async def test_what_is_retired_or_waits_for_a_minute_needs_somebody(
     store: MemoryOutboxStore, clock: MovableClock
 ) -> None:
     line = await outbox.summarize(store)
     assert (line.outbox, line.pending, line.retired, line.needs_attention) == ("memory", 3, 2, True)
-    await outbox.discard(store, ["o-1", "o-10"], "nobody wants them", nobody)
+    await outbox.discard(store, ["o-1", "o-10"], "nobody wants them", by=AMY)
     assert not (await outbox.summarize(store)).needs_attention
     await clock.advance(timedelta(seconds=61))
     line = await outbox.summarize(store)
@@ -79,42 +78,42 @@ async def test_one_unknown_id_among_several_leaves_all_as_they_are(store: Memory
 
 
 async def test_released_records_are_tried_again_from_the_first_attempt(store: MemoryOutboxStore) -> None:
-    told: list[OutboxActionResult] = []
-    result = await outbox.release(store, ["o-1", "o-10"], told.append)
-    assert (result.asked, result.affected, result.skipped, result.is_whole) == (2, 2, {}, True)
+    told: list[BulkResult] = []
+    result = await outbox.release(store, ["o-1", "o-10"], by=AMY, pace=Pace(progress=told.append))
+    assert (result.asked, result.affected, result.skipped, result.left) == (2, 2, {}, 0)
     assert [each.affected for each in told] == [1, 2]
     assert [(each.id, each.attempts) for each in (await store.claim(10)).records] == [("o-1", 0), ("o-10", 0)]
 
 
 async def test_a_discarded_record_lets_go_what_waits_behind_it(store: MemoryOutboxStore) -> None:
     assert (await store.claim(10)).records == []
-    await outbox.discard(store, ["o-1"], "made by mistake", nobody)
+    await outbox.discard(store, ["o-1"], "made by mistake", by=AMY)
     assert [each.id for each in (await store.claim(10)).records] == ["o-2"]
 
 
 async def test_what_somebody_else_has_dealt_with_is_left_and_counted(store: MemoryOutboxStore) -> None:
     await store.release("o-1")
-    result = await outbox.discard(store, ["o-1", "o-10"], "too late", nobody)
-    assert (result.affected, result.skipped, result.is_whole) == (1, {"not_retired": 1}, False)
+    result = await outbox.discard(store, ["o-1", "o-10"], "too late", by=AMY)
+    assert (result.affected, result.skipped, result.left) == (1, {"not_retired": 1}, 0)
     assert (await store.status()).pending == 2
 
 
 async def test_a_discard_needs_a_reason(store: MemoryOutboxStore) -> None:
     with pytest.raises(ConfigurationError, match="say why"):
-        await outbox.discard(store, ["o-1"], "  ", nobody)
+        await outbox.discard(store, ["o-1"], "  ", by=AMY)
     assert (await store.status()).retired == 2
 
 
 async def test_an_act_that_is_cut_short_has_said_how_far_it_came(store: MemoryOutboxStore) -> None:
-    told: list[OutboxActionResult] = []
+    told: list[BulkResult] = []
 
-    def interrupted(so_far: OutboxActionResult) -> None:
+    def interrupted(so_far: BulkResult) -> None:
         told.append(so_far)
         raise ConnectionError("the database is away")
 
     with pytest.raises(ConnectionError):
-        await outbox.release(store, ["o-1", "o-10"], interrupted)
-    assert [(each.affected, each.is_whole) for each in told] == [(1, False)]
+        await outbox.release(store, ["o-1", "o-10"], by=AMY, pace=Pace(progress=interrupted))
+    assert [(each.affected, each.left) for each in told] == [(1, 1)]
     assert (await store.status()).retired == 1
 
 

@@ -31,10 +31,6 @@ from tests.services import RabbitMQ
 from tests.waiting import at_once
 
 
-def outcomes(results: list[PublishResult] | tuple[PublishResult, ...]) -> list[Published]:
-    return [result.outcome for result in results]
-
-
 async def test_of_200_concurrent_publishes_exactly_the_unroutable_ones_are_told(
     open_transport: OpenTransport, declare: Declare
 ) -> None:

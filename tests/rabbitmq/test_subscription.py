@@ -191,6 +191,7 @@ async def test_close_gives_back_what_is_held_in_place(
     subscription = await broker.subscribe(queue, sink, prefetch=10)
     await sink.has(10)
     assert await settle(broker, sink.got[3:5]) == [Settled.DONE] * 2
+    await sink.has(12)  # deliveries that arrive during the close are requeued first
     await subscription.close()
     assert await settle(broker, sink.got[:1]) == [Settled.STALE]
     await until_depth(broker, queue, 18)
@@ -231,6 +232,26 @@ async def test_what_was_unsettled_at_a_pause_is_settled_after_it(
         await sink.has(2 + 2 * pauses)
     assert await settle(broker, sink.got) == [Settled.DONE] * 6
     assert broker.state.generation == 1, "the same connection"
+
+
+@pytest.mark.parametrize("kind", ["classic", "quorum"])
+async def test_a_delivery_that_was_on_its_way_through_a_short_pause_does_not_end_the_subscription(
+    open_transport: OpenTransport, declare: Declare, kind: str
+) -> None:
+    broker, queue, sink = await open_transport(), await declare(type=kind), Recorder()
+    await fill(broker, queue, 3)
+    subscription = await broker.subscribe(queue, sink, prefetch=1)
+    await sink.has(1)
+    await settle(broker, sink.got)
+    await asyncio.sleep(0)  # the ack is sent
+    time.sleep(0.3)  # noqa: ASYNC251 - the next delivery waits in the socket
+    await asyncio.sleep(0)  # it is read at the end of this turn
+    subscription.pause()
+    subscription.resume()
+    await sink.has(2)
+    await settle(broker, sink.got[1:])
+    await sink.has(3)
+    assert subscription.state.phase is ACTIVE
 
 
 async def test_pausing_from_within_deliver_is_allowed(open_transport: OpenTransport, declare: Declare) -> None:
@@ -289,7 +310,9 @@ async def test_options_that_are_not_known_or_cannot_be_had_are_refused(
         await broker.subscribe(queue, Recorder(), prefetch=1, options={"nmae": "x"})
     with pytest.raises(ConfigurationError, match="prefetch"):
         await broker.subscribe(queue, Recorder(), prefetch=0)
-    with pytest.raises(CapabilityError, match="offset"):
+    with pytest.raises(ConfigurationError, match="offset=-1"):
+        await broker.subscribe(queue, Recorder(), prefetch=1, options={"offset": -1})
+    with pytest.raises(QueueMissing, match="is not a stream"):
         await broker.subscribe(queue, Recorder(), prefetch=1, options={"offset": "first"})
     with pytest.raises(CapabilityError, match="lease"):
         await broker.subscribe(queue, Recorder(), prefetch=1, lease=timedelta(seconds=30))

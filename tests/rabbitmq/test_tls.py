@@ -104,6 +104,14 @@ async def test_the_server_name_is_checked_in_place_of_the_hosts(secured: Secured
         assert mq.state.phase == "connected"
 
 
+@pytest.mark.parametrize(
+    "query", ["cacertfile={ca}&verify=verify_peer&server_name_indication=broker", "tls_verify=false"]
+)
+async def test_the_url_has_the_settings(secured: Secured, query: str) -> None:
+    async with acemq.connect(f"{secured.url}?{query.format(ca=secured.ca_file)}") as mq:
+        assert mq.state.phase == "connected"
+
+
 async def test_the_systems_store_is_used_where_nothing_is_configured(
     secured: Secured, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -115,7 +123,7 @@ async def test_the_systems_store_is_used_where_nothing_is_configured(
 async def test_unverified_for_testing_takes_any_and_says_so(secured: Secured, caplog: pytest.LogCaptureFixture) -> None:
     async with acemq.connect(secured.url, tls=Tls.unverified_for_testing()) as mq:
         assert mq.state.phase == "connected"
-    said = [record.getMessage() for record in caplog.records if "unverified_for_testing" in record.getMessage()]
+    said = [record.getMessage() for record in caplog.records if "is not checked" in record.getMessage()]
     assert len(said) == 1
 
 

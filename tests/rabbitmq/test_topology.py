@@ -11,7 +11,7 @@ import aiormq
 import pytest
 
 from acemq.errors import CapabilityError, ConfigurationError, DriftError, TopologyError
-from acemq.topology import Finding, Queue, Topology
+from acemq.topology import Finding, Topology
 from acemq.transport import ApplyMode, Published, QueueMissing, Transport
 from tests.rabbitmq.conftest import Declare, OpenTransport
 from tests.rabbitmq.helpers import Recorder, drain, fill, outgoing, send, settle, suspend_leader, until_depth
@@ -124,9 +124,9 @@ async def test_a_queue_of_another_connection_alone_is_drift_and_exists(
     await other.delete(name)
 
 
-async def test_streams_are_refused_before_anything_is_made(broker: Transport, name: str) -> None:
-    with pytest.raises(CapabilityError, match="stream"):
-        await broker.apply(Topology().queue(f"{name}-r") | Topology(queues=(Queue(name, type="stream"),)), CREATE)
+async def test_leases_are_refused_before_anything_is_made(broker: Transport, name: str) -> None:
+    with pytest.raises(CapabilityError, match="lease"):
+        await broker.apply(Topology().queue(f"{name}-r").queue(name, lease=timedelta(seconds=30)), CREATE)
     assert not await broker.exists(f"{name}-r")
 
 

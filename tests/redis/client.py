@@ -101,10 +101,10 @@ class Client:
     async def declare(self, queue, **options):
         await self.transport.apply(Topology().queue(queue, **options), ApplyMode.CREATE)
 
-    async def fan_out(self, *queues):
+    async def fan_out(self, *queues, **options):
         topology = Topology().exchange("x", "fanout")
         for queue in queues:
-            topology = topology.queue(queue).bind(queue, "x")
+            topology = topology.queue(queue, **options).bind(queue, "x")
         await self.transport.apply(topology, ApplyMode.CREATE)
 
     async def publish(self, *bodies, to="q", within=LIMIT, **fields):

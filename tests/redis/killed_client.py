@@ -18,8 +18,7 @@ from tests.redis.client import LIMIT, SECOND, Client
 async def work(url, run):
     client = Client(transport(url, prefix=str(run), lease=SECOND))
     await client.transport.open(within=LIMIT)
-    await client.fan_out("q", "deleted")
-    await client.declare("q.dlq")
+    await client.fan_out("q", "deleted", dead_letter=True)
     for body, fields in (
         ("plain", {}),
         ("delayed", {"delay": SECOND / 500}),

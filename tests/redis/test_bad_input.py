@@ -65,7 +65,8 @@ def test_urls(url, endpoint):
         ("redis://h?replica_wait=0", "replica_wait="),
         ("redis://h?allow_eviction=perhaps", "true or false"),
         ("redis://h?password=hunter2", "unknown"),
-        ("rediss://h?ssl_cert_reqs=none", "tls=Tls"),
+        ("redis://h?ssl_cert_reqs=none", "needs rediss://"),
+        ("redis://h?sentinel_password=hunter2", r"needs redis\+sentinel"),
     ],
 )
 def test_wrong_url_is_refused_without_showing_the_password(url, text):

@@ -24,8 +24,7 @@ async def test_t046_client_killed_after_each_of_its_commands_loses_nothing(redis
             for wanted in (b"confirmed", b"handled")
         )
         client = await open_client(redis_url, prefix=str(run))
-        await client.fan_out("q", "deleted")
-        await client.declare("q.dlq")
+        await client.fan_out("q", "deleted", dead_letter=True)
         await client.send(b"after", exchange="x")
         sink = await client.consume()
         while await client.census():

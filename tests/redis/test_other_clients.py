@@ -24,7 +24,7 @@ from tests.services.server import LOOPBACK
         ("redis://h?password=hunter2", "user:password@host"),
         ("redis://h?db=1", "redis://host/1"),
         ("redis://h?ssl=true", "with rediss"),
-        ("rediss://h?ssl_cert_reqs=CERT_NONE", "tls=Tls"),
+        ("rediss://h?ssl_ca_path=/etc/ssl", "tls_ca_file"),
         ("redis://h?prefix=a&prefix=b", "twice"),
         ("redis://[a..b]", "no host"),
         ("redis://:hunter2@a/0;redis://:hunter2@b/0", "several URLs"),

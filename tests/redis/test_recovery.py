@@ -151,7 +151,7 @@ async def test_frozen_server_is_noticed_and_used_again(client, redis_server, mon
         patch.setattr(connection, "REPLY_SECONDS", 0.5)
         (unknown,) = await client.publish(b"unknown")
         await until(lambda: client.transport.state.phase is Phase.RECONNECTING)
-        assert "no reply within" in client.transport.state.last_error
+        assert "no answer within" in client.transport.state.last_error
         (refused,) = await client.publish(b"refused", within=SECOND / 10)
     assert (unknown.outcome, refused.outcome) == (Published.FAILED, Published.REFUSED)
     await client.send(b"after")
@@ -309,8 +309,10 @@ async def test_private_queue_goes_with_its_owner_and_returns_with_it(
         await other.consume("mine")
     proxy.refuse()
     proxy.cut()
-    for marker in redis_server.execute("KEYS", "*:client:*"):
-        redis_server.execute("EXPIRE", marker, 3600)  # as if it had not been renewed for days
+    renewals = "acemq:t:{topology}:renewals"
+    for owner in redis_server.execute("ZRANGE", renewals, 0, -1):  # as if it had not been renewed for an hour
+        redis_server.execute("ZINCRBY", renewals, -3_600_000, owner)
+        redis_server.execute("DEL", f"acemq:t:{{topology}}:client:{owner}")
     while await other.transport.exists("mine"):
         await asyncio.sleep(0.02)
     await reconnected(remote, lambda: proxy.refuse(False))

@@ -101,6 +101,13 @@ async def test_server_name_applies_to_every_node(group):
         await check()
 
 
+async def test_settings_of_the_url_apply_to_every_node(group):
+    url = f"{group.url}?tls_ca_file={group.nodes[0].ca_file}&tls_server_name="
+    await assert_refused(f"{url}other", None, SecurityError, "not valid for 'other'")
+    async with program(f"{url}localhost", None) as check:
+        await check()
+
+
 async def test_plain_url_gets_the_advice_to_use_tls(group):
     for url in (group.url, group.nodes[0].url):
         with pytest.raises(StoreUnavailableError, match="begin the URL with rediss"):

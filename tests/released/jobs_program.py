@@ -1,10 +1,13 @@
-"""Jobs of a program that runs on `f29e087` and on this version: `python -c <this text> URL store|work`.
+"""Jobs of a program that runs on `f29e087` and on this version: `python -c <this text> URL store|work|operate`.
 
 `store` leaves a job of each kind behind, and prints their ids as JSON. `work` runs jobs until its input ends.
+`operate` reads the dead jobs, also with the commands, requeues them, and prints their reasons.
 """
 
 import asyncio
 import json
+import os
+import subprocess
 import sys
 from datetime import timedelta
 
@@ -64,10 +67,24 @@ async def work(shop: Shop) -> None:
     print(json.dumps(shop.ran))
 
 
+async def operate(shop: Shop) -> None:
+    dead = (await shop.jobs.dead.page()).rows
+    assert sum(fault.count for fault in await shop.jobs.dead.faults()) == len(dead)
+    for command in (["ls", "--dead"], ["show", dead[0].id]):
+        environment = {**os.environ, "ACEMQ_JOBS_URL": sys.argv[1]}
+        line = [sys.executable, "-m", "acemq", "jobs", *command]
+        assert dead[0].id.encode() in await asyncio.to_thread(subprocess.check_output, line, env=environment)
+    for job in dead:
+        assert await shop.jobs.read.explain(job.id)
+        await shop.jobs.dead.requeue(job.id, by="amy")
+        assert (await shop.jobs.get(job.id)).state == "pending"
+    print(json.dumps({job.id: [job.reason, job.error_type] for job in dead}))
+
+
 async def main(url: str, action: str) -> None:
     shop = Shop(url, is_mended=False)
     async with shop.jobs:
-        await {"store": store, "work": work}[action](shop)
+        await {"store": store, "work": work, "operate": operate}[action](shop)
 
 
 if __name__ == "__main__":

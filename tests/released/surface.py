@@ -50,10 +50,14 @@ def exists(path):
 
 
 def names_of(module):
+    # The released module for Django has no `__all__`, and imports helpers that it does not offer.
+    origin = module.__name__ if module.__name__ == "acemq.contrib.django" else "acemq"
     names = getattr(module, "__all__", None) or [
         name
         for name, value in vars(module).items()
-        if not name.startswith("_") and getattr(value, "__module__", "").startswith("acemq")
+        if not name.startswith("_")
+        and type(value) not in (typing.TypeVar, typing.ParamSpec)  # `isinstance` would load Django's settings
+        and getattr(value, "__module__", "").startswith(origin)
     ]
     return {name: described(getattr(module, name)) for name in sorted(names)}
 

@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 
 import acemq
-from acemq import Rate
+from acemq import DeadReason, Dedupe, FatalError, JobFilter, Rate, Until
+from tests.jobs import shop_saga
 from tests.jobs.databases import DATABASES, new_database
 from tests.released import jobs_program
 from tests.released.jobs_program import Shop
@@ -77,3 +78,44 @@ async def test_workers_of_both_versions_run_each_job_once(releases, url, shop):
     assert sorted(ran_by_old + shop.ran) == sorted(["first", *words])
     assert results == [f"{word} by {NEW if word in shop.ran else OLD}" for word in words]
     assert shop.ran
+
+
+@pytest.mark.slow
+async def test_a_worker_of_the_release_runs_the_last_debounced_call_and_ignores_the_expiry(releases, url, shop):
+    tiny = timedelta(microseconds=1)
+    debounced = shop.echo.options(dedupe=Dedupe("k", until=Until.STARTED, replace=True))
+    await debounced.options(delay=WITHIN * 10).enqueue("first")
+    last = await debounced.options(expires_in=tiny, timeout=tiny, headers={"tenant": "acme"}).enqueue("last")
+    with start(releases["f29e087"], url, "work") as old:
+        assert await last.result(WITHIN) == f"last by {OLD}"
+        assert await output_of(old) == ["last"]
+
+
+@pytest.mark.parametrize(
+    "url", ["redis", *(pytest.param(each, marks=pytest.mark.slow) for each in DATABASES)], indirect=True
+)
+async def test_the_release_works_reads_and_requeues_beside_sagas_and_their_reasons(releases, url, shop):
+    steps = shop_saga.Shop()
+    steps.troubles = {"b": [FatalError("no courier")] * 2, "-a": [ConnectionError("away")]}
+    placing, order = shop.jobs.saga(steps.saga("ab"), queue="sagas"), shop_saga.Order("o-1")
+    unserved = await placing.options(queue="default").enqueue(order)
+    async with shop.jobs.work("sagas", concurrency=1):
+        unresolved, compensated = await placing.enqueue(order), await placing.enqueue(order)
+        assert [(await each.wait(WITHIN)).reason for each in (unresolved, compensated)] == ["unresolved", "compensated"]
+
+    echo = await shop.echo.options(after=[compensated], after_end=True).enqueue("after")
+    with start(releases["f29e087"], url, "work") as old:
+        assert await echo.result(WITHIN) == f"after by {OLD}"
+        await output_of(old)
+    assert (await unserved.get()).attempt == 0
+
+    assert await output_of(start(releases["f29e087"], url, "operate")) == {
+        unresolved.id: ["fatal", "unresolved: ConnectionError"],
+        compensated.id: ["cancelled", "compensated: FatalError"],
+    }
+    for reason in DeadReason:
+        assert not (await shop.jobs.dead.page(JobFilter(reason=reason))).rows
+    steps.calls.clear()
+    async with shop.jobs.work("sagas"):
+        assert {(await each.wait(WITHIN)).reason for each in (unresolved, compensated)} == {"compensated"}
+    assert steps.calls == ["-a"]

@@ -39,7 +39,7 @@ def program(version, url, code=ADDING):
 
 
 @pytest.mark.parametrize("kind", WAITING)
-@pytest.mark.parametrize("first", ["old", "new"])
+@pytest.mark.parametrize("first", ["old", pytest.param("new", marks=pytest.mark.slow)])
 async def test_records_of_a_key_leave_in_the_order_of_their_commits(kind, first, each_release, request, tmp_path):
     url = url_for(kind, request, tmp_path)
     versions = [each_release, THIS_VERSION] if first == "old" else [THIS_VERSION, each_release]

@@ -57,7 +57,7 @@ class RabbitMQ(Server):
 
     @abstractmethod
     def ctl(self, *arguments: str) -> str:
-        """What `rabbitmqctl` prints; about half a second a call."""
+        """What `rabbitmqctl` prints."""
 
     def close_all_connections(self, reason: str = "closed by a test") -> None:
         self.ctl("close_all_connections", reason)
@@ -133,12 +133,28 @@ class LocalRabbitMQ(LocalServer, RabbitMQ):
         (self.home / "mnesia").mkdir()
 
     def ctl(self, *arguments: str) -> str:
-        command = [str(self._scripts / "rabbitmqctl"), "--quiet", *arguments]
+        erl_call, call = _erl_call(), _as_erlang_call(arguments)
+        if erl_call is None or call is None:
+            return self._run([str(self._scripts / "rabbitmqctl"), "--quiet", *arguments])
+        answer = self._run([erl_call, "-R", "-address", f"{LOOPBACK}:{self._distribution_port}", "-e"], call)
+        if answer.strip() != "{ok, ok}":
+            raise RuntimeError(f"{' '.join(arguments)} has failed: {answer}")
+        return ""
+
+    def _run(self, command: list[str], given: str = "") -> str:
+        environment = self._environment()
         done = subprocess.run(
-            command, env=self._environment(), cwd=self.home, capture_output=True, text=True, timeout=90, check=False
+            command,
+            env=environment,
+            cwd=self.home,
+            input=given,
+            capture_output=True,
+            text=True,
+            timeout=90,
+            check=False,
         )
         if done.returncode != 0:
-            raise RuntimeError(f"rabbitmqctl {' '.join(arguments)} ended with {done.returncode}: {done.stderr}")
+            raise RuntimeError(f"{' '.join(command)} ended with {done.returncode}: {done.stderr}")
         return done.stdout
 
     @property
@@ -212,6 +228,27 @@ class DockerRabbitMQ(DockerServer, RabbitMQ):
 
     def ctl(self, *arguments: str) -> str:
         return self.demand("rabbitmqctl", "--quiet", *arguments)
+
+
+def _erl_call() -> str | None:
+    """Erlang's client in C. It takes milliseconds, where `rabbitmqctl` takes seconds to start a virtual machine."""
+    erl = shutil.which("erl", path=_search_path())
+    return erl and shutil.which("erl_call", path=Path(erl).resolve().parent)
+
+
+def _as_erlang_call(arguments: tuple[str, ...]) -> str | None:
+    """The function that `rabbitmqctl` would call, for the commands that most tests use."""
+    match arguments:
+        case ("add_vhost" | "delete_vhost" as command, host):
+            function, values = f"rabbit_vhost:{command.removesuffix('_vhost')}", [host]
+        case ("add_user" | "delete_user" | "change_password" as command, *values):
+            function = f"rabbit_auth_backend_internal:{command}"
+        case ("set_permissions", "-p", host, user, *rights):
+            function, values = "rabbit_auth_backend_internal:set_permissions", [user, host, *rights]
+        case _:
+            return None
+    binaries = (f"<<{','.join(map(str, each.encode()))}>>" for each in (*values, "a test"))
+    return f"{function}({', '.join(binaries)}).\n"
 
 
 def _search_path() -> str:

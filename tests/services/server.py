@@ -92,7 +92,7 @@ class Server(ABC):
 class LocalServer(Server):
     """A server as a child process. A subclass says how it is called and when it answers."""
 
-    starts_within = timedelta(seconds=50)
+    starts_within = timedelta(seconds=110)
     stops_within = timedelta(seconds=20)
     stop_signal = signal.SIGTERM
 

@@ -10,7 +10,7 @@ import sys
 import time
 from math import inf
 
-from tests.simulation.search import JOBS, MESSAGES
+from tests.simulation.search import AWS, JOBS, MESSAGES
 
 PROGRESS_SECONDS = 60
 
@@ -18,14 +18,14 @@ PROGRESS_SECONDS = 60
 def main():
     parser = argparse.ArgumentParser(prog="python -m tests.simulation", description=__doc__)
     parser.add_argument("--minutes", type=float, default=inf, help="stop after this time (default: never)")
-    parser.add_argument("--of", choices=("messages", "jobs"), help="simulate only these (default: both, in turns)")
+    parser.add_argument("--of", choices=("messages", "aws", "jobs"), help="simulate only these (default: all in turn)")
     which = parser.add_mutually_exclusive_group()
     which.add_argument("--seed", type=int, help="check only this seed")
     which.add_argument("--first", type=int, default=secrets.randbelow(10**12), help="begin here (default: at random)")
     options = parser.parse_args()
 
     gc.freeze()  # otherwise each full collection would look at all imported modules
-    simulations = [each for each in (MESSAGES, JOBS) if options.of in (None, each.name)]
+    simulations = [each for each in (MESSAGES, AWS, JOBS) if options.of in (None, each.name)]
     seeds = itertools.count(options.first) if options.seed is None else [options.seed]
     first = options.first if options.seed is None else options.seed
     began = reported = time.monotonic()
@@ -41,6 +41,7 @@ def main():
                     print(failure, end="\n\n")
                     return 1
             passed += 1
+            gc.collect()  # runs switch the collector off, and their old tasks would slow `asyncio.all_tasks`
             if time.monotonic() - began >= options.minutes * 60:
                 break
             if time.monotonic() - reported >= PROGRESS_SECONDS:

@@ -52,7 +52,8 @@ def nothing_is_lost(scenario, history):
     """
     kept = {label for label, _ in history.waiting} | {each.label for each in history.dead_letters if each.is_final}
     for sent in history.confirmed():
-        if sent.label not in kept and not _is_handled(scenario, history, sent) and not _may_delete(scenario, history):
+        is_there = sent.label in kept or _is_handled(scenario, history, sent)
+        if not is_there and not _is_past_brokers_limit(scenario, history):
             yield f"{sent.label} was confirmed, and is neither handled nor in a queue"
     for letter in history.dead_letters:
         results = {run.result for run in history.runs_of(letter.label, letter.stage)}
@@ -79,7 +80,7 @@ def _is_handled(scenario, history, sent):
     return any(run.result == "ok" and _route_so_far(run) in ends for run in history.runs_of(sent.label))
 
 
-def _may_delete(scenario, history):
+def _is_past_brokers_limit(scenario, history):
     """Whether a message can have had the 20 deliveries of RabbitMQ 4, and no copy was accepted at the last three."""
     # transports/rabbitmq.md: "If it can publish no copy at all, the broker's rule applies."
     returns = history.happened({"stop", *LOST_DELIVERIES}) if scenario.broker == "rabbitmq4" else []
@@ -114,7 +115,7 @@ def repeats_are_explained(scenario, history):
             yield f"{first.label} was in two handlers at once at {second.began:.3f}, in spite of idempotency"
         elif first.result != "ok" or is_once(flow):
             continue
-        elif is_guarded and not _record_may_be_missing(flow, history, first):
+        elif is_guarded and not _record_may_be_missing(scenario, flow, history, first):
             yield f"{first.label} succeeded, and ran again at {second.began:.3f} in spite of idempotency"
         elif not is_guarded and not _may_arrive_twice(flow, history, first.label, second.began):
             yield f"{first.label} succeeded, and ran again at {second.began:.3f} without a cause"
@@ -125,11 +126,12 @@ def _keeps_its_id(scenario, label):
     return not (scenario.is_rabbitmq and scenario.send_of(label).delay)
 
 
-def _record_may_be_missing(flow, history, run):
+def _record_may_be_missing(scenario, flow, history, run):
     recorded, interruptions = run.ended + RECORD_SECONDS, {*DEATHS, "forced_stop"}
     # patterns/pipeline.md: "Until the next queue has a result, only the process has it."
     if isinstance(flow, Pipeline):
-        interruptions.add("expire_leases")
+        # patterns/pipeline.md: "If the process crashes in that time, loses its lease,"
+        interruptions |= {"expire_leases", "broker_restart"} if scenario.broker == "aws" else {"expire_leases"}
         for incident in history.incidents:
             if incident.kind in FAILED_PUBLISHES and incident.touches(run.ended - RECOVERY_SECONDS, recorded):
                 recorded = max(recorded, incident.ended + RECOVERY_SECONDS)
@@ -177,7 +179,7 @@ def _has_left(scenario, history, label, by):
     """Whether a message had given up its place in the partition by this time."""
     if any(run.result in ("ok", "reject", "park") and run.ended <= by for run in history.runs_of(label)):
         return True
-    if all(run.began < by for run in history.runs_of(label)) and _may_delete(scenario, history):
+    if all(run.began < by for run in history.runs_of(label)) and _is_past_brokers_limit(scenario, history):
         return True
     if scenario.flow_of(label).on_failure == "SKIP":
         return any(letter.label == label for letter in history.dead_letters)
@@ -212,6 +214,8 @@ def good_messages_are_not_dead_lettered(scenario, history):
             continue  # the first rule checks these
         if letter.how == "delivery_limit" and any(run.result == "crash" for run in history.runs_of(letter.label)):
             continue  # its own fault, also at a step before: the crash can come before that one's acknowledgement
+        if letter.how is None and _is_past_brokers_limit(scenario, history):
+            continue  # the broker has moved it
         runs = [run for run in history.runs_of(letter.label, letter.stage) if run.began < letter.seen]
         is_deserved = {"exhausted": _has_failed, "delivery_limit": _never_ends}.get(letter.how)
         if is_deserved and is_deserved(scenario.flow_of(letter.label), history, runs):

@@ -6,12 +6,12 @@ and no kind would come often enough to reach a limit.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from random import Random
 from typing import get_args
 
 from tests.simulation.scenario import (
     ALWAYS,
-    Broker,
     Event,
     EventKind,
     Ordered,
@@ -23,6 +23,7 @@ from tests.simulation.scenario import (
     is_pulled,
 )
 
+BROKERS = ("memory", "leased", "rabbitmq3", "rabbitmq4")
 BUSY_SECONDS = 12
 """Most sends and events begin within this time, so that they meet."""
 
@@ -39,7 +40,14 @@ def draw(seed):
         kinds.append("deploy")
     events = [_event(random, kind, processes) for kind in kinds for _ in range(random.choice((1, 1, 2, 3)))]
     events.sort(key=lambda event: event.at)
-    return Scenario(seed, random.choice(get_args(Broker)), processes, flows, tuple(sends), tuple(events))
+    return Scenario(seed, random.choice(BROKERS), processes, flows, tuple(sends), tuple(events))
+
+
+def draw_for_aws(seed):
+    """Return the scenario of `draw` on the profile `AWS`, which refuses `sharing()`."""
+    scenario = draw(seed)
+    flows = tuple(replace(flow, share=None) if isinstance(flow, Ordered) else flow for flow in scenario.flows)
+    return replace(scenario, broker="aws", flows=flows)
 
 
 def _flow_options(random):

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, fields, replace
 from typing import ClassVar, Literal
 
-Broker = Literal["memory", "leased", "rabbitmq3", "rabbitmq4"]
+Broker = Literal["memory", "leased", "rabbitmq3", "rabbitmq4", "aws"]
 
 Reader = Literal["consume", "batches", "receive", "pull", "once"]
 
@@ -151,6 +151,10 @@ class Scenario(Brief):
     @property
     def is_rabbitmq(self):
         return self.broker.startswith("rabbitmq")
+
+    @property
+    def has_leases(self):
+        return self.broker in ("leased", "aws")
 
     @property
     def has_database(self):

@@ -46,6 +46,7 @@ class Simulation:
 
 
 MESSAGES = Simulation("messages", drawing.draw, memory.run, checker.check)
+AWS = Simulation("aws", drawing.draw_for_aws, memory.run, checker.check)
 JOBS = Simulation("jobs", jobs_drawing.draw, jobs_runner.run, jobs_checker.check)
 
 

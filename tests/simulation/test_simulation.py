@@ -20,7 +20,7 @@ from tests.simulation.drawing import draw
 from tests.simulation.memory import run
 from tests.simulation.quotes import ROOT, missing_quotes
 from tests.simulation.scenario import Event, Ordered, Pipeline, Queue, Scenario, Send
-from tests.simulation.search import MESSAGES
+from tests.simulation.search import AWS, MESSAGES
 
 SEEDS = range(50)
 
@@ -29,6 +29,17 @@ SEEDS = range(50)
 def test_the_guarantees_hold(seed):
     if failure := MESSAGES.failure_of(seed):
         pytest.fail(failure, pytrace=False)
+
+
+@pytest.mark.parametrize("seed", [1, 2, 4, 6, 7, 8, 86])
+def test_the_guarantees_hold_on_aws(seed):
+    if failure := AWS.failure_of(seed):
+        pytest.fail(failure, pytrace=False)
+
+
+def test_a_count_that_could_not_be_set_back_is_not_charged_to_the_message():
+    events = (Event("failed_ack", times=25), Event("expire_leases", times=25), Event("slow_confirm", at=5.8))
+    assert AWS.violations_of(Scenario(538, "aws", 1, (Queue("orders"),), (Send("orders", 0),), events)) == []
 
 
 def test_offers_of_a_partition_do_not_hide_a_message_that_crashes_its_process():
@@ -61,6 +72,21 @@ def test_a_message_that_waits_for_the_trial_of_another_is_not_blamed_for_its_los
     sends = (Send("orders", 1, at=2, work_seconds=2), Send("mails", 1, work_seconds=6, trouble="hang"))
     events = (Event("expire_leases", at=10, times=25),)
     assert MESSAGES.violations_of(Scenario(882574278106, "leased", 1, flows, sends, events)) == []
+
+
+def test_a_message_of_the_head_queue_does_not_start_after_its_connection_was_lost():
+    sends = (
+        Send("flow0", 0, at=1.7),
+        *(Send("flow0", number, work_seconds=seconds) for number, seconds in ((2, 2), (3, 2), (5, 6))),
+        Send("flow0", 8, key="p", work_seconds=6),
+    )
+    events = (
+        Event("stop", at=1.3, seconds=25),
+        Event("cut", process=1, seconds=70, times=25),
+        Event("kill", at=5.0, process=1, seconds=70),
+    )
+    flows = (Ordered(name="flow0", partitions=2, share=1),)
+    assert MESSAGES.violations_of(Scenario(997087940821, "rabbitmq4", 2, flows, sends, events)) == []
 
 
 def test_the_rules_quote_the_manual():

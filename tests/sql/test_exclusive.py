@@ -13,8 +13,12 @@ import pytest
 import acemq
 from acemq import AceMQ, Message, Topology
 from acemq.connection import runtime_of
-from acemq.transport import Claims, Settled, Settlement
+from acemq.transport import Claims, NotConnected, Settled, Settlement, Verb
 from acemq.transports.sql import exclusive, port, subscription
+from acemq.transports.sql.fetch import FetchRequest, fetch_messages
+from acemq.transports.sql.settle import settle
+from tests.cut_off import check_starts_nothing_when_cut_off
+from tests.rabbitmq.helpers import Recorder
 from tests.sql.conftest import Proxied
 from tests.sql.engines import engine_for
 from tests.sql.test_living import operations_of
@@ -244,6 +248,30 @@ async def test_a_renewal_that_meets_the_close_of_its_consumer_does_not_keep_the_
     assert not await is_claimed(mq, "q")
 
 
+@pytest.mark.parametrize("is_silent", [False, pytest.param(True, marks=pytest.mark.slow)])
+async def test_an_exclusive_consumer_that_is_cut_off_starts_no_message(proxied, monkeypatch, is_silent):
+    monkeypatch.setattr(exclusive, "EXCLUSIVE_LEASE_SECONDS", 0.5)
+    monkeypatch.setattr(port, "ANSWER_TIMEOUT_SECONDS", 0.3)
+    await check_starts_nothing_when_cut_off(proxied.direct, proxied.url, proxied.proxy, is_silent=is_silent)
+
+
+async def test_an_acknowledgement_outlasts_several_lost_connections(proxied, monkeypatch):
+    losses = [NotConnected("lost")] * 3
+
+    def settle_after_losses(*arguments):
+        if losses:
+            raise losses.pop()
+        return settle(*arguments)
+
+    monkeypatch.setattr("acemq.transports.sql.operations.settle", settle_after_losses)
+    async with acemq.connect(proxied.direct) as mq:
+        await mq.declare(Topology().queue("q"))
+        await mq.send("q", 1)
+        (message,) = await mq.pull_many("q", int, most=1)
+        await message.accept()
+        assert (losses, (await mq.depth("q")).held) == ([], 0)
+
+
 async def test_a_consumer_that_gets_its_queue_back_drops_what_another_has_handled_meanwhile(proxied, monkeypatch):
     monkeypatch.setattr(exclusive, "EXCLUSIVE_LEASE_SECONDS", 0.3)
     begun = []
@@ -287,3 +315,114 @@ async def test_what_was_fetched_behind_a_message_waits_for_it_after_its_lease_al
     async with ordered.consume(handle, prefetch=3):
         await until(lambda: len(begun) == 4)
     assert begun == [0, 0, 1, 2]
+
+
+async def test_a_fetch_that_was_under_way_does_not_pass_a_message_that_is_requeued_in_a_pause(mq, monkeypatch):
+    transport, operations, sink = runtime_of(mq).transport, operations_of(mq), Recorder()
+    fetch, has_taken, may_answer = operations.fetch, asyncio.Event(), asyncio.Event()
+
+    async def answer_late(*arguments, **options):
+        taken = await fetch(*arguments, **options)
+        if taken.rows and sink.got:
+            has_taken.set()
+            await may_answer.wait()
+        return taken
+
+    monkeypatch.setattr(operations, "fetch", answer_late)
+    subscribed = await transport.subscribe("q", sink, prefetch=2, exclusive=True, options={})
+    await mq.send("q", 0)
+    await sink.has(1)
+    await mq.send("q", 1)
+    await has_taken.wait()
+    subscribed.pause()
+    await transport.settle([Settlement(sink.got[0], Verb.REQUEUE)])
+    subscribed.resume()
+    may_answer.set()
+    await sink.has(3)
+    await subscribed.close()
+    assert sink.bodies() == [b"0", b"0", b"1"]
+
+
+@pytest.mark.parametrize("moment", ["is still running", "arrives after the next fetch"])
+async def test_a_fetch_without_an_answer_does_not_change_the_order(proxied, monkeypatch, moment):
+    sink, ghosts = Recorder(), []
+    async with acemq.connect(proxied.direct) as mq, AsyncExitStack() as stack:
+        await mq.declare(Topology().queue("q"))
+        await mq.send_many("q", range(6))
+        transport, operations = runtime_of(mq).transport, operations_of(mq)
+        fetch, engine = operations.fetch, engine_for(proxied.direct)
+        stack.push_async_callback(engine.dispose)
+
+        async def run_on_old_connection(request, *, has_begun):
+            async with engine.connect() as connection:
+                await connection.run_sync(
+                    fetch_messages, 0, operations.database.dialect, operations.statements, request
+                )
+                has_begun.set()
+                await asyncio.sleep(0.5)  # time for the next fetch to pass it
+                await connection.commit()
+
+        async def begin(request):
+            has_begun = asyncio.Event()
+            ghosts.append(asyncio.create_task(run_on_old_connection(request, has_begun=has_begun)))
+            await has_begun.wait()
+
+        async def lose_connection(queue, queue_id, most, lease, *, fetch_id, fence, consumer_id, **_):
+            nonlocal request
+            monkeypatch.setattr(operations, "fetch", fetch)
+            sent = {"fetch_id": fetch_id, "fence": fence, "consumer_id": consumer_id}
+            request = FetchRequest(queue=queue_id, limit=most, lease_microseconds=600 * 10**6, **sent)
+            if moment == "is still running":
+                await begin(request)
+            raise NotConnected("the connection was lost")
+
+        request = None
+        monkeypatch.setattr(operations, "fetch", lose_connection)
+        await transport.subscribe("q", sink, prefetch=2, exclusive=True, options={})
+        await sink.has(2)
+        if not ghosts:
+            await begin(request)
+        await asyncio.gather(*ghosts)
+        await transport.settle([Settlement(each, Verb.ACCEPT) for each in sink.got[:2]])
+        await sink.has(4)
+        assert sink.bodies() == [b"0", b"1", b"2", b"3"]
+
+
+async def test_a_fetch_without_an_answer_costs_no_delivery_that_is_held(mq, monkeypatch):
+    transport, operations, sink = runtime_of(mq).transport, operations_of(mq), Recorder()
+    fetch = operations.fetch
+
+    async def lose_connection(*_, **__):
+        monkeypatch.setattr(operations, "fetch", fetch)
+        raise NotConnected("the connection was lost")
+
+    await mq.send("q", 0)
+    await transport.subscribe("q", sink, prefetch=3, exclusive=True, options={})
+    await sink.has(1)
+    monkeypatch.setattr(operations, "fetch", lose_connection)
+    await mq.send("q", 1)
+    await until(lambda: operations.fetch is fetch)
+    await mq.send("q", 2)
+    await sink.has(3)
+    assert await transport.settle([Settlement(sink.got[0], Verb.ACCEPT)]) == [Settled.DONE]
+
+
+async def test_a_close_gives_up_the_queue_although_its_caller_stops_waiting(mq, monkeypatch):
+    transport, operations = runtime_of(mq).transport, operations_of(mq)
+    fetch, has_begun, may_answer = operations.fetch, asyncio.Event(), asyncio.Event()
+
+    async def answer_late(*arguments, **options):
+        has_begun.set()
+        await may_answer.wait()
+        return await fetch(*arguments, **options)
+
+    async def is_free():
+        return not await is_claimed(mq, "q")
+
+    monkeypatch.setattr(operations, "fetch", answer_late)
+    subscribed = await transport.subscribe("q", Recorder(), prefetch=1, exclusive=True, options={})
+    await has_begun.wait()
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(subscribed.close(), 0.05)
+    may_answer.set()
+    await until_async(is_free, within=10)

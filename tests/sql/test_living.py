@@ -20,7 +20,7 @@ from acemq import AceMQ, Message, Topology
 from acemq._sql.dialects import Dialect
 from acemq._sql.statements import Statements
 from acemq.connection import runtime_of
-from acemq.transport import AccessDenied, Claims, QueueMissing
+from acemq.transport import AccessDenied, Claims, NotConnected, QueueMissing
 from acemq.transports.sql import cleanup, reconnector, topology
 from acemq.transports.sql import operations as sql_operations
 from acemq.transports.sql.fetch import FetchRequest, FetchResult, fetch_messages
@@ -336,6 +336,13 @@ async def test_a_waiting_pull_does_not_hold_up_the_close(postgres_url):
     await until(closing.done)
     with pytest.raises(acemq.ClosedError):
         await pull
+
+
+async def test_work_that_begins_after_the_close_opens_no_connection(postgres_url):
+    async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
+        late = operations_of(mq).reconnector
+    with pytest.raises(NotConnected):
+        await late.run_now(lambda connection: None)
 
 
 async def test_nothing_is_kept_of_a_deleted_queue(mq):

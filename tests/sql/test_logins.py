@@ -18,6 +18,7 @@ from acemq import AuthenticationError, ConfigurationError, DbJobStore, DbOutboxS
 from acemq._sql import asyncmy_driver
 from acemq.transport import Phase
 from acemq.transports.base import reconnecting
+from acemq.transports.sql import transport
 from tests.services import MariaDB
 from tests.services.databases import with_login
 from tests.sql.engines import engine_for
@@ -244,3 +245,15 @@ async def test_postgresql_refuses_an_unknown_user_at_once_with_each_driver(use, 
 async def test_a_connection_that_cannot_be_opened_is_not_blamed_on_a_value(use, nowhere):
     with pytest.raises(acemq.AcemqError, match="no connection could be opened: the driver cannot encode"):
         await use(nowhere.replace("shop@", "shop:%E2%82%AC@"))
+
+
+@pytest.mark.parametrize("turns", range(1, 6))
+async def test_closing_ends_an_attempt_whose_driver_drops_the_cancellation(mariadb_url, turns):
+    opening = transport(f"{mariadb_url.partition('?')[0]}?create_schema=true")
+    await opening.open_at_once()
+    while not opening.state.dials:
+        await asyncio.sleep(0)
+    for _ in range(turns):
+        await asyncio.sleep(0)
+    await opening.close()
+    assert opening.state.phase == "closed"

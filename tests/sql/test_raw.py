@@ -158,6 +158,21 @@ async def test_a_consumer_is_woken_by_the_commit(mq: AceMQ, handle: Handle) -> N
         await until(lambda: got == [1])
 
 
+@pytest.mark.parametrize("driver", ["aiosqlite"])
+async def test_a_send_that_begins_a_transaction_waits_for_another_writer(mq, handle, url):
+    other = Handle("aiosqlite", await dial("aiosqlite", url))
+    await other.say("BEGIN")
+    await other.say("INSERT INTO business VALUES (1)")
+    await handle.say("BEGIN")
+    sending = asyncio.ensure_future(mq.send("q", 1, transaction=handle.raw))
+    await asyncio.wait({sending}, timeout=0.2)
+    await other.say("COMMIT")
+    await other.close()
+    await sending
+    await handle.say("COMMIT")
+    assert await bodies(mq, "q") == [1]
+
+
 async def test_a_queue_that_this_process_has_not_heard_of_is_found(mq: AceMQ, handle: Handle, url: str) -> None:
     async with acemq.connect(url) as other:
         await other.declare(Topology().queue("new"))

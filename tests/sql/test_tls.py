@@ -134,7 +134,7 @@ async def test_the_server_name_is_checked_in_place_of_the_hosts(secured: Secured
 
 async def test_unverified_for_testing_takes_any_and_says_so(secured: Secured, caplog: pytest.LogCaptureFixture) -> None:
     await uses_it(secured.url, Tls.unverified_for_testing())
-    said = [record.getMessage() for record in caplog.records if "unverified_for_testing" in record.getMessage()]
+    said = [record.getMessage() for record in caplog.records if "is not checked" in record.getMessage()]
     assert len(said) == 1
     assert any(
         "unverified_for_testing" in note
@@ -236,6 +236,9 @@ def as_hosters_write(secured: Secured, scheme: str, query: str) -> str:
         ("strict_postgres", "postgres", "sslmode=require&channel_binding=require"),
         ("strict_postgres", "postgres+asyncpg", "sslmode=verify-full&sslrootcert={ca}&schema=mq&prefix=shop_"),
         ("strict_postgres", "postgresql+psycopg2", "sslrootcert={ca}&listen=false"),
+        ("strict_postgres", "postgres", "sslmode=require&tls_ca_file={ca}&tls_server_name=broker"),
+        ("strict_postgres", "postgres", "tls_ca_file={ca}&listen=false"),
+        ("secured_mariadb", "", "tls_ca_file={ca}&tls_server_name=broker"),
         ("secured_mariadb", "", "ssl-mode=REQUIRED"),
         ("secured_mariadb", "", "ssl-mode=VERIFY_IDENTITY&ssl-ca={ca}"),
     ],
@@ -243,7 +246,9 @@ def as_hosters_write(secured: Secured, scheme: str, query: str) -> str:
 async def test_one_url_of_a_hoster_serves_all(server, scheme, query, request, caplog) -> None:
     for use in USERS:
         await use(as_hosters_write(request.getfixturevalue(server), scheme, query))
-    assert [each.getMessage() for each in caplog.records if each.levelname == "WARNING"] == []
+    warnings = [each.getMessage() for each in caplog.records if each.levelname == "WARNING"]
+    # The transport's job store has connections of its own.
+    assert ["is not checked" in each for each in warnings] == ([] if "{ca}" in query else [True] * (len(USERS) + 1))
 
 
 @pytest.mark.parametrize(
@@ -256,6 +261,8 @@ async def test_one_url_of_a_hoster_serves_all(server, scheme, query, request, ca
         ("secured_mariadb", "ssl-mode=VERIFY_CA&ssl-ca={other}", "certificate"),
         ("secured_mariadb", "ssl-mode=REQUIRED&ssl-ca={other}", "certificate"),
         ("secured_mariadb", "ssl-mode=VERIFY_IDENTITY", "certificate"),
+        ("strict_postgres", "tls_ca_file={other}", "certificate"),
+        ("secured_mariadb", "tls_verify=true", "certificate"),
     ],
 )
 async def test_all_check_the_certificate_as_the_url_asks(server, query, says, request, tmp_path) -> None:

@@ -1,5 +1,7 @@
 """A burst, or many records that fail: fetches stay cheap, and good records leave."""
 
+import sqlite3
+from contextlib import closing
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -55,6 +57,28 @@ async def test_a_file_that_was_analysed_while_small_and_idle_is_not_read_whole(p
     plan = [row.detail for row in await place.execute(f"EXPLAIN QUERY PLAN {store._statements.fetch.text}", **due)]
     assert any("acemq_outbox_pending" in step for step in plan)
     assert not [step for step in plan if step.startswith(("SCAN r", "SCAN f", "SCAN acemq"))]
+
+
+@pytest.mark.parametrize("place", ["sqlite"], indirect=True)
+@pytest.mark.parametrize("key", ["NULL", "'k' || n", "'k' || (n % 20)"])
+async def test_a_fetch_from_a_file_takes_no_more_steps_in_a_longer_backlog(place, key):
+    store = await place.outbox()
+
+    async def steps_with(name, count):
+        await place.execute(
+            f"WITH RECURSIVE g (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM g WHERE n < {count}) "
+            "INSERT INTO acemq_outbox (id, order_key, exchange_name, routing_key, body, headers, created_at) "
+            f"SELECT '{name}' || n, {key}, '', 'q', '', '{{}}', n FROM g"
+        )
+        steps, due = [], {"ceiling": 10, "most": 100, "lease": 1, "looked_at": 400}
+        with closing(sqlite3.connect(place.engine.url.database)) as file:
+            file.set_progress_handler(lambda: steps.append(1), 100)
+            file.execute("BEGIN")
+            assert file.execute(store._statements.fetch.text, due).fetchall()
+        return len(steps)
+
+    few = await steps_with("few", 1_000)
+    assert await steps_with("many", 20_000) < 1.5 * few
 
 
 async def check_that_retries_leave_room(place):

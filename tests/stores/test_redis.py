@@ -210,9 +210,19 @@ async def test_other_event_loops_can_use_a_store_without_closing_it(payloads):
         assert await payloads.get(key) == b"scan"
 
 
+async def test_a_volatile_policy_is_refused_where_the_keys_have_a_time_to_live(start_redis):
+    url, day = start_redis(maxmemory_policy="volatile-lru").url, timedelta(days=1)
+    for store in (RedisIdempotencyStore(url), RedisPayloadStore(url, retention=day)):
+        with pytest.raises(ConfigurationError, match="deletes this store's keys first"):
+            async with store:
+                pass
+    async with RedisPayloadStore(url), RedisIdempotencyStore(url, allow_eviction=True):
+        pass
+
+
 @each_store
 async def test_a_server_that_evicts_is_refused_unless_that_is_allowed(store_class, start_redis):
-    url = start_redis(maxmemory_policy="volatile-lru").url
+    url = start_redis(maxmemory_policy="allkeys-lru").url
     with pytest.raises(ConfigurationError, match="noeviction"):
         async with store_class(url):
             pass
@@ -244,3 +254,41 @@ def test_without_the_extra_only_the_use_of_a_store_fails():
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=False)
     assert done.stdout == "imported\n"
     assert "acemq[redis]" in done.stderr
+
+
+async def test_each_call_survives_a_lost_reply(redis_server):
+    async with Proxy("127.0.0.1", redis_server.port) as proxy:
+        url = redis_server.url_through(proxy.port)
+
+        async def losing_the_reply(call):
+            was_cut = proxy.cut_after(1, "to_client")
+            result = await call
+            assert was_cut.is_set()
+            return result
+
+        async with RedisIdempotencyStore(url) as claims:
+            first = await losing_the_reply(claims.claim("m", lease=HOUR))
+            assert (await claims.claim("m", lease=HOUR)).answer == "in_progress"
+            assert await losing_the_reply(claims.renew("m", first.token, lease=HOUR))
+            assert await losing_the_reply(claims.release("m", first.token))
+            second = await losing_the_reply(claims.claim("m", lease=HOUR))
+            assert not await losing_the_reply(claims.confirm("m", first.token, retention=HOUR))
+            assert await losing_the_reply(claims.confirm("m", second.token, retention=HOUR))
+            assert (await claims.claim("m", lease=HOUR)).answer == "duplicate"
+        async with RedisPayloadStore(url) as payloads:
+            key = await losing_the_reply(payloads.put(b"scan"))
+            assert await losing_the_reply(payloads.get(key)) == b"scan"
+
+
+async def test_the_next_claim_continues_one_whose_caller_got_no_token(claims, redis_server):
+    async with Proxy("127.0.0.1", redis_server.port) as proxy:
+        async with RedisIdempotencyStore(redis_server.url_through(proxy.port)) as remote:
+            proxy.swallow("to_client")
+            claiming = asyncio.create_task(remote.claim("m", lease=HOUR))
+            await until(lambda: redis_server.execute("DBSIZE"))
+            claiming.cancel()
+            await asyncio.wait([claiming])
+            proxy.release()
+            assert (await claims.claim("m", lease=HOUR)).answer == "in_progress"
+            answers = await asyncio.gather(*(remote.claim("m", lease=HOUR) for _ in range(2)))
+            assert [each.answer for each in answers] == ["claimed", "in_progress"]

@@ -273,7 +273,7 @@ async def test_a_session_of_another_database_is_refused(place: Sql, tmp_path: Pa
     ],
 )
 def test_two_spellings_of_one_database_are_the_same(one: str, same: str) -> None:
-    StoreEngine(create_engine(one)).check_same(create_engine(same), "the session is on")
+    StoreEngine(create_engine(one), "outbox").check_same(create_engine(same), "the session is on")
 
 
 @pytest.mark.parametrize("place", ["sqlite", "postgresql", "mariadb"], indirect=True)

@@ -164,11 +164,7 @@ class Driver:
         await self._consume(self._mq.consume_group, request, size=request["size"])
 
     async def _consume(self, consume, request, **options):
-        handle_body = self._calls[request["handle"]].handler(request.get("behaviour", {}))
-
-        async def handle(message):
-            await handle_body(message.payload)
-
+        handle = self._handler(request)
         await self._mq.declare(Topology().queue(request["queue"], dead_letter=True))
         await self._start(consume(request["queue"], dict, handle, prefetch=request["prefetch"], **options))
 
@@ -178,6 +174,23 @@ class Driver:
         for step in request["steps"]:
             pipeline = pipeline.step(step, calls.handler(request.get("behaviour", {}).get(step, {})))
         await self._start(pipeline.start())
+
+    @operation("declareStream")
+    async def declare_stream(self, request):
+        await self._mq.declare(Topology().stream(request["queue"], max_age=timedelta(milliseconds=request["maxAgeMs"])))
+
+    @operation("readStream")
+    async def read_stream(self, request):
+        start = {"first": acemq.From.first(), "next": acemq.From.next()}[request["offset"]]
+        await self._start(self._mq.stream(request["queue"], dict).read(self._handler(request), start=start))
+
+    def _handler(self, request):
+        handle_body = self._calls[request["handle"]].handler(request.get("behaviour", {}))
+
+        async def handle(message):
+            await handle_body(message.payload)
+
+        return handle
 
     # Reporting
 

@@ -16,7 +16,7 @@ def test_each_line_gets_one_answer_and_the_driver_ends_with_its_input():
         {"op": "consume", "queue": "work", "handle": "c1", "prefetch": 10, "unknown": True},
         {"op": "publish", **message, "envelope": {"id": "own"}},
         {"op": "metrics"},
-        {"op": "readStream"},
+        {"op": "noSuchOperation"},
         {"op": "begin", "case": "X-002", "clientName": "tck"},
         {"op": "metrics"},
         {"op": "end"},

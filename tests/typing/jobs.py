@@ -3,8 +3,22 @@
 from datetime import timedelta
 from typing import assert_type
 
-from acemq.jobs import BlockingJobs, Dedupe, Failure, JobContext, JobHandle, JobRecord, Jobs, Page, Until, Worker
+from acemq import Saga
+from acemq.jobs import (
+    BlockingJobs,
+    Dedupe,
+    Failure,
+    JobContext,
+    JobHandle,
+    JobRecord,
+    Jobs,
+    Page,
+    SagaProgress,
+    Until,
+    Worker,
+)
 from acemq.stores.jobs import JobStore
+from tests.typing.accepts import Order, charge, refund
 
 
 async def check(store: JobStore) -> None:
@@ -40,3 +54,15 @@ async def check(store: JobStore) -> None:
     await plain.enqueue("1")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     plain.options(delay=5)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     Dedupe("key")  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
+
+
+async def sagas(jobs: Jobs) -> None:
+    place = Saga("place", Order).step("charge", charge)
+    placing = jobs.saga(place.undo(refund), queue="orders", timeout=timedelta(hours=1))
+    assert_type(await placing.enqueue(Order("o")), JobHandle[None])
+    assert_type(await jobs.saga(place).options(lock="o").enqueue(Order("o")), JobHandle[None])
+    assert_type(await jobs.read.saga("id"), SagaProgress | None)
+
+    await placing.enqueue("o")  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue, reportArgumentType]
+    jobs.saga(place, timeout=5)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    jobs.saga(place, process=True)  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]

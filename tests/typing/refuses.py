@@ -153,3 +153,15 @@ def application(app: App) -> None:
     app.running(note)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     app.on_start(note)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     App(clos_timeout=timedelta(seconds=3))  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
+
+
+async def patterns_of_application(app: App) -> None:
+    ledger = app.ordered("ledger", Order).partitions(2)
+    ledger.keyed_by(key_of_priced)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    ledger.consume()(of_priced)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    await ledger.send("o-1")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    payments = app.pipeline("payments", Order).step("price", price)
+    await payments.send("o-1")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    payments.step("ship", wants_shipped)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    app.bus(Routes()).handle(Order)(of_priced)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    app.consume_batches("o", Order)(batch_of_priced)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]

@@ -135,7 +135,8 @@ def test_a_queue_with_lanes_is_three_ordinary_ones_each_with_what_belongs_to_it(
     topology = Topology().queue("in", type="classic", priorities="lanes", retry=policy)
     topology.validate()
     named = [declared.name for declared in topology.describe() if declared.kind == "queue"]
-    assert named[:3] == list(lane_queues_of("in")) == ["in.low", "in", "in.high"]
+    assert lane_queues_of("in") == ("in.low", "in", "in.high")
+    assert named[:3] == ["in.low", "in.high", "in"]  # a consumer that finds the queue also finds its lanes
     beside = [f"{lane}.{what}" for lane in lane_queues_of("in") for what in ("dlq", "parked", "retry.1m.quorum")]
     assert sorted(named[3:]) == sorted(beside)
     text = str(topology)

@@ -7,6 +7,7 @@ from pathlib import Path
 import acemq
 
 ROLES = {
+    "Command": ("contrib/django/management/commands/",),  # Django requires the name
     "DeliveryHandle": ("transports/",),
     "Reconnector": ("transports/",),
     "Subqueue": ("stores/",),

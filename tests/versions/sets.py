@@ -72,6 +72,10 @@ NEWEST = VersionSet(
     ),
     tests=(
         "tests/conformance/",
+        # Django 6 needs Python 3.12.
+        "tests/contrib/test_django_connections.py",
+        "tests/contrib/test_django_tasks.py",
+        "tests/examples/test_django_shop.py",
         "tests/crash/",
         "tests/engine/",
         "tests/foreign/",
@@ -80,6 +84,7 @@ NEWEST = VersionSet(
         "tests/redis/",
         "tests/sql/",
         "tests/stores/",
+        "tests/streams/",
         "tests/unit/",
         "tests/wire/",
     ),
@@ -117,8 +122,10 @@ REST = VersionSet(
 
 SETS = {each.name: each for each in (NEWEST, OLDEST, REST)}
 
-ON_BOTH_SERVERS = re.compile(r"^tests/(conformance|rabbitmq|redis|sql)/|conformance\.py|mariadb", re.IGNORECASE)
-"""Tests whose pass on a new server says too little about the old one."""
+ON_BOTH_SERVERS = re.compile(
+    r"^tests/(conformance|rabbitmq|redis|sql)/|conformance\.py|mariadb|test_django_tasks.*project.sqlite", re.IGNORECASE
+)
+"""Tests whose pass on a new server, or on a new Django, says too little about the old one."""
 
 
 def is_covered(test: str, *, needs_server: bool, newest: set[str], oldest: set[str]) -> bool:

@@ -15,6 +15,7 @@ from acemq import ack, clock, headers, retry, routes, telemetry
 from acemq import envelope as envelopes
 from acemq import message as messages
 from acemq.codec import claim_check, encryption
+from acemq.codec.avro import codecs as avro
 from acemq.connection import topology as declaring
 from acemq.consuming import outcomes, processor, settler
 from acemq.consuming.outcomes import OUTCOMES, Case
@@ -41,6 +42,7 @@ from tests.wire.test_replay import REPLAY
 from tests.wire.test_request_reply import REQUEST_REPLY
 from tests.wire.test_retry import RETRY
 from tests.wire.test_scheduler import SCHEDULER
+from tests.wire.test_schema_framing import SCHEMA_FRAMING
 from tests.wire.test_slip_declared import DECLARED
 from tests.wire.test_slip_itinerary import ITINERARY
 from tests.wire.test_telemetry import TELEMETRY
@@ -49,7 +51,7 @@ from tests.wire.test_topology import TOPOLOGY
 Patch: TypeAlias = pytest.MonkeyPatch
 SUITES = (
     *(CLAIM_CHECK, DECLARED, ENCRYPTED, ENVELOPE, ITINERARY, PARTITION, REPLAY, REQUEST_REPLY, RETRY, SCHEDULER),
-    *(TELEMETRY, TOPOLOGY),
+    *(SCHEMA_FRAMING, TELEMETRY, TOPOLOGY),
 )
 MUTANTS: dict[str, tuple[Suite, Callable[[Patch], None]]] = {}
 
@@ -809,6 +811,16 @@ def the_content_type_is_compared_with_its_case(patch: Patch) -> None:
 
 
 # Section 14: telemetry
+
+
+@mutant(SCHEMA_FRAMING)
+def the_frame_of_a_schema_begins_with_one(patch: Patch) -> None:
+    patch.setattr(avro, "_MAGIC", b"\1")
+
+
+@mutant(SCHEMA_FRAMING)
+def a_fixed_schema_reads_any_content_type(patch: Patch) -> None:
+    patch.setattr(avro.FixedAvroCodec, "can_decode", lambda codec, content_type: True)
 
 
 @mutant(TELEMETRY)

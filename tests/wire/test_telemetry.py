@@ -109,7 +109,7 @@ _ANSWERS: dict[str, tuple[Ack | None, RetryPolicy]] = {
 }
 
 
-async def _handled(seen: Watched, situation: str, *, first_only: bool = True) -> None:
+async def _handled(seen: Watched, situation: str) -> None:
     """One message from `orders`, to which this happens; a second attempt, if there is one, is accepted."""
     answer, policy = _ANSWERS[situation]
     answers = iter([answer])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
 from typing import Any, cast
 
 from acemq import topology as t
@@ -108,13 +109,8 @@ def ordered(given: Values) -> Values:
 
 @TOPOLOGY.op("stream")
 def stream(given: Values) -> Values:
-    """A stream has no options of its own yet; what RabbitMQ alone knows goes through `native`, as on any queue."""
-    native = {
-        "x-max-age": f"{given['max_age_s']}s",
-        "x-max-length-bytes": given["max_length_bytes"],
-        "x-stream-max-segment-size-bytes": given["segment_bytes"],
-    }
-    queue = Queue(given["name"], type="stream", native={"rabbitmq": native})
+    sizes = {"max_bytes": given["max_length_bytes"], "segment_bytes": given["segment_bytes"]}
+    (queue,) = Topology().stream(given["name"], max_age=timedelta(seconds=given["max_age_s"]), **sizes).queues
     return {"name": queue.name, "durable": queue.durable, "arguments": queue.arguments()}
 
 

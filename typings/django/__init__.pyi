@@ -1,1 +1,3 @@
 """The part of Django that acemq.contrib.django uses. Django itself has no types."""
+
+def setup() -> None: ...

@@ -14,7 +14,7 @@ import typer
 
 from acemq.cli.options import TEN_SECONDS, Json, Timeout, Wide
 from acemq.cli.output import Output
-from acemq.cli.programs import ImportFailed, load_object
+from acemq.cli.programs import load_app_or_jobs
 from acemq.cli.settings import jobs_url
 from acemq.errors import (
     ConfigurationError,
@@ -23,6 +23,7 @@ from acemq.errors import (
     UnknownQueueError,
 )
 from acemq.jobs import Jobs
+from acemq.jobs.limits import actor_of
 from acemq.ops.databases import check_database_url
 from acemq.stores.job_values import Actor
 from acemq.stores.jobs import JobStore
@@ -43,9 +44,9 @@ StoreUrl = Annotated[
 ]
 JobsName = Annotated[
     str | None,
-    typer.Option("--app", metavar="MODULE:NAME", help="Your Jobs instead of a URL, such as shop.jobs:jobs."),
+    typer.Option("--app", metavar="MODULE:NAME", help="Your Jobs or App instead of a URL, such as shop.jobs:jobs."),
 ]
-Prefix = Annotated[str, typer.Option("--prefix", metavar="TEXT", help="Prefix of the tables.")]
+Prefix = Annotated[str, typer.Option("--prefix", metavar="TEXT", help="Prefix of the tables, or of the keys in Redis.")]
 Schema = Annotated[str | None, typer.Option("--schema", metavar="NAME", help="Schema of the tables, on PostgreSQL.")]
 JobId = Annotated[str, typer.Argument(metavar="ID", help="Id of a job.")]
 By = Annotated[
@@ -69,18 +70,21 @@ class StoreAccess:
         as_json: Json = False,
         wide: Wide = False,
     ) -> None:
-        self._url, self._app, self._prefix, self._schema, self._timeout = url, app, prefix, schema, timeout
-        self._took = timedelta()
+        self._url, self._app, self._prefix, self._schema, self.timeout = url, app, prefix, schema, timeout
+        self.took = timedelta()
         self.output = Output(as_json=as_json, wide=wide)
 
-    def run(self, work: Callable[[Jobs], Awaitable[T]], *, may_be_new: bool = False) -> T:
-        """Run `work` within the time limit, and close the store. `may_be_new`: a SQLite file need not exist."""
-        jobs, seconds = self._jobs(may_be_new), self._timeout.total_seconds()
+    def run(self, work: Callable[[Jobs], Awaitable[T]], *, may_be_new: bool = False, has_own_limits: bool = False) -> T:
+        """Run `work` within the time limit, and close the store. `may_be_new`: a SQLite file need not exist.
+
+        `has_own_limits`: the work applies the time limit to each of its calls.
+        """
+        jobs, seconds = self._jobs(may_be_new), self.timeout.total_seconds()
 
         async def run() -> T:
             began = time.monotonic()
             try:
-                async with asyncio.timeout(seconds):
+                async with asyncio.timeout(None if has_own_limits else seconds):
                     return await work(jobs)
             except (TimeoutError, StoreUnavailableError) as error:
                 text = str(error) or f"the job store did not answer within {seconds:g} s"
@@ -88,28 +92,30 @@ class StoreAccess:
             except UnknownQueueError as error:
                 raise ConfigurationError(str(error)) from error
             finally:
-                self._took = timedelta(seconds=time.monotonic() - began)
+                self.took = timedelta(seconds=time.monotonic() - began)
                 await jobs.close()
 
         return asyncio.run(run())
 
     def acted(self, text: str, affected: int = 1, skipped: Mapping[str, int] | None = None, **more: object) -> None:
         """Print the result of a change."""
-        self.output.json_result(affected, skipped=skipped or {}, took=self._took, **more)
+        self.output.json_result(affected, skipped=skipped or {}, took=self.took, **more)
         self.output.line(text)
 
     def _jobs(self, may_be_new: bool) -> Jobs:
         if self._app is None:
-            return Jobs(_store(jobs_url(self._url), self._prefix, self._schema, may_be_new))
+            return Jobs(job_store_named(jobs_url(self._url), self._prefix, self._schema, may_be_new))
         if (self._url, self._prefix, self._schema) != (None, PREFIX, None):
             raise ConfigurationError("--app has its own job store; leave out --jobs, --prefix and --schema")
-        try:
-            return load_object(self._app, Jobs)
-        except ImportFailed as failure:
-            raise ConfigurationError(str(failure)) from failure
+        found = load_app_or_jobs(self._app, expected="Jobs")
+        if isinstance(found, Jobs):
+            return found
+        if len(found.jobs) != 1:
+            raise ConfigurationError(f"the App {self._app} has workers of {len(found.jobs)} Jobs; name one Jobs")
+        return found.jobs[0]
 
 
-def _store(url: str, prefix: str, schema: str | None, may_be_new: bool) -> JobStore:
+def job_store_named(url: str, prefix: str, schema: str | None, may_be_new: bool = False) -> JobStore:
     if backend_of(url) != "sql":
         if schema is not None:
             raise ConfigurationError("Redis has no schemas; leave out --schema")
@@ -121,6 +127,6 @@ def _store(url: str, prefix: str, schema: str | None, may_be_new: bool) -> JobSt
 def operator(by: str | None) -> Actor:
     """Return the person who runs the command, for the audit."""
     try:
-        return Actor(by=by or os.environ.get("ACEMQ_OPERATOR") or getpass.getuser(), via="cli")
+        return actor_of(Actor(by=by or os.environ.get("ACEMQ_OPERATOR") or getpass.getuser(), via="cli"))
     except (KeyError, OSError):  # a container without users
         return Actor(by="unknown", via="cli")

@@ -9,10 +9,12 @@ import typer
 from msgspec.structs import asdict
 
 from acemq.cli.command import command
+from acemq.cli.exit_codes import ExitCode
 from acemq.cli.jobs.access import By, Note, StoreAccess, operator
 from acemq.cli.options import duration
 from acemq.cli.output import counted, format_value
 from acemq.errors import ConfigurationError
+from acemq.jobs.lag import LATE_AFTER
 from acemq.ops import jobs as ops
 from acemq.stores.job_values import Count, Rate
 
@@ -23,7 +25,7 @@ QueueName = Annotated[str, typer.Argument(metavar="QUEUE", help="Name of a queue
 
 @command(commands, "queues", example="acemq jobs queues")
 def list_queues(store: StoreAccess) -> None:
-    """List the queues with their lag, their counts and their pauses."""
+    """List the queues with their lag, their counts and their pauses. It ends with 1 at a lag of over 60 s."""
     output, reports = store.output, store.run(ops.list_queues)
     output.json_items("jobs.queues", [{**asdict(queue), "lag": lag, "dead_24h": dead} for queue, lag, dead in reports])
     if not reports:
@@ -31,6 +33,9 @@ def list_queues(store: StoreAccess) -> None:
         return
     numbers = ("LAG", "PENDING", "RUNNING", "CAP", "DEAD 24H")
     output.table(("QUEUE", *numbers, "STATE"), [_row(report) for report in reports], right=numbers)
+    if late := [report.queue.name for report in reports if report.lag.runnable > LATE_AFTER]:
+        output.line(f"Due jobs have waited for over a minute in {', '.join(late)}. For the cause: acemq overview")
+        raise typer.Exit(ExitCode.ATTENTION)
 
 
 def _row(report: ops.QueueReport) -> tuple[object, ...]:
@@ -87,7 +92,7 @@ def limit_queue(
     ] = None,
     by: By = None,
 ) -> None:
-    """Limit the rate at which all workers together start the jobs of a queue."""
+    """Set the rate limit of a queue. It counts the starts of all workers together."""
     starts = _number_or_none(number)
     rate = None if starts is None else Rate(starts, per=timedelta(seconds=1) if per is None else per)
     is_changed = store.run(lambda jobs: jobs.queues.limit(queue, rate, by=operator(by)))

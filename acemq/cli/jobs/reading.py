@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Annotated
 
-import msgspec
 import typer
 
 from acemq.cli.command import command
@@ -12,14 +11,18 @@ from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, operator
 from acemq.errors import ConfigurationError
 from acemq.jobs.deaths import error_line
 from acemq.ops import jobs as ops
-from acemq.stores.job_values import DeadReason, JobFilter, JobRecord, JobState, JobView, Place
+from acemq.ops.facts import job_facts, state_of
+from acemq.stores.job_values import DeadReason, JobFilter, Place
 
 commands = typer.Typer()
 
-MAX_SHOWN_DEPENDENCIES = 5
-
 OfQueue = Annotated[str | None, typer.Option("--queue", metavar="NAME", help="Only jobs of this queue.")]
 OfTask = Annotated[str | None, typer.Option("--task", metavar="NAME", help="Only jobs of this task.")]
+OfTag = Annotated[str | None, typer.Option("--tag", metavar="TEXT", help="Only jobs with this tag.")]
+OfReason = Annotated[
+    DeadReason | None, typer.Option("--reason", metavar="NAME", help="Only dead jobs with this reason.")
+]
+OfFault = Annotated[str | None, typer.Option("--fault", metavar="HASH", help="Only dead jobs with this fault.")]
 
 
 @command(commands, "ls", example="acemq jobs ls --dead --queue reports")
@@ -29,9 +32,9 @@ def list_jobs(
     done: Annotated[bool, typer.Option("--done", help="Jobs that have succeeded.")] = False,
     queue: OfQueue = None,
     task: OfTask = None,
-    tag: Annotated[str | None, typer.Option(metavar="TEXT", help="Only jobs with this tag.")] = None,
-    reason: Annotated[DeadReason | None, typer.Option(metavar="NAME", help="Only dead jobs with this reason.")] = None,
-    fault: Annotated[str | None, typer.Option(metavar="HASH", help="Only dead jobs with this fault.")] = None,
+    tag: OfTag = None,
+    reason: OfReason = None,
+    fault: OfFault = None,
     limit: Limit = 20,
 ) -> None:
     """List jobs. Without an option: those that wait or run."""
@@ -43,12 +46,13 @@ def list_jobs(
     page = store.run(lambda jobs: ops.list_jobs(jobs, place, match, limit))
     output.json_items("jobs", page.rows, more=page.next is not None)
     if not page.rows:
-        output.line("There are no such jobs.")
+        advice = " --done and --dead list those that have ended." if place is Place.ACTIVE else ""
+        output.line(f"There are no such jobs.{advice}")
         return
     output.table(
         ("ID", "TASK", "QUEUE", "STATE", "ATTEMPT", "LAST ERROR"),
         [
-            (job.id, job.task, job.queue, _state(job), job.attempt, error_line(job.error_type, job.last_error))
+            (job.id, job.task, job.queue, state_of(job), job.attempt, error_line(job.error_type, job.last_error))
             for job in page.rows
         ],
         right=("ATTEMPT",),
@@ -56,15 +60,6 @@ def list_jobs(
     )
     if page.next is not None:
         output.line("There are older ones; raise --limit, or select with --queue and --task.")
-
-
-def _dependencies(job: JobRecord) -> str:
-    more = len(job.after) - MAX_SHOWN_DEPENDENCIES
-    return ", ".join(job.after[:MAX_SHOWN_DEPENDENCIES]) + (f" and {more:,} more; see --json" if more > 0 else "")
-
-
-def _state(job: JobRecord) -> str:
-    return f"dead: {job.reason}" if job.state is JobState.DEAD else str(job.view or job.outcome or job.state)
 
 
 @command(commands, "faults", example="acemq jobs faults --queue reports")
@@ -95,33 +90,13 @@ def show_job(
     reveal: Annotated[bool, typer.Option("--reveal", help="Show redacted arguments. The audit records this.")] = False,
     by: By = None,
 ) -> None:
-    """Show one job: its state, its arguments, its history, and the next step if it is dead."""
+    """Show the state, arguments and history of a job. A dead one also has a next step."""
     output, revealed_by = store.output, operator(by) if reveal else None
-    job, history, steps, next_step = store.run(lambda jobs: ops.details(jobs, id, revealed_by=revealed_by))
-    output.json_items("job", [job], history=history, next_step=next_step, steps=steps)
-    facts: list[tuple[str, object]] = [
-        ("task", job.task),
-        ("queue", job.queue),
-        ("state", _state(job)),
-        ("next step", next_step),
-        ("due", job.due_at),
-        ("held until", job.until if job.view is JobView.HELD else None),
-        ("schedule", job.schedule),
-        ("node", job.node or None),
-        ("lock", job.lock),
-        ("after end of" if job.after_end else "after", _dependencies(job) or None),
-        ("priority", job.priority or None),
-        ("tags", ", ".join(job.tags) or None),
-        ("attempt", f"{job.attempt} of {job.max_attempts or 'any number'}"),
-        ("worker", job.worker),
-        ("progress", job.progress_note if job.progress is None else f"{job.progress} % {job.progress_note or ''}"),
-        ("recorded steps", ", ".join(steps) or None),
-        ("cancelled by", job.cancel_requested_by),
-        ("error", error_line(job.error_type, job.last_error) or None),
-        ("fault", job.fault or None),
-        ("arguments", job.payload if job.arguments is None else msgspec.json.encode(job.arguments).decode()),
-    ]
-    output.table(("JOB", job.id), [fact for fact in facts if fact[1] is not None])
+    job, history, steps, next_step, saga = found = store.run(
+        lambda jobs: ops.details(jobs, id, revealed_by=revealed_by)
+    )
+    output.json_items("job", [job], history=history, next_step=next_step, steps=steps, saga=saga)
+    output.table(("JOB", job.id), job_facts(found))
     output.line()
     output.table(("TIME", "EVENT", "BY", "DETAIL"), [(e.at, e.kind, e.by, e.detail) for e in history])
     if job.traceback:

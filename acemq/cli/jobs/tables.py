@@ -11,6 +11,7 @@ from acemq.cli.exit_codes import report_errors
 from acemq.cli.jobs.access import PREFIX, Prefix, Schema, StoreAccess
 from acemq.cli.output import Output
 from acemq.jobs import Jobs
+from acemq.ops.jobs import address_of
 from acemq.stores.registry import needing_sql
 
 commands = typer.Typer()
@@ -22,7 +23,7 @@ def print_schema(
     prefix: Prefix = PREFIX,
     schema: Schema = None,
 ) -> None:
-    """Print the SQL statements that create the tables, for a user who may create none."""
+    """Print the SQL that creates the tables of a job store. `acemq tables sql` covers all tables."""
     with report_errors(Output(as_json=False)), needing_sql():
         from acemq.stores.sql.jobs.ddl import job_tables_sql
 
@@ -31,7 +32,7 @@ def print_schema(
 
 @command(commands, "create", example="acemq jobs create --jobs postgresql://owner@db/shop")
 def create_tables(store: StoreAccess) -> None:
-    """Create the tables, or add what this version needs. Safe to repeat."""
+    """Create or upgrade a job store. Safe to repeat. `acemq tables create` covers all tables."""
 
     async def create(jobs: Jobs) -> bool:
         try:
@@ -47,11 +48,11 @@ def create_tables(store: StoreAccess) -> None:
 def check_tables(store: StoreAccess) -> None:
     """Check that the job store responds and has all its tables."""
 
-    async def check(jobs: Jobs) -> str:
+    async def check(jobs: Jobs) -> tuple[str, str | None]:
         async with jobs:
             await jobs.store.check()
-        return jobs.store.name
+        return jobs.store.name, address_of(jobs.store)
 
-    name = store.run(check)
-    store.output.json_items("jobs.check", [{"store": name}])
-    store.output.line(f"The job store {name} is ready.")
+    name, address = store.run(check)
+    store.output.json_items("jobs.check", [{"store": name, "address": address}])
+    store.output.line(f"The job store {name}{f' at {address}' if address else ''} is ready.")

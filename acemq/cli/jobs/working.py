@@ -39,6 +39,8 @@ def work(
     reload: arguments.Reload = False,
     parent: arguments.ParentSocket = None,
     number: arguments.ProcessNumber = 0,
+    max_jobs: arguments.MaxJobs = None,
+    max_memory: arguments.MaxMemory = None,
 ) -> None:
     """Run jobs until SIGTERM or Ctrl-C. Running jobs finish; a second signal cancels them."""
 
@@ -55,4 +57,5 @@ def work(
         check_kill_after(kill_after, limit)
         return program_of(app).start
 
-    Launcher(log_format, health_port, metrics_port, processes, reload, parent, number).run(program, Jobs, prepare)
+    launcher = Launcher(log_format, health_port, metrics_port, processes, reload, parent, number, max_jobs, max_memory)
+    launcher.run(program, Jobs, prepare)

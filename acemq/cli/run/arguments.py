@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+import re
 from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
 from typing import Annotated, Any
@@ -10,6 +12,17 @@ import typer
 
 from acemq.cli.logs import LogFormat
 from acemq.cli.options import duration
+
+_SIZE = re.compile(r"(\d{1,15}(?:\.\d+)?) ?([kmgt])(i?b?)", re.IGNORECASE)
+
+
+def size(text: str) -> int:
+    """Read bytes. `512MB` counts in thousands; `512MiB`, `512Mi` and Docker's `512m` count in 1,024s."""
+    found = _SIZE.fullmatch(text)
+    if found is None or not float(found[1]):
+        raise typer.BadParameter(f"invalid size {text[:20]!r}; write 512MB, 1.5GiB or 512m")
+    base: int = 1000 if found[3].lower() == "b" else 1024
+    return math.ceil(float(found[1]) * math.pow(base, "kmgt".index(found[2].lower()) + 1))
 
 
 def _time(help: str) -> Any:
@@ -22,7 +35,7 @@ CloseTimeout = Annotated[
 Drain = Annotated[timedelta | None, _time("Time limit for stopping, handlers included. Default: 20s.")]
 KillAfter = Annotated[
     timedelta | None,
-    _time("When the system kills the process after SIGTERM. Refuses to start if that would cut off work."),
+    _time("Time from SIGTERM until your system kills the process. The start fails if the drain needs longer."),
 ]
 Format = Annotated[
     LogFormat | None, typer.Option(help="Format of the log, if the program does not set up logging. Default: text.")
@@ -38,6 +51,16 @@ MetricsPort = Annotated[
 ProcessCount = Annotated[
     int, typer.Option(min=1, metavar="N", help="Run several processes, and replace those that fail.")
 ]
+MaxJobs = Annotated[
+    int | None,
+    typer.Option(min=1, metavar="N", help="Replace a process after this many jobs and messages. Default: never."),
+]
+MaxMemory = Annotated[
+    int | None,
+    typer.Option(
+        parser=size, metavar="SIZE", help="Replace a process that uses more memory, such as 512MB. Default: never."
+    ),
+]
 Reload = Annotated[
     bool, typer.Option("--reload", help="For development: start again when a .py file changes. Needs the extra reload.")
 ]
@@ -51,6 +74,8 @@ READERS: Mapping[str, Callable[[str], Any]] = {
     "--health-port": int,
     "--metrics-port": int,
     "--processes": int,
+    "--max-jobs": int,
+    "--max-memory": size,
     "--parent": int,
     "--number": int,
 }
@@ -80,6 +105,6 @@ def parse_run_arguments(words: Sequence[str]) -> dict[str, Any] | None:
             return None
         else:
             programs.append(word)
-    if len(programs) != 1 or given.get("processes", 1) < 1:
+    if len(programs) != 1 or min(given.get("processes", 1), given.get("max_jobs", 1)) < 1:
         return None
     return {"program": programs[0], **given}

@@ -1,4 +1,4 @@
-"""A process that runs the `App` for `--processes` or `--reload`, as its parent sees it."""
+"""A process that runs the `App` for `--processes`, a limit or `--reload`, as its parent sees it."""
 
 from __future__ import annotations
 
@@ -9,10 +9,11 @@ import socket
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from typing import ClassVar
 
-from acemq.cli.run.parent import HEALTH, STOP
+from acemq.cli.run.parent import DUE, HEALTH, LEAVE, NOT_READY, READY, STOP, STOPPING, TURNED
 from acemq.cli.run.probes import ANSWER_LIMIT, TURN_SECONDS, Answer, answer
 
 MAX_LINE_BYTES = 2**20
@@ -36,9 +37,14 @@ class Child:
     def __init__(
         self, process: asyncio.subprocess.Process, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
-        self.pid = process.pid
+        self.pid, self.started_at = process.pid, time.monotonic()
         self.said: dict[str, float] = {}
         """When it has last sent each word, such as `READY`."""
+        self.on_word: Callable[[], object] = lambda: None
+        self.why_due = ""
+        """The limit that it has reached."""
+        self.leaves_since: float | None = None
+        self._can_work = False
         self._process, self._writer = process, writer
         self._own.add(self.pid)
         self._killing: asyncio.TimerHandle | None = None
@@ -78,6 +84,20 @@ class Child:
                         break
                     os.waitpid(found.si_pid, 0)  # noqa: ASYNC222  # it has ended
 
+    @property
+    def is_running(self) -> bool:
+        """Whether it has started, and does not stop."""
+        return READY in self.said and STOPPING not in self.said
+
+    @property
+    def is_ready(self) -> bool:
+        return self.is_running and self._can_work
+
+    def leave(self) -> None:
+        """Tell a process that has reached a limit to finish its work and to end."""
+        self.leaves_since = time.monotonic()
+        self._writer.write(f"{LEAVE}\n".encode())
+
     def stop(self, signals: int) -> None:
         """Tell the process to stop, as after this number of signals."""
         self._writer.write(f"{STOP} {signals}\n".encode())
@@ -110,11 +130,16 @@ class Child:
             async for line in reader:
                 what, _, text = line.decode().strip().partition(" ")
                 self.said[what] = time.monotonic()
-                if what == HEALTH:
+                if what in (READY, TURNED):
+                    self._can_work = text != NOT_READY
+                elif what == DUE:
+                    self.why_due = text
+                elif what == HEALTH:
                     is_well, facts = json.loads(text)
                     for answered in self._answers:
                         if not answered.done():
                             answered.set_result((is_well, facts))
                     self._answers.clear()
+                self.on_word()
         except ConnectionResetError:
             pass  # killed

@@ -31,6 +31,8 @@ def run_app(
     reload: arguments.Reload = False,
     parent: arguments.ParentSocket = None,
     number: arguments.ProcessNumber = 0,
+    max_jobs: arguments.MaxJobs = None,
+    max_memory: arguments.MaxMemory = None,
 ) -> None:
     """Run the App of a program until SIGTERM or Ctrl-C. Running handlers finish; a second signal leaves them 2 s."""
 
@@ -45,7 +47,8 @@ def run_app(
         found = broker_url(given, creates_tables=True) if declared.needs_broker else given or named_broker_url()
         return partial(declared.start, url=found, close_timeout=close_timeout)
 
-    Launcher(log_format, health_port, metrics_port, processes, reload, parent, number).run(program, App, prepare)
+    launcher = Launcher(log_format, health_port, metrics_port, processes, reload, parent, number, max_jobs, max_memory)
+    launcher.run(program, App, prepare)
 
 
 def run_plainly(words: Sequence[str]) -> None:

@@ -8,7 +8,7 @@ import socket
 import sys
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
-from typing import NoReturn, TypeVar
+from typing import TYPE_CHECKING, NoReturn, TypeVar
 
 import msgspec
 import typer
@@ -22,13 +22,16 @@ from acemq.cli.run.probes import Probes
 from acemq.errors import AcemqError, ConfigurationError
 from acemq.telemetry import own_traceback
 
+if TYPE_CHECKING:
+    from acemq.cli.run.limits import LimitWatch
+
 T = TypeVar("T")
 
 log = logging.getLogger("acemq")
 
 
 class Launcher(msgspec.Struct, frozen=True):
-    """The options that both commands share. A child gets the command line of its parent, and the last two."""
+    """The options that both commands share. A child gets the command line of its parent, `parent` and `number`."""
 
     log_format: LogFormat | None
     health_port: int | None
@@ -37,6 +40,12 @@ class Launcher(msgspec.Struct, frozen=True):
     reload: bool
     parent: int | None
     number: int
+    max_jobs: int | None = None
+    max_memory: int | None = None
+
+    @property
+    def _has_limits(self) -> bool:
+        return self.max_jobs is not None or self.max_memory is not None
 
     def run(self, program: str, kind: type[T], prepare: Callable[[T], Callable[[], Run]]) -> NoReturn:
         """Import `program`, and run it to its end. `prepare` checks it, and returns the call that starts its `App`."""
@@ -44,9 +53,9 @@ class Launcher(msgspec.Struct, frozen=True):
         with exit_on_error(StandardError()):
             try:
                 lifetime = Lifetime(self.parent, is_for_jobs=is_for_jobs)
-                if self.parent is None and (self.reload or self.processes > 1):
+                if self.parent is None and (self.reload or self.processes > 1 or self._has_limits):
                     raise typer.Exit(self._run_children(lifetime))
-                if self.processes == 1:
+                if self.parent is None or self.reload:
                     self._serve_health(lifetime.probes)
                 start = prepare(self._load(program, kind))
                 if is_for_jobs:  # modules with tasks may install handlers for other programs that import them
@@ -57,24 +66,29 @@ class Launcher(msgspec.Struct, frozen=True):
                     port = self.metrics_port + (self.number if self.processes > 1 else 0)
                     with _using_port("--metrics-port", port):
                         serve_metrics(port)
-                raise typer.Exit(asyncio.run(lifetime.run(start)))
+                raise typer.Exit(asyncio.run(lifetime.run(start, self._watch_limits if self._has_limits else None)))
             except KeyboardInterrupt:  # by a signal before anything has started
                 if is_for_jobs:
                     raise
                 raise typer.Exit(ExitCode.DONE) from None
 
+    def _watch_limits(self, run: Run) -> LimitWatch:
+        from acemq.cli.run.limits import LimitWatch  # which needs the modules for jobs
+
+        return LimitWatch(run, self.max_jobs, self.max_memory, is_only_process=self.processes == 1)
+
     def _run_children(self, lifetime: Lifetime) -> int:
-        from acemq.cli.run.processes import Processes  # which a single process does not need
+        from acemq.cli.run.processes import ChildProcesses  # which a single process does not need
         from acemq.cli.run.reload import SourceFiles
 
         if sys.platform == "win32":
-            raise ConfigurationError("--processes and --reload do not work on Windows")
+            raise ConfigurationError("--processes, --max-jobs, --max-memory and --reload do not work on Windows")
         if self.reload and self.processes > 1:
             raise ConfigurationError("--reload runs one process; leave out --processes")
         set_up_logging(self.log_format)
         if self.reload:
-            return asyncio.run(Processes(1, lifetime.signals, SourceFiles()).run())
-        processes = Processes(self.processes, lifetime.signals)
+            return asyncio.run(ChildProcesses(1, lifetime.signals, SourceFiles()).run())
+        processes = ChildProcesses(self.processes, lifetime.signals)
         self._serve_health(processes)
         for port in () if self.metrics_port is None else range(self.metrics_port, self.metrics_port + self.processes):
             with _using_port("--metrics-port", port), socket.socket() as free:

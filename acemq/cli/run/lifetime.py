@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import signal
 import threading
 from collections.abc import Callable
 from datetime import timedelta
 from functools import partial
+from typing import TYPE_CHECKING
 
 from acemq._aio import Deadline
 from acemq._aio.signals import HURRIED_LIMIT, StopSignals
@@ -14,9 +16,12 @@ from acemq.app import Run
 from acemq.cli.exit_codes import ExitCode, exit_code_of
 from acemq.cli.run.forced_end import ForcedEnd
 from acemq.cli.run.handler_tasks import HandlerTasks
-from acemq.cli.run.parent import FINISHED, READY, STOPPING, TURNED, Parent
+from acemq.cli.run.parent import FINISHED, NOT_READY, READY, STOPPING, TURNED, Parent
 from acemq.cli.run.probes import RunProbes
 from acemq.errors import AcemqError, ConnectionFailedError, StoreUnavailableError
+
+if TYPE_CHECKING:
+    from acemq.cli.run.limits import LimitWatch
 
 TURN_LIMIT = timedelta(seconds=1)
 """Time by which a stop may exceed its limit. Then the event loop must be blocked, and the process is ended."""
@@ -32,17 +37,18 @@ class Lifetime:
         self._is_for_jobs, self._deadline, self._forced_end = is_for_jobs, Deadline(), ForcedEnd()
         self.signals = StopSignals(self._interrupt_import)
         self.signals.begin()
-        self.probes = RunProbes(self.signals, on_turn=partial(self._tell_parent, TURNED))
+        self.probes = RunProbes(self.signals, on_turn=self._turned)
+        self._leaving: asyncio.Task[None] | None = None
         self._parent = None if socket_of_parent is None else Parent(socket_of_parent, self.signals, self.probes)
 
-    async def run(self, start: Callable[[], Run]) -> ExitCode:
+    async def run(self, start: Callable[[], Run], watch_limits: Callable[[Run], LimitWatch] | None = None) -> ExitCode:
         run = start()
         run.is_alone = True
         run.left_running = HandlerTasks(run.loop).running
         self.probes.watch(run)
         self.signals.react_by(partial(self._told_to_stop, run))
         try:
-            code = await self._until_ended(run)
+            code = await self._until_ended(run, watch_limits)
         except Exception as error:
             is_away = isinstance(error, ConnectionFailedError) and not run.failed_in_program
             code = ExitCode.UNREACHABLE if is_away else ExitCode.ATTENTION
@@ -53,10 +59,12 @@ class Lifetime:
         self._forced_end.within(run.time_left)
         return code
 
-    async def _until_ended(self, run: Run) -> ExitCode:
+    async def _until_ended(self, run: Run, watch_limits: Callable[[Run], LimitWatch] | None) -> ExitCode:
         await run.started()
         if not run.task.done():
             self._tell_parent(READY)
+            if watch_limits is not None and self._parent is not None:
+                self._leaving = asyncio.create_task(self._leave(watch_limits(run), self._parent), name="acemq limits")
         for worker in run.workers:
             worker.on_stuck = lambda problem: run.fail(AcemqError(problem), "a worker is stuck:")
         is_cut_short = False
@@ -67,6 +75,17 @@ class Lifetime:
                 run.stop()
         drained = await run.ended()
         return ExitCode.DONE if drained.finished and not is_cut_short else ExitCode.PARTLY
+
+    async def _leave(self, limits: LimitWatch, parent: Parent) -> None:
+        """Stop as on a signal, once the process has reached a limit, has its turn, and has finished its work."""
+        await parent.wait_for_turn(await limits.reached())
+        await limits.finish_work()
+        if not self.signals.count:
+            self.signals.pass_on(1)
+
+    def _turned(self) -> None:
+        if self._parent is not None:
+            self._parent.tell(TURNED, "" if self.probes.ready()[0] else NOT_READY)
 
     def _interrupt_import(self) -> None:
         main = threading.main_thread()

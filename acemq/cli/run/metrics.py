@@ -9,7 +9,7 @@ from typing import Any
 from opentelemetry import metrics
 
 from acemq.errors import MissingExtraError
-from acemq.telemetry import is_sdk
+from acemq.telemetry import is_sdk, use_fast_metrics
 
 log = logging.getLogger("acemq")
 
@@ -31,3 +31,4 @@ def serve_metrics(port: int) -> None:
         log.info("the program sets up OpenTelemetry by itself: --metrics-port has only what it exports to Prometheus")
     else:
         metrics.set_meter_provider(provider(metric_readers=[reader()]))
+        use_fast_metrics()

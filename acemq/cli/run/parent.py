@@ -1,10 +1,12 @@
-"""The parent of a process that `--processes` or `--reload` has started, as that process sees it."""
+"""The parent of a process that `--processes`, a limit or `--reload` has started, as that process sees it."""
 
 from __future__ import annotations
 
+import asyncio
 import json
 import socket
 import threading
+from concurrent.futures import Future
 from contextlib import suppress
 
 from acemq._aio.signals import StopSignals
@@ -12,6 +14,10 @@ from acemq.cli.run.probes import RunProbes
 
 READY, STOPPING, FINISHED, TURNED, HEALTH, STOP = "ready", "stopping", "finished", "turned", "health", "stop"
 """First words of the lines between parent and child. `FINISHED`: it has no more work, as with `--until-idle`."""
+NOT_READY = "not ready"
+"""Follows `TURNED` while the child is not ready, as when its job store is away."""
+DUE, LEAVE = "due", "leave"
+"""The child has reached a limit, and the parent answers when it is its turn to be replaced."""
 
 
 class Parent:
@@ -20,12 +26,19 @@ class Parent:
     def __init__(self, descriptor: int, signals: StopSignals, probes: RunProbes) -> None:
         self._socket, self._signals, self._probes = socket.socket(fileno=descriptor), signals, probes
         self._socket.set_inheritable(False)  # by processes that the program starts
+        self._turn: Future[None] = Future()
+        self._turn.set_running_or_notify_cancel()  # a waiter that is cancelled leaves it as it is
         threading.Thread(target=self._listen, name="acemq parent", daemon=True).start()
 
     def tell(self, what: str, text: str = "") -> None:
         """Write a line, unless the parent is gone or suspended: this must not block the event loop."""
         with suppress(OSError):
             self._socket.send(f"{what} {text}\n".encode(), socket.MSG_DONTWAIT)
+
+    async def wait_for_turn(self, why: str) -> None:
+        """Ask to be replaced, and return when the parent agrees."""
+        self.tell(DUE, why)
+        await asyncio.wrap_future(self._turn)
 
     def _listen(self) -> None:
         told = 0
@@ -35,6 +48,8 @@ class Parent:
                 if what == STOP:
                     told = int(text)
                     self._signals.pass_on(told)
+                elif what == LEAVE:
+                    self._turn.set_result(None)
                 elif what == HEALTH:
                     threading.Thread(target=self._tell_health, daemon=True).start()
         if not told:

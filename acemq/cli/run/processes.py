@@ -1,4 +1,4 @@
-"""The parent of `--processes` and `--reload`: it starts the processes of a worker, replaces them, and stops them."""
+"""The parent for `--processes`, the limits and `--reload`: it starts processes, replaces them, and stops them."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from acemq._aio import Pauses
 from acemq._aio.signals import StopSignals
 from acemq.cli.exit_codes import ExitCode
 from acemq.cli.run.child import NOT_STARTED, Child
-from acemq.cli.run.parent import FINISHED, READY, STOPPING, TURNED
+from acemq.cli.run.parent import DUE, FINISHED, READY, STOPPING, TURNED
 from acemq.cli.run.probes import TURN_SECONDS, Answer, answer, ask_loop, standstill
 from acemq.cli.run.reload import SourceFiles
 
@@ -21,17 +21,24 @@ log = logging.getLogger("acemq")
 FIRST_PAUSE_SECONDS = 1.0
 MAX_PAUSE_SECONDS = 30.0
 """The pause before a process that has failed is replaced. It doubles, until one has worked for the longest pause."""
+STAGGER_SECONDS = 60.0
+"""Time after which a process that waits for a long job no longer delays the replacement of others.
+
+A successor has the same time to start, before the probes report it.
+"""
 
 ENDED_BY_SIGNAL = (128 + signal.SIGTERM, ExitCode.INTERRUPTED)
 
 
-class Processes:
+class ChildProcesses:
     """The parent. It imports nothing of the program. Its `live`, `ready` and `health` answer for all processes."""
 
     def __init__(self, count: int, signals: StopSignals, files: SourceFiles | None = None) -> None:
         """`files`: replace the process when one of them changes, and only then."""
         self._signals, self._files = signals, files
         self._children: list[Child | None] = [None] * count
+        self._in_replacement: set[int] = set()
+        """Numbers of processes that have reached a limit, from their turn until their successor has started."""
         self._was_ready = False
         """Whether a process that has ended was ready."""
         self._failure: int | None = None
@@ -76,10 +83,12 @@ class Processes:
             try:
                 child = self._children[number] = await Child.start(number)
             except NOT_STARTED as error:
+                self._in_replacement.discard(number)
                 pause = pauses.next()
                 log.warning("process %d cannot be started, and is tried again in %.0f s: %s", number, pause, error)
                 await self._pause(pause)
                 continue
+            child.on_word = self._replace_in_turn
             if self._told.is_set():
                 self._stop_children()
             code = await child.ended()
@@ -90,6 +99,10 @@ class Processes:
             if self._is_stopping or (FINISHED in child.said and self._files is None):
                 self._last_codes.append(code)
                 return
+            if child.leaves_since is not None and STOPPING in child.said:
+                pauses.reset()
+                continue
+            self._in_replacement.discard(number)
             if self._files is not None:
                 if not self._told.is_set():
                     log.error("the program ended with code %d, and starts again when a .py file changes", code)
@@ -109,6 +122,30 @@ class Processes:
             log.error("process %d (%d) ended with code %d, and is replaced in %.0f s", number, child.pid, code, pause)
             await self._pause(pause)
 
+    def _replace_in_turn(self) -> None:
+        """Let the next process leave that has reached a limit. While a successor fails to start, the others stay."""
+        staying = {n: child for n, child in enumerate(self._children) if child and child.leaves_since is None}
+        self._in_replacement -= {number for number, child in staying.items() if READY in child.said}
+        due = [number for number, child in staying.items() if DUE in child.said]
+        if not due or self._is_stopping or not all(child and child.is_running for child in self._children):
+            return
+        leaving = [child.leaves_since for child in self._running if child.leaves_since is not None]
+        if leaving and (len(staying) == 1 or time.monotonic() < max(leaving) + STAGGER_SECONDS):
+            return
+        child = staying[number := min(due, key=lambda each: staying[each].said[DUE])]
+        log.info("process %d (%d) %s, and is replaced when its work has ended", number, child.pid, child.why_due)
+        self._in_replacement.add(number)
+        child.leave()
+
+    def _is_changing(self, number: int) -> bool:
+        """Whether a process is being replaced at its limit, and that hides no fault from the probes."""
+        child = self._children[number]
+        if number not in self._in_replacement or child is None:
+            return number in self._in_replacement
+        if child.leaves_since is None:
+            return time.monotonic() < child.started_at + STAGGER_SECONDS
+        return child.is_ready or not child.is_running
+
     async def _pause(self, seconds: float) -> None:
         """Wait for this time, or until the command stops."""
         with suppress(TimeoutError):
@@ -123,7 +160,7 @@ class Processes:
     def ready(self) -> Answer:
         if self._is_stopping:
             return answer("stopping")
-        ready = sum(READY in child.said and STOPPING not in child.said for child in self._running)
+        ready = sum(bool(child and child.is_ready) or self._is_changing(n) for n, child in enumerate(self._children))
         return answer("" if ready == len(self._children) else f"{ready} of {len(self._children)} processes are ready")
 
     def health(self) -> Answer:
@@ -132,11 +169,13 @@ class Processes:
         return ask_loop(self._loop, self._health(), "the parent process", more_seconds=2 * TURN_SECONDS)
 
     async def _health(self) -> Answer:
-        answers = await asyncio.gather(*(_health_of(child) for child in self._children))
+        answers = await asyncio.gather(*map(self._health_of, range(len(self._children))))
         statuses = {str(facts["status"]) for _, facts in answers}
         status = statuses.pop() if len(statuses) == 1 else "degraded"  # some processes still handle messages
         return status != "down", {"status": status, "processes": [facts for _, facts in answers]}
 
-
-async def _health_of(child: Child | None) -> Answer:
-    return answer("not running") if child is None else await child.health()
+    async def _health_of(self, number: int) -> Answer:
+        child = self._children[number]
+        if self._is_changing(number):
+            return True, {"status": "degraded", "detail": "it has reached a limit, and is replaced"}
+        return answer("not running") if child is None else await child.health()

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from datetime import timedelta
+from datetime import datetime, timedelta
+
+from msgspec.structs import replace
 
 from acemq._checks import check_count, check_kind
 from acemq.errors import ConfigurationError
@@ -29,7 +31,7 @@ from acemq.stores.job_values import (
 from acemq.stores.jobs import JobStore
 from acemq.stores.jobs.rules import PAGE_LIMIT
 
-JOBS_PER_REQUEUE = 100
+JOBS_PER_TRANSACTION = 100
 SLOWEST_PER_SECOND = 0.001
 
 
@@ -97,13 +99,13 @@ class DeadJobs:
         inspected: bool = False,
         delay: timedelta | None = None,
         priority: int | None = None,
+        per_second: float | None = None,
     ) -> Acted:
-        """Requeue up to 1,000 jobs. Those that are no longer dead are skipped as `gone`."""
-        check_kind("inspected", inspected, bool)
-        check_due(delay, None)
-        if priority is not None:
-            check_priority(priority)
-        how = Requeue(inspected=inspected, delay=delay or timedelta(), priority=priority)
+        """Requeue up to 1,000 jobs. Those that are no longer dead are skipped as `gone`.
+
+        `per_second` spreads their due times.
+        """
+        how = check_requeue(inspected, delay, priority, per_second)
         checked = check_ids(ids), how, actor_of(by)
         return await (await self._runtime.opened()).requeue(*checked)
 
@@ -115,6 +117,8 @@ class DeadJobs:
         inspected: bool = False,
         most: int = 1_000,
         per_second: float | None = None,
+        delay: timedelta | None = None,
+        priority: int | None = None,
     ) -> Acted:
         """Requeue the newest `most` dead jobs with one fault of `faults()`, at most 10,000, in the order of enqueue.
 
@@ -122,22 +126,20 @@ class DeadJobs:
         service that has just recovered. Each 100 jobs are one transaction, so repeat a call that was interrupted.
         """
         match, actor = JobFilter(fault=check_job_name("fault", fault)), actor_of(by)
-        check_kind("inspected", inspected, bool)
+        how = check_requeue(inspected, delay, priority, per_second)
         check_count("most", most, most=EXACT_COUNT)
-        if per_second is not None and not (type(per_second) in (int, float) and per_second >= SLOWEST_PER_SECOND):
-            raise ConfigurationError(f"per_second={per_second!r} must be a number of at least {SLOWEST_PER_SECOND}")
         store = await self._runtime.opened()
         # All ids are read first: a job that fails again meanwhile is not requeued twice.
-        ids = sorted(await _newest_ids(store, match, most))
+        ids = [id for _, id in sorted(await newest_jobs(store, Place.DEAD, match, most))]
         skipped = Counter(over_cap=(await store.count(Place.DEAD, match, most + EXACT_COUNT)).value - most)
-        affected, sample = 0, tuple[str, ...]()
-        for start in range(0, len(ids), JOBS_PER_REQUEUE):
-            delay = timedelta(seconds=affected / per_second if per_second else 0)
-            how = Requeue(inspected=inspected, delay=delay, per_second=per_second)
-            acted = await store.requeue(ids[start : start + JOBS_PER_REQUEUE], how, actor)
-            affected, sample = affected + acted.affected, sample or acted.sample
+        total = Acted(skipped=dict(+skipped))
+        for start in range(0, len(ids), JOBS_PER_TRANSACTION):
+            acted = await store.requeue(ids[start : start + JOBS_PER_TRANSACTION], spread(how, total.affected), actor)
             skipped.update(acted.skipped)
-        return Acted(affected=affected, skipped=dict(+skipped), sample=sample)
+            total = Acted(
+                affected=total.affected + acted.affected, skipped=dict(+skipped), sample=total.sample or acted.sample
+            )
+        return total
 
     async def purge(self, what: Sequence[str], *, by: str | Actor) -> Acted:
         """Delete up to 1,000 dead jobs by their ids, for good."""
@@ -145,12 +147,28 @@ class DeadJobs:
         return await (await self._runtime.opened()).purge(Place.DEAD, *checked)
 
 
-async def _newest_ids(store: JobStore, match: JobFilter, most: int) -> list[str]:
-    ids: list[str] = []
+def check_requeue(inspected: bool, delay: timedelta | None, priority: int | None, per_second: float | None) -> Requeue:
+    check_kind("inspected", inspected, bool)
+    check_due(delay, None)
+    if priority is not None:
+        check_priority(priority)
+    if per_second is not None and not (type(per_second) in (int, float) and per_second >= SLOWEST_PER_SECOND):
+        raise ConfigurationError(f"per_second={per_second!r} must be a number of at least {SLOWEST_PER_SECOND}")
+    return Requeue(inspected=inspected, delay=delay or timedelta(), priority=priority, per_second=per_second)
+
+
+def spread(how: Requeue, requeued: int) -> Requeue:
+    """Return the options for the jobs that follow so many others, whose due times come first."""
+    return replace(how, delay=how.delay + timedelta(seconds=requeued / how.per_second)) if how.per_second else how
+
+
+async def newest_jobs(store: JobStore, place: Place, match: JobFilter, most: int) -> list[tuple[datetime, str]]:
+    """Return the time of enqueue and the id of each. The id of a tracked message does not tell its order."""
+    found: list[tuple[datetime, str]] = []
     after: Cursor | None = None
-    while len(ids) < most:
-        page = await store.page(Place.DEAD, match, after, min(most - len(ids), PAGE_LIMIT))
-        ids += [job.id for job in page.rows]
+    while len(found) < most:
+        page = await store.page(place, match, after, min(most - len(found), PAGE_LIMIT))
+        found += [(job.created_at, job.id) for job in page.rows]
         if (after := page.next) is None:
             break
-    return ids
+    return found

@@ -14,6 +14,7 @@ from acemq.jobs.lag import Lag, lag_of
 from acemq.jobs.limits import NAME_LIMIT, actor_of, check_choice, check_id, check_instant, check_job_name, check_text
 from acemq.jobs.records import readable, revealed
 from acemq.jobs.runtime import JobRuntime
+from acemq.jobs.saga_log import SagaProgress, is_saga, progress_of
 from acemq.stores.job_values import (
     Actor,
     AttemptRecord,
@@ -83,6 +84,13 @@ class JobReader:
         checked = check_id(job_id), actor_of(by)
         record = await (await self._runtime.opened()).reveal(*checked)
         return None if record is None else revealed(record, self._runtime.tasks)
+
+    async def saga(self, job_id: str) -> SagaProgress | None:
+        """Return which steps of a saga are done and undone. `None`: the store has no such job, or it is no saga."""
+        job, store = await self._runtime.get(job_id), self._runtime.store
+        if job is None or not is_saga(job):
+            return None
+        return progress_of(job, await store.steps(job_id), await store.attempts(job_id))
 
     async def explain(self, job_id: str) -> list[JobEvent]:
         """Return what has happened to a job, in the order of time. Empty: the store does not have the job."""

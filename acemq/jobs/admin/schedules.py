@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
@@ -16,15 +16,17 @@ from acemq.errors import (
     UnknownTaskError,
 )
 from acemq.jobs.enqueueing import JobHandle
+from acemq.jobs.headers import REDACT_HEADER
 from acemq.jobs.limits import KEY_LIMIT, NODE_LIMIT, actor_of, check_instant, check_job_name, check_text
 from acemq.jobs.records import REDACTED
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules, change_of, check_comes_due, check_schedule
+from acemq.jobs.schedules.past_runs import check_past_due, make_up, pass_made_up
 from acemq.jobs.schedules.planning import check_readable, cron_of, plan_manual_run
 from acemq.jobs.store_calls import try_again
-from acemq.jobs.task import REDACT_HEADER, Call
+from acemq.jobs.task import Call
 from acemq.stores.job_values import Actor, Cursor, Page
-from acemq.stores.job_values.schedules import Misfire, Occurrence, Overlap, ScheduleRecord, Scope
+from acemq.stores.job_values.schedules import Misfire, NewOccurrence, Occurrence, Overlap, ScheduleRecord, Scope
 from acemq.stores.jobs.rules import PAGE_LIMIT
 
 
@@ -131,12 +133,22 @@ class Schedules:
         self._declared.changed()
 
     async def trigger(
-        self, name: str, *, by: str | Actor, force: bool = False, node: str | None = None, unchecked: bool = False
+        self,
+        name: str,
+        *,
+        by: str | Actor,
+        force: bool = False,
+        node: str | None = None,
+        unchecked: bool = False,
+        scheduled_for: datetime | None = None,
     ) -> JobHandle:
         """Enqueue a job of the schedule now, even if it is disabled.
 
         With `Overlap.SKIP` it raises `ScheduleBusyError` while a job of the schedule has not ended, unless `force`.
         `node` is for a schedule per node. Default: this program's. `unchecked` allows a task that this program lacks.
+
+        `scheduled_for` makes up for a missed occurrence: the job gets this time, which must be a past due time.
+        If the history has a job for it, the call raises `ScheduleBusyError`, unless `force`.
         """
         check_kind("force", force, bool)
         target = self._declared.node if node is None else check_job_name("node", node, NODE_LIMIT)
@@ -148,11 +160,23 @@ class Schedules:
             raise NodeIdRequiredError(name)
         if record.scope is Scope.CLUSTER and node is not None:
             raise ConfigurationError(f"schedule {name!r} does not run per node; leave out the node")
-        run = plan_manual_run(self._declared.with_task_options(record), target, await store.now(), actor.by)
+        now = await store.now()
+        if scheduled_for is not None:
+            check_past_due(record, check_instant("scheduled_for", scheduled_for), now)
+            scheduled_for = scheduled_for.astimezone(UTC)
+        run = plan_manual_run(self._declared.with_task_options(record), target, now, actor.by, scheduled_for)
         job, overlap = run.job, Overlap.ALLOW if force else record.overlap
         assert job is not None
-        try:
+
+        async def write(run: NewOccurrence) -> None:
             await try_again(lambda: store.trigger(run, overlap, actor), self._runtime.clock)
+
+        try:
+            if scheduled_for is None:
+                await write(run)
+            else:
+                await make_up(store, run, write, force=force)
+                await pass_made_up(store, name, target)
         except StoreUnavailableError as error:
             raise StoreUnavailableError(str(error), transient=error.transient, job_ids=[job.id]) from error
         self._runtime.telemetry.enqueued(job.queue, job.task, is_new=True)

@@ -22,17 +22,19 @@ from acemq.errors import (
     ScheduleError,
     StoreError,
 )
+from acemq.jobs.enqueueing import check_capabilities
+from acemq.jobs.headers import REDACT_HEADER
 from acemq.jobs.limits import check_all, check_choice, check_job_name, check_span
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.planning import cron_of
-from acemq.jobs.task import REDACT_HEADER, Call
+from acemq.jobs.task import Call
 from acemq.stores.job_values.schedules import Misfire, Overlap, ScheduleChange, ScheduledCall, ScheduleRecord, Scope
 from acemq.stores.jobs.rules import PAGE_LIMIT, check_new_jobs
 
 log = logging.getLogger("acemq")
 
 MAX_WINDOW = timedelta(days=31)
-_OPTIONS_OF_ONE_JOB = ("delay", "run_at", "dedupe", "after")
+_OPTIONS_OF_ONE_JOB = ("delay", "run_at", "dedupe", "after", "expires_at")
 
 
 class DeclaredSchedules:
@@ -59,6 +61,7 @@ class DeclaredSchedules:
         if given := [name for name in _OPTIONS_OF_ONE_JOB if getattr(call.options, name)]:
             raise ConfigurationError(f"{given[0]}= is for a single job; leave it out in the call of a schedule")
         job = call.job("", {})
+        check_capabilities(job, self._runtime.store)
         check_new_jobs([job], min(self._runtime.limits.payload, self._runtime.store.capabilities.max_payload))
         return msgspec.convert(job, ScheduledCall, from_attributes=True)
 
@@ -253,4 +256,5 @@ def _digest(record: ScheduleRecord) -> str:
         [span // timedelta.resolution for span in (record.window, record.tolerance, record.node_timeout)],
         (call.task, call.queue, call.priority, sorted(call.tags), call.created_by, call.lock),
     )
-    return sha256(msgspec.json.encode(parts)).hexdigest()
+    headers = sorted(pair for pair in call.headers.items() if pair[0] != REDACT_HEADER)
+    return sha256(msgspec.json.encode((*parts, headers) if headers else parts)).hexdigest()

@@ -17,6 +17,7 @@ from acemq.stores.job_values.schedules import Misfire, NewOccurrence, Occurrence
 MAX_JOBS_PER_TICK = 100
 MAX_TICK_INTERVAL = timedelta(days=1)
 """A tick without an occurrence shows the retention that a node still exists."""
+OVERDUE_AFTER = timedelta(seconds=60)
 _MICROSECOND = timedelta.resolution
 _parsed = lru_cache(maxsize=1_024)(Cron)
 
@@ -61,9 +62,21 @@ def plan_tick(record: ScheduleRecord, node: str, now: datetime) -> Tick:
     )
 
 
-def plan_manual_run(record: ScheduleRecord, node: str, now: datetime, by: str) -> NewOccurrence:
+def overdue_since(record: ScheduleRecord, now: datetime) -> datetime | None:
+    """Return the oldest occurrence that has had no record for over a minute. Only a worker records occurrences."""
+    oldest = next(cron_of(record).between(record.checked_until or now, now), now)
+    return oldest if record.enabled and now - oldest > OVERDUE_AFTER else None
+
+
+def occurrence_id(name: str, at: datetime, scope: str) -> str:
+    return f"{name}:{at:%Y%m%d%H%M%S}:{scope}"
+
+
+def plan_manual_run(
+    record: ScheduleRecord, node: str, now: datetime, by: str, scheduled_for: datetime | None = None
+) -> NewOccurrence:
     job = replace(_job(record, node), created_by=by)
-    occurrence = _occurrence(record, node, now, now)
+    occurrence = _occurrence(record, node, scheduled_for or now, now)
     return NewOccurrence(replace(occurrence, id=f"{record.name}:manual:{job.id}", job_id=job.id, triggered_by=by), job)
 
 
@@ -84,7 +97,7 @@ def _missed_until(record: ScheduleRecord, seen: datetime, now: datetime) -> date
 
 def _occurrence(record: ScheduleRecord, node: str, at: datetime, now: datetime) -> Occurrence:
     scope = record.scope.on(node)
-    id = f"{record.name}:{at:%Y%m%d%H%M%S}:{scope}"
+    id = occurrence_id(record.name, at, scope)
     return Occurrence(id=id, name=record.name, scope=scope, due_at=at, outcome="made", made_at=now)
 
 

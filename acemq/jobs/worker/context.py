@@ -5,11 +5,13 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import Callable, Sequence
+from functools import cached_property
 from typing import Any
 
 from acemq.jobs.context import Middleware
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.store_calls import Outages
+from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.threads import HandlerThreads
 from acemq.stores.job_values import WorkerRecord
@@ -20,6 +22,8 @@ class WorkerContext:
 
     life: asyncio.Task[Any]
     """The worker's own task."""
+    children: ChildPool | None = None
+    """A test harness has none: there a task with `process=True` runs in a thread, with the test's mocks and store."""
 
     def __init__(
         self,
@@ -34,8 +38,18 @@ class WorkerContext:
         self.loop, self.loop_thread = asyncio.get_running_loop(), threading.get_ident()
         self.outages = Outages(self.store.name, self.clock, runtime.report)
         self.threads = HandlerThreads()
+        self.runs_changed = asyncio.Event()
         self.has_progress = asyncio.Event()
         """A handler has reported progress, which the next heartbeat stores."""
+        runtime.worker_contexts.add(self)
+
+    @property
+    def is_alive(self) -> bool:
+        return hasattr(self, "life") and not self.life.done()
+
+    @cached_property
+    def id(self) -> str:
+        return self.describe().id
 
     @property
     def loop_ends(self) -> bool:

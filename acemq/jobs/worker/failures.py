@@ -14,7 +14,7 @@ import msgspec
 from acemq._reasons import contains_error, flatten_errors, reason_text
 from acemq.ack import Ack, Verdict
 from acemq.clock import check_duration
-from acemq.errors import ConfigurationError, HandlerTimeoutError, UnreadableResultError
+from acemq.errors import ChildDiedError, ConfigurationError, HandlerTimeoutError, UnreadableResultError
 from acemq.jobs.context import CancelReason
 from acemq.jobs.limits import ERROR_LIMIT, LONGEST_DELAY, TRACEBACK_LIMIT, cut
 from acemq.jobs.task import Task
@@ -86,8 +86,8 @@ def decide(
     """
     if cancelled is CancelReason.LEASE_LOST:
         return None
-    if isinstance(result, Succeed | Snooze):
-        return result  # its idempotency key has decided it
+    if isinstance(result, JobOutcome):
+        return result  # its idempotency key or its saga has decided it
     if isinstance(result, Abandoned):
         return _abandoned(job, task, attempt, cancelled)
     if isinstance(result, Ack):
@@ -180,6 +180,8 @@ def classify(error: BaseException | str | None, task: Task[..., object]) -> Fail
         return Failure.TRANSIENT
     if contains_error(error, *task.fatal):
         return Failure.FATAL
+    if contains_error(error, ChildDiedError) and not task.defaults.retry_after_crash:
+        return Failure.FATAL  # its work may be half done, as after a crash of the worker
     for each in flatten_errors(error):
         wait = _retry_after(each)
         if wait is not None:

@@ -154,7 +154,7 @@ class JobFetcher:
 
     async def _start(self, found: Fetched, asked_at: float) -> None:
         room = self._room  # it may have shrunk during the fetch
-        runs, surplus = [self._runs.prepare(job, asked_at) for job in found.jobs[:room]], found.jobs[room:]
+        runs, surplus = [self._runs.prepare(job, asked_at, found.now) for job in found.jobs[:room]], found.jobs[room:]
         is_late = self._clock.monotonic() > asked_at + self._interval
         if (surplus or is_late or any(run.refusal for run in runs)) and any(job.is_started for job in found.jobs):
             self._heartbeats.standby.unwanted = [job.job for job in found.jobs]

@@ -55,7 +55,8 @@ class Heartbeats:
 
     async def may_recover(self) -> bool:
         """Whether they are steady by the store's clock too. A step of that clock ends the leases of live workers."""
-        return self.are_steady and not self._has_gap(await self._store.now())
+        # Asked again after the call: a heartbeat may have met the step meanwhile, which hides it from `_has_gap`.
+        return self.are_steady and not self._has_gap(await self._store.now()) and self.are_steady
 
     def _has_gap(self, store_time: datetime | None = None) -> bool:
         age = self._clock.monotonic() - self.standby.heartbeat_at

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import logging
 from collections.abc import Awaitable, Callable, Generator, Mapping
 from contextlib import contextmanager, suppress
 from contextvars import Context
+from datetime import datetime, timedelta
 from functools import partial
 from hashlib import sha256
 from types import MappingProxyType
@@ -15,18 +17,33 @@ from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, cast
 from msgspec import UNSET
 
 from acemq._aio import shield_from_anyio, shielded, start_eagerly
+from acemq._aio.django_connections import as_async_request
 from acemq.ack import Ack
-from acemq.clock import Timer
+from acemq.clock import Timer, sleep
 from acemq.errors import CapabilityError, FatalError, LeaseLostError, StoreError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.limits import KEY_LIMIT
+from acemq.jobs.saga_log import has_begun
 from acemq.jobs.store_calls import try_again
 from acemq.jobs.task import JobIdempotency, Task
+from acemq.jobs.worker.children.child import NotStartedError
+from acemq.jobs.worker.children.context import refuse_finish_in, refuse_steps
+from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.dependency_results import DependencyResults
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned
 from acemq.jobs.worker.steps import RecordedSteps
-from acemq.stores.job_values import Bury, CompletedKey, FetchedJob, JobClaim, KeptResult, Progress, Snooze, Succeed
+from acemq.stores.job_values import (
+    Bury,
+    CompletedKey,
+    FetchedJob,
+    JobClaim,
+    JobOutcome,
+    KeptResult,
+    Progress,
+    Snooze,
+    Succeed,
+)
 from acemq.stores.jobs import TransactionalJobWriter
 from acemq.stores.jobs.port import AliasClaims
 from acemq.stores.jobs.rules import storable
@@ -37,6 +54,8 @@ if TYPE_CHECKING:
     from sqlalchemy import Connection
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
     from sqlalchemy.orm import Session
+
+log = logging.getLogger("acemq")
 
 OnEnd: TypeAlias = Callable[["JobRun", object], None]
 """Takes a run that has ended, and the value or error of its handler."""
@@ -54,11 +73,16 @@ class JobRun:
     arguments: Mapping[str, object]
     refusal: Bury | None = None
     """The outcome of a job that cannot run."""
+    expires_at: datetime | None = None
+    """By the worker's clock."""
     has_begun = False
     is_over = False
     """The run has ended or was abandoned. Its handler can no longer change the job."""
     began_at = ended_at = cancelled_at = 0.0
     cancelled: CancelReason | None = None
+    is_cancel_requested = False
+    """A saga was cancelled, or another job has done its work. Its run goes on, as it must undo the steps."""
+    is_pausing = False
     error: BaseException | None = None
     claim: JobClaim | None = None
     completed: CompletedKey | None = None
@@ -72,7 +96,7 @@ class JobRun:
     transaction: _Transaction | None = None
     """The handler's own transaction, in which it has recorded the end of the job."""
     span: Span | None = None
-    _is_writing_end = _has_entered = False
+    _is_writing_end = _has_entered = _waits_for_child = False
     _task: asyncio.Task[None] | None = None
     _thread: asyncio.Future[object] | None = None
     _left: asyncio.Future[object] | None = None
@@ -85,15 +109,27 @@ class JobRun:
 
     def begin(self, context: Context) -> None:
         """Run until the handler first waits. Most need no timer."""
-        clock = self._worker.clock
-        self.has_begun, self.began_at = True, clock.monotonic()
+        self.has_begun, self.began_at = True, self._worker.clock.monotonic()
         task = start_eagerly(self._run(), self._worker.loop, name=self.job.task, context=context)
         if not self.is_over:
-            left = self.began_at + self.task.defaults.timeout.total_seconds() - clock.monotonic()
-            self._task, self._timer = task, clock.call_later(left, partial(self.cancel, CancelReason.TIMEOUT))
+            self._task = task
+            self._set_time_limit()
+
+    def _set_time_limit(self) -> None:
+        if self.cancelled is None:
+            self._stop_timer()
+            if not self._waits_for_child:
+                self._timer = self._worker.clock.call_later(self._time_left, partial(self.cancel, CancelReason.TIMEOUT))
+
+    @property
+    def _time_left(self) -> float:
+        return self.began_at + self.task.defaults.timeout.total_seconds() - self._worker.clock.monotonic()
 
     def cancel(self, reason: CancelReason) -> None:
         """Ask the handler to stop, and abandon it if it has not after its time to end."""
+        if reason is CancelReason.CANCELLED and self.task.defaults.is_saga:
+            self.is_cancel_requested = True
+            return
         if self.is_over or (self.cancelled is not None and reason is not CancelReason.LEASE_LOST):
             return
         is_first = self.cancelled is None
@@ -144,7 +180,8 @@ class JobRun:
             if self.job.after and not await self._read_results():
                 result: object = Snooze(job=self.job.job, delay=BUSY_DELAY)
             else:
-                result = await (self._call_wrapped(context) if is_wrapped else self._call(context))
+                with as_async_request:
+                    result = await (self._call_wrapped(context) if is_wrapped else self._call(context))
         except BaseException as error:
             if not self._worker.loop.is_closed():  # or the garbage collector ends a handler that was left behind
                 if self._steps is not None:
@@ -168,16 +205,21 @@ class JobRun:
 
         async def handler() -> object:
             nonlocal decided
-            decided = await self._call(context)
-            return None if isinstance(decided, Succeed | Snooze) else decided
+            try:
+                decided = await self._call(context)
+            except BaseException as error:
+                if self.task.defaults.is_saga:  # half done, so it must not succeed if a middleware swallows that
+                    decided = error
+                raise
+            return None if isinstance(decided, JobOutcome) else decided
 
         proceed: Callable[[], Awaitable[object]] = handler
         for middleware in reversed(self._worker.middlewares):
             proceed = partial(middleware, context, proceed)
         with within_span(self.span):
             result = await proceed()
-        # No middleware can accept a job whose idempotency key has kept its handler from running.
-        return result if isinstance(result, Ack) and not isinstance(decided, Succeed | Snooze) else decided
+        # No middleware can change an outcome that an idempotency key or a saga has decided.
+        return result if isinstance(result, Ack) and not isinstance(decided, JobOutcome | BaseException) else decided
 
     async def _call(self, context: JobContext) -> object:
         task = self.task
@@ -186,11 +228,30 @@ class JobRun:
         first = (context,) if task.arguments.takes_context else ()
         if task.is_async:
             value = await task.function(*first, **self.arguments)
+        elif task.defaults.process and self._worker.children is not None:
+            try:
+                value = await self._call_in_child(self._worker.children)
+            except NotStartedError as error:
+                log.warning("job %s is put off, as no child process can be started: %s", self.job.job.id, error)
+                return Snooze(job=self.job.job, delay=BUSY_DELAY)
         else:
             value = await self._call_in_thread(partial(task.function, *first, **self.arguments))
-        if task.result_codec is not None and not isinstance(value, Ack | BaseException):
+        if task.result_codec is not None and not isinstance(value, Ack | BaseException | JobOutcome):
             self.result = task.kept(value)
         return value
+
+    async def _call_in_child(self, children: ChildPool) -> object:
+        """The time limit stands still while the child starts and imports the function."""
+        clock = self._worker.clock
+        self._waits_for_child, asked_at = True, clock.monotonic()
+        self._set_time_limit()
+        try:
+            child = await children.take(self.task)
+        finally:
+            self._waits_for_child = False
+            self.began_at += clock.monotonic() - asked_at
+            self._set_time_limit()
+        return await children.run(child, self.job, self, clock.now() + timedelta(seconds=self._time_left))
 
     async def _call_in_thread(self, call: Callable[[], object]) -> object:
         self._thread = thread = self._worker.threads.start(call)
@@ -220,6 +281,9 @@ class JobRun:
             return None
         try:
             self.claim = await try_again(partial(self._claim_in_store, key), self._worker.clock)
+            if self.claim.answer == "duplicate" and await self._is_begun_saga():
+                self.is_cancel_requested = True
+                return None
             if self.claim.answer == "duplicate" and self.claim.job_id is not None:
                 await self._share_result_of(self.claim.job_id)
         except StoreError:  # which is no failure of the job
@@ -232,6 +296,9 @@ class JobRun:
             case "claimed":
                 self.completed = CompletedKey(key, idempotency.retention)
                 return None
+
+    async def _is_begun_saga(self) -> bool:
+        return self.task.defaults.is_saga and has_begun(await self._worker.store.attempts(self.job.job.id))
 
     async def _claim_in_store(self, key: str) -> JobClaim:
         store, job = self._worker.store, self.job
@@ -249,11 +316,17 @@ class JobRun:
 
     @property
     def steps(self) -> RecordedSteps:
+        if self.task.defaults.process:
+            refuse_steps(self.task.name)
         # Atomic, as two threads of a handler may ask at once.
         steps = self._steps or vars(self).setdefault("_steps", RecordedSteps(self, self._worker))
         if steps is None:
             raise self._lost()
         return steps
+
+    @property
+    def worker(self) -> str:
+        return self._worker.id
 
     @property
     def lease_left(self) -> float:
@@ -265,6 +338,15 @@ class JobRun:
     @property
     def has_lease(self) -> bool:
         return not self.is_over and self.cancelled is not CancelReason.LEASE_LOST and self.lease_left > 0
+
+    async def pause(self, delay: timedelta) -> None:
+        """Wait for the worker's clock. A test harness then moves that at once."""
+        self.is_pausing = True
+        self._worker.runs_changed.set()
+        try:
+            await sleep(self._worker.clock, delay.total_seconds())
+        finally:
+            self.is_pausing = False
 
     def report_progress(self, progress: Progress) -> None:
         if not self.is_over:
@@ -301,6 +383,10 @@ class JobRun:
     @contextmanager
     def _writing_end(self, call: str) -> Generator[TransactionalJobWriter]:
         store = self._worker.store
+        if self.task.defaults.process:
+            refuse_finish_in(self.task.name)
+        if self.task.defaults.is_saga:
+            raise FatalError(f"{call}() would end the job in the middle of its saga; commit without it")
         if not store.capabilities.transactional:
             raise CapabilityError(f"the {store.name} job store", "transactions of the caller", call)
         if self.is_over:

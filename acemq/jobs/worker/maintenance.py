@@ -10,10 +10,12 @@ from datetime import timedelta
 from acemq.clock import sleep
 from acemq.errors import StoreError
 from acemq.jobs.lag import lag_of
+from acemq.jobs.saga_log import is_saga
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.heartbeats import JITTER, Heartbeats
 from acemq.jobs.worker.reporter import JobReporter
-from acemq.stores.job_values import Retention
+from acemq.stores.job_values import Actor, DeadReason, JobFilter, Place, Requeue, Retention
+from acemq.stores.jobs.half_done import HALF_DONE_FAULT
 
 log = logging.getLogger("acemq")
 
@@ -37,7 +39,7 @@ class Maintenance:
         self._settings, self._retention, self._reporter = worker.settings, retention, JobReporter(worker.runtime)
         self.lag: Mapping[str, float] = {}
         """Seconds by queue, at the last read."""
-        self._has_caught_up = False
+        self._has_caught_up, self._worker = False, worker
 
     async def recover(self) -> None:
         await self._every(self._settings.recovery_interval, self._recover, "recover the jobs of lost workers")
@@ -87,7 +89,15 @@ class Maintenance:
             recovered = await self._store.recover(RECOVERED_AT_ONCE)
             self._reporter.recovered(recovered)
             if recovered.total < RECOVERED_AT_ONCE:
+                await self._requeue_cancelled_sagas()
                 return
+
+    async def _requeue_cancelled_sagas(self) -> None:
+        """A store buries a cancelled job at a stop or a crash. A saga has yet to undo its steps."""
+        if any(task.defaults.is_saga for task in self._worker.runtime.tasks.values()):
+            page = await self._store.page(Place.DEAD, JobFilter(fault=HALF_DONE_FAULT), None, RECOVERED_AT_ONCE)
+            if ids := [job.id for job in page.rows if job.reason is DeadReason.CANCELLED and is_saga(job)]:
+                await self._store.requeue(ids, Requeue(), Actor(by=self._worker.id))
 
     async def _purge(self, worker: str, *, waits: bool = True) -> None:
         """Wait for the lease, and delete all that has expired. The lease then keeps others from repeating that."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import sys
 from collections.abc import Coroutine, Sequence
 from contextlib import suppress
 from contextvars import copy_context
@@ -15,6 +16,8 @@ from msgspec.structs import replace
 from acemq.clock import sleep
 from acemq.errors import StoreError
 from acemq.jobs.context import CancelReason
+from acemq.jobs.headers import expiry_of, timeout_of
+from acemq.jobs.limits import LONGEST_DELAY
 from acemq.jobs.worker.breakers import BreakerReports, counts_as_failure
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import Abandoned, decide, describe, timeout_error
@@ -55,8 +58,10 @@ class Runs:
         self.concurrency, self._until_idle = worker.settings.concurrency, worker.settings.until_idle
         self.leased: dict[FencedId, JobRun] = {}
         """Heartbeats renew all of them: a finished job must not be recovered while its end waits for the store."""
+        self.taken, self.most_taken = 0, sys.maxsize
+        """Jobs that it has admitted since its start, and the limit for that."""
         self._settling = 0
-        self.changed = asyncio.Event()
+        self.changed = worker.runs_changed
         """There may be more room."""
         self.may_be_due = asyncio.Event()
         """The last fetch no longer tells when the next job is due."""
@@ -68,7 +73,7 @@ class Runs:
     def room(self) -> int:
         """How many more jobs may start. While the store responds, one round of ends is recorded beside them."""
         beside = min(self._settling, self.concurrency) if self._outage.error is None else 0
-        return self.concurrency - len(self.leased) + beside
+        return min(self.concurrency - len(self.leased) + beside, self.most_taken - self.taken)
 
     def unfinished(self) -> list[JobRun]:
         """Return the runs that are not over. Safe in any thread."""
@@ -79,10 +84,15 @@ class Runs:
 
     # Beginning
 
-    def prepare(self, job: FetchedJob, leased_at: float) -> JobRun:
+    def prepare(self, job: FetchedJob, leased_at: float, fetched_at: datetime) -> JobRun:
         """Decode the arguments of a job, or find out why it cannot run."""
         task = self._tasks[job.task]
         run = JobRun(self._worker, job, task, leased_at, self._on_end)
+        if job.headers:
+            self._apply_options(run, fetched_at)
+            if self._is_too_late(run):
+                run.refusal = _expired(run)
+                return run
         if job.attempt and (limit := task.defaults.retry.max_attempts) is not None and job.attempt >= limit:
             why = f"it has had {job.attempt} attempts, and the limit is {limit}"
             run.refusal = _dead(run, DeadReason.EXHAUSTED, why)
@@ -93,8 +103,22 @@ class Runs:
             run.refusal = _dead(run, DeadReason.UNREADABLE, error)
         return run
 
+    def _apply_options(self, run: JobRun, fetched_at: datetime) -> None:
+        """Give a run the time limit and the expiry of its call. A requeue lifts the expiry."""
+        job = run.job
+        if (timeout := timeout_of(job.headers)) is not None and not run.task.defaults.is_saga:
+            run.task = run.task.with_timeout(timeout)
+        if not job.is_requeued and (expiry := expiry_of(job.headers, job.scheduled_for)) is not None:
+            run.expires_at = self._clock.now() + max(-LONGEST_DELAY, min(expiry - fetched_at, LONGEST_DELAY))
+
+    def _is_too_late(self, run: JobRun, delay: timedelta = timedelta()) -> bool:
+        """Whether the job expires within the delay. A saga that has begun does not, and only its handler knows that."""
+        is_late = run.expires_at is not None and self._clock.now() + delay > run.expires_at
+        return is_late and not run.task.defaults.is_saga
+
     def admit(self, runs: Sequence[JobRun]) -> list[JobRun]:
         """Return the runs to be started. Jobs that cannot run are dead-lettered."""
+        self.taken += len(runs)
         for run in runs:
             self.leased[run.job.job] = run
             if run.refusal is not None:
@@ -103,6 +127,10 @@ class Runs:
         return [run for run in runs if run.refusal is None]
 
     def begin(self, run: JobRun, fetched_at: datetime) -> None:
+        if run.expires_at is not None and self._is_too_late(run):  # the store was slow to record the start
+            run.leave()
+            self._settle(run, _expired(run))
+            return
         if self._telemetry.metering:
             self._telemetry.started(run.job.queue, run.job.task, (fetched_at - run.job.due_at).total_seconds())
         if self._telemetry.tracing:
@@ -164,6 +192,8 @@ class Runs:
         self._settling += 1
         if not isinstance(outcome, Succeed):
             self._deaths.expect(outcome.job)
+            if isinstance(outcome, Retry | Snooze) and self._is_too_late(run, outcome.delay):
+                outcome = _as_dead(outcome, DeadReason.EXPIRED)
         ended = Ended(run, outcome)
         if run.is_finishing:
             self._call_store(self._after_transaction(run, ended))
@@ -193,7 +223,7 @@ class Runs:
             else:
                 self._reporter.committed(run, outcome)
         elif death is not None:
-            self._reporter.settled(run, _as_dead(outcome, death.reason))
+            self._reporter.settled(run, outcome if isinstance(outcome, Bury) else _as_dead(outcome, death.reason))
         elif not isinstance(outcome, Succeed) and self._may_be_dead(run, outcome):
             self._call_store(self._report_as_stored(run, outcome))
         else:
@@ -259,6 +289,10 @@ class Runs:
 
 def _as_dead(outcome: JobOutcome, reason: DeadReason) -> Bury:
     return Bury(job=outcome.job, reason=reason, failure=outcome.failure if isinstance(outcome, Retry | Bury) else None)
+
+
+def _expired(run: JobRun) -> Bury:
+    return _dead(run, DeadReason.EXPIRED, "no worker has started it before its expiry")
 
 
 def _dead(run: JobRun, reason: DeadReason, why: Exception | str) -> Bury:

@@ -17,7 +17,7 @@ _HANDLE = "acemq.job"
 class StepCodec:
     """Encodes and decodes the result of one step."""
 
-    def __init__(self, name: str, call: Callable[[], object], runtime: JobRuntime) -> None:
+    def __init__(self, name: str, call: Callable[..., object], runtime: JobRuntime) -> None:
         """Raises `HandlerTypeError` if nothing can be decoded by the return annotation."""
         kind = result_type(call, JobHandle)
         self._codec = ResultCodec(Any if JobHandle in (kind, get_origin(kind)) else kind, runtime.codecs)

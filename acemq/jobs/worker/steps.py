@@ -6,7 +6,7 @@ import asyncio
 import inspect
 import logging
 import threading
-from collections.abc import Awaitable, Callable, Coroutine, Generator
+from collections.abc import Awaitable, Callable, Coroutine, Generator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -25,6 +25,7 @@ from acemq.errors import (
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.step_codec import StepCodec
 from acemq.stores.job_values import EncodedResult
+from acemq.stores.jobs import JobStore
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.job_run import JobRun
@@ -62,7 +63,7 @@ class RecordedSteps:
                 return codec.decode(recorded)
             returned = call() if is_async(call) else await self._call_in_thread(name, call, codec)
             # A lambda or a plain decorator around an `async def` has not done the work yet.
-            return await self._record(name, await returned if inspect.isawaitable(returned) else returned, codec)
+            return await self.record(name, await returned if inspect.isawaitable(returned) else returned, codec)
 
     def run_sync(self, name: str, call: Callable[[], Any]) -> Any:
         if threading.get_ident() == self._worker.loop_thread:
@@ -70,7 +71,21 @@ class RecordedSteps:
         with self._step(name, call) as codec, self._running_in_thread():
             if recorded := self._in_loop(self._find, name):
                 return codec.decode(recorded)
-            return self._in_loop(self._record, name, call(), codec)
+            return self._in_loop(self.record, name, call(), codec)
+
+    async def read(self, name: str) -> Mapping[str, EncodedResult]:
+        """Return the recorded steps. `name` is the step that needs them."""
+        async with self._reading:
+            if not self._is_read:
+                self._recorded = await self.ask(name, lambda store: store.steps(self._job.id))
+                self._is_read = True
+        return self._recorded
+
+    def check_may_begin(self) -> None:
+        """Raise if the run is cancelled or has lost its job."""
+        self._check_not_lost()
+        if self._run.cancelled is not None:
+            raise JobStoppedError(self._run.cancelled)
 
     async def close(self) -> None:
         """Wait for the steps that outlast the handler, as after an error in `gather`. A retry would repeat them."""
@@ -151,15 +166,9 @@ class RecordedSteps:
 
     async def _find(self, name: str) -> EncodedResult | None:
         """Return the recorded result. `None`: the step may run now."""
-        async with self._reading:
-            if not self._is_read:
-                self._recorded = await self._ask(name, lambda: self._worker.store.steps(self._job.id))
-                self._is_read = True
-        if name in self._recorded:
+        if name in await self.read(name):
             return self._recorded[name]
-        self._check_not_lost()
-        if self._run.cancelled is not None:
-            raise JobStoppedError(self._run.cancelled)
+        self.check_may_begin()
         if self._is_closed:
             raise FatalError(f"step {name!r} comes after the end of its handler; await it there")
         with self._names_lock:
@@ -184,7 +193,8 @@ class RecordedSteps:
         finally:
             del thread  # or its error would keep itself alive: the traceback has this frame
 
-    async def _record(self, name: str, value: object, codec: StepCodec) -> Any:
+    async def record(self, name: str, value: object, codec: StepCodec) -> Any:
+        """Store a result, also if the run is cancelled meanwhile. Return it as a later run will read it."""
         try:
             return await self._write(name, value, codec)
         except asyncio.CancelledError:
@@ -208,14 +218,14 @@ class RecordedSteps:
         if self._run.transaction is not None:  # the step has ended the job, whose row is locked or archived
             return value
         encoded = codec.encode(value)
-        if not await self._ask(name, lambda: self._worker.store.record_step(self._job, name, encoded)):
+        if not await self.ask(name, lambda store: store.record_step(self._job, name, encoded)):
             self._is_lost = True
         self._check_not_lost()
         self._recorded[name] = encoded
         # After the write: once a wrong annotation is corrected, the requeued job does not repeat the step.
         return codec.decode(encoded)
 
-    async def _ask(self, name: str, call: Callable[[], Awaitable[T]]) -> T:
+    async def ask(self, name: str, call: Callable[[JobStore], Awaitable[T]]) -> T:
         """Make a call of the store. A slow one must not make the handler seem to ignore its cancellation."""
         limit = asyncio.timeout(None)
         self._limits[limit] = None
@@ -232,13 +242,13 @@ class RecordedSteps:
             if (timer := self._limits.pop(limit)) is not None:
                 timer.cancel()
 
-    async def _repeat(self, name: str, call: Callable[[], Awaitable[T]]) -> T:
+    async def _repeat(self, name: str, call: Callable[[JobStore], Awaitable[T]]) -> T:
         """Repeat a call of the store until the run is cancelled. To give up earlier would repeat a finished step."""
         has_failed = False
         while True:
             self._check_not_lost()
             try:
-                return await call()
+                return await call(self._worker.store)
             except StoreUnavailableError as error:
                 if not error.transient:
                     raise

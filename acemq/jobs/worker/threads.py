@@ -7,7 +7,7 @@ from collections.abc import Callable
 from contextvars import copy_context
 
 from acemq._aio import SingleThreadExecutor
-from acemq._aio.threads import call_for_future
+from acemq._aio.threads import call_handler
 
 MAX_ABANDONED_THREADS = 10
 
@@ -28,7 +28,7 @@ class HandlerThreads:
         """Make the call in the context of the caller."""
         thread = self._idle.pop() if self._idle else SingleThreadExecutor("acemq job")
         context = copy_context()
-        result = asyncio.wrap_future(thread.submit(lambda: context.run(call_for_future, call)))
+        result = asyncio.wrap_future(thread.submit(lambda: context.run(call_handler, call)))
         if result.done():  # possible since Python 3.14: the caller goes on before a callback would run
             self._ended(thread, result)
         else:

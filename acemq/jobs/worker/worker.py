@@ -25,6 +25,7 @@ from acemq.jobs.context import CURRENT_JOB, Middleware
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.telemetry import WorkerGauges
+from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.fetcher import JobFetcher, OnIdle
 from acemq.jobs.worker.heartbeats import Heartbeats
@@ -93,6 +94,7 @@ class Worker(Closable):
         self.queues = queues
         self._runtime, self._settings, self._on_end = runtime, settings, on_end
         self._context = context = WorkerContext(runtime, middlewares, settings, self._describe, self.stop)
+        self._children = context.children = ChildPool(context.clock)
         self._clock, self._outages, self._started_at = context.clock, context.outages, context.clock.now()
         on_idle = self._stop_after_maintenance if settings.until_idle else None
         self._runs, self._heartbeats, self._fetcher, self._ticker = worker_parts(context, schedules, on_idle)
@@ -103,6 +105,7 @@ class Worker(Closable):
         """Called with the reason when so many threads hang that only a restart helps."""
         context.threads.on_limit = self._threads_hang
         self._interrupted, self._abandoned = set[str](), set[str]()
+        self._stands_by = False
         self._drain_limit, self._drained_by = settings.drain, 0.0
         """End of the time limit of the drain, by the worker's clock."""
         self._time_limit, self._told_to_stop = InterruptibleSleep(self._clock), asyncio.Event()
@@ -120,6 +123,21 @@ class Worker(Closable):
         self._life = asyncio.create_task(self._live(), name="acemq worker")
         self._context.life = self._life
         self._reporter.worker_started(self.id, self.queues)
+
+    def stand_by(self) -> None:
+        """Instead of `open`: fetch, tick and recover nothing, and only wait for the stop."""
+
+        async def wait() -> WorkerDrainResult:
+            try:
+                await self._told_to_stop.wait()
+            finally:
+                self._on_end(self)
+            return WorkerDrainResult()
+
+        self._stands_by = True
+        self._life = self._context.life = asyncio.create_task(wait(), name="acemq worker stands by")
+        if self._settings.until_idle:
+            self.stop()
 
     def _start_loops(self) -> None:
         loops = {
@@ -171,8 +189,26 @@ class Worker(Closable):
         self._runs.concurrency = check_count("concurrency", concurrency, least=0)
         self._runs.changed.set()
 
+    @property
+    def jobs_taken(self) -> int:
+        """Jobs that it has taken since its start, running ones included."""
+        return self._runs.taken
+
+    def limit(self, *, jobs: int | None = None, child_memory: int | None = None) -> None:
+        """Fetch no more once `jobs_taken` is `jobs`. Replace a child process that has over `child_memory` bytes.
+
+        Running jobs go on. `None` leaves a limit as it is.
+        """
+        if jobs is not None:
+            self._runs.most_taken = check_count("jobs", jobs, least=0, most=sys.maxsize)
+            self._runs.changed.set()
+        if child_memory is not None:
+            self._children.max_memory = check_count("child_memory", child_memory, most=sys.maxsize)
+
     def health(self) -> HealthPart:
         """Return whether this worker can work, without a call of the store."""
+        if self._stands_by:
+            return HealthPart(f"jobs.worker {self.id}", "up", "runs no jobs, as its App has consume=False")
         problem = self._context.threads.problem or self._outages.problem or self._heartbeats.problem
         if self._life.done():
             problem = "the worker has stopped"
@@ -267,6 +303,7 @@ class Worker(Closable):
             self._start_loops()
             await self._drain()
         finally:
+            self._children.kill()
             self._loop_watch.end()
             self._runtime.telemetry.workers.pop(self.id, None)
             self._on_end(self)
@@ -288,6 +325,7 @@ class Worker(Closable):
         await self._until(_FLUSH_SECONDS, self._flush)
         await self._end_loops()  # a heartbeat would register the worker again
         await self._until(_FLUSH_SECONDS, self._unregister)
+        await self._until(_CANCEL_SECONDS, self._children.stop)
 
     async def _flush(self) -> None:
         await asyncio.wait((self._fetching,))

@@ -200,6 +200,16 @@ class Bus:
         )
 
 
+def queues_of_bus(bus: Bus) -> list[BusQueue]:
+    """Return the queues that the handlers of a bus need."""
+    return bus._queues()  # pyright: ignore[reportPrivateUsage]
+
+
+def on_connection_of(other: Bus, bus: Bus) -> Bus:
+    """Return a bus with the handlers of `bus` on the connection of `other`, which has the same routes."""
+    return other._with(bus._handled, bus._fallback)  # pyright: ignore[reportPrivateUsage]
+
+
 class BusConsumers(Closable):
     """The consumers of a started bus, one for each queue. They stop together."""
 

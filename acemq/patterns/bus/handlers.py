@@ -110,7 +110,7 @@ def classes_by_type(routes: Routes, queue: BusQueue) -> dict[str, type[Any]]:
     events = [event for event in routes.events if event.payload in queue.arriving]
     uses = Counter(event.key for event in events)
     for event in events:
-        if uses[event.key] == 1:
+        if uses[event.key] == 1 and event.payload in queue.handlers:
             classes.setdefault(event.key, event.payload)
     if len(queue.arriving) == 1:
         (only,) = queue.arriving

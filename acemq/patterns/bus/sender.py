@@ -106,6 +106,7 @@ class Sender:
     async def _ensure(self, target: Target, options: PublishOptions) -> None:
         if target in self._used:
             return
+        await self._runtime.producer.wait_for_start(options)
         kind: Kind = "exchange" if target.exchange else "queue"
         name = target.exchange or target.key
         within = options.get("timeout", self._runtime.producer.timeout)
@@ -122,7 +123,7 @@ class Sender:
         except AuthenticationError:
             raise  # waiting does not help
         except (ConnectionFailedError, TimeoutError) as error:
-            reason = str(error) or f"no answer within {within}"
+            reason = str(error) or self._runtime.transport.state.last_error or f"no answer within {within}"
             advice = ". Declare it before the transaction begins" if "transaction" in options else ""
             raise PublishRefusedError(
                 f"{kind} {name!r} could not be declared, and nothing was written: {reason}{advice}",

@@ -87,6 +87,7 @@ class Subscriptions:
             *(Consumer, queue, payload, handler, options),
             in_lanes=not is_private,
             may_postpone=True,
+            is_private=is_private,
             declare_first=declare,
             on_end=ended,
         )

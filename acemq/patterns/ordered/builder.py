@@ -101,6 +101,7 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
         """
 
         async def open_queue() -> OrderedQueue[T]:
+            await runtime_of(self.connection).until_declared()
             if not self.moves_keys:
                 await self._check_count()
             for sentence in await runtime_of(self.connection).topology.ensure(self.topology()):

@@ -17,7 +17,7 @@ from acemq.connection import Connection, runtime_of
 from acemq.consuming.consumer import Consumer
 from acemq.consuming.processor import MessageProcessor
 from acemq.consuming.shutdown import DrainResult, ShutdownOnce
-from acemq.errors import AcemqError, ClosedError
+from acemq.errors import AcemqError, CapabilityError, ClosedError
 from acemq.patterns.ordered.head_queue import Ensure, PartitionSubscription
 from acemq.patterns.ordered.partition import Halt, PartitionContext, halt_text
 from acemq.patterns.ordered.processor import PartitionProcessor
@@ -56,8 +56,14 @@ class PartitionConsumer(Consumer):
 
         async def subscribe(sink: Sink, prefetch: int, options: Mapping[str, object]) -> Subscription:
             transport = self.settler.transport
-            if transport.capabilities_of("queue", queue).delivery_limit is None:
-                return await transport.subscribe(queue, sink, prefetch=prefetch, exclusive=True, options=options)
+            can = transport.capabilities_of("queue", queue)
+            if not can.exclusive and can.ordering != "fifo":
+                advice = "Delete it, and declare it with ordered=True"
+                raise CapabilityError(f"queue {queue!r}", "order", f"ordered({partition.name!r})", advice)
+            if can.delivery_limit is None or not can.exclusive:
+                return await transport.subscribe(
+                    queue, sink, prefetch=prefetch, exclusive=can.exclusive, options=options
+                )
             return await PartitionSubscription(queue, sink, self.settler, ensure).open(prefetch, options)
 
         super().__init__(queue, processor=make_processor, subscribe=subscribe, **made)
@@ -97,12 +103,12 @@ class OrderedConsumer(Closable):
         queues: tuple[str, ...],
         opening: Callable[[int], Opening[PartitionConsumer]],
         sharing: Sharing | None,
-        closed: Callable[[], None],
+        closed: Callable[[], object],
     ) -> None:
         self.name = name
         self._runtime = runtime_of(connection)
         self._clock = self._runtime.clock
-        self._queues, self._opening, self._sharing, self._closed = queues, opening, sharing, closed
+        self.queues, self._opening, self._sharing, self._closed = queues, opening, sharing, closed
         self._own: dict[int, PartitionConsumer] = {}
         self._loop: asyncio.Task[None] | None = None
         self._stop = ShutdownOnce(shorten=self._within)
@@ -121,9 +127,11 @@ class OrderedConsumer(Closable):
         return self._own
 
     async def start(self) -> None:
+        if not self._runtime.app_rules.may_consume(self.name):
+            return
         try:
             if self._sharing is None:
-                for partition in range(len(self._queues)):
+                for partition in range(len(self.queues)):
                     self._own[partition] = await self._opening(partition)
             else:
                 for partition in self._foreign():
@@ -213,7 +221,7 @@ class OrderedConsumer(Closable):
         if self._runtime.transport.state.phase is Phase.CONNECTED and self._reported.get(partition) != text:
             self._reported[partition] = text
             failed = f"partition {partition} of {self.name!r} could not be taken or released: {text}; trying again"
-            self._runtime.report(Diagnostic(CONSUMER_LOST, "warning", failed, self._queues[partition]))
+            self._runtime.report(Diagnostic(CONSUMER_LOST, "warning", failed, self.queues[partition]))
 
     def _lost(self) -> list[int]:
         """Return the partitions that other processes have taken while the connection was down."""
@@ -225,7 +233,7 @@ class OrderedConsumer(Closable):
         return (self._clock.now() - state.since).total_seconds() >= LOST_AFTER_SECONDS
 
     def _foreign(self) -> list[int]:
-        others = [partition for partition in range(len(self._queues)) if partition not in self._own]
+        others = [partition for partition in range(len(self.queues)) if partition not in self._own]
         random.shuffle(others)  # otherwise processes that start together ask for the same ones
         return others
 
@@ -248,7 +256,7 @@ class OrderedConsumer(Closable):
 
     async def _is_claimed(self, partition: int) -> bool:
         with translate_errors():
-            return await cast("Claims", self._runtime.transport).is_claimed(self._queues[partition])
+            return await cast("Claims", self._runtime.transport).is_claimed(self.queues[partition])
 
     async def _take(self, partition: int) -> None:
         self._free_since.pop(partition, None)

@@ -343,7 +343,9 @@ class _HeadReader:
     def detach(self) -> Sequence[Delivery]:
         """Deliver nothing more. Return the deliveries, unless all of them are settled."""
         self._is_detached = True
-        return self._delivered if self.held or self._has_lost else ()
+        # The partition may hear of a lost connection first. This one then holds nothing, and has yet to say so.
+        is_cut_off = self._subscription is not None and self._subscription.state.phase is SubscriptionPhase.RECOVERING
+        return self._delivered if self.held or self._has_lost or is_cut_off else ()
 
     async def close(self) -> None:
         if self._subscription is not None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import shlex
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from enum import Enum, auto
@@ -84,5 +85,15 @@ def halt_text(name: str, halt: Halt) -> str:
     key = "" if halt.key is None else f" (key {halt.key!r})"
     return (
         f"partition {halt.partition} of {name!r} is halted by message {halt.message_id}{key}: {halt.error}. "
-        f"To try it again, call resume({halt.partition}); to dead-letter it and continue, call skip({halt.partition})"
+        f"To try it again: `{resume_command(name, halt.partition)}`; "
+        f"to dead-letter it and continue: `{skip_command(name, halt.partition, halt.message_id)}`"
     )
+
+
+def resume_command(name: str, partition: int) -> str:
+    return f"acemq ordered resume {shlex.quote(name)} {partition}"
+
+
+def skip_command(name: str, partition: int, message_id: str) -> str:
+    """Return a command that names the message, so that it skips no other."""
+    return f"acemq ordered skip {shlex.quote(name)} {partition} --message {shlex.quote(message_id)}"

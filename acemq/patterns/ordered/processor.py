@@ -15,15 +15,14 @@ from acemq._aio import is_cancelled, shielded
 from acemq._inspection import implements
 from acemq.ack import ACCEPT
 from acemq.clock import sleep
-from acemq.consuming.interceptors import call_listeners
 from acemq.consuming.outcomes import Case, Decision, decide, give_up
 from acemq.consuming.processor import MessageProcessor
 from acemq.consuming.subscriber import ConsumerState
 from acemq.consuming.workers import Processor
 from acemq.errors import ClosedError, DecodeError
-from acemq.message import Message, SettlementResult, envelope_of
+from acemq.message import Message, envelope_of
 from acemq.patterns.ordered.partition import BlockedHead, Halt, PartitionContext, PartitionFailure, halt_text
-from acemq.telemetry import OWNER_CHANGED, PARTITION_HALTED, Diagnostic, end_span, within_span
+from acemq.telemetry import OWNER_CHANGED, PARTITION_HALTED, Diagnostic
 from acemq.transport import (
     Delivery,
     GivesBack,
@@ -55,7 +54,7 @@ class PartitionProcessor(Processor):
         self._admission.declared_queue = partition.name
         self._subscriber, self._settlements = messages.subscriber, messages.settlements
         self._settler, self._report = messages.settler, messages.settler.report
-        self._clock, self._telemetry = messages.settler.clock, messages.settler.telemetry
+        self._clock = messages.settler.clock
         self._queue = messages.subscriber.queue
         self._reported_ownership = False
         self._blocked: BlockedHead | None = None
@@ -192,9 +191,9 @@ class PartitionProcessor(Processor):
         # Decoding may be what crashes the process.
         is_poison = skipped is not None and skipped.outcome.case is Case.DELIVERY_LIMIT
         admitted = skipped if skipped is not None and is_poison else admission.check(delivery)
-        failure = (
-            await admission.decode_payload(admitted) if admission.is_async and isinstance(admitted, Message) else None
-        )
+        failure = None
+        if admission.is_async and isinstance(admitted, Message):
+            failure = await self._messages.try_decoding(admitted)
         if isinstance(failure, DecodeError):
             admitted = give_up(Case.UNDECODABLE, failure)
         if isinstance(admitted, Decision):
@@ -214,7 +213,11 @@ class PartitionProcessor(Processor):
             answer = await self._runner.run(message, span, worker) if failure is None else failure
             if self._subscriber.state is ConsumerState.CLOSED:
                 return False
-            if not began and (answer is None or answer is ACCEPT) and message.listeners is None:
+            if (
+                (answer is None or answer is ACCEPT)
+                and message.listeners is None
+                and (not began or self._settlements.observe_accepted(message, span, began))
+            ):
                 await self._settlements.acknowledge(delivery)
                 self._unblock()
                 return False
@@ -227,7 +230,8 @@ class PartitionProcessor(Processor):
             return False
         decision = self._settler.redact(decision)
         self._block_at(message, decision)
-        self._record_try(message, decision, span, began)
+        tries = self._blocked.tries if self._blocked else 1
+        self._messages.record_try(message, decision, span, began, attempt=tries, halts=effect == "halt")
         return True
 
     async def _reject(self, decision: Decision, delivery: Delivery) -> bool:
@@ -287,6 +291,8 @@ class PartitionProcessor(Processor):
         guard = self._messages.guard
         if decision.outcome.case is Case.RETRY:
             return f"attempt {tries} has failed, and it is tried again in its place: {decision.reason}"
+        if self._admission.registry_problem is not None:
+            return self._admission.registry_problem
         if guard is not None and guard.consecutive_failures:
             return "the idempotency store fails"
         if message.is_over:
@@ -326,10 +332,12 @@ class PartitionProcessor(Processor):
             await asyncio.sleep(0)  # without a pause, other tasks might never run
         elif self._subscriber.state is not ConsumerState.DRAINING and delivery not in self._settlements.taken_back:
             turn = self._turn = asyncio.get_running_loop().create_future()
-            can_give_back = blocked.halt is not None and implements(self._subscriber.subscription, GivesBack)
+            # Without exclusive consumers, another process would get the message and try it again.
+            is_exclusive = self._settler.transport.capabilities.exclusive
+            can_give_back = is_exclusive and implements(self._subscriber.subscription, GivesBack)
             limit = (
                 self._clock.call_later(self.partition.hold.total_seconds(), self._expire_hold)
-                if can_give_back
+                if blocked.halt is not None and can_give_back
                 else None
             )
             try:
@@ -349,8 +357,9 @@ class PartitionProcessor(Processor):
             return False
         if not blocked.is_due or delivery in self._settlements.taken_back:
             return False
-        if self._subscriber.buffer.paused and blocked.skipping is None:
-            self._subscriber.buffer.put_back((delivery,))
+        buffer = self._subscriber.buffer
+        if (buffer.paused or buffer.is_suspended) and blocked.skipping is None:
+            buffer.put_back((delivery,))
             return False
         return True
 
@@ -447,22 +456,6 @@ class PartitionProcessor(Processor):
             text = f"{message} was released before it was skipped; it is still in its place"
             blocked.skipping.set_exception(ClosedError(text))
             blocked.skipping.exception()  # marks it as retrieved, in case no caller waits
-
-    def _record_try(self, message: Message[Any], decision: Decision, span: Span | None, began: float) -> None:
-        """Count and log an attempt after which the message keeps its place."""
-        is_halt = _KEEPS_PLACE[decision.outcome.case] == "halt"
-        outcome = "retried" if is_halt else decision.outcome.counter
-        handled = SettlementResult(outcome, None, decision.reason, message.attempt, decision.delay, landed=True)
-        if not is_halt:
-            self._settler.log_retry(decision, message.delivery, self._blocked.tries if self._blocked else 1)
-            with within_span(span):
-                self._settler.record(decision, handled, message.delivery, message.envelope)
-        if self._telemetry.metering:
-            took = time.perf_counter() - began
-            self._telemetry.consumed(self._queue, message.type, outcome, message.attempt, took)
-        if span is not None:
-            end_span(span, outcome, decision.error if is_halt else None)
-        call_listeners(message, handled, self._report)
 
     # Stopping
 

@@ -50,6 +50,8 @@ T = TypeVar("T")
 
 MAX_UNCONFIRMED = 1_000
 """Messages of `send_many` that are read before the first one is confirmed."""
+HOLD = timedelta(minutes=10)
+"""Default time for which a halted message is kept."""
 CLAIM_LEASE = timedelta(seconds=30)
 """Default lease of idempotency claims. After a crash, all keys of a partition wait for its end."""
 
@@ -175,13 +177,16 @@ class OrderedQueue(Generic[T]):
         prefetch: int = 1,
         handler_timeout: timedelta | None = None,
         idempotency: IdempotencyStore | Idempotency | None = None,
-        hold: timedelta = timedelta(minutes=10),
+        hold: timedelta = HOLD,
     ) -> Opening[OrderedConsumer]:
         """Handle the messages of each partition one at a time, while no other process consumes it.
 
         For other partitions this process is on standby. With `idempotency`, a message waits in its place while another
         worker has its claim; the default lease of claims is 30 s. A halted message is kept for `hold`, then returned to
         its place, and the partition stays halted. A connection can consume an ordered queue only once.
+
+        SQS has no standby: it gives a partition's next messages to any process, once the earlier ones are settled. A
+        halted message is kept there for 12 h; `hold` has no effect.
         """
         check_handler(handler, self._described.payload)
         check_prefetch(prefetch)
@@ -189,8 +194,11 @@ class OrderedQueue(Generic[T]):
         transport = self._runtime.transport
         can = transport.capabilities
         option = f"ordered({self.name!r})"
-        if not can.exclusive:
+        if not (can.exclusive or can.ordered_queues):
             raise CapabilityError(can.transport, "exclusive consumers", option)
+        if self._described.share is not None and not can.exclusive:
+            advice = "Leave it out: the broker gives each partition to one process at a time"
+            raise CapabilityError(can.transport, "exclusive consumers", "sharing()", advice)
         if self._described.share is not None and not implements(transport, Claims):
             raise CapabilityError(can.transport, "a check for consumers of a queue", "sharing()")
         if can.hold_limit is not None and self._described.delay > can.hold_limit * 0.9:
@@ -202,7 +210,7 @@ class OrderedQueue(Generic[T]):
             "concurrency": 1,
             "prefetch": prefetch,
             "retry": self._described.policy(),
-            "exclusive": True,
+            "exclusive": can.exclusive,
         }
         if handler_timeout is not None:
             options["handler_timeout"] = check_duration("handler_timeout", handler_timeout)
@@ -222,16 +230,15 @@ class OrderedQueue(Generic[T]):
                 raise ConfigurationError(
                     f"ordered queue {self.name!r} is consumed by this connection already; close that first"
                 )
-            alone.add(self.name)
             consumer = OrderedConsumer(
                 self.name,
                 connection=self._connection,
                 queues=self.queues,
                 opening=opening,
                 sharing=self._described.share,
-                closed=lambda: alone.discard(self.name),
+                closed=lambda: alone.pop(self.name, None),
             )
-            self._consumer = consumer
+            self._consumer = alone[self.name] = consumer
             await consumer.start()
             return consumer
 

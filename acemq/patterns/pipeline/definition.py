@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Awaitable, Callable, Collection
+from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack, cast
 
 from acemq._aio import Opening, described
@@ -75,7 +76,7 @@ class Pipeline(Generic[In, Out]):
             )
         consuming = cast("ConsumeOptions", {option: value for option, value in options.items() if option != "takes"})
         # Made and not opened, to refuse bad options here.
-        queue = self._course().queue_of(name)
+        queue = self.queue_for(name)
         runtime_of(self.connection).create_consumer(Consumer, queue, payload, call, consuming).drop()
         return self._with_step(PipelineStep(name, call, payload, gives, consuming))
 
@@ -94,8 +95,7 @@ class Pipeline(Generic[In, Out]):
         If the connection only verifies, everything that is missing gives one `TopologyError`, before any step is
         consumed.
         """
-        if not self.steps:
-            raise ConfigurationError(f"pipeline {self.name!r} has no steps; add one with .step(name, function)")
+        self.check_steps()
         if isinstance(only, str):
             raise ConfigurationError(f"only={only!r} must be a list, also for one step: only=[…]")
         here = [step.name for step in self.steps if step.call is not None]
@@ -106,18 +106,23 @@ class Pipeline(Generic[In, Out]):
             )
         running: RunningPipeline[In, Out] = RunningPipeline(self)
         names = here if only is None else only
+        opened = partial(running.open_steps, [step for step in self.steps if step.name in names])
+        return Opening(f"pipeline {self.name!r}", opened, lambda started: started.close())
 
-        async def open_pipeline() -> RunningPipeline[In, Out]:
-            await running.open_steps([step for step in self.steps if step.name in names])
-            return running
+    def check_steps(self) -> None:
+        """Refuse a pipeline without steps."""
+        if not self.steps:
+            raise ConfigurationError(f"pipeline {self.name!r} has no steps; add one with .step(name, function)")
 
-        return Opening(f"pipeline {self.name!r}", open_pipeline, lambda opened: opened.close())
+    def queue_for(self, step: str) -> str:
+        """Return the name of the queue of a step."""
+        return self._course().queue_of(step)
 
     def topology(self) -> Topology:
         """The queues of all steps, and the exchange over which libraries in other languages address them."""
         whole = Topology().exchange(self.name)
         for step in self.steps:
-            queue = self._course().queue_of(step.name)
+            queue = self.queue_for(step.name)
             whole = whole.queue(queue).bind(queue, self.name, step.name)
         return whole
 

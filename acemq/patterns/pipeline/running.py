@@ -6,7 +6,7 @@ import functools
 import inspect
 from collections.abc import Mapping, Sequence, Set
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar, Unpack
 
 import msgspec
 from msgspec.structs import replace
@@ -122,11 +122,16 @@ class RunningPipeline(Closable, Generic[In, Out]):
         """
         return await drain_all(self._consumers, self._runtime.time_left() if timeout is None else timeout)
 
-    async def open_steps(self, steps: Sequence[PipelineStep]) -> None:
+    async def drain(self, timeout: timedelta | None = None) -> DrainResult:
+        """The same as `close()`."""
+        return await self.close(timeout)
+
+    async def open_steps(self, steps: Sequence[PipelineStep]) -> Self:
         whole = self._described.topology()
         whole.validate()
         for step in steps:
             whole |= self._runtime.topology.of_consumer(self.queue_for(step.name), step.options.get("retry"))
+        await self._runtime.until_declared()
         await self._runtime.topology.ensure(whole)
         try:
             for step in steps:
@@ -134,6 +139,7 @@ class RunningPipeline(Closable, Generic[In, Out]):
         except BaseException:
             await self.close(timedelta())
             raise
+        return self
 
     def _step(self, name: str) -> PipelineStep:
         if name not in self.steps:

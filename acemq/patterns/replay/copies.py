@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from datetime import UTC, datetime
 
 from acemq import headers as h
@@ -15,16 +16,41 @@ from acemq.transport import (
 )
 
 
+class NewArrivals:
+    """Recognises messages that came after the start of a replay, in a queue without order or exact depth."""
+
+    def __init__(self, start: datetime) -> None:
+        self._start_ms = to_millis(start)
+        self._copies: set[int] = set()
+        """Times come from other clocks. With these, no message is replayed twice even if those are slow."""
+
+    def expect(self, copies: Iterable[Outgoing]) -> None:
+        """Note copies that are published now, and may fail again."""
+        self._copies.update(hash((copy.message_id, replay_count(copy.headers))) for copy in copies)
+
+    def is_new(self, delivery: Delivery) -> bool:
+        headers = delivery.headers
+        if hash((message_id_in(headers, delivery.message_id), replay_count(headers))) in self._copies:
+            return True
+        sent_ms = 0 if delivery.enqueued_at is None else to_millis(delivery.enqueued_at)
+        return (h.integer(headers.get(h.FAILED_AT)) or sent_ms) > self._start_ms
+
+
 def has_moved_since(headers: Headers, moment: datetime) -> bool:
     """Whether the message was dead-lettered or replayed at this moment or later."""
     if (h.integer(headers.get(h.FAILED_AT)) or 0) >= to_millis(moment):
         return True
-    try:
-        replayed_at = datetime.fromisoformat(h.text(headers.get(h.REPLAYED_AT)) or "")
-    except ValueError:
-        return False
     # The header may have whole seconds only.
-    return replayed_at.replace(tzinfo=replayed_at.tzinfo or UTC) >= moment.replace(microsecond=0)
+    return (at := replayed_at(headers)) is not None and at >= moment.replace(microsecond=0)
+
+
+def replayed_at(headers: Headers) -> datetime | None:
+    """Return the time of the last replay, if the headers have a valid one."""
+    try:
+        at = datetime.fromisoformat(h.text(headers.get(h.REPLAYED_AT)) or "")
+        return at.replace(tzinfo=at.tzinfo or UTC).astimezone(UTC)
+    except (ValueError, OverflowError):
+        return None
 
 
 def build_replay_copy(

@@ -18,7 +18,7 @@ from acemq.connection import runtime_of
 from acemq.consuming.count_resets import pull_with_low_counts
 from acemq.errors import AcemqError, ConfigurationError, ReplayError
 from acemq.message import Message
-from acemq.patterns.replay.copies import build_replay_copy, has_moved_since
+from acemq.patterns.replay.copies import NewArrivals, build_replay_copy, has_moved_since
 from acemq.patterns.replay.result import ReplayResult, ReplayStopReason, name_counts, name_targets
 from acemq.patterns.replay.targets import ReplayTargets
 from acemq.publishing.copies import is_too_large, publish_smaller_copy
@@ -63,13 +63,18 @@ class _ReplayStopped(Exception):
 class ReplayRun:
     """One run over a queue."""
 
-    def __init__(self, replay: Replay, target: str, limit: int | None, dry: bool) -> None:
+    def __init__(self, replay: Replay, target: str, limit: int | None, dry: bool, *, copies: bool = True) -> None:
+        """Without `copies` it is a purge, which only acknowledges the messages and counts them as replayed."""
+        self._copies = copies
         self._replay, self._limit, self._dry = replay, limit, dry
         self._runtime = runtime_of(replay.connection)
         self._transport, self._settler = self._runtime.transport, self._runtime.pulling.settler
         self._targets = ReplayTargets(self._runtime, target, is_fixed=replay.target is not None)
         clock = self._clock = self._runtime.clock
         self._began, self._began_at = time.monotonic(), clock.now()
+        is_approximate = self._transport.capabilities.depth == "approximate"
+        self._arrivals = NewArrivals(self._began_at) if is_approximate else None
+        """`None`: the depth of the source tells where the messages end that were waiting at the start."""
         self._ends_at = _ends_at(replay.deadline, clock)
         self._rate_limit = _RateLimit(replay.rate, clock) if replay.rate is not None and not dry else None
         self._looked_at = self._put_back = self._in_doubt = self._reported_at = 0
@@ -121,9 +126,12 @@ class ReplayRun:
             if isinstance(room, ReplayStopReason):
                 return room
             some = await self._pull(room, depth)
-            ours = some[: self._count_initial(some, depth)]
+            if self._arrivals is None:
+                ours = some[: self._count_initial(some, depth)]
+            else:
+                ours = [delivery for delivery in some if not self._arrivals.is_new(delivery)]
             await self._replay_batch(ours)
-            if len(ours) < len(some) or not some:
+            if not some or (len(ours) < len(some) and self._arrivals is None):
                 return ReplayStopReason.DRAINED
             if self._looked_at - self._reported_at >= self._replay.progress_every:
                 self._report_progress(self._result(ReplayStopReason.RUNNING))
@@ -135,9 +143,10 @@ class ReplayRun:
         while True:
             if (stop := self._stop_reason(depth)) is not None:
                 return stop
-            # There may be more than the broker counts. Each of those is checked before the next one is pulled.
             most = min(_DRY_RUN_BATCH_SIZE if self._dry else self._replay.together, self._replay.hold - len(self._held))
-            most = min(most, max(depth.ready - self._looked_at, 1))
+            if self._arrivals is None:
+                # There may be more than the broker counts. Each of those is checked before the next one is pulled.
+                most = min(most, max(depth.ready - self._looked_at, 1))
             if self._limit is not None:
                 most = min(most, self._limit - self._replayed.total())
             wait = self._rate_limit.wait() if self._rate_limit is not None else 0.0
@@ -164,7 +173,7 @@ class ReplayRun:
 
     async def _pull(self, most: int, depth: Depth) -> Sequence[Delivery]:
         # Beyond the broker's count, do not wait for messages.
-        wait = _PULL_TIMEOUT if self._looked_at < depth.ready else timedelta()
+        wait = _PULL_TIMEOUT if self._looked_at < depth.ready or self._arrivals is not None else timedelta()
         some = await self._ask(pull_with_low_counts(self._settler, self._replay.queue, most, wait))
         self._held.update(dict.fromkeys(some))
         if self._settler.leases is not None:
@@ -217,17 +226,21 @@ class ReplayRun:
             self._looked_at += 1
             if not await self._passes_filters(delivery):
                 self._put_back += 1
-            elif await self._ask(self._targets.is_available(target := self._targets.of(delivery))):
+            elif not self._copies or await self._ask(self._targets.is_available(self._targets.of(delivery))):
                 accepted.append(delivery)
             else:
                 self._put_back += 1
-                self._missing_targets[target] += 1
+                self._missing_targets[self._targets.of(delivery)] += 1
         if self._dry:
             self._replayed.update(map(self._targets.of, accepted))
             return
         self._check_still_held()
         if self._rate_limit is not None:
             self._rate_limit.spend(len(accepted))
+        if not self._copies:
+            if await self._acknowledge(accepted) < len(accepted):
+                raise _ReplayStopped("the broker has taken messages back before they were deleted")
+            return
         while accepted:
             accepted = accepted[await self._copy_and_acknowledge(accepted) :]
 
@@ -254,6 +267,8 @@ class ReplayRun:
             build_replay_copy(each, self._targets.of(each), now=now, keep_attempts=keep, interop=interop)
             for each in some
         ]
+        if self._arrivals is not None:
+            self._arrivals.expect(copies)
         self._in_doubt += len(some)
         producer = self._runtime.producer
         results = list(await producer.publish_copies(copies, producer.timeout))
@@ -263,14 +278,8 @@ class ReplayRun:
         landed = [each for each, result in zip(some, results, strict=False) if result.outcome is Published.ROUTED]
         unknown = sum(result.outcome is Published.FAILED and not _is_nacked(result) for result in results)
         self._in_doubt += unknown - len(some)
-        self._replayed.update(map(self._targets.of, landed))
         # Acknowledged only after the confirm: a crash in between leaves two messages, never none.
-        settled = await self._settler.settle([Settlement(delivery, Verb.ACCEPT) for delivery in landed])
-        for delivery in landed:
-            del self._held[delivery]
-        done = settled.count(Settled.DONE)
-        self._unconfirmed_acks += done
-        self._in_doubt += len(landed) - done
+        done = await self._acknowledge(landed)
         for copy, result in zip(copies, results, strict=False):
             if result.outcome is not Published.ROUTED:
                 text = f"a copy to {copy.routing_key!r} did not land: {result.error}"
@@ -278,6 +287,17 @@ class ReplayRun:
         if done < len(landed):
             raise _ReplayStopped("the broker has taken back messages after they were copied")
         return len(results)
+
+    async def _acknowledge(self, some: Sequence[Delivery]) -> int:
+        """Count the messages as replayed. Return how many acknowledgements have taken effect."""
+        self._replayed.update(map(self._targets.of, some))
+        settled = await self._settler.settle([Settlement(delivery, Verb.ACCEPT) for delivery in some])
+        for delivery in some:
+            del self._held[delivery]
+        done = settled.count(Settled.DONE)
+        self._unconfirmed_acks += done
+        self._in_doubt += len(some) - done
+        return done
 
     # The end
 
@@ -289,7 +309,7 @@ class ReplayRun:
             self._in_doubt += self._unconfirmed_acks  # written, but the broker may not have read them
         elif error is None and Settled.STALE in settled:
             raise _ReplayStopped("the broker has taken messages back before the run had ended")
-        elif held and set(settled) == {Settled.DONE}:
+        elif held and set(settled) == {Settled.DONE} and self._arrivals is None:
             gone = 0 if self._dry else self._replayed.total()
             await self._wait_until_counted(max(self._waiting_at_start - gone, len(held)))
         return self._result(stopped, error)
@@ -335,6 +355,11 @@ class ReplayRun:
             self._replay.progress(result)
 
     def _report_end(self, result: ReplayResult) -> None:
+        if self._copies:
+            self._record(result)
+        self._report_progress(result)
+
+    def _record(self, result: ReplayResult) -> None:
         if not result.dry:
             telemetry, failed = self._runtime.telemetry, int(result.stopped is ReplayStopReason.FAILED)
             for target, count in self._replayed.items():
@@ -345,7 +370,6 @@ class ReplayRun:
         if result.missing_targets:
             text += f"; no queue for {name_counts(result.missing_targets)}"
         self._runtime.report(Diagnostic(REPLAY_STOPPED, "info", text, result.source, result.target))
-        self._report_progress(result)
 
 
 class _RateLimit:

@@ -29,6 +29,8 @@ class Dedupe(msgspec.Struct, frozen=True):
     key: str
     until: Until | timedelta = msgspec.field()
     """When the key is free again. A timedelta counts from the enqueue, even if the job ends sooner."""
+    replace: bool = False
+    """Debounce: the job that waits with this key gets the arguments, headers and due time of the new one."""
 
     def __post_init__(self) -> None:
         if not isinstance(self.key, str) or not 0 < len(self.key) <= DEDUPE_KEY_LIMIT:  # pyright: ignore[reportUnnecessaryIsInstance]
@@ -37,6 +39,10 @@ class Dedupe(msgspec.Struct, frozen=True):
             if not isinstance(self.until, timedelta):  # pyright: ignore[reportUnnecessaryIsInstance]
                 raise ConfigurationError(f"until={self.until!r} must be Until.STARTED, Until.DONE or a timedelta")
             check_duration("until", self.until)
+        if type(self.replace) is not bool:
+            raise ConfigurationError(f"replace={self.replace!r} must be True or False")
+        if self.replace and self.until is not Until.STARTED:
+            raise ConfigurationError("replace=True changes only a job that has not started; give until=Until.STARTED")
 
 
 class NewJob(msgspec.Struct, frozen=True, kw_only=True, gc=False):
@@ -99,7 +105,7 @@ class JobView(StrEnum):
     RETRYING = "retrying"
     """Due later, after a failed attempt."""
     BUSY = "busy"
-    """Due later, without a failure: its idempotency key is in use, or its handler released it."""
+    """Due later, without a failure: its idempotency key is in use, or its handler has put it off."""
     HELD = "held"
     """The circuit breaker of its task is open, or a rate limit is used up."""
     PAUSED = "paused"
@@ -125,6 +131,8 @@ class DeadReason(StrEnum):
     CANCELLED = "cancelled"
     NODE_MISSING = "node_missing"
     DEPENDENCY = "dependency"
+    COMPENSATED = "compensated"
+    UNRESOLVED = "unresolved"
 
     @property
     def meaning(self) -> str:
@@ -142,18 +150,20 @@ _EXPLAINED = {
     "rejected": ("the handler refused the job", "read its reason in the error"),
     "unreadable": (
         "the arguments or a stored result do not fit the function",
-        "edit the arguments or deploy a version that reads them; requeue",
+        "deploy a version that fits, or edit the arguments; requeue",
     ),
     "transient": ("every attempt failed", "repair what the task needs, then requeue all jobs with this fault"),
     "throttled": ("the last attempt met a rate limit", "wait, then requeue a few at a time"),
     "timeout": ("the last attempt took too long", "raise the limit or split the work; if abandoned, check its effects"),
-    "expired": ("the next attempt would come after the maximum age", "requeue if the work is still wanted"),
+    "expired": ("its next run would come after its expiry or maximum age", "requeue if the work is still wanted"),
     "exhausted": ("the last attempt lost its worker, or the limit was lowered", "find what kills the worker"),
     "interrupted": ("more than 20 stops interrupted it", "give workers a longer drain, or make the work resumable"),
     "zombie": ("its worker was lost; the work may be half done", "check its effects, then requeue with inspected=True"),
     "cancelled": ("a person or program cancelled it", "none, or requeue"),
     "node_missing": ("no worker of its node fetched it", "start a worker there and requeue, or purge"),
     "dependency": ("a job that it waited for is dead", "requeue the job that failed first; this one then waits again"),
+    "compensated": ("a saga has undone its steps", "none; to try again, enqueue a new job"),
+    "unresolved": ("a saga could not undo all its steps", "repair the cause, then requeue to undo the rest"),
 }
 
 

@@ -145,6 +145,10 @@ class JobStoreCapabilities(msgspec.Struct, frozen=True, kw_only=True):
     """The store notifies workers in other processes without polling."""
     starts_at_fetch: bool = False
     """A fetch with a `StartPermit` may start its jobs. The store has `undo_starts`."""
+    expiry: bool = False
+    """A fetched job can be buried as `expired`, and a fetch sets `is_requeued`."""
+    debounce: bool = False
+    """`insert` follows `Dedupe.replace`."""
     max_active: int | None = None
     """Most jobs that are pending, fetched or running. Beyond it, `insert` raises `StoreFullError`."""
     max_payload: int = 1_000_000

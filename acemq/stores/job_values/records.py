@@ -38,6 +38,7 @@ class JobRecord(msgspec.Struct, frozen=True, kw_only=True):
     until: datetime | None = None
     """When the reason in `view` ends, if that is known."""
     reason: DeadReason | None = None
+    """Why it is dead. In any other state, why an earlier attempt has failed."""
     due_at: datetime
     created_at: datetime
     eligible_since: datetime

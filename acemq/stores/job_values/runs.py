@@ -85,6 +85,8 @@ class FetchedJob(msgspec.Struct, frozen=True, gc=False):
     """Generation of the task's circuit breaker, for the report of how the run ended."""
     is_started: bool = False
     """The fetch has started the job."""
+    is_requeued: bool = False
+    """The job was dead once, so its expiry no longer counts."""
 
 
 class Fetched(msgspec.Struct, frozen=True, kw_only=True):

@@ -106,7 +106,10 @@ class Occurrence(msgspec.Struct, frozen=True, kw_only=True):
     """What became of one due instant of a schedule, or of a manual run."""
 
     id: str
-    """`{name}:{UTC yyyymmddHHMMSS}:{scope}`, or `{name}:manual:{job id}`."""
+    """`{name}:{UTC yyyymmddHHMMSS}:{scope}`, or `{name}:manual:{job id}`.
+
+    A manual run for a due time has the first form, with `:manual` added if that id is taken.
+    """
     name: str
     scope: str
     """`cluster` or `node/{node}`."""

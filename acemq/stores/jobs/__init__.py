@@ -1,8 +1,11 @@
 """The port to a job store, and the rules that all job stores share. The values are in `acemq.stores.job_values`."""
 
 from acemq.stores.jobs.port import (
+    ActRecorder,
+    AddressedJobStore,
     JobStateReader,
     JobStore,
+    LiveWorkerReader,
     RenewableJobStore,
     StandbyHeartbeats,
     StartingFetches,
@@ -10,8 +13,11 @@ from acemq.stores.jobs.port import (
 )
 
 __all__ = [
+    "ActRecorder",
+    "AddressedJobStore",
     "JobStateReader",
     "JobStore",
+    "LiveWorkerReader",
     "RenewableJobStore",
     "StandbyHeartbeats",
     "StartingFetches",

@@ -97,6 +97,10 @@ class JobStore(Protocol):
 
         `repeated`: the outcome of an earlier call with these jobs is unknown. Those that it has stored, in whatever
         state they are, are not stored again.
+
+        With `Dedupe.replace`, a job that has the key until its start gets the payload, the headers and the due times
+        of the new one, and a new revision. If it was fetched, it is pending again. From any other job, and from one
+        that another transaction has locked, the new job takes the key.
         """
         ...
 
@@ -317,6 +321,15 @@ class RenewableJobStore(Protocol):
         ...
 
 
+class AddressedJobStore(Protocol):
+    """An optional member. Without it, commands name only the kind of the store."""
+
+    @property
+    def display_address(self) -> str:
+        """The server, and the tables or keys, without secrets."""
+        ...
+
+
 class JobStateReader(Protocol):
     """An optional method. Without it, a caller that waits for a job polls with `get`."""
 
@@ -330,6 +343,22 @@ class StandbyHeartbeats(Protocol):
 
     def standby_heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:
         """Send a heartbeat on a new connection. A thread without an event loop calls it if `heartbeat` is late."""
+        ...
+
+
+class ActRecorder(Protocol):
+    """An optional method. Without it, only the log has the acts of operators on messages, outboxes and consumers."""
+
+    async def record_act(self, actor: Actor, action: str, target: str, acted: Acted, detail: str = "") -> None:
+        """Add an audit record for an act outside this store, with the numbers and the sample of `acted`."""
+        ...
+
+
+class LiveWorkerReader(Protocol):
+    """An optional method. Without it, `acemq overview` takes a worker as live for 60 s after its last heartbeat."""
+
+    async def live_workers(self) -> list[WorkerRecord]:
+        """Return the workers whose last heartbeat is younger than its lease."""
         ...
 
 

@@ -110,8 +110,16 @@ def needs_inspection(reason: str | None, *, abandoned: bool, retry_after_crash: 
 
 class AuditDetails(TypedDict, total=False):
     affected: Sequence[str]
+    count: int
+    """Number of changed items, if `affected` is only a sample of them."""
     skipped: int
     detail: str
+
+
+def details_of(acted: Acted, detail: str) -> AuditDetails:
+    """Return the details of an act outside the store."""
+    sample = [storable(each) for each in acted.sample[:SAMPLE_SIZE]]
+    return {"affected": sample, "count": acted.affected, "skipped": sum(acted.skipped.values()), "detail": detail}
 
 
 def audit_record(
@@ -126,7 +134,7 @@ def audit_record(
         request=actor.request,
         action=action,
         target=target,
-        affected=len(affected) or int(not skipped),
+        affected=details.get("count", len(affected) or int(not skipped)),
         skipped=skipped,
         sample=tuple(affected[:SAMPLE_SIZE]),
         detail=storable(details.get("detail", "")) or None,

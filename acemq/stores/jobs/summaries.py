@@ -10,6 +10,7 @@ from typing import TypeAlias
 from msgspec.structs import replace
 
 from acemq.stores.job_values import Cursor, DeadReason, Fault, Point
+from acemq.stores.jobs.saga_reasons import as_read
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
@@ -35,7 +36,7 @@ def group_faults(newest_first: Iterable[tuple[Cause, Cursor]]) -> list[Fault]:
         )
         for (fault, reason, error_type), jobs in groups.items()
     )
-    return sorted(faults, key=lambda fault: (-fault.count, fault.fault))
+    return sorted(map(as_read, faults), key=lambda fault: (-fault.count, fault.fault))
 
 
 def sum_series(minutes: Iterable[Point], step: timedelta) -> list[Point]:

@@ -33,7 +33,7 @@ RECOVERY_DELAY_PER_ATTEMPT = timedelta(seconds=10)
 MAX_RECOVERY_DELAY = timedelta(minutes=5)
 RECOVERY_TURNS, TURNS_PER_DELAY = 20, 5
 """Jobs that are recovered together return in so many turns, each a fifth of the delay after the other."""
-REASONS_BEFORE_START = (DeadReason.UNREADABLE, DeadReason.EXHAUSTED)
+REASONS_BEFORE_START = (DeadReason.UNREADABLE, DeadReason.EXHAUSTED, DeadReason.EXPIRED)
 """The only reasons for which a worker can bury a job that it has fetched but not started."""
 
 SeriesOutcome: TypeAlias = Literal["succeeded", "duplicate", "retried", "given_back", "snoozed", "dead"]

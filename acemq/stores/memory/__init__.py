@@ -2,4 +2,6 @@
 
 from acemq.stores.memory.idempotency import MemoryIdempotencyStore as MemoryIdempotencyStore
 from acemq.stores.memory.jobs import MemoryJobStore as MemoryJobStore
+from acemq.stores.memory.offsets import MemoryOffsetStore as MemoryOffsetStore
 from acemq.stores.memory.outbox import MemoryOutboxStore as MemoryOutboxStore
+from acemq.stores.memory.schemas import MemorySchemaRegistry as MemorySchemaRegistry

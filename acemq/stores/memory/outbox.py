@@ -138,6 +138,10 @@ class MemoryOutboxStore:
             self._is_leased(row) or (row.published_at or start) > start for row in self._rows.values()
         )
 
+    async def find(self, id: str, /) -> tuple[OutboxRecord, datetime | None] | None:
+        row = self._rows.get(id)
+        return None if row is None else (row.record, row.published_at)
+
     async def release(self, id: str, /) -> bool:
         row = self._rows.get(id)
         if row is None or row.published_at is not None:

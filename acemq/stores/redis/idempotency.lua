@@ -1,4 +1,5 @@
 -- Changes one idempotency claim. ARGV: verb, duration in ms, and the fingerprint (claim) or the fencing token (others).
+-- Last comes the id of the attempt (claim), or 1 if the call is repeated after a lost reply (others).
 
 -- An unconfirmed claim outlives its lease by this time. A late handler can still confirm it, unless it was taken over.
 local KEEP_UNCONFIRMED_MS = 3600 * 1000
@@ -7,7 +8,8 @@ local key, verb, duration = KEYS[1], ARGV[1], tonumber(ARGV[2])
 local time = redis.call('TIME')
 local microseconds = time[1] * 1000000 + time[2]
 local now = math.floor(microseconds / 1000)
-local state, token, ends, fingerprint = unpack(redis.call('HMGET', key, 'state', 'token', 'ends', 'fingerprint'))
+local state, token, ends, fingerprint, attempt =
+  unpack(redis.call('HMGET', key, 'state', 'token', 'ends', 'fingerprint', 'attempt'))
 if not (tonumber(token) and tonumber(ends)) and redis.call('HLEN', key) > 0 then
   return redis.error_reply('WRONGTYPE a hash holds no idempotency claim')
 end
@@ -17,26 +19,34 @@ local function digits(number)
 end
 
 if verb == 'claim' then
+  -- With the token in it, the id ends with its claim, also if a release that knows no ids takes the claim over.
+  local is_repeated = token and attempt == ARGV[4] .. token
+  if is_repeated and state ~= 'claimed' then
+    return state -- a copy that the network has delayed
+  end
   if state and state ~= 'released' and tonumber(ends) > now then
     if ARGV[3] ~= '' and fingerprint ~= '' and ARGV[3] ~= fingerprint then
       return 'conflict'
+    elseif not is_repeated then
+      return state
     end
-    return state
   end
   -- Taken from the clock, tokens also grow after the key has expired or a failover has lost it.
-  token = math.max(microseconds, (token or 0) + 1)
-  redis.call('HSET', key, 'state', 'claimed', 'token', digits(token), 'ends', digits(now + duration), 'fingerprint', ARGV[3])
+  token = is_repeated and token or digits(math.max(microseconds, (token or 0) + 1))
+  redis.call('HSET', key, 'state', 'claimed', 'token', token, 'ends', digits(now + duration), 'fingerprint', ARGV[3],
+    'attempt', ARGV[4] .. token)
   redis.call('PEXPIRE', key, digits(duration + KEEP_UNCONFIRMED_MS))
-  return token
+  return tonumber(token)
 end
 
+local states = {renew = 'claimed', confirm = 'confirmed', release = 'released'}
 if state ~= 'claimed' or token ~= ARGV[3] then
-  return 0
+  return ARGV[4] and token == ARGV[3] and state == states[verb] and 1 or 0
 end
 -- Redis checks its memory limit only at a script's first write, and permits PEXPIRE. So running handlers can finish.
 redis.call('PEXPIRE', key, digits(duration + KEEP_UNCONFIRMED_MS))
-local states = {renew = 'claimed', confirm = 'confirmed', release = 'released'}
-redis.call('HSET', key, 'state', states[verb], 'ends', digits(now + duration))
+attempt = verb ~= 'confirm' and attempt or '' -- a confirmed claim is kept for long
+redis.call('HSET', key, 'state', states[verb], 'ends', digits(now + duration), 'attempt', attempt)
 if verb == 'confirm' then
   redis.call('PEXPIRE', key, ARGV[2])
 end

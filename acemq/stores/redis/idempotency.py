@@ -2,27 +2,44 @@
 
 from __future__ import annotations
 
+import os
 from datetime import timedelta
 from hashlib import sha256
 from typing import Unpack
 
-from acemq._redis import LuaScript
+from acemq._redis import Argument, LuaScript, ReplyLost
 from acemq.errors import IdempotencyConflictError
 from acemq.stores import IdempotencyClaim, check_claim_key
 from acemq.stores.redis.key_store import RedisKeyOptions, RedisKeyStore, check_milliseconds
 
 _SCRIPT = LuaScript.read("acemq.stores.redis", "idempotency.lua")
+_REPEATED = 1
+MAX_UNANSWERED_CLAIMS = 10_000
+"""Further claims that get no reply last until their lease ends."""
 
 
 class RedisIdempotencyStore(RedisKeyStore):
-    """Idempotency claims in Redis, by the clock of the server, which also deletes the expired ones."""
+    """Idempotency claims in Redis, by the clock of the server, which also deletes the expired ones.
+
+    A call whose reply is lost is repeated once, with the result of the first if that has run.
+    """
 
     def __init__(self, url: str, **options: Unpack[RedisKeyOptions]) -> None:
         super().__init__(url, "idempotency", options)
+        self._unanswered: dict[tuple[int, str], bytes] = {}
+        """Ids of attempts whose token no caller has, by process and key. The next claim continues the attempt."""
 
     async def claim(self, key: str, /, *, lease: timedelta, fingerprint: bytes | None = None) -> IdempotencyClaim:
         digest = b"" if fingerprint is None else sha256(fingerprint).digest()
-        reply = await self._run("claim", key, check_milliseconds("lease", lease), digest)
+        name, milliseconds = self._prefix + check_claim_key(key), check_milliseconds("lease", lease)
+        attempt = self._unanswered.pop((os.getpid(), name), None) or os.urandom(8)
+        try:
+            reply = await self._run(name, ("claim", milliseconds, digest, attempt))
+        except BaseException:
+            if len(self._unanswered) >= MAX_UNANSWERED_CLAIMS:
+                self._unanswered.popitem()
+            self._unanswered[os.getpid(), name] = attempt
+            raise
         if isinstance(reply, int):
             return IdempotencyClaim("claimed", reply)
         if reply == b"conflict":
@@ -30,13 +47,19 @@ class RedisIdempotencyStore(RedisKeyStore):
         return IdempotencyClaim("duplicate" if reply == b"confirmed" else "in_progress")
 
     async def renew(self, key: str, token: int, /, *, lease: timedelta) -> bool:
-        return await self._run("renew", key, check_milliseconds("lease", lease), token) == 1
+        return await self._change("renew", key, check_milliseconds("lease", lease), token)
 
     async def confirm(self, key: str, token: int, /, *, retention: timedelta) -> bool:
-        return await self._run("confirm", key, check_milliseconds("retention", retention), token) == 1
+        return await self._change("confirm", key, check_milliseconds("retention", retention), token)
 
     async def release(self, key: str, token: int, /) -> bool:
-        return await self._run("release", key, 0, token) == 1
+        return await self._change("release", key, 0, token)
 
-    async def _run(self, verb: str, key: str, milliseconds: int, argument: bytes | int) -> object:
-        return await self._client().run(_SCRIPT, [self._prefix + check_claim_key(key)], [verb, milliseconds, argument])
+    async def _change(self, verb: str, key: str, milliseconds: int, token: int) -> bool:
+        return await self._run(self._prefix + check_claim_key(key), (verb, milliseconds, token)) == 1
+
+    async def _run(self, name: str, arguments: tuple[Argument, ...]) -> object:
+        try:
+            return await self._client().run(_SCRIPT, [name], arguments)
+        except ReplyLost:
+            return await self._client().run(_SCRIPT, [name], (*arguments, _REPEATED))

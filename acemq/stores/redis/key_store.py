@@ -9,6 +9,7 @@ from math import ceil
 from typing import Self, TypedDict
 
 from acemq._redis import RedisAddress, RedisClient, check_prefix, parse
+from acemq._urls import tls_hint
 from acemq.clock import check_duration
 from acemq.errors import ConfigurationError
 from acemq.security import CredentialsSource, Tls
@@ -31,7 +32,9 @@ class RedisKeyOptions(TypedDict, total=False):
 class RedisKeyStore:
     """Connects at the first call, and again after a loss. Each event loop gets connections of its own."""
 
-    def __init__(self, url: str | RedisAddress, kind: str, options: RedisKeyOptions) -> None:
+    def __init__(
+        self, url: str | RedisAddress, kind: str, options: RedisKeyOptions, *, has_expiring_data: bool = True
+    ) -> None:
         address, query = (url, dict[str, str]()) if isinstance(url, RedisAddress) else parse(url)
         _refuse_unknown("option", set(options), set(RedisKeyOptions.__annotations__))
         _refuse_unknown("query key", set(query), {"prefix", "allow_eviction"})
@@ -47,6 +50,7 @@ class RedisKeyStore:
             credentials=options.get("credentials"),
             sentinel_credentials=options.get("sentinel_credentials"),
             allow_eviction=allow_eviction,
+            has_expiring_data=has_expiring_data,
         )
         self._endpoint = self._make_client().address.endpoint  # a client checks its options
         self._clients: dict[asyncio.AbstractEventLoop, RedisClient] = {}
@@ -90,6 +94,7 @@ def check_milliseconds(option: str, duration: timedelta) -> int:
 
 def _refuse_unknown(what: str, given: set[str], known: set[str]) -> None:
     if unknown := given - known:
+        hint = tls_hint(min(unknown))
         raise ConfigurationError(
-            f"{what} {min(unknown)!r} of this store is unknown; known are {', '.join(sorted(known))}"
+            f"{what} {min(unknown)!r} of this store is unknown; known are {', '.join(sorted(known))}{hint}"
         )

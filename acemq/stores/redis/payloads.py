@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from datetime import timedelta
-from typing import Unpack
+from typing import Any, Unpack
 
+from acemq._redis import Argument, ReplyLost
 from acemq.codec.claim_check import PAYLOAD_KEY
 from acemq.envelope import new_id
 from acemq.stores.redis.key_store import RedisKeyOptions, RedisKeyStore, check_milliseconds
@@ -18,27 +19,28 @@ class RedisPayloadStore(RedisKeyStore):
 
     def __init__(self, url: str, *, retention: timedelta | None = None, **options: Unpack[RedisKeyOptions]) -> None:
         """`retention`: Redis deletes a payload this long after it was stored. Default: payloads stay until `delete`."""
-        super().__init__(url, "payload", options)
+        super().__init__(url, "payload", options, has_expiring_data=retention is not None)
         self._expiry = () if retention is None else ("PX", check_milliseconds("retention", retention))
 
     async def put(self, payload: bytes) -> str:
         key = new_id()
-        name = self._name_of(key)
-        await self._client().call("SET", name, bytes(payload), *self._expiry, key=name)
+        await self._call("SET", key, bytes(payload), *self._expiry)
         return key
 
     async def get(self, key: str) -> bytes:
-        name = self._name_of(key)
-        payload: bytes | None = await self._client().call("GET", name, key=name)
+        payload: bytes | None = await self._call("GET", key)
         if payload is None:
             raise KeyError(key)
         return payload
 
     async def delete(self, key: str) -> None:
-        name = self._name_of(key)
-        await self._client().call("UNLINK", name, key=name)
+        await self._call("UNLINK", key)
 
-    def _name_of(self, key: str) -> str:
+    async def _call(self, command: str, key: str, *arguments: Argument) -> Any:
         if not PAYLOAD_KEY.fullmatch(key):
             raise KeyError(key)
-        return self._prefix + key
+        name = self._prefix + key
+        try:
+            return await self._client().call(command, name, *arguments, key=name)
+        except ReplyLost:  # each of the commands may run twice
+            return await self._client().call(command, name, *arguments, key=name)

@@ -7,14 +7,12 @@ from datetime import timedelta
 from hashlib import sha256
 from typing import Any
 
-from sqlalchemy import Connection, Engine, Table, TextClause
+from sqlalchemy import Connection, Engine, TextClause
 from sqlalchemy.exc import DBAPIError, IntegrityError, OperationalError
 from sqlalchemy.ext.asyncio import AsyncEngine
-from sqlalchemy.schema import MetaData
 
 from acemq._checks import check_range
 from acemq._sql.database import retry_transaction
-from acemq._sql.ddl import TableLocation, creating, script
 from acemq._sql.errors import is_duplicate_key, is_lock_timeout, is_rolled_back
 from acemq._sql.install_lock import stable_hash
 from acemq._sql.joining import AsyncTransaction, SyncTransaction
@@ -31,11 +29,7 @@ from acemq.stores.sql.idempotency_statements import (
 )
 from acemq.stores.sql.legacy_claims import LegacyClaims
 from acemq.stores.sql.source import EngineSource
-from acemq.stores.sql.store_engine import (
-    StoreEngine,
-    check_identifier,
-    store_metadata,
-)
+from acemq.stores.sql.table_store import TableStore
 from acemq.stores.sql.tables import claims_table
 
 _MILLISECOND = timedelta(milliseconds=1)
@@ -47,7 +41,7 @@ _MAX_TRIES = 5
 """How often a claim is tried when the claim in its way is gone before it can be read."""
 
 
-class DbIdempotencyStore:
+class DbIdempotencyStore(TableStore):
     """Idempotency claims in a table of PostgreSQL, MySQL 8, MariaDB or SQLite, by the clock of that database."""
 
     finds_legacy_claims = True
@@ -63,12 +57,8 @@ class DbIdempotencyStore:
         credentials: CredentialsSource | None = None,
     ) -> None:
         """`tls` and `credentials`: those of `connect()`, if `engine` is the URL of a database."""
-        self._source = source = EngineSource(engine, tls, credentials, schema=schema)
-        self.name = table = check_identifier("table", source.table_name(table, "idempotency"))
-        self._engine = StoreEngine(source.engine)
-        self._metadata = store_metadata(source.options["schema"])
-        self._table = claims_table(table, self._metadata)
-        self.location = TableLocation(source.engine.url, self._metadata.schema, table, source.engine)
+        source = EngineSource(engine, tls, credentials, schema=schema)
+        super().__init__(source, source.table_name(table, "idempotency"), claims_table, part="idempotency")
         self._statements = IdempotencyStatements(self._table, self._engine)
         self._legacy_claims = LegacyClaims(self._statements)
         self._claims_made = 0
@@ -163,31 +153,6 @@ class DbIdempotencyStore:
     def check_same(self, engine: AsyncEngine | Engine, what: str) -> None:
         """Refuse an engine of another database: `ConfigurationError`, beginning with `what`."""
         self._engine.check_same(engine, what)
-
-    async def close(self) -> None:
-        """Close the connections of a store that was made from a URL. An engine stays the caller's."""
-        await self._source.close()
-
-    # The table
-
-    def create_table_sql(self, dialect: str | None = None) -> str:
-        """Return the SQL that creates the table and its index. `dialect`: postgresql, mysql, mariadb or sqlite.
-        Default: that of the engine."""
-        return script(creating([self._table], dialect or self._engine.dialect.name, if_not_exists=True))
-
-    def table(self, metadata: MetaData) -> Table:
-        """Return the table, for Alembic and for queries."""
-        return claims_table(self.name, metadata)
-
-    async def create(self) -> None:
-        """Create the table if it is missing. Safe when many processes do it at once. Raises `TopologyError` if a table
-        of that name has other columns."""
-        await self._engine.create_tables(self._metadata, self._table.fullname)
-        await self.check()
-
-    async def check(self) -> None:
-        """Raise `TopologyError` if the table is missing or lacks columns."""
-        await self._engine.check_table(self._table)
 
     # How a claim is made
 

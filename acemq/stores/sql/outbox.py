@@ -102,7 +102,7 @@ class DbOutboxStore:
             "backoff": min(given // _MILLISECOND, MAX_BACKOFF_MILLISECONDS),
             "doublings": 2 if backoff is None else 1,
         }
-        self._engine = database = StoreEngine(source.engine)
+        self._engine = database = StoreEngine(source.engine, "outbox")
         self._metadata = store_metadata(schema)
         self._table = outbox_table(table, self._metadata, database.kind)
         self.location = TableLocation(source.engine.url, schema, table, source.engine)
@@ -355,6 +355,14 @@ class DbOutboxStore:
             {"ceiling": self.max_attempts, "since": since // _MILLISECOND},
         )
         return bool(await self._engine.run(lambda connection: connection.execute(statement, given).scalar_one()))
+
+    async def find(self, id: str, /) -> tuple[OutboxRecord, datetime | None] | None:
+        """Return the record, and when it was published or discarded. `None`: the store does not have it."""
+        given = {"id": self._text_parameter(id)}
+        row = await self._engine.run(lambda connection: connection.execute(self._statements.find, given).first())
+        if row is None:
+            return None
+        return (self._read(row)[0], None if row.published_at is None else from_millis(row.published_at))
 
     async def _list(self, statement: TextClause, most: int) -> list[OutboxRecord]:
         check_range("most", most, 1)

@@ -207,6 +207,7 @@ class OutboxStatements:
             )
             for attempts in ("attempts >= :ceiling", "attempts > 0 AND attempts < :ceiling")
         )
+        self.find = sql(f"SELECT {columns}, published_at FROM {t} WHERE id = :id")
         self.is_unattended = sql(
             f"SELECT NOT EXISTS (SELECT 1 FROM {t} WHERE published_at > {now} - :since) "
             f"AND NOT EXISTS (SELECT 1 FROM {t} WHERE published_at IS NULL AND leased_until > {now}) "
@@ -264,6 +265,8 @@ class _DueRecords:
         columns = _DUE_COLUMNS
         first_of_oldest = self._join("o.seq", f"{self.is_available} AND {self.is_first_of_key}", lock)
         first_of_each_key = self._join(self._first_of_key("keys.order_key"), self.is_available, lock)
+        # SQLite would check `EXISTS` for each record of the backlog. At a limit of 0 it reads none.
+        most = ":most * (SELECT count(*) FROM others)" if self._kind == "sqlite" else ":most"
         return f"""
             oldest AS MATERIALIZED (
                 SELECT {columns} FROM {self.oldest()} {first_of_oldest} ORDER BY o.created_at, o.id LIMIT :most
@@ -285,7 +288,7 @@ class _DueRecords:
             keyless AS MATERIALIZED (
                 SELECT {columns} FROM {t} r
                 WHERE {self._unlikely("r.order_key IS NULL")} AND {self._is_pending.format("r")}
-                AND EXISTS (SELECT 1 FROM others) AND {self._is_due} ORDER BY r.order_key, r.seq LIMIT :most {lock}
+                AND EXISTS (SELECT 1 FROM others) AND {self._is_due} ORDER BY r.order_key, r.seq LIMIT {most} {lock}
             ),
             due AS MATERIALIZED (
                 SELECT * FROM oldest UNION SELECT * FROM keyed UNION SELECT * FROM keyless

@@ -7,7 +7,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
 
-from acemq._sql.address import needing_driver, parse
+from acemq._sql.address import making_engine, parse
 from acemq._sql.database import drop_idle
 from acemq._sql.engines import Login, check_login, for_pooler
 from acemq._urls import parse_bool
@@ -47,12 +47,12 @@ class EngineSource:
             self.engine = given
             return
         address, query = parse(given, lenient=lenient)
-        check_login(address, tls, credentials)
+        tls = check_login(address, tls, credentials)
         for key in query.keys() & (_DEFAULTS.keys() - changed):
             self.options[key] = parse_bool(key, query[key]) if key in ("create_schema", "listen") else query[key]
         if address.path or address.url.get_driver_name() not in ("asyncpg", "psycopg", "asyncmy"):
             url = address.url.set(database=address.path or None)
-            with needing_driver(url.drivername):
+            with making_engine(url):
                 self.engine = create_async_engine(url) if url.get_dialect().is_async else sa.create_engine(url)
         else:
             listen = self.options["listen"]

@@ -41,7 +41,12 @@ agree."""
 class StoreEngine:
     """Runs the statements of a store on a SQLAlchemy engine, asynchronous or not."""
 
-    def __init__(self, engine: AsyncEngine | Engine) -> None:
+    def __init__(self, engine: AsyncEngine | Engine, part: str) -> None:
+        """`part`: the store's name in `acemq tables create --only`."""
+        self._create_advice = (
+            f"Create it: `acemq tables create --only {part}`, create_table_sql(), table(metadata) for Alembic, "
+            "or await create()"
+        )
         self.sync_engine = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
         self.dialect = self.sync_engine.dialect
         self._database = find_dialect(self.dialect.name)
@@ -118,7 +123,7 @@ class StoreEngine:
         """Raise `TopologyError` if the table is missing or lacks columns; it names all of them."""
         missing = await self.run(lambda connection: _missing_columns(connection, table))
         if missing is None:
-            advice = f"Is the name right, and is this its database? {_CREATE_ADVICE}"
+            advice = f"Is the name right, and is this its database? {self._create_advice}"
             raise TopologyError(f"there is no table {table.fullname!r}", advice=advice)
         _check_columns(table, missing)
 
@@ -130,7 +135,7 @@ class StoreEngine:
         except DBAPIError as error:
             if self._database.error_kind(error) is ErrorKind.SCHEMA:
                 raise TopologyError(
-                    f"table {table.fullname!r} does not fit: {error.orig}", advice=_CREATE_ADVICE
+                    f"table {table.fullname!r} does not fit: {error.orig}", advice=self._create_advice
                 ) from error
             raise
 
@@ -141,7 +146,6 @@ _OWN_ISOLATION_LEVEL: dict[DatabaseKind, IsolationLevel | None] = {
     "sqlite": None,
 }
 """Isolation level of the store's own transactions, whatever the application has chosen for its own."""
-_CREATE_ADVICE = "Create it: `acemq tables create`, create_table_sql(), table(metadata) for Alembic, or await create()"
 
 
 def check_identifier(what: str, name: str) -> str:

@@ -18,12 +18,14 @@ from sqlalchemy import (
     Table,
     Text,
     TextClause,
+    UniqueConstraint,
     text,
 )
 from sqlalchemy.dialects import mysql
 
 from acemq._sql.dialects import DatabaseKind
 from acemq._sql.storage_parameters import storage_parameters
+from acemq.codec.schemas import MAX_NAME_BYTES
 from acemq.stores import ERROR_LIMIT, ID_LIMIT
 
 _MYSQL = ("mysql", "mariadb")
@@ -89,11 +91,39 @@ def _partial(part: ColumnElement[bool] | TextClause) -> dict[str, Any]:
     return {"postgresql_where": part, "sqlite_where": part}
 
 
+def schemas_table(name: str, metadata: MetaData) -> Table:
+    return Table(
+        name,
+        metadata,
+        Column("id", BigInteger, primary_key=True, autoincrement=False),
+        Column("subject", _key_type(MAX_NAME_BYTES), nullable=False),
+        Column("version", Integer, nullable=False),
+        Column("kind", String(MAX_NAME_BYTES), nullable=False),
+        Column("definition", Text().with_variant(mysql.LONGTEXT, *_MYSQL), nullable=False),
+        Column("fingerprint", String(64), nullable=False),
+        UniqueConstraint("subject", "version", name=f"{name}_version"),
+        UniqueConstraint("subject", "fingerprint", name=f"{name}_fingerprint"),
+        **_MYSQL_OPTIONS,
+    )
+
+
 def slots_table(name: str, metadata: MetaData) -> Table:
     return Table(
         f"{name}_slots",
         metadata,
         Column("slot", SmallInteger, primary_key=True, autoincrement=False),
+        **_MYSQL_OPTIONS,
+    )
+
+
+def offsets_table(name: str, metadata: MetaData) -> Table:
+    return Table(
+        name,
+        metadata,
+        Column("reader", _key_type(255), primary_key=True),
+        Column("stream", _key_type(255), primary_key=True),
+        Column("last_offset", BigInteger, nullable=False),
+        Column("saved_at", BigInteger, nullable=False),
         **_MYSQL_OPTIONS,
     )
 

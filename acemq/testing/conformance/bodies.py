@@ -137,11 +137,11 @@ class BodyScenarios(Hooks):
     @scenario("C-031", "a message of exactly the largest size", "max_message")
     async def test_c031_the_largest_size(self, workbench: Workbench) -> None:
         queue, limit = await workbench.queue(), workbench.capabilities.max_message or 0
-        refused = await workbench.publish_one(outgoing(queue, bytes(limit + 1)))
+        refused = await workbench.publish_one(outgoing(queue, b"x" * (limit + 1)))
         assert isinstance(refused.error, MessageTooLarge)
         beside = refused.error.size - limit - 1  # bytes that count besides the body
         for size, outcome in ((limit - beside, Published.ROUTED), (limit - beside + 1, Published.REFUSED)):
-            result = await workbench.publish_one(outgoing(queue, bytes(size)))
+            result = await workbench.publish_one(outgoing(queue, b"x" * size))
             # The length of the message id counts, too.
             assert result.outcome is outcome, (size, result)
             if isinstance(result.error, MessageTooLarge):
@@ -167,10 +167,10 @@ class BodyScenarios(Hooks):
 
     @scenario("C-033", "a message of another client")
     async def test_c033_a_foreign_message(self, workbench: Workbench) -> None:
-        queue = await workbench.queue()
-        await workbench.suite.put_raw(queue, b"\0raw\xff")
+        queue, raw = await workbench.queue(), b"raw" if workbench.suite.text_only else b"\0raw\xff"
+        await workbench.suite.put_raw(queue, raw)
         got = await workbench.take_one(queue)
-        assert (got.body, got.fault) == (b"\0raw\xff", None)
+        assert (got.body, got.fault) == (raw, None)
         assert [name for name in got.headers if name.startswith("x-acemq-")] == []
         assert await workbench.accept([got]) == [Settled.DONE]
 
@@ -182,8 +182,8 @@ class BodyScenarios(Hooks):
         await workbench.send(queue, b"after")
         sink, _ = await workbench.consume(queue)
         await workbench.wait_for(sink, 3)
-        assert sink.bodies == [b"before", raw, b"after"]
-        assert [got.fault is None for got in sink.deliveries] == [True, False, True]
+        workbench.check_arrival(sink.bodies, [b"before", raw, b"after"])
+        assert [got.body for got in sink.deliveries if got.fault is not None] == [raw]
         assert await workbench.accept(sink.deliveries) == [Settled.DONE] * 3
 
     @scenario("C-035", "trace headers survive exchange, delay and requeue")

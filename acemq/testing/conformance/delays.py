@@ -12,7 +12,7 @@ from acemq.testing.conformance.hooks import ZERO, Hooks
 from acemq.testing.conformance.receiving import numbered
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import Workbench, outgoing
-from acemq.topology import dead_letter_queue_of
+from acemq.topology import dead_letter_queue_of, dead_letter_topology
 from acemq.transport import FOREVER, Published
 
 ROUNDING = 1e-5
@@ -113,6 +113,21 @@ class DelayScenarios(Hooks):
         await workbench.requeue(await workbench.take_one(queue))
         (again,) = await workbench.drain(queue, 1)
         assert again.body == b"x"
+
+    @scenario("C-095a", "an expired message is kept only with dead_letter=True", "expiry")
+    async def test_c095a_only_dead_letter_keeps_the_expired(self, workbench: Workbench) -> None:
+        plain = await workbench.queue("plain", ttl=workbench.step)
+        lettered = await workbench.queue("lettered", ttl=workbench.step, dead_letter=True)
+        await workbench.apply(dead_letter_topology(plain, exchanges=False))  # as each consumer does
+        for queue in (plain, lettered):
+            await workbench.send(queue, b"by its queue")
+            await workbench.send(queue, b"by itself", expires_in=workbench.step / 2)
+        await workbench.sleep(3 * workbench.step)
+        assert await workbench.drain(plain) == await workbench.drain(lettered) == []
+        await workbench.sleep(3 * workbench.step)  # a dead letter does not expire again
+        kept = await workbench.drain(dead_letter_queue_of(lettered), 2)
+        assert {each.body for each in kept} == {b"by its queue", b"by itself"}
+        assert await workbench.drain(dead_letter_queue_of(plain)) == []
 
     @scenario("C-097", "the higher priority first", "priorities")
     async def test_c097_the_higher_first(self, workbench: Workbench) -> None:

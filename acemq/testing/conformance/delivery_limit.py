@@ -153,7 +153,9 @@ class DeliveryLimitScenarios(Hooks):
             has_crashed.clear()
             async with workbench.connection(close_timeout=ZERO) as mq:
                 await mq.consume(queue, bytes, crash_or_handle, max_deliveries=3, declare=False)
-                await workbench.eventually(has_ended, "a crash or the end", seen=lambda: sorted(handled))
+                # A close without time may leave messages leased, as a real crash does.
+                within = workbench.timing.takeover
+                await workbench.eventually(has_ended, "a crash or the end", within=within, seen=lambda: sorted(handled))
                 if not has_crashed.is_set():
                     break
                 await runtime_of(mq).transport.close(ZERO)  # the consumer gets no chance to return anything

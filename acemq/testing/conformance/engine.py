@@ -94,9 +94,10 @@ class EngineScenarios(Hooks):
             handled.append(message.payload)
             return None
 
+        raw = b"not json" if workbench.suite.text_only else b"\0 not json"
         async with workbench.connection() as mq:
             await mq.send(queue, {"n": 1})
-            await workbench.suite.put_raw(queue, b"\0 not json")
+            await workbench.suite.put_raw(queue, raw)
             await mq.send(queue, {"n": 2})
             async with mq.consume(queue, dict[str, int], handle):
                 parked = await workbench.take_one(parked_queue_of(queue))
@@ -104,7 +105,7 @@ class EngineScenarios(Hooks):
                     lambda: len(handled) == 2, "both good ones are handled", seen=lambda: handled
                 )
         assert sorted(each["n"] for each in handled) == [1, 2]
-        assert parked.body == b"\0 not json"
+        assert parked.body == raw
         assert await workbench.drain(dead_letter_queue_of(queue)) == []
 
     @scenario("C-124", "a send delayed by more than the broker supports")

@@ -89,6 +89,7 @@ ROWS: tuple[GuaranteeRow, ...] = (
         _delayed_send,
         needs="publish_delay",
         instead="dead_letter_routes",
+        about=("retention",),
     ),
     GuaranteeRow(
         "longest delay of a requeue",
@@ -112,7 +113,7 @@ ROWS: tuple[GuaranteeRow, ...] = (
         needs="priorities",
     ),
     GuaranteeRow("three priority lanes", ("C-125",)),
-    GuaranteeRow("the broker expires single messages", ("C-095", "C-096"), needs="expiry"),
+    GuaranteeRow("the broker expires single messages", ("C-095", "C-095a", "C-096"), needs="expiry"),
     GuaranteeRow("expired messages are never handled", ("C-126",)),
     GuaranteeRow(
         "a full queue refuses new messages",
@@ -176,6 +177,8 @@ def guarantees(
 
 
 def _guarantee(row: GuaranteeRow, facts: Facts, scenarios: Mapping[str, Mapping[str, Any]]) -> Guarantee:
+    if documented := scenarios.get("C-001", {}).get("measured", {}).get(row.name):  # from `Hooks.documented`
+        return Guarantee(row=row.name, value=documented, shown=False, by=(), note="as documented, not tested here")
     if row.needs and not any(is_declared(facts, needed) for needed in (row.needs, row.instead) if needed):
         refused = not row.refusal or scenarios.get(row.refusal, {}).get("outcome") == "passed"
         return Guarantee(row=row.name, value="no", shown=refused, by=(row.refusal,) if row.refusal else ())

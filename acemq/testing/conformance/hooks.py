@@ -81,6 +81,10 @@ class Hooks:
     """Number of messages that a queue may accept beyond its `max_length`."""
     one_writer: ClassVar[bool] = False
     """True if an open transaction keeps all other clients from writing."""
+    text_only: ClassVar[bool] = False
+    """True if other clients of the broker can send only text."""
+    documented: ClassVar[Mapping[str, str]] = {}
+    """Cells of the table of guarantees that no scenario can show, by the name of their row."""
     queues: ClassVar[QueueOptions] = {}
     """Options of every queue that a scenario declares, such as its type."""
 
@@ -106,6 +110,10 @@ class Hooks:
     def no_access(self) -> tuple[Transport, str]:
         """Return a transport with a wrong password, and that password. No output may contain it."""
         _missing("no_access")
+
+    def unverified(self) -> Transport:
+        """Return a transport whose URL asks for TLS with `tls_verify=false`. Its server need not speak TLS."""
+        _missing("unverified")
 
     def transaction(self) -> AbstractAsyncContextManager[Transaction]:
         _missing("transaction")

@@ -165,12 +165,12 @@ class LeaseScenarios(Hooks):
     @scenario("C-088", "two leases, each in its own time", "lease")
     async def test_c088_each_in_its_own_time(self, workbench: Workbench) -> None:
         queue, short_one, long_one = await workbench.queue(), short(workbench, 2), short(workbench, 6)
-        await workbench.send(queue, b"long", b"short")
+        await workbench.send(queue, b"one", b"two")
         began = workbench.now()
-        await workbench.transport.pull(queue, most=1, wait=workbench.settle_limit, lease=long_one)
-        await workbench.transport.pull(queue, most=1, wait=workbench.settle_limit, lease=short_one)
+        (first,) = await workbench.transport.pull(queue, most=1, wait=workbench.settle_limit, lease=long_one)
+        (second,) = await workbench.transport.pull(queue, most=1, wait=workbench.settle_limit, lease=short_one)
         sink, _ = await workbench.consume(queue)
         await workbench.wait_for(sink, 2, within=long_one + workbench.late)
-        assert sink.bodies == [b"short", b"long"]
+        assert sink.bodies == [second.body, first.body]
         for at, lease in zip(sink.times, (short_one, long_one), strict=True):
             assert lease.total_seconds() * 0.99 <= at - began <= (lease + workbench.late).total_seconds()

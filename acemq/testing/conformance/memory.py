@@ -92,5 +92,8 @@ class MemoryConformance(TransportConformance):
     def no_access(self) -> tuple[Transport, str]:
         raise Impossible("memory has no passwords")
 
+    def unverified(self) -> Transport:
+        raise Impossible("memory has no TLS")
+
 
 _NOTHING: Headers = {}

@@ -71,6 +71,7 @@ class OpeningScenarios(Hooks):
         assert (state.phase, state.generation, state.outstanding) == (Phase.CONNECTED, 1, 0)
         assert state.since.utcoffset() is not None
         assert "@" not in state.endpoint
+        workbench.measured.update(workbench.suite.documented)
         assert hash(can) == hash(workbench.transport.capabilities)
         with pytest.raises(AttributeError):
             can.durable = not can.durable  # type: ignore[misc]  # pyright: ignore[reportAttributeAccessIssue]

@@ -59,7 +59,7 @@ class PublishingScenarios(Hooks):
         )
         assert outcomes(results) == [ROUTED, UNROUTABLE, REFUSED, REFUSED, REFUSED, ROUTED]
         assert [result.error is None for result in results] == [True, False, False, False, False, True]
-        assert [got.body for got in await workbench.drain(queue, 2)] == [b"first", b"last"]
+        workbench.check_arrival([got.body for got in await workbench.drain(queue, 2)], [b"first", b"last"])
 
     @scenario("C-014", "a queue that does not exist", "unroutable")
     async def test_c014_a_queue_that_does_not_exist(self, workbench: Workbench) -> None:

@@ -134,6 +134,7 @@ class ReceivingScenarios(Hooks):
         await workbench.eventually(
             lambda: sum(len(sink.deliveries) for sink in sinks) >= 200,
             "all are delivered",
+            within=4 * workbench.settle_limit,  # 40 fetches; their speed is not the subject
             seen=lambda: len(sinks[0].deliveries),
         )
         await workbench.quiet_period()

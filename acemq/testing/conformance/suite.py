@@ -6,6 +6,7 @@ from typing import Any
 
 from acemq.testing.conformance.bodies import BodyScenarios
 from acemq.testing.conformance.cancelling import CancellationScenarios
+from acemq.testing.conformance.connecting import ConnectingScenarios
 from acemq.testing.conformance.delays import DelayScenarios
 from acemq.testing.conformance.delivery_limit import DeliveryLimitScenarios
 from acemq.testing.conformance.depth import DepthScenarios
@@ -41,6 +42,7 @@ class TransportConformance(
     UndeclaredScenarios,
     EngineScenarios,
     DeliveryLimitScenarios,
+    ConnectingScenarios,
 ):
     """All scenarios. Inherit it, define `make`, and run pytest. Capabilities and hooks decide which of them run."""
 

@@ -11,7 +11,7 @@ from acemq.errors import CapabilityError, DriftError, TopologyError
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import Workbench, outgoing
-from acemq.topology import Queue, Topology, dead_letter_queue_of, parked_queue_of
+from acemq.topology import Queue, QueueOptions, Topology, dead_letter_queue_of, parked_queue_of
 from acemq.transport import ApplyMode, Capabilities, Finding, Published
 
 ODD_NAMES = ("a.b", "a-b", "a_b", "Orders", "orders", "x", "x ", "a/b", "a:b", "a b", "Ж", "#", "*", "%41", "A")
@@ -56,13 +56,15 @@ class TopologyScenarios(Hooks):
 
     @scenario("C-039", "a queue that exists with other arguments")
     async def test_c039_drift(self, workbench: Workbench) -> None:
-        expires = workbench.capabilities.expiry
         queue, other = workbench.name("q"), workbench.name("r")
         one, two = timedelta(minutes=1), timedelta(minutes=2)
-        await workbench.apply(workbench.queue_topology(queue, ttl=one) if expires else workbench.queue_topology(queue))
-        wanted = (
-            workbench.queue_topology(queue, ttl=two) if expires else workbench.queue_topology(queue, dead_letter=True)
-        )
+        options: tuple[QueueOptions, QueueOptions] = {}, {"dead_letter": True}
+        if workbench.capabilities.expiry:
+            options = {"ttl": one}, {"ttl": two}
+        elif workbench.capabilities.lease is not None:
+            options = {"lease": one}, {"lease": two}
+        present, wanted = (workbench.queue_topology(queue, **each) for each in options)
+        await workbench.apply(present)
         with pytest.raises(DriftError, match=queue) as drift:
             await workbench.apply(wanted | workbench.queue_topology(other))
         told = [finding for finding in drift.value.plan.findings if finding.verdict == "drift"]

@@ -132,7 +132,6 @@ class Workbench:
         self.logs = LogRecorder()
         self.sinks: list[RecordingSink] = []
         self.transports: list[Transport] = []
-        self._connections: list[Connection] = []
         self._queues: set[str] = set()
         self._exchanges: set[str] = set()
         self._faults: Faults | None = None
@@ -344,6 +343,11 @@ class Workbench:
             await self.accept(batch, via=via)
         assert expected is None or len(drained) == expected, f"{len(drained)} messages in {queue}, not {expected}"
         return drained
+
+    def check_arrival(self, found: Sequence[bytes], sent: Sequence[bytes]) -> None:
+        """Check that these bodies have arrived, and in order if the transport declares one."""
+        arrange = list if self.capabilities.ordering == "fifo" else sorted
+        assert arrange(found) == arrange(sent), found
 
     async def accept(self, deliveries: Iterable[Delivery], *, via: Transport | None = None) -> list[Settled]:
         return await self.settle(deliveries, Verb.ACCEPT, via=via)

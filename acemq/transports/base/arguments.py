@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from datetime import timedelta
 
 from acemq._checks import check_range
+from acemq.clock import check_duration
 from acemq.errors import CapabilityError, ConfigurationError
 from acemq.transport import ApplyMode
+
+from .options import check_lease
 
 _SUBSCRIBE_OPTIONS = {
     "name": "",
@@ -30,3 +34,10 @@ def check_subscription(transport: str, prefetch: int, options: Mapping[str, obje
             raise ConfigurationError(f"unknown option {option}={value!r}; known: {', '.join(_SUBSCRIBE_OPTIONS)}")
         if option != "name" and value is not None:
             raise CapabilityError(transport, _SUBSCRIBE_OPTIONS[option], f"{option}={value!r}")
+
+
+def check_pull(most: int, wait: timedelta, lease: timedelta | None) -> None:
+    check_range("most", most, 1)
+    if lease is not None:
+        check_lease("lease", lease)
+    check_duration("wait", wait, zero=True)

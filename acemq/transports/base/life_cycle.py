@@ -9,7 +9,7 @@ from collections.abc import Callable
 from datetime import timedelta
 from typing import Generic, Protocol, TypeVar
 
-from acemq._aio import OwnLoop, mark_as_read, run_to_end, shielded
+from acemq._aio import OwnLoop, end_task, mark_as_read, run_to_end, shielded
 from acemq._inspection import check_plain_function
 from acemq.clock import Clock, check_duration
 from acemq.errors import ClosedError
@@ -154,6 +154,5 @@ async def _abandon(parts: OpenParts, opening: asyncio.Task[None]) -> None:
 
 
 async def _cancel(opening: asyncio.Task[None]) -> None:
-    opening.cancel()
-    await asyncio.wait({opening})
+    await end_task(opening)
     mark_as_read(opening)

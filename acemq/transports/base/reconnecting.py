@@ -9,7 +9,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from datetime import datetime
 
-from acemq._aio import TaskSet, supervise
+from acemq._aio import TaskSet, end_task, supervise
 from acemq.clock import Clock, sleep
 from acemq.errors import ClosedError, SecurityError
 from acemq.retry import Backoff
@@ -35,7 +35,7 @@ class FailureLog:
     def log(self, name: str, rounds: int, error: str | None, now: float) -> None:
         if now - self._logged_at >= _LOG_INTERVAL_SECONDS:
             level = logging.ERROR if rounds == 1 else logging.WARNING
-            self._log.log(level, self._text, name, rounds, error)
+            self._log.log(level, self._text, name, rounds, str(error).removeprefix(f"{name}: "))
             self._logged_at = now
 
     def reset(self) -> None:
@@ -70,6 +70,7 @@ class BaseReconnector(ABC):
         self._on_change, self._failures = on_change, failures
         self._loop = asyncio.get_running_loop()
         self._supervisor: asyncio.Task[None] | None = None
+        self._is_stopping = False
         self._changed = Condition()
         """Notified when the connection is made, and when closing begins."""
         self._unfinished = TaskSet(lambda name, error: None)  # the caller gets the error, unless it is gone
@@ -115,18 +116,18 @@ class BaseReconnector(ABC):
                 raise ClosedError("the transport is closed")
             if not await self._changed.wait(until - self._loop.time()) and not self.is_connected:
                 last = self.last_error
-                raise NotConnected(
-                    f"no connection to {self.name}: {last or 'no answer'}", hosts=(self.name,), last=last
-                )
+                reason = (last or "no answer").removeprefix(f"{self.name}: ")
+                raise NotConnected(f"no connection to {self.name}: {reason}", hosts=(self.name,), last=last)
 
     def _start_reconnecting(self) -> None:
+        self._is_stopping = False
         self._supervisor = supervise(self._keep_connected, f"acemq keeps the connection {self.name}")
 
     async def _stop_reconnecting(self) -> None:
         """End the attempts, and wake the tasks that wait for the connection. Call it in the phase `CLOSING`."""
         if self._supervisor is not None:
-            self._supervisor.cancel()
-            await asyncio.wait({self._supervisor})
+            self._is_stopping = True
+            await end_task(self._supervisor)
             self._supervisor = None
         self._changed.notify_all()
 
@@ -141,7 +142,10 @@ class BaseReconnector(ABC):
             while True:
                 await sleep(clock, self._pause_after(rounds))
                 rounds += 1
-                if await self._try_connect(None):
+                is_connected = await self._try_connect(None)
+                if self._is_stopping:  # a driver has dropped the cancellation
+                    return
+                if is_connected:
                     break
                 failed += 1
                 self._failures.log(self.name, failed, self.last_error, clock.monotonic())

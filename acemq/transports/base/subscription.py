@@ -102,6 +102,8 @@ class LeasedSubscription(PolledSubscription, Generic[L]):
         self._next_lease_end = inf
         """The earliest end of a lease, or earlier: it is not corrected when a delivery is settled."""
         self._lease_timer: Timer | None = None
+        self._active_until = inf
+        """From this time on, a standby consumer may have the exclusive queue and its messages."""
 
     def release(self, lease: L, *, has_failed: bool = False) -> None:
         if has_failed and self._is_exclusive:
@@ -120,6 +122,16 @@ class LeasedSubscription(PolledSubscription, Generic[L]):
         super()._mark_closed()
         if self._lease_timer is not None:
             self._lease_timer.cancel()
+
+    def _note_active_until(self, until: float) -> None:
+        """Note the end of this consumer's lease of the exclusive queue. `inf`: it has none."""
+        self._active_until = until
+        self._watch_lease(until)
+
+    @property
+    def _may_be_replaced(self) -> bool:
+        """While this holds, the phase is `RECOVERING`, in which an exclusive consumer starts no message."""
+        return self._is_exclusive and self._active_until <= self._clock.monotonic()
 
     def _deliver(self, fetched: dict[L, Delivery]) -> None:
         """Pass the deliveries of one fetch to the sink. Their leases end together."""
@@ -149,4 +161,9 @@ class LeasedSubscription(PolledSubscription, Generic[L]):
         if lapsed and self._is_exclusive:
             self._lapsed += lapsed
             self._interrupt_fetch()
+        if self._active_until <= now:
+            self._enter_phase(SubscriptionPhase.RECOVERING, self._error)
+            self.wake_up.set()
+        else:
+            self._watch_lease(self._active_until)
         self._watch_lease(min((lease.until for lease in self.held if not lease.is_released), default=inf))

@@ -10,7 +10,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq.errors import CapabilityError
-from acemq.topology import Binding, Finding, Queue, Topology, dead_letter_topology
+from acemq.topology import Binding, Finding, Queue, Topology, dead_letter_queue_of, dead_letter_topology
 from acemq.transport import Capabilities, ExchangeMissing, Kind, QueueMissing
 
 from .options import check_lease
@@ -38,6 +38,11 @@ def with_dead_letter_queues(topology: Topology) -> Topology:
         if queue.dead_letter:
             topology |= dead_letter_topology(queue.name, exchanges=False)
     return topology
+
+
+def queue_for_expired(queue: Queue) -> str | None:
+    """Return where the expired messages of a queue go. `None`: they are deleted, even if `{queue}.dlq` exists."""
+    return dead_letter_queue_of(queue.name) if queue.dead_letter else None
 
 
 def is_private(queue: Queue) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from typing import TypedDict, Unpack
 from urllib.parse import unquote
@@ -73,8 +74,9 @@ def _name_in(url: str) -> str:
         raise ConfigurationError(f"scheme {scheme!r} is not memory; write memory:// or memory://name")
     for sign, what in _UNSUPPORTED_PARTS.items():
         if sign in name:
+            part = re.sub(r"(?is)(?<=password=).*", "…", sign + name.partition(sign)[2])
             # A text with '@' in it may be a password and is not repeated.
-            shown = "" if "@" in name else f", as in {sign + name.partition(sign)[2]!r}"
+            shown = "" if "@" in name else f", as in {part!r}"
             raise ConfigurationError(
                 f"a memory URL takes a name and nothing else, no {what}{shown}; write memory://name"
             )

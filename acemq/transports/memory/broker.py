@@ -17,29 +17,25 @@ from acemq.errors import CapabilityError, ConfigurationError
 from acemq.headers import HeaderValue
 from acemq.topology import Queue
 from acemq.transport import (
-    ROUTED,
     AccessDenied,
     Capabilities,
     Delivery,
     ExchangeMissing,
     Kind,
     LostBy,
-    MessageTooLarge,
-    Nacked,
     Outgoing,
-    Published,
     PublishResult,
-    QueueFull,
     QueueMissing,
     Renewal,
     Settled,
     Settlement,
     TransportError,
-    Unroutable,
     Verb,
 )
 from acemq.transports.memory.faults import PlannedFaults
+from acemq.transports.memory.groups import GroupedQueue
 from acemq.transports.memory.profiles import MAX_MESSAGE_BYTES, Profile
+from acemq.transports.memory.publishing import publish_one
 from acemq.transports.memory.queues import DELAYED, HELD, MemoryQueue, QueuedMessage, check_headers
 from acemq.transports.memory.routing import MemoryExchange
 from acemq.transports.memory.subscription import ClientLink, DeliveryHandle, DeliveryHolder, Subscription, log
@@ -60,13 +56,14 @@ class Broker:
         lease: timedelta | None = None,
         max_message: int = MAX_MESSAGE_BYTES,
     ) -> None:
-        self.clock, self.profile, self.lease, self.max_message = clock, profile or Profile.FULL, lease, max_message
+        self.clock, self.profile, self.lease = clock, profile or Profile.FULL, lease
+        self.max_message = min(max_message, self.profile.capabilities.max_message or max_message)
         if lease is not None:
             check_duration("lease", lease)
-            if not self.profile.fences:
+            if not (self.profile.fences or self.profile.capabilities.lease):
                 raise ConfigurationError(f"lease={lease}: profile {self.profile.name} has no leases")
         self.name: str | None = None
-        self.capabilities: Capabilities = self.profile.with_terms(lease, max_message)
+        self.capabilities: Capabilities = self.profile.with_terms(lease, self.max_message)
         self.of_exchanges: Capabilities = replace(self.capabilities, **self.profile.of_exchanges)
         self.lock = threading.Lock()
         """Held for microseconds, and never during a callback."""
@@ -103,32 +100,10 @@ class Broker:
         now = self.clock.now()
         if self._timers.is_overdue:
             self._on_timer()
-        return [self._publish_one(message, now) for message in batch]
+        return [publish_one(self, message, now) for message in batch]
 
-    def _publish_one(self, out: Outgoing, now: datetime) -> PublishResult:
-        try:
-            headers, size, flat = check_headers(out.headers)
-            size += len(out.body)
-            if size > self.max_message and not out.is_copy:
-                raise MessageTooLarge(
-                    f"the message has {size} bytes; at most {self.max_message}", size=size, limit=self.max_message
-                )
-            with self.lock:
-                queues = self._route(out.exchange, out.routing_key)
-                if not queues:
-                    return self._unroutable(out)
-                if out.delay is not None or out.expires_in is not None or out.priority is not None:
-                    self._check_options(out, queues)
-                for queue in queues:
-                    if queue.limit is not None and queue.is_full:
-                        return self._publish_to_full(out, headers, flat, queues, now)
-                for queue in queues:
-                    self._put(queue, out, headers, flat, now)
-        except (TransportError, CapabilityError) as error:
-            return PublishResult(Published.REFUSED, error)
-        return ROUTED
-
-    def _route(self, exchange: str, key: str) -> Sequence[MemoryQueue]:
+    def route(self, exchange: str, key: str) -> Sequence[MemoryQueue]:
+        """Return the queues that get a message. Called under the lock."""
         if not exchange:
             queue = self.queues.get(key)
             return (queue,) if queue is not None else ()
@@ -137,46 +112,17 @@ class Broker:
             raise ExchangeMissing(f"there is no exchange {exchange!r}; declare it first", code=404)
         return [self.queues[name] for name in found.route(key)]
 
-    def _unroutable(self, out: Outgoing) -> PublishResult:
-        if not out.mandatory or self.capabilities.unroutable == "unknown":
-            return ROUTED
-        where = f"exchange {out.exchange!r} has no queue for key {out.routing_key!r}"
-        text = where if out.exchange else self._missing(out.routing_key)
-        return PublishResult(Published.UNROUTABLE, Unroutable(f"{text}; nothing is stored", code=312))
-
-    def _missing(self, queue: str) -> str:
+    def missing_text(self, queue: str) -> str:
         alone = "" if self.name else " here (each memory:// is a broker of its own, those of memory://name share one)"
         return f"there is no queue {queue!r}{alone}"
-
-    def _check_options(self, out: Outgoing, queues: Iterable[MemoryQueue]) -> None:
-        has = self.of_exchanges if out.exchange else self.capabilities
-        if out.delay is not None and out.delay > (has.publish_delay or timedelta()):
-            raise self.cannot("publish_delay", f"delay={out.delay}")
-        if out.expires_in is not None and not has.expiry:
-            raise self.cannot("expiry", f"expires_in={out.expires_in}")
-        for queue in queues:
-            if out.priority is not None and not 0 <= out.priority < queue.levels and not out.is_copy:
-                raise self.cannot(
-                    f"level {out.priority} on queue {queue.name!r} ({queue.levels} levels)", f"priority={out.priority}"
-                )
 
     def cannot(self, capability: str, option: str) -> CapabilityError:
         return CapabilityError(self.profile.title, capability, option)
 
-    def _publish_to_full(
-        self, out: Outgoing, headers: dict[str, HeaderValue], flat: bool, queues: Sequence[MemoryQueue], now: datetime
-    ) -> PublishResult:
-        full = ", ".join(repr(queue.name) for queue in queues if queue.is_full)
-        if not self.profile.nacks:
-            return PublishResult(Published.REFUSED, QueueFull(f"queue {full} has its max_length; nothing is stored"))
-        for queue in queues:
-            if not queue.is_full:
-                self._put(queue, out, headers, flat, now)
-        return PublishResult(Published.FAILED, Nacked(f"queue {full} has its max_length"))
-
-    def _put(
+    def put(
         self, queue: MemoryQueue, out: Outgoing, headers: dict[str, HeaderValue], flat: bool, now: datetime
     ) -> None:
+        """Store a message in a queue. Called under the lock."""
         self._position += 1
         message = QueuedMessage(
             queue,
@@ -227,17 +173,17 @@ class Broker:
         lock."""
         turns = queue.turns
         while turns and queue.ready and "deliver" not in self.stalled:
-            message = queue.take()
+            subscription = turns[0]
+            message = queue.take(subscription)
             if message is None:
                 break
-            subscription = turns[0]
             self._deliver(message, subscription)
             if len(subscription.held) < subscription.prefetch:
                 turns.rotate(-1)
             else:
                 turns.popleft()
                 subscription.in_turn = False
-        if queue.ready and queue.pullers:
+        if queue.pullers and queue.has_available:
             queue.wake_puller()
 
     def _deliver(self, message: QueuedMessage, holder: DeliveryHolder) -> Delivery:
@@ -249,7 +195,8 @@ class Broker:
         until = None
         hold = holder.lease or queue.hold_seconds
         if hold is not None:
-            until = message.until = self.clock.monotonic() + hold
+            message.delivered_at = self.clock.monotonic()
+            until = message.until = message.delivered_at + hold
             self._timers.add(until, TimerKind.LEASE, message)
         delivery = Delivery(
             queue=queue.name,
@@ -263,7 +210,7 @@ class Broker:
             redelivered=message.redelivered,
             deliveries=message.deliveries if queue.counts_deliveries else None,
             fence=token if self.profile.fences else None,
-            lease_until=until if self.lease is not None else None,
+            lease_until=until if self.capabilities.lease is not None else None,
             enqueued_at=message.enqueued_at,
             priority=message.priority,
             expires_in=message.expires_in,
@@ -279,10 +226,11 @@ class Broker:
             self._catch_up()
             queue = self.queue(name, holder.link)
             taken: list[Delivery] = []
-            while len(taken) < most and (message := queue.take()) is not None:
+            while len(taken) < most and (message := queue.take(holder)) is not None:
                 taken.append(self._deliver(message, holder))
             if not taken and waiter is not None:
                 queue.pullers[waiter] = holder.link
+            holder.undelivered.clear()
             self.feed(queue)
             return taken
 
@@ -297,7 +245,7 @@ class Broker:
         the lock."""
         queue = self.queues.get(name)
         if queue is None:
-            raise QueueMissing(f"{self._missing(name)}; declare it first", code=404)
+            raise QueueMissing(f"{self.missing_text(name)}; declare it first", code=404)
         if queue.owner is not None and queue.owner is not link:
             raise AccessDenied(f"queue {name!r} is exclusive to another connection", code=405)
         return queue
@@ -368,7 +316,8 @@ class Broker:
         subscription.leave_turn()
         subscription.memory_queue, subscription.active = None, False
         queue.subscriptions.remove(subscription)
-        self._return_all(subscription.held, by)
+        if by is None or not self.profile.keeps_leases:
+            self._return_all(subscription.held, by)
         if queue.declaration.auto_delete and not queue.subscriptions:
             self.drop_queue(queue.name)
         else:
@@ -400,7 +349,8 @@ class Broker:
                 self._leave_queue(subscription, by)
                 if by is not None:
                     subscription.on_link_lost()
-            self._return_all(link.pulled, None)
+            if by is None or not self.profile.keeps_leases:
+                self._return_all(link.pulled, None)
             for queue in link.owned:
                 if self.queues.get(queue.name) is queue:
                     self.drop_queue(queue.name)
@@ -418,6 +368,9 @@ class Broker:
                 if not isinstance(receipt, DeliveryHandle) or not receipt.is_valid_for(link):
                     results.append(Settled.STALE)
                     continue
+                if link is not None and not link.alive:  # the lease has outlasted the connection
+                    results.append(Settled.FAILED)
+                    continue
                 message = receipt.message
                 if not touched or touched[-1] is not message.queue:
                     touched.append(message.queue)
@@ -428,9 +381,15 @@ class Broker:
                     results.append(Settled.DONE)
             self._catch_up()
             for queue in touched:
+                if isinstance(queue, GroupedQueue):
+                    self._return_overtakers(queue)
                 if queue.ready:
                     self.feed(queue)
         return results
+
+    def _return_overtakers(self, queue: GroupedQueue) -> None:
+        for message in queue.take_overtakers():
+            self.return_held(message, LostBy.QUEUE)
 
     def _requeue(self, message: QueuedMessage, item: Settlement) -> Settled:
         has = self.capabilities
@@ -448,14 +407,12 @@ class Broker:
             return Settled.FAILED
         self._release(message, None)
         message.redelivered = True
+        if isinstance(message.queue, GroupedQueue):
+            message.queue.note_requeue(message)
         if item.delay > timedelta():
             self._delay(message, item.delay)
-        elif message.queue.capabilities.requeue_place == "tail":
-            self._position += 1
-            message.position = self._position
-            self._return(message)
         else:
-            self._return(message)
+            self._return(message, to_tail=message.queue.capabilities.requeue_place == "tail")
         return Settled.DONE
 
     def _release(self, message: QueuedMessage, by: LostBy | None) -> bool:
@@ -483,8 +440,11 @@ class Broker:
         for queue in queues.values():
             self.feed(queue)
 
-    def _return(self, message: QueuedMessage) -> None:
-        """Requeue a message at its position. It may have expired meanwhile, or be over the delivery limit."""
+    def _return(self, message: QueuedMessage, *, to_tail: bool = False) -> None:
+        """Requeue a message. It may have expired meanwhile, or be over the delivery limit."""
+        if to_tail or message.queue.loses_places:
+            self._position += 1
+            message.position = self._position
         message.queue.put_back(message)
         limit = message.queue.capabilities.delivery_limit
         if limit is not None and message.deliveries > limit:
@@ -498,6 +458,9 @@ class Broker:
             if not isinstance(receipt, DeliveryHandle) or not receipt.is_valid_for(link):
                 return Renewal("lost")
             message, until = receipt.message, self.clock.monotonic() + lease
+            limit = self.capabilities.hold_limit
+            if limit is not None and until > message.delivered_at + limit.total_seconds():
+                return Renewal("lost")  # it returns at the end of its last lease
             if until != message.until:
                 message.until = until
                 self._timers.add(until, TimerKind.LEASE, message)
@@ -535,7 +498,7 @@ class Broker:
             self.feed(message.queue)
 
     def _end_lease(self, message: QueuedMessage) -> None:
-        if self.lease is not None:
+        if self.capabilities.lease is not None:
             self.return_held(message, LostBy.LEASE)
         else:
             # At the hold limit the channel is closed, with all its unacknowledged deliveries.
@@ -554,8 +517,8 @@ class Broker:
         if dead_letter is not None:
             headers = dict(dead_letter.headers)
             with suppress(ExchangeMissing):  # without that exchange, the message is dropped
-                for target in self._route(dead_letter.exchange, dead_letter.routing_key):
-                    self._put(target, dead_letter, headers, flat, self.clock.now())
+                for target in self.route(dead_letter.exchange, dead_letter.routing_key):
+                    self.put(target, dead_letter, headers, flat, self.clock.now())
 
     # Topology
 
@@ -563,7 +526,8 @@ class Broker:
         """Create a queue, and continue subscriptions that waited for it, with a gap. Called under the lock."""
         name = described.name
         owner = link if described.exclusive else None
-        self.queues[name] = MemoryQueue(described, self.profile, self.capabilities, owner)
+        kind = GroupedQueue if described.ordered and self.profile.has_groups else MemoryQueue
+        self.queues[name] = kind(described, self.profile, self.capabilities, owner)
         if owner is not None:
             owner.owned.append(self.queues[name])
         for subscription in self._waiting_for_queue.pop(name, ()):

@@ -553,7 +553,7 @@ class MemoryTransport:
 
         def count(link: ClientLink) -> Depth:
             ready, held, delayed = link.broker.depth(queue)
-            counts = (held, delayed) if has == "exact" else (None, None)
+            counts = (held, delayed) if has != "ready" else (None, None)
             return Depth(ready=ready, held=counts[0], delayed=counts[1], exact=has == "exact", at=self._clock.now())
 
         return await self._call("depth", queue, count)
@@ -577,7 +577,7 @@ class MemoryTransport:
 
     async def purge(self, queue: str) -> int | None:
         count = await self._call("purge", queue, lambda link: link.broker.purge(queue, link))
-        return count if self._capabilities.depth != "none" else None
+        return count if self._capabilities.depth in ("exact", "ready") else None
 
 
 def _refuse(done: Iterator[PublishResult]) -> PublishResult:

@@ -52,6 +52,7 @@ class QueuedMessage(msgspec.Struct, eq=False):
     token: int = 0
     """Number of its last delivery. A settlement with another one is stale."""
     holder: DeliveryHolder | None = None
+    delivered_at: float = 0.0
     until: float | None = None
     """End of the lease, of the hold limit or of the delay."""
 
@@ -77,7 +78,9 @@ class MemoryQueue:
         self.name = declaration.name
         self.capabilities = profile.of_queue(general, declaration)
         self.levels, self.counts_deliveries = self.capabilities.priorities, self.capabilities.counts_deliveries
-        self.limit, self.ttl = declaration.max_length, declaration.ttl
+        self.limit, self.ttl = declaration.max_length, declaration.ttl or self.capabilities.retention
+        self.loses_places = profile.has_groups and not declaration.ordered
+        """Every message that returns goes to the end."""
         self.hold_seconds = profile.hold(general, declaration)
         """Seconds until the end of a lease or the hold limit; `None`: as long as the connection lasts."""
         self.ready = 0
@@ -98,6 +101,11 @@ class MemoryQueue:
     @property
     def is_full(self) -> bool:
         return self.limit is not None and self.ready + len(self.delayed) >= self.limit
+
+    @property
+    def has_available(self) -> bool:
+        """Whether a new fetch would get a message."""
+        return self.ready > 0
 
     @property
     def is_empty(self) -> bool:
@@ -159,7 +167,7 @@ class MemoryQueue:
         """Lower ranks are delivered first. A copy can have a priority above the levels of this queue."""
         return -min(message.priority or 0, self.levels - 1) if self.levels else 0
 
-    def take(self) -> QueuedMessage | None:
+    def take(self, holder: DeliveryHolder) -> QueuedMessage | None:
         fresh, placed = self._in_order, self._out_of_order
         while self.ready:
             if placed and (not fresh or placed[0][1] < fresh[0].position):

@@ -90,9 +90,11 @@ class DeliveryHolder:
 
     def __init__(self, link: ClientLink, lease: float | None, held: dict[int, Delivery]) -> None:
         self.link, self.lease, self.held = link, lease, held
+        self.undelivered: dict[int, Delivery] = {}
+        """Deliveries of the fetch that is under way, which the client has not seen."""
 
     def add(self, token: int, delivery: Delivery) -> None:
-        self.held[token] = delivery
+        self.held[token] = self.undelivered[token] = delivery
 
     def remove(self, token: int, by: LostBy | None) -> bool:
         """Remove a delivery that was lost because of `by`, or settled if that is `None`. Returns whether the client has
@@ -116,7 +118,6 @@ class Subscription(DeliveryHolder):
         self.in_turn = False
         self.was_standby = False
         """Was on standby behind an exclusive subscription."""
-        self.undelivered: dict[int, Delivery] = {}
         self.generation, self.gap, self.error = 0, False, ""
         self._broker, self._queue, self._sink = link.broker, queue, sink
         self._since = self._broker.clock.now()

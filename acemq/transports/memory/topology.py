@@ -49,10 +49,19 @@ def _check_capabilities(broker: Broker, topology: Topology) -> None:
             raise broker.cannot("native arguments", f"native={{'memory': …}} of queue {queue.name!r}")
     exchanges = (*(known.declaration for known in broker.exchanges.values()), *topology.exchanges)
     topics = {exchange.name for exchange in exchanges if exchange.kind == "topic"}
+    queues = (*(known.declaration for known in broker.queues.values()), *topology.queues)
+    unordered = {exchange.name for exchange in exchanges if not exchange.ordered}
+    ordered = {queue.name for queue in queues if queue.ordered}
     for binding in topology.bindings:
-        pattern = {"*", "#"} & set(binding.key.split("."))
-        if pattern and binding.exchange in topics and has.topic_patterns == "none":
-            raise broker.cannot("topic patterns", f"the binding of {binding.queue!r} on {binding.key!r}")
+        option = f"the binding of {binding.queue!r} on {binding.key!r}"
+        words = binding.key.split(".") if binding.exchange in topics else []
+        wildcards = [at for at, word in enumerate(words) if word in ("*", "#")]
+        if wildcards and has.topic_patterns == "none":
+            raise broker.cannot("topic patterns", option)
+        if wildcards and has.topic_patterns == "anchored" and wildcards[-1] - wildcards[0] >= len(wildcards):
+            raise broker.cannot("patterns with a word between two wildcards", option)
+        if broker.profile.has_groups and binding.queue in ordered and binding.exchange in unordered:
+            raise broker.cannot("ordered queues behind an exchange without ordered=True", option)
 
 
 # Differences

@@ -11,9 +11,9 @@ from typing import Any, cast
 
 from acemq._checks import check_kind
 from acemq.clock import SYSTEM, Clock
-from acemq.errors import ConfigurationError, MissingExtraError, SecurityError
+from acemq.errors import ConfigurationError, MissingExtraError
 from acemq.retry import Backoff
-from acemq.security import check_credentials, check_tls
+from acemq.security import check_credentials
 from acemq.transport import Transport, TransportState
 
 _OPTIONS = ("name", "clock", "reconnect", "on_change", "connections", "credentials", "tls")
@@ -53,10 +53,6 @@ def transport(url: str, /, **options: Any) -> Transport:
     credentials, tls = options.get("credentials"), options.get("tls")
     if credentials is not None:
         check_credentials(credentials)
-    if tls is not None:
-        check_tls(tls)
-        if not address.tls:
-            raise SecurityError("tls= needs amqps://; amqp:// is plain text", setting="tls")
     return RabbitMQTransport(
         address,
         name=name,

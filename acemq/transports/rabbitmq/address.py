@@ -1,6 +1,6 @@
 """Reads the URL of a broker.
 
-    amqp[s]://user:password@host[:port][,host[:port]…]/vhost[?heartbeat=15]
+    amqp[s]://user:password@host[:port][,host[:port]…]/vhost[?heartbeat=15&tls_ca_file=…]
 
 Errors never quote text that may contain a part of the password.
 """
@@ -8,12 +8,15 @@ Errors never quote text that may contain a part of the password.
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from urllib.parse import unquote
 
 import msgspec
 
-from acemq._urls import check_host, option_hint
+from acemq._urls import check_host, is_number, option_hint, read_query
 from acemq.errors import ConfigurationError
+from acemq.security import Tls
+from acemq.security.url_settings import split_tls
 
 HEARTBEAT = 15
 """Default heartbeat in seconds. The connection is closed after two heartbeats without a byte."""
@@ -42,6 +45,8 @@ class BrokerAddress(msgspec.Struct, frozen=True, kw_only=True):
     password: str
     tls: bool
     heartbeat: int
+    tls_settings: Tls | None = None
+    """Those of the query."""
 
     def __repr__(self) -> str:
         return f"<BrokerAddress {', '.join(map(self.endpoint, self.hosts))}>"
@@ -72,13 +77,15 @@ def parse(url: object) -> BrokerAddress:
     userinfo, _, hosts = shape["authority"].rpartition("@")
     user, colon, password = userinfo.partition(":")
     scheme = shape["scheme"].lower()
+    tls_settings, query = split_tls(read_query(shape["query"] or ""))
     return BrokerAddress(
         hosts=tuple(_host(text, _PORTS[scheme]) for text in hosts.split(",")),
         vhost=_decoded("virtual host", (shape["path"] or "/")[1:]) or "/",
         user=_decoded("user", user) if userinfo else "guest",
         password=_decoded("password", password) if colon else "guest",
         tls=scheme == "amqps",
-        heartbeat=_query(shape["query"] or ""),
+        heartbeat=_heartbeat(query),
+        tls_settings=tls_settings,
     )
 
 
@@ -93,26 +100,24 @@ def _host(text: str, default: int) -> Host:
         check_host(name)
     if port is None:
         return Host(name, default)
-    if not (port.isascii() and port.isdigit() and 1 <= int(port) <= 65535):
+    if not (is_number(port) and 1 <= int(port) <= 65535):
         raise ConfigurationError(f"the port of host {name!r} must be a number from 1 to 65535")
     return Host(name, int(port))
 
 
-def _query(text: str) -> int:
-    heartbeat, seen = HEARTBEAT, False
-    for pair in text.split("&") if text else ():
-        name, _, value = pair.partition("=")
+def _heartbeat(query: Mapping[str, str]) -> int:
+    for name in query:
         if name != "heartbeat":
             raise ConfigurationError(
-                f"query key {name!r} of a RabbitMQ URL is not known; the only key is 'heartbeat' (seconds)"
-                f"{option_hint(name)}"
+                f"query key {name!r} of a RabbitMQ URL is not known; the only key is 'heartbeat' (seconds), beside "
+                f"those for TLS{option_hint(name)}"
             )
-        if seen or not (value.isascii() and value.isdigit() and 2 <= int(value) <= 65534):
-            raise ConfigurationError(
-                f"heartbeat={value!r} must be given once, in whole seconds from 2 to 65534; the default is {HEARTBEAT}"
-            )
-        heartbeat, seen = int(value), True
-    return heartbeat
+    value = query.get("heartbeat", str(HEARTBEAT))
+    if not (is_number(value) and 2 <= int(value) <= 65534):
+        raise ConfigurationError(
+            f"heartbeat={value!r} must be in whole seconds from 2 to 65534; the default is {HEARTBEAT}"
+        )
+    return int(value)
 
 
 def _decoded(what: str, text: str) -> str:

@@ -9,6 +9,7 @@ from acemq._aio import mark_as_read, run_in_own_thread, shielded
 from acemq._credentials import Source
 from acemq.clock import Clock
 from acemq.security import Credentials, CredentialsSource, Tls, check_presented
+from acemq.security.url_settings import tls_of_scheme
 
 from .address import BrokerAddress, Host
 
@@ -23,7 +24,7 @@ class Authenticator:
     """
 
     def __init__(self, address: BrokerAddress, source: CredentialsSource | None, tls: Tls | None, clock: Clock) -> None:
-        self.tls = (tls or Tls()) if address.tls else None
+        self.tls = tls_of_scheme(address.tls_settings, tls, is_encrypted=address.tls, scheme="amqps")
         given = source if source is not None else Credentials(address.user, address.password)
         self._source = given if isinstance(given, Credentials) else Source(given)
         self._clock = clock

@@ -10,6 +10,7 @@ import re
 from collections.abc import Collection
 
 from acemq.clock import Clock
+from acemq.headers import STREAM_OFFSET
 from acemq.topology import Declaration, Finding
 from acemq.transport import AccessDenied, ExchangeMissing, MessageTooLarge, Outgoing, QueueMissing, TransportError
 
@@ -102,6 +103,8 @@ def queue_error(queue: str, error: TransportError) -> TransportError:
             return QueueMissing(f"queue {queue!r} does not exist: {error}; declare it first", code=404)
         case 403:
             return access_denied(f"queue {queue!r} must not be read: {error}")
+        case 406 if f"invalid arg '{STREAM_OFFSET}'" in str(error):
+            return QueueMissing(f"queue {queue!r} is not a stream; consume it, or declare a stream of another name")
         case _:
             return error
 

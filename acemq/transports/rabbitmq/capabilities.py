@@ -37,6 +37,7 @@ SEPARATE_CONNECTIONS = Capabilities(
     consumer_priority=True,
     consumer_arguments=True,
     max_length=True,
+    streams=True,
     max_message=frames.MAX_MESSAGE_BYTES,
     depth="ready",
     notes=(
@@ -46,7 +47,6 @@ SEPARATE_CONNECTIONS = Capabilities(
         "unless a policy sets another limit, which AMQP does not show. acemq replaces it by a copy before that.",
         "hold_limit is the default of the broker's consumer_timeout.",
         "Exclusive consumers lock the queue acemq.owner.{queue}. Only consumers with exclusive=True respect that lock.",
-        "Streams are not supported.",
     ),
 )
 """Capabilities with a separate connection for publishing."""
@@ -83,6 +83,8 @@ def of(declared: Declaration, whole: Capabilities) -> Capabilities:
     """Capabilities of one queue or exchange that this transport has declared."""
     if declared.kind != "queue":
         return whole if declared.durable else _transient(whole)
+    if declared.type == "stream":
+        return _stream(whole)
     if declared.type == "quorum":
         return _quorum(whole, delivery_limit(declared.arguments))
     return _classic(whole, priority_levels(declared), declared.durable)
@@ -94,6 +96,11 @@ def of(declared: Declaration, whole: Capabilities) -> Capabilities:
 @lru_cache(8)
 def _transient(whole: Capabilities) -> Capabilities:
     return replace(whole, durable=False)
+
+
+@lru_cache(8)
+def _stream(whole: Capabilities) -> Capabilities:
+    return replace(whole, delivery_limit=None, priorities=0, expiry=False)
 
 
 @lru_cache(64)

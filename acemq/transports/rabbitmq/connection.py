@@ -20,6 +20,7 @@ from urllib.parse import quote
 import aiormq
 
 from acemq._aio import mark_as_read, run_in_own_thread
+from acemq._reasons import failure_text, no_answer
 from acemq.errors import SecurityError
 from acemq.security import Credentials, redact_user, refused_certificate
 from acemq.transport import AccessDenied, LostBy, NotConnected, TransportError
@@ -215,8 +216,9 @@ async def connect(
     protocol = AmqpProtocol(address.heartbeat, control)
     endpoint = address.endpoint(host)
     subject = f"{endpoint}: the function given as credentials="
+    limit = asyncio.timeout(within)
     try:
-        async with asyncio.timeout(within):
+        async with limit:
             credentials, context = await authenticator.credentials(name), await authenticator.tls_context()
             subject = endpoint
             transport, _ = await asyncio.get_running_loop().create_connection(
@@ -232,8 +234,8 @@ async def connect(
     except BaseException as error:
         reason = protocol.close_reason
         await protocol.abort_and_wait("the attempt to connect failed")
-        if isinstance(error, TimeoutError) and not str(error) and reason is None:
-            raise NotConnected(f"{subject}: no answer within {within:.3g} s") from None
+        if isinstance(error, TimeoutError) and limit.expired() and (reason is None or reason.code is None):
+            raise NotConnected(f"{subject}: {no_answer(within)}") from None
         if isinstance(error, Exception):
             raise _connect_error(endpoint, reason, error, is_plain=not address.tls) from None
         raise
@@ -272,7 +274,7 @@ async def _handshake(driver: _AiormqConnection, protocol: AmqpProtocol, name: st
     except BaseException as error:
         # Close the socket before aiormq learns of the error: it would wait for the end of a TLS connection, 30 s with a
         # dead peer.
-        await protocol.abort_and_wait(_error_text(error))
+        await protocol.abort_and_wait(failure_text(error))
         connecting.cancel()
         with suppress(asyncio.CancelledError, Exception):
             await connecting
@@ -309,7 +311,7 @@ def _connect_error(
         return error
     if isinstance(error, ssl.SSLCertVerificationError):
         return refused_certificate(endpoint, error)
-    text = _error_text(error) if reason is None or reason.text == CLOSED_LOCALLY else reason.text
+    text = failure_text(error) if reason is None or reason.text == CLOSED_LOCALLY else reason.text
     if _CLIENT_CERTIFICATE_REFUSED.search(text):
         return SecurityError(
             f"{endpoint} does not accept the client certificate, cert_file: {text}", setting="cert_file"
@@ -366,12 +368,17 @@ _ERROR_CODES: dict[type[Exception], int] = {
 async def call_aiormq(answer: Awaitable[T]) -> T:
     """Await an answer of aiormq. Its errors become errors of the port with the broker's code, and its log lines are
     dropped."""
-    token = _is_called_by_acemq.set(True)
+    token, cancellations = _is_called_by_acemq.set(True), _cancellations()
     try:
-        return await answer
+        try:
+            return await answer
+        except Exception:
+            # If a channel fails while its caller is cancelled, aiormq raises that error instead of the cancellation.
+            if _cancellations() > cancellations:
+                raise asyncio.CancelledError from None
+            raise
     except asyncio.CancelledError:
-        task = asyncio.current_task()
-        if task is not None and task.cancelling():
+        if _cancellations():
             raise
         # aiormq also raises CancelledError for calls whose connection it closes.
         raise NotConnected("the connection was lost before the broker answered") from None
@@ -382,9 +389,14 @@ async def call_aiormq(answer: Awaitable[T]) -> T:
         )
         raise TransportError(redact_user(str(arguments[-1] if arguments else error)), code=code) from None
     except (aiormq.AMQPConnectionError, aiormq.ChannelInvalidStateError, aiormq.AMQPError, RuntimeError) as error:
-        raise NotConnected(f"the connection was lost before the broker answered: {_error_text(error)}") from None
+        raise NotConnected(f"the connection was lost before the broker answered: {failure_text(error)}") from None
     finally:
         _is_called_by_acemq.reset(token)
+
+
+def _cancellations() -> int:
+    task = asyncio.current_task()
+    return 0 if task is None else task.cancelling()
 
 
 async def close_channel(channel: aiormq.Channel, within: float = 2.0) -> None:
@@ -394,10 +406,6 @@ async def close_channel(channel: aiormq.Channel, within: float = 2.0) -> None:
         closing = asyncio.ensure_future(call_aiormq(channel.close()))
         closing.add_done_callback(mark_as_read)
         await asyncio.wait({closing}, timeout=within)
-
-
-def _error_text(error: BaseException) -> str:
-    return str(error) or type(error).__name__
 
 
 # Log of aiormq

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from aiormq.abc import DeliveredMessage
 
-from acemq.headers import ACQUIRED_COUNT, DELIVERY_COUNT, Headers
+from acemq.headers import ACQUIRED_COUNT, DELIVERY_COUNT, STREAM_OFFSET, Headers
 from acemq.transport import Delivery
 
 from . import frames, methods
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
 
 _MAX_SETTLEMENTS_IN_FLIGHT = 32
 """Settlements that RabbitMQ sends ahead from a channel to a quorum queue, `quorum_commands_soft_limit`."""
-_STREAM_OFFSET = "x-stream-offset"
 
 
 class DeliveryChannel(ABC):
@@ -103,6 +102,16 @@ class DeliveryChannel(ABC):
             and self.unacked.settled_count > _MAX_SETTLEMENTS_IN_FLIGHT
         )
 
+    @property
+    def keeps_order(self) -> bool:
+        """Whether no other channel may take a message while this one has some."""
+        return False
+
+    @property
+    def has_full_prefetch(self) -> bool:
+        """Whether the broker has sent a delivery in place of each settled one."""
+        return False
+
     @abstractmethod
     def on_delivery(self, tag: int, delivery: Delivery) -> None: ...
 
@@ -121,7 +130,7 @@ class DeliveryChannel(ABC):
             return count + 1
         if self._counts_deliveries:
             return 1
-        if self._tag == 1 and _STREAM_OFFSET in headers:
+        if self._tag == 1 and STREAM_OFFSET in headers:
             self._counts_deliveries = False  # a stream
         return None
 
@@ -170,6 +179,20 @@ class ConsumerChannel(DeliveryChannel):
     @property
     def is_usable(self) -> bool:
         return self.close_reason is None and not self.was_cancelled
+
+    @property
+    def may_lose_settlements(self) -> bool:
+        # The queue delivers more only for settlements that it has got. Its answers can lag by another prefetch.
+        is_below_limit = self.keeps_order and 2 * self._subscription.prefetch <= _MAX_SETTLEMENTS_IN_FLIGHT
+        return not is_below_limit and super().may_lose_settlements
+
+    @property
+    def keeps_order(self) -> bool:
+        return self._subscription.is_exclusive
+
+    @property
+    def has_full_prefetch(self) -> bool:
+        return self._tag - self.unacked.settled_count >= self._subscription.prefetch
 
     @property
     def delivered_count(self) -> int:

@@ -166,7 +166,7 @@ class ExclusiveLock:
         async with self._changing:
             if self._locks.get(self.queue) is not self:
                 return
-            connection, self._held_on = self._declared_on, None
+            connection, self._held_on, self._sole_consumer_on = self._declared_on, None, None
             try:
                 if connection is not None and connection.is_alive:
                     async with _temporary_channel(connection) as channel:

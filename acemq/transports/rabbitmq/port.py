@@ -22,7 +22,7 @@ from acemq._checks import check_range
 from acemq.clock import Clock, check_duration
 from acemq.errors import CapabilityError, ConfigurationError
 from acemq.retry import Backoff
-from acemq.security import is_loopback
+from acemq.security.exposure import exposure_notes, warn_if_exposed
 from acemq.topology import Topology
 from acemq.transport import (
     ApplyMode,
@@ -155,9 +155,8 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
         self._address, self._authenticator = address, authenticator
         self._reconnect, self._connections = reconnect, connections
         self._capabilities = capabilities.SHARED_CONNECTION if connections == 1 else capabilities.SEPARATE_CONNECTIONS
-        if authenticator.tls is not None and not authenticator.tls.is_verified:
-            notes = (*self._capabilities.notes, f"The broker's certificate is not checked: {authenticator.tls!r}.")
-            self._capabilities = replace(self._capabilities, notes=notes)
+        notes = (*self._capabilities.notes, *exposure_notes(authenticator.tls))
+        self._capabilities = replace(self._capabilities, notes=notes)
         self._generation = 0
         self._subscription_numbers = count(1)
 
@@ -233,15 +232,8 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
 
     def _warn_if_insecure(self) -> None:
         """Warn about a connection that can be read or changed on its way."""
-        if self._authenticator.tls is None:
-            open_to_all = [host.name for host in self._address.hosts if not is_loopback(host.name)]
-            if open_to_all:
-                where = ", ".join(open_to_all)
-                log.warning(
-                    "%s: the connection to %s is not encrypted; to encrypt it, write amqps://", self._name, where
-                )
-        elif not self._authenticator.tls.is_verified:
-            log.warning("%s: the broker's certificate is not checked: %r", self._name, self._authenticator.tls)
+        hosts = [host.name for host in self._address.hosts]
+        warn_if_exposed(log, hosts, self._authenticator.tls, to_encrypt="amqps://")
 
     async def close(self, grace: timedelta = timedelta(seconds=20)) -> None:
         """Close with a longer default `grace` than other transports have."""
@@ -285,6 +277,10 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
             raise ConfigurationError(f"prefetch={prefetch} must be from 1 to 65535")
         _refuse_lease(lease)
         wanted = SubscribeOptions.parse(options or {})
+        if wanted.offset is None:
+            parts.topology.refuse_stream(queue, "consumed as a queue")
+        elif exclusive:
+            raise ConfigurationError(f"exclusive=True is not for stream {queue!r}: each reader gets every entry")
         subscription = Subscription(
             queue,
             sink,
@@ -304,6 +300,8 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
         except asyncio.CancelledError:
             subscription.abandon()
             raise
+        if wanted.offset is not None:
+            parts.topology.read_as_streams.add(queue)
         subscription.start_delivering()
         return subscription
 
@@ -313,6 +311,7 @@ class RabbitMQTransport(LifeCycle[_OpenTransport]):
         parts = self._require_open()
         check_range("most", most, 1)
         _refuse_lease(lease)
+        parts.topology.refuse_stream(queue, "pulled")
         return await parts.pullers.pull(queue, most, check_duration("wait", wait, zero=True).total_seconds())
 
     async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:

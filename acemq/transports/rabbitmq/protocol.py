@@ -19,6 +19,7 @@ from typing import Protocol, cast
 
 import msgspec
 
+from acemq._reasons import failure_text
 from acemq.transport import LostBy
 from acemq.transports.base.events import Condition
 
@@ -402,7 +403,7 @@ class AmqpProtocol(StreamReaderProtocol, BufferedProtocol):
         return False
 
     def connection_lost(self, exc: Exception | None) -> None:
-        self.mark_closed(CloseReason(LostBy.CONNECTION, str(exc) or type(exc).__name__ if exc else CLOSED_LOCALLY))
+        self.mark_closed(CloseReason(LostBy.CONNECTION, failure_text(exc) if exc else CLOSED_LOCALLY))
         super().connection_lost(exc)
         if not self.socket_closed.done():
             self.socket_closed.set_result(None)

@@ -2,13 +2,17 @@
 
 To a passive declare RabbitMQ answers "no messages, no consumers" for a quorum queue that has no leader, or whose leader
 is silent for 250 ms. A `basic.get` waits for the leader, and for all that the leader got before.
+
+But it takes a message, and the queue puts a returned message behind those that were returned earlier. So a `basic.get`
+is the last resort, and never happens while a channel has messages whose order matters.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import AsyncGenerator
+import time
+from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import NamedTuple, cast
 
@@ -26,6 +30,11 @@ log = logging.getLogger("acemq.rabbitmq")
 _LOCKED, _PRECONDITION_FAILED = 405, 406
 _SETTLE_TIMEOUT_SECONDS = 5.0
 """How long closing a channel waits for its queue."""
+_SILENCE_SECONDS = 0.2
+"""An answer that takes so much longer than a round trip may come from the broker's wait for a silent leader."""
+_MAX_SILENT_ANSWERS = 16
+_WRITE_CHECKS, _WRITE_CHECK_SECONDS = 20, 0.01
+"""Together, the time that a leader which answers gets to write settlements."""
 
 
 class QueueCounts(NamedTuple):
@@ -39,19 +48,35 @@ async def count_reliably(connection: AmqpConnection, queue: str, *, is_quorum: b
     `is_quorum`: `None` if the type is not known.
     """
     try:
-        async with asyncio.timeout(ANSWER_TIMEOUT_SECONDS), connection.temporary_channel() as channel:
-            found = await connection.call(methods.count(channel, queue))
-            if (
-                found.message_count
-                or found.consumer_count
-                or not (is_quorum or await _may_be_quorum(connection, queue))
-            ):
-                return QueueCounts(found.message_count or 0, found.consumer_count or 0)
+        async with asyncio.timeout(ANSWER_TIMEOUT_SECONDS), _counting(connection, queue) as count:
+            found = await count()
+            if any(found) or not (is_quorum or await _may_be_quorum(connection, queue)):
+                return found
             async with leader_answered(connection, queue) as has_message:
-                found = await connection.call(methods.count(channel, queue))
-                return QueueCounts((found.message_count or 0) + has_message, found.consumer_count or 0)
+                found = await count()
+                return QueueCounts(found.ready + has_message, found.consumers)
     except TimeoutError:
         raise TimedOut(f"queue {queue!r} gave no answer within {ANSWER_TIMEOUT_SECONDS:g} s") from None
+
+
+@asynccontextmanager
+async def _counting(connection: AmqpConnection, queue: str) -> AsyncGenerator[Callable[[], Awaitable[QueueCounts]]]:
+    """Yield a function that counts. It asks again while the leader seems silent."""
+
+    async def count() -> QueueCounts:
+        found = QueueCounts(0, 0)
+        for _ in range(_MAX_SILENT_ANSWERS):
+            asked_at = time.monotonic()
+            answer = await connection.call(methods.count(channel, queue))
+            found = QueueCounts(answer.message_count or 0, answer.consumer_count or 0)
+            if any(found) or time.monotonic() - asked_at < round_trip + _SILENCE_SECONDS:
+                break
+        return found
+
+    began = time.monotonic()
+    async with connection.temporary_channel() as channel:
+        round_trip = time.monotonic() - began
+        yield count
 
 
 async def _may_be_quorum(connection: AmqpConnection, queue: str) -> bool:
@@ -78,7 +103,7 @@ async def _may_be_quorum(connection: AmqpConnection, queue: str) -> bool:
 async def leader_answered(connection: AmqpConnection, queue: str) -> AsyncGenerator[bool]:
     """Enter once the leader has answered, however long that takes. The value is whether it had a message.
 
-    The message returns to its place in the queue when the block is left.
+    The message returns to the queue when the block is left.
     """
     probe = GetChannel(connection, queue)
     try:
@@ -107,7 +132,10 @@ async def after_settlements(channel: DeliveryChannel) -> AsyncGenerator[None]:
                 async with asyncio.timeout(_SETTLE_TIMEOUT_SECONDS):
                     # The answer shows that the channel has read all settlements and passed them on.
                     await channel.connection.call(channel.channel.basic_qos(prefetch_count=1))
-                    await until_closed.enter_async_context(leader_answered(channel.connection, channel.queue))
+                    if channel.keeps_order:
+                        await _wait_until_written(channel)
+                    else:
+                        await until_closed.enter_async_context(leader_answered(channel.connection, channel.queue))
             except (TransportError, TimeoutError) as error:
                 log.info(
                     "%r: the channel is closed before the queue has answered: %s",
@@ -115,3 +143,12 @@ async def after_settlements(channel: DeliveryChannel) -> AsyncGenerator[None]:
                     str(error) or "no answer",
                 )
         yield
+
+
+async def _wait_until_written(channel: DeliveryChannel) -> None:
+    """Wait until the queue has replaced each settled delivery. If it cannot, give it a moment in which it answers."""
+    checks = 0
+    async with _counting(channel.connection, channel.queue) as count:
+        while not channel.has_full_prefetch and checks < _WRITE_CHECKS:
+            checks += not all(await count())
+            await asyncio.sleep(_WRITE_CHECK_SECONDS)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import random
+from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from enum import IntEnum
 from typing import Any, cast
@@ -14,14 +15,15 @@ from msgspec.structs import replace
 
 from acemq._aio import shielded, supervise
 from acemq.clock import Clock
-from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
-from acemq.headers import HeaderValue, check
+from acemq.errors import AcemqError, ClosedError, ConfigurationError
+from acemq.headers import STREAM_OFFSET, HeaderValue, check
 from acemq.transport import (
     Delivery,
     LostBy,
     NotConnected,
     QueueMissing,
     Sink,
+    StreamOffset,
     SubscriptionPhase,
     SubscriptionState,
     TimedOut,
@@ -42,6 +44,7 @@ from .exclusive import (
 from .protocol import CloseReason
 from .quorum import after_settlements
 from .reconnector import Reconnector
+from .streams import StreamChannel, offset_argument
 from .topology import DeclaredTopology
 from .unseen import UnseenDeliveries, requeue
 
@@ -53,7 +56,7 @@ immediate."""
 _MISSING_QUEUE_RETRY_SECONDS = (5.0, 30.0)
 """Shortest and longest pause between two attempts while the queue does not exist."""
 _CANCEL_REASONS = "deleted or moved, or from RabbitMQ 4.3 on a message was held for longer than consumer_timeout"
-_OPTIONS = ("name", "priority", "arguments")
+_OPTIONS = ("name", "priority", "arguments", "offset")
 
 
 class SubscribeOptions(msgspec.Struct, frozen=True, kw_only=True):
@@ -63,6 +66,8 @@ class SubscribeOptions(msgspec.Struct, frozen=True, kw_only=True):
     """Consumer tag, the same after a reconnect. After a pause it gets a number at its end."""
     priority: int | None = None
     arguments: Mapping[str, HeaderValue] = msgspec.field(default_factory=dict[str, HeaderValue])
+    offset: HeaderValue = None
+    """Where its next channel begins in a stream, as the broker takes it. `None`: the queue is not a stream."""
 
     @staticmethod
     def parse(given: Mapping[str, object]) -> SubscribeOptions:
@@ -78,7 +83,7 @@ class SubscribeOptions(msgspec.Struct, frozen=True, kw_only=True):
                     for name, argument in cast("Mapping[str, object]", value).items():
                         check(name, argument)
                 case "offset", _:
-                    raise CapabilityError("rabbitmq", "streams", "offset", "They are not supported")
+                    given["offset"] = offset_argument(value)
                 case "name" | "priority" | "arguments", _:
                     raise ConfigurationError(f"{key}={value!r} of a subscription cannot be used")
                 case _:
@@ -88,7 +93,8 @@ class SubscribeOptions(msgspec.Struct, frozen=True, kw_only=True):
         return SubscribeOptions(**cast("dict[str, Any]", given))
 
     def consume_arguments(self) -> Mapping[str, HeaderValue]:
-        return self.arguments if self.priority is None else {**self.arguments, "x-priority": self.priority}
+        own = {"x-priority": self.priority, STREAM_OFFSET: self.offset}
+        return {**self.arguments, **{name: value for name, value in own.items() if value is not None}}
 
 
 class _Target(IntEnum):
@@ -120,6 +126,7 @@ class Subscription:
     ) -> None:
         """`lock`: only for an exclusive subscription."""
         self.queue, self.prefetch, self.name, self.options, self.topology = queue, prefetch, name, options, topology
+        self._make_channel = ConsumerChannel if options.offset is None else StreamChannel
         self._sink, self._reconnector, self._clock, self._on_closed = sink, reconnector, clock, on_closed
         self._state = SubscriptionState(phase=SubscriptionPhase.RECOVERING, since=clock.now(), generation=0)
         self._target = _Target.DELIVERIES
@@ -128,8 +135,12 @@ class Subscription:
         """When this subscription got the lock while the queue still had other consumers."""
         self._may_deliver = self._resumes_by_itself = False
         self._reopening: asyncio.Task[None] | None = None
+        self._closing: asyncio.Task[None] | None = None
         self._channel: ConsumerChannel | None = None
+        self._closing_channel: ConsumerChannel | None = None
         self._supervisor: asyncio.Task[None] | None = None
+        self._replacing_channel = asyncio.Lock()
+        self._unreported: deque[SubscriptionState] = deque()
         self._changed = Condition()
         self._next_try_at = 0.0
         """Earliest time of the next attempt on the same connection, by the monotonic clock."""
@@ -150,11 +161,14 @@ class Subscription:
         if self._target is _Target.DELIVERIES:
             self._target = _Target.PAUSE
             if self._channel is not None:
-                self._channel.cancel()
-                if self._lock is None:
-                    self._channel.requeue_buffered()
+                self._cancel(self._channel)
             if self._state.phase is not SubscriptionPhase.WAITING:
                 self._set_phase(SubscriptionPhase.PAUSED, soon=True)
+
+    def _cancel(self, channel: ConsumerChannel) -> None:
+        channel.cancel()
+        if self._lock is None:
+            channel.requeue_buffered()
 
     async def give_back(self) -> None:
         if self._reopening is None and self._target <= _Target.PAUSE:
@@ -164,20 +178,24 @@ class Subscription:
         if self._reopening is not None:
             await shielded(self._reopening)
 
+    def seek(self, offset: StreamOffset, /) -> None:
+        self.options = replace(self.options, offset=offset_argument(offset))
+
     async def _reopen(self) -> None:
         """Close the channel, because only that requeues in place. Open another, which will notice a lost connection."""
-        before, self._channel = self._channel, None
         try:
-            if self._lock is not None:
-                self._lock.recheck_consumers()
-            if before is not None:
-                await self._close(before)
-                idle = ConsumerChannel(before.connection, self)
-                await idle.ensure_open()
-                if idle.is_usable and self._target is not _Target.CLOSE:
-                    self._channel = idle
-                else:
-                    await idle.close()
+            async with self._replacing_channel:
+                before, self._channel = self._channel, None
+                if self._lock is not None:
+                    self._lock.recheck_consumers()
+                if before is not None:
+                    await self._close(before)
+                    idle = self._make_channel(before.connection, self)
+                    await idle.ensure_open()
+                    if idle.is_usable and self._target is not _Target.CLOSE:
+                        self._channel = idle
+                    else:
+                        await idle.close()
         except (TransportError, TimeoutError):
             pass  # the connection is closed or being closed
         finally:
@@ -196,13 +214,29 @@ class Subscription:
     def resume(self) -> None:
         if self._target is _Target.PAUSE:
             self._target, self._resumes_by_itself = _Target.DELIVERIES, False
-            channel = self._channel
-            if channel is not None and channel.is_usable and channel.has_enough:
-                self._set_phase(SubscriptionPhase.ACTIVE, soon=True)
-                asyncio.get_running_loop().call_soon(channel.deliver_buffered)  # which registers once there is room
-            else:
+            is_waiting = self._state.phase is SubscriptionPhase.WAITING
+            if not is_waiting and not (self._wants_deliveries and self._continue_on_channel()):
                 self._set_phase(SubscriptionPhase.RECOVERING, soon=True)
             self.retry_now()
+
+    @property
+    def _wants_deliveries(self) -> bool:
+        return self._target is _Target.DELIVERIES and self._reopening is None
+
+    @property
+    def _is_paused_standby(self) -> bool:
+        has_channel = self._reopening is not None or (self._channel is not None and self._channel.is_usable)
+        return self._target is _Target.PAUSE and self._state.phase is SubscriptionPhase.WAITING and not has_channel
+
+    def _continue_on_channel(self) -> bool:
+        """Deliver if the channel consumes, or has deliveries to hand over first. False: it must be registered."""
+        channel = self._channel
+        if channel is None or not channel.is_usable or not (channel.is_registered or channel.has_enough):
+            return False
+        if self._state.phase is not SubscriptionPhase.ACTIVE:
+            self._set_phase(SubscriptionPhase.ACTIVE, soon=True)
+            asyncio.get_running_loop().call_soon(channel.deliver_buffered)  # which registers once there is room
+        return True
 
     async def stop(self) -> None:
         if self._target < _Target.STOP:
@@ -211,37 +245,43 @@ class Subscription:
             # Where order may matter, the consumer is not cancelled: such deliveries arrive, are not handled, and keep
             # their place when the channel is closed.
             if self._channel is not None and self._lock is None:
-                self._channel.cancel()
-                self._channel.requeue_buffered()
+                self._cancel(self._channel)
             self._set_phase(SubscriptionPhase.STOPPED)
         if self._supervisor is not None and self._supervisor is not asyncio.current_task():
             self._supervisor.cancel()
             await asyncio.wait({self._supervisor})
 
     async def close(self) -> None:
+        if self._closing is None:
+            # In a task of its own, so that channel and lock are given up even if the caller stops waiting.
+            self._closing = self._reconnector.track(self._leave())
+            self._closing.add_done_callback(lambda _: self._on_closed(self))
+        if not self._closing.done():
+            await shielded(self._closing)
+
+    async def _leave(self) -> None:
         await self.stop()
-        if self._channel is not None and self._channel.is_returning:
-            # In a task of its own, so that the channel is closed even if the caller stops waiting.
-            await self._reconnector.run_shielded(self._close_after_copies())
-            return
-        channel = self.forget()
-        if channel is not None:
+        if self._reopening is not None:  # the lock must outlast the old channel
+            await asyncio.wait({self._reopening})
+        while self._channel is not None and self._channel.is_returning:
+            await self._reconnector.track(self._unseen.wait_until_idle())
+        if (channel := self.forget()) is not None:
             await self._close(channel)
         if self._lock is not None:
-            await self._reconnector.run_shielded(self._release(self._lock))
-
-    async def _close_after_copies(self) -> None:
-        await self._unseen.wait_until_idle()
-        await self.close()
+            await self._release(self._lock)
 
     async def _close(self, channel: ConsumerChannel) -> None:
-        async with after_settlements(channel):
-            await channel.close()
+        self._closing_channel = channel
+        try:
+            async with after_settlements(channel):
+                await channel.close()
+        finally:
+            self._closing_channel = None
 
     @property
     def may_lose_settlements(self) -> bool:
         """Whether the broker may lose settlements if the connection is closed now."""
-        return self._channel is not None and self._channel.may_lose_settlements
+        return any(each is not None and each.may_lose_settlements for each in (self._channel, self._closing_channel))
 
     async def _release(self, lock: ExclusiveLock) -> None:
         try:
@@ -253,7 +293,8 @@ class Subscription:
         """Close the subscription, but not its channel, which is returned. Settling has no effect from now on."""
         self._set_phase(SubscriptionPhase.CLOSED)
         self._target = _Target.CLOSE
-        self._on_closed(self)
+        if self._closing is None:
+            self._on_closed(self)
         if self._supervisor is not None:
             self._supervisor.cancel()
         channel, self._channel = self._channel, None
@@ -311,7 +352,7 @@ class Subscription:
     async def _register(self, connection: AmqpConnection, *, gap: bool = False) -> None:
         channel = self._channel
         if channel is None or not channel.is_usable:
-            channel = ConsumerChannel(connection, self)
+            channel = self._make_channel(connection, self)
         try:
             await channel.register()
             if not channel.is_usable:
@@ -333,32 +374,31 @@ class Subscription:
             elif self._lock is None:  # as in `stop`
                 channel.cancel()  # and no more: handlers settle on this channel until `close`
             return
-        is_paused_standby = self._target is _Target.PAUSE and self._state.phase is SubscriptionPhase.WAITING
-        if is_paused_standby and self._lock is not None and channel is not self._channel:
+        if self._lock is not None and self._is_paused_standby:
             await channel.close()  # not cancelled, as in `stop`
             self._lock.recheck_consumers()
-            await self._release(self._lock)
             return
         self._channel, self._is_queue_missing, self._was_queue_deleted = channel, False, False
         self._state = replace(self._state, generation=self._state.generation + 1, gap=gap)
-        if self._target is _Target.PAUSE:
-            channel.cancel()
-        else:
+        if self._wants_deliveries:
             self._set_phase(SubscriptionPhase.ACTIVE)
             channel.deliver_buffered()
+        elif self._reopening is None:  # which would close the channel
+            self._cancel(channel)
 
     async def _run(self) -> None:
         """Subscribe again whenever that is needed: on a new connection at once, on the same one after a pause."""
         tried: AmqpConnection | None = None
         failures = 0
         while True:
-            channel = self._channel
-            is_served = channel is not None and channel.is_usable and (channel.is_registered or channel.has_enough)
-            if self._target is not _Target.DELIVERIES or self._reopening is not None or is_served:
+            if self._lock is not None and self._lock.is_held and self._is_paused_standby:
+                await self._reconnector.run_shielded(self._release(self._lock))
+                continue
+            if not self._wants_deliveries or self._continue_on_channel():
                 await self._changed.wait()
                 continue
             connection = await self._reconnector.wait_for_connection()
-            if not await self._may_register(connection):
+            if not await self._may_register(connection) or not self._wants_deliveries:
                 continue
             pause = self._next_try_at - self._clock.monotonic()
             if connection is tried and pause > 0:
@@ -423,20 +463,21 @@ class Subscription:
             text = f"queue {self.queue!r} has other consumers, for which its exclusive consumer waits; stop them"
             log.warning("%r: %s", self.name, text)
             self._state = replace(self._state, error=text)
-            self._report_state(self.state)
+            self._report_state()
 
     async def _register_or_restore(self, connection: AmqpConnection) -> None:
-        before = self._channel
-        if before is not None and before.was_cancelled:
-            await self._close(before)
-        try:
-            await self._register(connection)
-        except QueueMissing:
-            if before is not None and before.connection is connection:
-                self._was_queue_deleted = True  # deleted while connected, and not lost by a server without its disk
-            if not await self.topology.restore(connection, self.queue, was_deleted=self._was_queue_deleted):
-                raise
-            await self._register(connection, gap=True)
+        async with self._replacing_channel:
+            before = self._channel
+            if before is not None and before.was_cancelled:
+                await self._close(before)
+            try:
+                await self._register(connection)
+            except QueueMissing:
+                if before is not None and before.connection is connection:
+                    self._was_queue_deleted = True  # deleted while connected, not lost by a server without its disk
+                if not await self.topology.restore(connection, self.queue, was_deleted=self._was_queue_deleted):
+                    raise
+                await self._register(connection, gap=True)
 
     def _retry_pause(self, failures: int) -> float:
         low, high = _MISSING_QUEUE_RETRY_SECONDS if self._is_queue_missing else _RETRY_SECONDS
@@ -458,6 +499,10 @@ class Subscription:
         self._changed.notify_all()
 
     # Called by the channel
+
+    @property
+    def is_exclusive(self) -> bool:
+        return self._lock is not None
 
     @property
     def requeues_arrivals(self) -> bool:
@@ -521,22 +566,26 @@ class Subscription:
                 log.exception("%r: the engine failed to handle the loss of %d deliveries", self.queue, len(lost))
 
     def _set_phase(self, phase: SubscriptionPhase, *, soon: bool = False) -> None:
-        """`soon`: report it in the next turn, because `pause` and `resume` may be called from within the sink."""
         if phase is self._state.phase or self._target is _Target.CLOSE:
             return
         error = self._state.error if phase is SubscriptionPhase.RECOVERING else None
         self._state = replace(self._state, phase=phase, since=self._clock.now(), error=error)
         if not self._state.generation and self._supervisor is None:
             return  # `open` has failed
-        if soon:
-            asyncio.get_running_loop().call_soon(self._report_state, self.state)
-        else:
-            self._report_state(self.state)
+        self._report_state(soon=soon)
 
-    def _report_state(self, state: SubscriptionState) -> None:
-        if self._target is _Target.CLOSE:
-            return
-        try:
-            self._sink.changed(state)
-        except Exception:
-            log.exception("%r: the engine failed to handle the change to %s", self.queue, state.phase)
+    def _report_state(self, *, soon: bool = False) -> None:
+        """`soon`: by the next turn, because `pause` and `resume` may be called from within the sink."""
+        self._unreported.append(self.state)
+        if soon:
+            asyncio.get_running_loop().call_soon(self._report_in_order)
+        else:
+            self._report_in_order()
+
+    def _report_in_order(self) -> None:
+        while self._unreported and self._target is not _Target.CLOSE:
+            state = self._unreported.popleft()
+            try:
+                self._sink.changed(state)
+            except Exception:
+                log.exception("%r: the engine failed to handle the change to %s", self.queue, state.phase)

@@ -67,6 +67,8 @@ class DeclaredTopology:
         self._reconnector, self._clock = reconnector, clock
         self._known: dict[_Key, Declaration] = {}
         self._applied: dict[_Key, Declaration] = {}
+        self.read_as_streams: set[str] = set()
+        """Queues that the broker has let this transport read from an offset."""
         self._exchange_seen_at: dict[str, float] = {}
         """When an exchange that this transport declared last existed, by the time of the event loop."""
         self._restored_on: AmqpConnection | None = None
@@ -82,6 +84,19 @@ class DeclaredTopology:
     def counts_deliveries(self, queue: str) -> bool | None:
         declared = self.declaration_of("queue", queue)
         return None if declared is None else declared.type == "quorum"
+
+    def is_stream(self, queue: str) -> bool:
+        """Whether a queue is known to be a stream."""
+        declared = self.declaration_of("queue", queue)
+        return queue in self.read_as_streams if declared is None else declared.type == "stream"
+
+    def refuse_stream(self, queue: str, call: str) -> None:
+        """Raise for a call that makes RabbitMQ close the connection, or that would change the log."""
+        if self.is_stream(queue):
+            raise ConfigurationError(
+                f"{queue!r} is a stream, which keeps its entries, so it cannot be {call}; "
+                f"read it with mq.stream({queue!r}, …).read(…)"
+            )
 
     # apply
 
@@ -220,8 +235,10 @@ class DeclaredTopology:
         found = await self._ask(lambda channel: methods.count(channel, queue), f"queue {queue!r}")
         if found is None:
             raise QueueMissing(f"queue {queue!r} does not exist; declare it first", code=NOT_FOUND)
+        # RabbitMQ 4 counts the entries of a stream, which wait for no consumer.
+        ready = 0 if self.is_stream(queue) else found.message_count or 0
         return Depth(
-            ready=found.message_count or 0, held=None, delayed=None, exact=False, at=self._clock.now(),
+            ready=ready, held=None, delayed=None, exact=False, at=self._clock.now(),
             consumers=found.consumer_count,
         )  # fmt: skip
 
@@ -237,6 +254,8 @@ class DeclaredTopology:
         return True
 
     async def delete(self, name: str, kind: Kind, *, only_if_empty: bool) -> bool:
+        if only_if_empty and kind == "queue":
+            self.refuse_stream(name, "deleted with only_if_empty=True")
         # RabbitMQ reports success for deleting a missing object, so check first.
         if not await self.exists(name, kind):
             return False
@@ -260,9 +279,12 @@ class DeclaredTopology:
                 del memory[key]
         if kind == "exchange":
             self._exchange_seen_at.pop(name, None)
+        else:
+            self.read_as_streams.discard(name)
         return True
 
     async def purge(self, queue: str) -> int | None:
+        self.refuse_stream(queue, "purged")
         done = await self._ask(lambda channel: methods.purge(channel, queue), f"queue {queue!r}")
         if done is None:
             raise QueueMissing(f"queue {queue!r} does not exist; declare it first", code=NOT_FOUND)

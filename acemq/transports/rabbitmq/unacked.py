@@ -59,6 +59,8 @@ class UnackedDeliveries:
         """Called before requeues are sent. What it requeues is sent with them."""
         self.requeue_by_closing: Callable[[], bool] | None = None
         """Close the channel instead of requeuing many deliveries. Returns False if the channel is still needed."""
+        self.may_requeue = True
+        """False on a stream."""
         self._acks: list[int] = []
         self._requeues: list[int] = []
         self._is_turn_scheduled = False
@@ -197,6 +199,9 @@ def settle(settlement: Settlement) -> Settled:
     if settlement.delay or settlement.headers is not None:
         refusal = CapabilityError("rabbitmq", *_UNSUPPORTED_REQUEUES["delay" if settlement.delay else "headers"])
         log.error("settling %r of %r: %s", delivery.message_id, delivery.queue, refusal)
+        return Settled.FAILED
+    if settlement.verb is _REQUEUE and not handle.unacked.may_requeue:
+        log.error("settling %r of %r: a stream cannot requeue an entry", delivery.message_id, delivery.queue)
         return Settled.FAILED
     if handle.unacked.settle(handle.tag, settlement.verb):
         return _DONE

@@ -30,8 +30,13 @@ class QueueBatches(Generic[Item, Answer]):
         *,
         unsent: Answer,
         unanswered: Answer,
+        sends_late: bool = False,
     ) -> None:
-        """`unsent` and `unanswered` are the results of items whose time has run out."""
+        """`unsent` and `unanswered` are the results of items whose time has run out.
+
+        `sends_late`: such items are still sent.
+        """
+        self._sends_late = sends_late
         self._run, self._unsent, self._unanswered = run, unsent, unanswered
         self._coalescers: dict[RedisQueue, Coalescer[Item, Answer]] = {}
         self._prune_at = MAX_IDLE_QUEUES
@@ -58,7 +63,8 @@ class QueueBatches(Generic[Item, Answer]):
             coalescer.close()
 
     def _time_out(self, queue: RedisQueue, request: BatchRequest[Item, Answer]) -> None:
-        request.answer_all(self._unsent if self._coalescers[queue].withdraw(request) else self._unanswered)
+        is_withdrawn = not self._sends_late and self._coalescers[queue].withdraw(request)
+        request.answer_all(self._unsent if is_withdrawn else self._unanswered)
 
     def _add(self, queue: RedisQueue) -> Coalescer[Item, Answer]:
         if len(self._coalescers) >= self._prune_at:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from acemq._redis import RedisFacts
+from acemq.security.exposure import exposure_notes
 from acemq.transport import FOREVER, Capabilities
 from acemq.transports.base.options import lease_terms
 
@@ -54,7 +55,6 @@ def _notes(options: RedisOptions, facts: RedisFacts) -> Iterator[str]:
         yield f"Replicas: {facts.replicas}. A failover loses the confirmed messages that were not replicated yet."
     else:
         yield "Replicas: 0."
-    if facts.eviction != "noeviction":
+    if not facts.keeps_lasting_keys:
         yield f"maxmemory-policy {facts.eviction}: the server can delete messages when its memory is full."
-    if options.tls is not None and not options.tls.is_verified:
-        yield f"No certificate is checked: {options.tls!r}."
+    yield from exposure_notes(options.tls)

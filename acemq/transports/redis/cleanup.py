@@ -8,12 +8,13 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from acemq.errors import AcemqError
-from acemq.transport import Blocked, TransportError
+from acemq.transport import TransportError
 
+from . import scripts
 from .batches import MAX_ITEMS_PER_SCRIPT
 from .fetch import RedisFetcher
 from .keys import RedisQueue, topology_key
-from .topology import MARKER_SECONDS, OWNER_LEASE_SECONDS
+from .markers import OWNER_LEASE_SECONDS
 
 if TYPE_CHECKING:
     from .parts import RedisParts
@@ -31,7 +32,7 @@ async def keep_declarations(parts: RedisParts) -> None:
         await asyncio.sleep(RENEW_SECONDS)
         if server.is_connected:
             with suppress(AcemqError):  # the state shows an outage
-                await server.client.call("EXPIRE", topology.marker, MARKER_SECONDS, key=topology.marker)
+                await topology.renew()
                 await topology.refresh()
 
 
@@ -39,31 +40,42 @@ async def keep_clean(parts: RedisParts) -> None:
     while True:
         await asyncio.sleep(CLEANUP_SECONDS)
         try:
-            if parts.server.is_connected and await _has_turn(parts):
+            if parts.server.is_connected:
+                await parts.expiring.flush()
                 await _clean(parts)
         except AcemqError as error:
             log.info("the cleanup of %s has failed: %s; tried again", parts.server.name, error)
 
 
-async def _has_turn(parts: RedisParts) -> bool:
-    """One client cleans up in each period. When memory is full, all of them do."""
-    key = topology_key(parts.server.options.prefix, "cleanup")
-    try:
-        return bool(await parts.server.client.call("SET", key, 1, "NX", "PX", int(CLEANUP_SECONDS * 1000), key=key))
-    except Blocked:
-        return True
-
-
 async def _clean(parts: RedisParts) -> None:
+    """One client cleans up in each period."""
     server, topology = parts.server, parts.topology
-    for queue in (await topology.refresh()).queues.values():
-        if not server.is_connected:
-            return
-        with suppress(TransportError):  # its consumers and publishers report what is wrong with one queue
-            await _remove_expired(parts, queue)
-            # After an outage of the server, the owners first get time to renew their markers.
-            if server.time() - server.connected_at >= OWNER_LEASE_SECONDS:
-                await topology.delete_if_ownerless(queue.name)
+    keys = (*(topology_key(server.options.prefix, name) for name in ("turn", "turns")), parts.expiring.key)
+    turn: tuple[int, int, list[bytes]] | None
+    if (turn := await server.run(scripts.TAKE_TURN, keys, (int(CLEANUP_SECONDS * 1000),))) is None:
+        return
+    number, began, listed = turn
+    queues = (await topology.refresh()).queues
+    # After an outage of the server, the owners first get time to renew their markers.
+    if server.time() - server.connected_at >= OWNER_LEASE_SECONDS:
+        await topology.delete_ownerless(topology.stored.owners)
+    names = [name.decode() for name in listed]
+    empty = [name for name in names if name not in queues or await _visit(parts, queues[name])]
+    await parts.expiring.remove(empty, listed_before=began)
+    # A publisher that has crashed, or is of version 0.1, has not listed its queues. So each turn visits one other.
+    if queues and (other := sorted(queues)[number % len(queues)]) not in names:
+        await _visit(parts, queues[other])
+
+
+async def _visit(parts: RedisParts, queue: RedisQueue) -> bool:
+    """Return whether the queue was empty."""
+    with suppress(TransportError):  # its consumers and publishers report what is wrong with one queue
+        if parts.server.is_connected:
+            ready, held, delayed, _ = await parts.topology.run_on(queue.name, scripts.INSPECT)
+            if ready:
+                await _remove_expired(parts, queue)
+            return not (ready or held or delayed)
+    return False
 
 
 async def _remove_expired(parts: RedisParts, queue: RedisQueue) -> None:
@@ -71,4 +83,5 @@ async def _remove_expired(parts: RedisParts, queue: RedisQueue) -> None:
     fetcher = RedisFetcher(parts, queue, parts.pulled, None)
     await fetcher.fetch(1, purpose="expired")
     while fetcher.has_found_expired:
+        parts.expiring.unlisted.add(queue.name)  # more may follow
         await fetcher.fetch(MAX_ITEMS_PER_SCRIPT, purpose="expired")

@@ -49,6 +49,7 @@ class NewEntry(msgspec.Struct, eq=False, gc=False):
     arguments: tuple[bytes, str | bytes, bytes, bytes]
     """Options, headers, properties and body, for `publish.lua`."""
     size: int
+    expires: bool = False
     version: bytes = b""
     """Version of the topology by which it was routed. Empty if the script need not check it."""
 
@@ -97,7 +98,9 @@ def to_entry(out: Outgoing, limit: int) -> NewEntry | PublishResult:
         delay = milliseconds(out.delay) if out.delay else 0
         options = b"%d %d %d" % (max(priority or 0, 0), delay, -1 if lifetime is None else milliseconds(lifetime))
     arguments = options, headers, properties, bytes(out.body)
-    return NewEntry(exchange, key, out.mandatory, None if out.is_copy else priority, arguments, size)
+    return NewEntry(
+        exchange, key, out.mandatory, None if out.is_copy else priority, arguments, size, lifetime is not None
+    )
 
 
 def _bad_header(reason: str, headers: Headers) -> BadHeader:

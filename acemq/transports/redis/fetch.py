@@ -11,6 +11,7 @@ import logging
 from collections import deque
 from contextlib import suppress
 from datetime import timedelta
+from math import inf
 from secrets import token_urlsafe
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -18,11 +19,12 @@ import msgspec
 
 from acemq._redis import Argument, RedisConnection, ReplyLost
 from acemq.errors import AcemqError
-from acemq.topology import dead_letter_queue_of
 from acemq.transport import ROUTED, Delivery, TransportError
 from acemq.transports.base.leases import LeaseHolder
+from acemq.transports.base.topology import queue_for_expired
 
 from . import scripts
+from .attempts import Attempts
 from .entries import EntryLease, FetchedEntry, NewEntry, milliseconds, to_delivery
 from .keys import RedisQueue
 from .reconnector import CALL_SECONDS, RETRY_SECONDS
@@ -75,6 +77,8 @@ class RedisFetcher:
         self._lease_milliseconds = milliseconds(lease or queue.queue.lease or parts.server.options.lease)
         self.queue, self.is_exclusive = queue, exclusive
         self.term = 0
+        self.active_until = inf
+        """End of its lease of the exclusive queue, by the transport's clock. `inf`: it has none."""
         self.repairs = 0
         """How often the queue's keys were missing."""
         self.has_found_expired = False
@@ -99,6 +103,7 @@ class RedisFetcher:
         self._is_withdrawn = False
         wait, self._due_at = min(wait, self._due_at - self._server.time()), 0.0
         connection = await self._own_connection() if wait > 0 else None
+        attempts: Attempts | None = None
         while True:
             self._count += 1
             queue, fetch_id, began = self.queue, b"%s:%d" % (self._name, self._count), self._clock.monotonic()
@@ -123,6 +128,7 @@ class RedisFetcher:
                 raise
             if result is None:
                 self.repairs, self.term = self.repairs + 1, 0
+                await (attempts := attempts or Attempts()).again()
                 self.queue = await self._parts.topology.repair(queue.name)
             elif not isinstance(result, Exception):
                 fetched = await self._accept(FetchReply(*result), fetch_id, began, has_waited=connection is not None)
@@ -205,9 +211,11 @@ class RedisFetcher:
         self._expects_message = not reply.entries and reply.wait < MAX_WAIT_SECONDS * 1000
         self.term, self.has_found_expired = reply.term, bool(reply.expired)
         self._server.report_deleted(self.queue.name, reply.missing)
-        until = self._lease_start(reply, began, has_waited) + self._lease_milliseconds / 1000
+        ran_at = self._lease_start(reply, began, has_waited)
+        until = ran_at + self._lease_milliseconds / 1000
+        self.active_until = ran_at + EXCLUSIVE_LEASE_SECONDS if reply.term else inf
         if reply.expired:
-            await self._dead_letter(reply.expired, fetch_id)
+            await self._remove_expired(reply.expired, fetch_id)
         fetched: dict[EntryLease, Delivery] = {}
         for fence, entry in enumerate(reply.entries, reply.first_fence):
             lease = EntryLease(self.queue, entry[0], fetch_id, holder=self._holder, until=until)
@@ -230,15 +238,15 @@ class RedisFetcher:
         self._clock_offset = ran_at - reply.now / 1000
         return ran_at
 
-    async def _dead_letter(self, expired: list[FetchedEntry], fetch_id: bytes) -> None:
-        """Republish to the dead-letter queue, if there is one. After a failure, the end of the lease brings a retry."""
-        target = dead_letter_queue_of(self.queue.name)
-        copies = [
-            NewEntry("", target, False, None, (b"", headers, properties, body), len(headers) + len(body))
-            for _, _, headers, properties, body in expired
-        ]
-        results = await self._parts.publisher.publish(copies, CALL_SECONDS)
-        done = [entry[0] for entry, result in zip(expired, results, strict=True) if result is ROUTED]
+    async def _remove_expired(self, expired: list[FetchedEntry], fetch_id: bytes) -> None:
+        """Delete or dead-letter messages. After a failure, the end of the lease brings a retry."""
+        if target := queue_for_expired(self.queue.queue):
+            copies = [
+                NewEntry("", target, False, None, (b"", headers, properties, body), len(headers) + len(body))
+                for _, _, headers, properties, body in expired
+            ]
+            results = await self._parts.publisher.publish(copies, CALL_SECONDS)
+            expired = [entry for entry, result in zip(expired, results, strict=True) if result is ROUTED]
         await self._parts.settler.release(
-            (EntryLease(self.queue, each, fetch_id, holder=self._holder, until=0) for each in done), REMOVE
+            (EntryLease(self.queue, entry[0], fetch_id, holder=self._holder, until=0) for entry in expired), REMOVE
         )

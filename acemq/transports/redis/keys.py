@@ -11,7 +11,7 @@ from urllib.parse import quote
 from acemq.topology import Queue
 
 _QUEUE_KEYS = (
-    "m",  # hash: id of the declaration, cursors, counters, active consumer
+    "m",  # hash: id of the declaration, cursors, counters, active consumer, watcher of the next due time
     "h",  # sorted set: unacknowledged messages by the end of their lease
     "t",  # hash: the fetch that holds each of them
     "r",  # sorted set: messages that are ready again, by level and position

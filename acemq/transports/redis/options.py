@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from datetime import timedelta
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq._redis import RedisAddress, RedisClient, check_prefix
 from acemq._urls import parse_bool, parse_number
@@ -51,7 +52,7 @@ class RedisOptions(msgspec.Struct, frozen=True, kw_only=True):
     replica_wait: timedelta = timedelta(seconds=1)
     """Longest wait for those replicas, up to 5 s. After it the publish fails, and the primary has the message."""
     allow_eviction: bool = False
-    """Accept a server that deletes keys when its memory is full. Messages can then be lost without an error."""
+    """Accept the policies `allkeys-*`, with which full memory loses messages without an error."""
 
 
 def read_options(address: RedisAddress, query: Mapping[str, str], given: Mapping[str, object]) -> RedisOptions:
@@ -63,7 +64,7 @@ def read_options(address: RedisAddress, query: Mapping[str, str], given: Mapping
             "(Redis 7 or newer)"
         )
     make_client(address, options)  # checks TLS and credentials
-    return options
+    return replace(options, tls=options.tls or address.tls)
 
 
 def make_client(

@@ -14,6 +14,7 @@ from acemq.transports.base.leases import PulledDeliveries
 
 from .cleanup import keep_clean, keep_declarations
 from .entries import EntryLease
+from .expiring import ExpiringQueues
 from .options import RedisOptions
 from .publish import RedisPublisher
 from .pull import RedisPull
@@ -35,7 +36,8 @@ class RedisParts:
             address, options, on_change=self._connection_changed, prepare=lambda: self.topology.refresh()
         )
         self.topology: RedisTopology = RedisTopology(self.server, self._topology_changed)
-        self.publisher = RedisPublisher(self.server, self.topology)
+        self.expiring = ExpiringQueues(self.server)
+        self.publisher = RedisPublisher(self.server, self.topology, self.expiring, on_change)
         self.settler = RedisSettler(self.server)
         self.subscriptions: set[RedisSubscription] = set()
         self.pulls: set[RedisPull] = set()
@@ -87,14 +89,18 @@ class RedisParts:
                 await self.server.finish_tasks()
                 if self.server.is_connected:
                     await self.topology.leave()
+                    await self.expiring.flush()
         await self.abandon()
 
     async def abandon(self) -> None:
-        for batches in (self.publisher.batches, self.settler.batches):
+        for task in self._background:
+            task.cancel()
+        all_batches = (self.publisher.batches, self.settler.batches, self.settler.renewals)
+        for batches in all_batches:
             batches.close()
         await self.server.close()
         await self.publisher.client.close(for_good=True)
-        for batches in (self.publisher.batches, self.settler.batches):
+        for batches in all_batches:
             await batches.wait_idle()
         if self._background:
             await asyncio.wait(self._background)
@@ -103,6 +109,7 @@ class RedisParts:
         self._background = [
             supervise(lambda: keep_declarations(self), "acemq keeps its declarations in Redis"),
             supervise(lambda: keep_clean(self), "acemq cleans up Redis"),
+            supervise(self.publisher.blocks.keep_probing, "acemq probes a blocked Redis"),
         ]
 
     def _connection_changed(self) -> None:

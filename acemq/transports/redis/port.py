@@ -8,9 +8,7 @@ from datetime import timedelta
 
 from msgspec.structs import replace
 
-from acemq._checks import check_range
 from acemq._redis import RedisAddress
-from acemq.clock import check_duration
 from acemq.errors import CapabilityError
 from acemq.topology import Topology
 from acemq.transport import (
@@ -29,7 +27,7 @@ from acemq.transport import (
     Sink,
     TransportState,
 )
-from acemq.transports.base.arguments import check_mode, check_subscription
+from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
 from acemq.transports.base.leases import report_stale
 from acemq.transports.base.life_cycle import LifeCycle
 from acemq.transports.base.options import check_lease
@@ -90,7 +88,8 @@ class RedisTransport(LifeCycle[RedisParts]):
             phase=self._phase,
             since=self._since,
             endpoint=self._name,
-            blocked=server.blocked,
+            blocked=self._parts.publisher.blocks.of_all,
+            partly_blocked=self._parts.publisher.blocks.of_shards,
             last_error=server.last_error,
             last_error_at=server.last_error_at,
             terminal=server.has_failed_permanently,
@@ -198,10 +197,8 @@ class RedisTransport(LifeCycle[RedisParts]):
         self, queue: str, *, most: int, wait: timedelta, lease: timedelta | None = None
     ) -> Sequence[Delivery]:
         parts = self._require_open()
-        check_range("most", most, 1)
-        if lease is not None:
-            check_lease("lease", lease)
-        return await RedisPull(parts, queue, most, check_duration("wait", wait, zero=True), lease).run()
+        check_pull(most, wait, lease)
+        return await RedisPull(parts, queue, most, wait, lease).run()
 
     async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:
         if self._parts is None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 
 from acemq._redis import Argument, ForeignKeyFound, RedisConnection
@@ -25,7 +25,9 @@ from acemq.transports.base.events import Condition
 
 from . import scripts
 from .batches import MAX_ITEMS_PER_SCRIPT, QueueBatches
+from .blocks import RedisBlocks
 from .entries import NewEntry, milliseconds, refused
+from .expiring import ExpiringQueues
 from .keys import RedisQueue
 from .options import make_client
 from .reconnector import RETRY_SECONDS, RedisReconnector
@@ -43,12 +45,14 @@ Progress = dict[NewEntry, dict[str, PublishResult]]
 
 
 class RedisPublisher:
-    def __init__(self, server: RedisReconnector, topology: RedisTopology) -> None:
+    def __init__(
+        self, server: RedisReconnector, topology: RedisTopology, expiring: ExpiringQueues, on_change: Callable[[], None]
+    ) -> None:
         self._server, self._topology, self._options = server, topology, server.options
-        address = server.client.address
-        self._is_cluster = address.mode == "cluster"
+        self._expiring = expiring
         # WAIT blocks its connection, and consumers must not wait behind it.
-        self.client = make_client(address, self._options) if self._options.replicas else server.client
+        self.client = make_client(server.client.address, self._options) if self._options.replicas else server.client
+        self.blocks = RedisBlocks(server, self.client, on_change)
         self.batches = QueueBatches(self._write, unsent=_UNSENT, unanswered=_UNANSWERED)
         self.outstanding = 0
         self._idle = Condition()
@@ -78,7 +82,12 @@ class RedisPublisher:
         """Return the queue if all messages go to the same one and can be sent now. Most calls are of this kind."""
         stored, exchange, key = self._topology.stored, entries[0].exchange, entries[0].key
         queues = stored.queues_for(exchange, key)
-        if queues is None or len(queues) != 1 or not self._server.is_connected or (exchange and self._is_cluster):
+        if (
+            queues is None
+            or len(queues) != 1
+            or not self._server.is_connected
+            or (exchange and self._server.has_shards)
+        ):
             return None
         for entry in entries:
             if entry.key != key or entry.exchange != exchange or entry.priority:
@@ -120,7 +129,7 @@ class RedisPublisher:
     def _has_checked_route(self, entry: NewEntry) -> bool:
         """Whether the message leads to a script that notices an outdated route."""
         queues = self._topology.stored.queues_for(entry.exchange, entry.key)
-        return bool(queues) and _refusal(entry, queues) is None and not (entry.exchange and self._is_cluster)
+        return bool(queues) and _refusal(entry, queues) is None and not (entry.exchange and self._server.has_shards)
 
     def _route(
         self, entries: list[NewEntry], progress: Progress, *, is_current: bool
@@ -155,28 +164,33 @@ class RedisPublisher:
     async def _write_part(self, queue: RedisQueue, entries: list[NewEntry]) -> list[PublishResult]:
         if not self._server.is_connected:
             return [refused(NotConnected(f"no connection to {self._server.name}"))] * len(entries)
+        if self.blocks.lack_of_replicas is not None:
+            return [refused(self.blocks.lack_of_replicas)] * len(entries)
         ttl, max_length = queue.queue.ttl, queue.queue.max_length
         arguments: list[Argument] = [*queue.arguments, max_length or b"0", milliseconds(ttl) if ttl else b"0"]
-        version = b""
+        version, expires = b"", ttl is not None
         for entry in entries:
-            version = version or entry.version
+            version, expires = version or entry.version, expires or entry.expires
             arguments.append(entry.version)
             arguments += entry.arguments
         keys = queue.publish_keys
-        if version and not self._is_cluster:
+        if version and not self._server.has_shards:
             keys += (self._topology.key.encode(),)
         try:
             connection = await self.client.connection_for(keys[0]) if self._options.replicas else None
             rejected: list[tuple[int, bytes]] | None = await self.client.run(scripts.PUBLISH, keys, arguments)
         except (NotConnected, Blocked, ForeignKeyFound, ConfigurationError) as error:
             if isinstance(error, Blocked):
-                self._server.report_blocked(error, queue.key("unused"))
+                self.blocks.report(error, queue)
             return [refused(error if isinstance(error, TransportError) else NotConnected(str(error)))] * len(entries)
         except TransportError as error:
             return [PublishResult(Published.FAILED, error)] * len(entries)
+        finally:
+            if expires:
+                self._expiring.unlisted.add(queue.name)
         if rejected is None:
             return [await self._repair(queue)] * len(entries)
-        results = [ROUTED if connection is None else await self._wait_for_replicas(connection)] * len(entries)
+        results = [ROUTED if connection is None else await self._wait_for_replicas(connection, queue)] * len(entries)
         for index, reason in rejected:
             is_full = reason == b"full"
             results[index] = (
@@ -194,15 +208,16 @@ class RedisPublisher:
             return refused(error)
         return _OUTDATED
 
-    async def _wait_for_replicas(self, connection: RedisConnection) -> PublishResult:
+    async def _wait_for_replicas(self, connection: RedisConnection, queue: RedisQueue) -> PublishResult:
         """WAIT covers only the writes of its own connection. If the script ran on a newer one, this one has ended."""
         wanted, wait = self._options.replicas, self._options.replica_wait
         try:
-            found = await connection.call("WAIT", wanted, milliseconds(wait), blocks=wait.total_seconds())
+            found = await self.blocks.count_replicas(connection)
         except TransportError as error:
             return PublishResult(Published.FAILED, error)
         if found >= wanted:
             return ROUTED
+        self.blocks.report_lack_of_replicas(queue)
         text = f"{found} of {wanted} replicas had the message after {wait.total_seconds():g} s; the primary has it"
         return PublishResult(Published.FAILED, TimedOut(text))
 

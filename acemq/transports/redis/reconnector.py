@@ -5,14 +5,13 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
-from contextlib import suppress
 from typing import Any, TypeVar
 
-from acemq._redis import Argument, LuaScript, RedisAddress, RedisFacts, ReplyLost
+from acemq._redis import Argument, CommandRefused, LuaScript, RedisAddress, RedisFacts, ReplyLost
 from acemq.clock import SYSTEM
 from acemq.envelope import new_id
-from acemq.errors import AcemqError, ConfigurationError, SecurityError
-from acemq.transport import Blocked, NotConnected, Phase, TransportError
+from acemq.errors import ConfigurationError, SecurityError
+from acemq.transport import NotConnected, Phase, TransportError
 from acemq.transports.base.events import TimedEvent
 from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
 
@@ -30,7 +29,6 @@ PROBE_AFTER_SECONDS = 6.0
 """Silence after which the server is probed. An idle consumer has a reply sooner, and needs no probe."""
 MAX_QUEUES_WITH_LOSSES = 1_000
 """Lost messages of further queues count as `other`."""
-BLOCKED_PROBE_SECONDS = 1.0
 RETRY_SECONDS = 0.2
 """Pause before a command is sent again that the server could not run."""
 
@@ -58,14 +56,13 @@ class RedisReconnector(BaseReconnector):
         self.options = options
         self.client = make_client(address, options, self._on_lost)
         self.facts: RedisFacts | None = None
-        self.blocked: str | None = None
-        """Why the server refuses publishes."""
+        self.has_shards = address.mode == "cluster"
+        """The keys of a script need the same hash tag. A hosted service can have shards behind one address."""
         self.lost: dict[str, int] = {}
         """Messages that other clients have deleted, by queue. Replaced at each change, as states share it."""
         self.time = self._loop.time
         self.connected_at = self.answered_at = self.time()
         self._prepare = prepare
-        self._blocked_key = b""
         self._wake_up = TimedEvent()
 
     async def run(self, script: LuaScript, keys: Sequence[str | bytes], arguments: Sequence[Argument]) -> Any:
@@ -85,14 +82,6 @@ class RedisReconnector(BaseReconnector):
                 if self.time() + RETRY_SECONDS >= until:
                     raise NotConnected(str(error), hosts=[self.name], last=str(error)) from error
             await asyncio.sleep(RETRY_SECONDS)
-
-    def report_blocked(self, error: Blocked, unused_key: bytes) -> None:
-        """Show the state as blocked until the node of that key accepts writes again."""
-        if self.blocked is None:
-            log.warning("publishes are refused: %s", error)
-            self.blocked, self._blocked_key = str(error), unused_key
-            self._wake_up.set()
-            self._on_change()
 
     def report_deleted(self, queue: str, count: int) -> None:
         if count:
@@ -126,6 +115,7 @@ class RedisReconnector(BaseReconnector):
         try:
             facts = await self.client.open()
             await self._check_rights()
+            self.has_shards = self.has_shards or await self._refuses_two_slots()
             await self._prepare()
         except (TransportError, SecurityError) as error:
             self._attempt_failed(error, deadline)
@@ -146,29 +136,28 @@ class RedisReconnector(BaseReconnector):
     async def _check_rights(self) -> None:
         key = topology_key(self.options.prefix, f"check:{new_id()}")
         await self.client.run(scripts.CHECK_RIGHTS, [key])
-        await self.client.call("BLPOP", key, 1, key=key)
+        await self.client.call("BLPOP", key, 0.01, key=key)  # Redis may have evicted the item
         if self.options.replicas:
             await self.client.call("WAIT", 0, 1)
+
+    async def _refuses_two_slots(self) -> bool:
+        prefix = self.options.prefix
+        try:
+            await self.client.run(scripts.CHECK_SLOTS, (topology_key(prefix, "unused"), f"{prefix}:q:{{check}}:unused"))
+        except CommandRefused:
+            return True
+        return False
 
     async def _wait_for_loss(self) -> None:
         while self.is_connected:
             self._wake_up.clear()
             silence_left = self.answered_at + PROBE_AFTER_SECONDS - self.time()
-            if await self._wake_up.wait(BLOCKED_PROBE_SECONDS if self.blocked else silence_left):
+            if await self._wake_up.wait(silence_left):
                 continue
             if self.time() >= self.answered_at + PROBE_AFTER_SECONDS:
                 self.answered_at = self.time()
                 self.client.ping()
-            if self.blocked:
-                with suppress(AcemqError):  # it is still blocked, or `_on_lost` reports an outage
-                    await self._probe_writing()
         await self.client.close()
-
-    async def _probe_writing(self) -> None:
-        await self.client.call("SET", self._blocked_key, "", "XX", key=self._blocked_key)  # XX: it writes nothing
-        log.info("%s accepts publishes again", self.name)
-        self.blocked = None
-        self._on_change()
 
     def _on_lost(self, why: str) -> None:
         if self.is_connected and not (self.client.address.mode == "cluster" and self.client.is_connected):

@@ -1,7 +1,11 @@
-"""Settles deliveries and renews their leases. Both can be repeated, so they are tried again after a lost reply."""
+"""Settles deliveries and renews their leases. Both can be repeated, so they are tried again after a lost reply.
+
+A caller waits for `CALL_SECONDS`. Its settlement is tried for as long as its lease lasts.
+"""
 
 from __future__ import annotations
 
+import asyncio
 import logging
 from collections.abc import Iterable, Sequence
 from datetime import timedelta
@@ -11,14 +15,14 @@ from typing import cast
 from acemq._redis import Argument, ReplyLost
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.headers import to_text
-from acemq.transport import Delivery, NotConnected, Renewal, Settled, Settlement, TransportError, Verb
+from acemq.transport import Blocked, Delivery, NotConnected, Renewal, Settled, Settlement, TransportError, Verb
 from acemq.transports.base.leases import report_stale
 
 from . import scripts
 from .batches import MAX_ITEMS_PER_SCRIPT, QueueBatches
 from .entries import EntryLease, milliseconds
 from .keys import RedisQueue
-from .reconnector import CALL_SECONDS, RedisReconnector
+from .reconnector import CALL_SECONDS, RETRY_SECONDS, RedisReconnector
 
 log = logging.getLogger("acemq.redis")
 
@@ -33,14 +37,18 @@ Change = tuple[EntryLease, str]
 class RedisSettler:
     def __init__(self, server: RedisReconnector) -> None:
         self._server = server
-        self.batches = QueueBatches(self._write, unsent=Settled.FAILED, unanswered=Settled.FAILED)
+        self.batches = QueueBatches(
+            self._write_settlements, unsent=Settled.FAILED, unanswered=Settled.FAILED, sends_late=True
+        )
+        # A late renewal would keep a message from other consumers after this one has given it up.
+        self.renewals = QueueBatches(self._write, unsent=Settled.FAILED, unanswered=Settled.FAILED)
 
     async def settle(self, batch: Sequence[Settlement]) -> list[Settled]:
         prepared = [_prepare(item) for item in batch]
         changes = [each for each in prepared if isinstance(each, tuple)]
         answers: dict[EntryLease, Settled] = {}
         try:
-            answers = await self._submit(changes)
+            answers = await _submit(self.batches, changes)
         finally:
             for lease, _ in changes:
                 if has_failed := answers.get(lease) is Settled.FAILED:
@@ -57,7 +65,7 @@ class RedisSettler:
         until = self._server.options.clock.monotonic() + length.total_seconds()
         leases = [_open_lease(delivery) for delivery in batch]
         action = f"renew {milliseconds(length)} "
-        answers = await self._submit([(lease, action) for lease in leases if lease is not None])
+        answers = await _submit(self.renewals, [(lease, action) for lease in leases if lease is not None])
         renewals: dict[EntryLease | None, Renewal] = {None: Renewal("lost")}
         for lease, answer in answers.items():
             if answer is Settled.DONE:
@@ -77,25 +85,29 @@ class RedisSettler:
         for lease, _ in changes:
             lease.is_released = True
             lease.holder.release(lease)
-        return self._server.is_connected and Settled.FAILED not in (await self._submit(changes)).values()
+        return self._server.is_connected and Settled.FAILED not in (await _submit(self.batches, changes)).values()
 
-    async def _submit(self, changes: list[Change]) -> dict[EntryLease, Settled]:
-        groups: dict[RedisQueue, list[Change]] = {}
-        for change in changes:
-            groups.setdefault(change[0].queue, []).append(change)
-        answers = await self.batches.submit_all(groups, CALL_SECONDS)
-        return {
-            lease: result
-            for group, results in zip(groups.values(), answers, strict=True)
-            for (lease, _), result in zip(group, results, strict=True)
-        }
+    async def _write_settlements(self, queue: RedisQueue, changes: list[Change]) -> list[Settled]:
+        lease_left = max([lease.until for lease, _ in changes]) - self._server.options.clock.monotonic()
+        results = await self._write(queue, changes, lease_left)
+        for (lease, _), result in zip(changes, results, strict=True):
+            if not lease.is_released and result is Settled.DONE:
+                lease.holder.release(lease)  # its caller has stopped waiting, and its room was kept
+        return results
 
-    async def _write(self, queue: RedisQueue, changes: list[Change]) -> list[Settled]:
-        until = self._server.time() + CALL_SECONDS
+    async def _write(self, queue: RedisQueue, changes: list[Change], lease_left: float = 0.0) -> list[Settled]:
+        server = self._server
+        began = server.time()
+        until = began + max(CALL_SECONDS, lease_left)
         results: list[Settled] = []
         try:
             while part := changes[len(results) : len(results) + MAX_ITEMS_PER_SCRIPT]:
-                results += await self._server.retry(partial(self._write_part, queue, part), until)
+                try:
+                    results += await server.retry(partial(self._write_part, queue, part), until)
+                except Blocked:  # as a promoted primary is until it has a replica
+                    if server.time() + RETRY_SECONDS >= began + lease_left:
+                        raise
+                    await asyncio.sleep(RETRY_SECONDS)
         except (TransportError, ClosedError) as error:
             count = len(changes) - len(results)
             if isinstance(error, NotConnected | ClosedError):
@@ -122,6 +134,18 @@ class RedisSettler:
             if not (looks_done and changes[index][0].is_unanswered):
                 results[index] = Settled.STALE
         return results
+
+
+async def _submit(batches: QueueBatches[Change, Settled], changes: list[Change]) -> dict[EntryLease, Settled]:
+    groups: dict[RedisQueue, list[Change]] = {}
+    for change in changes:
+        groups.setdefault(change[0].queue, []).append(change)
+    answers = await batches.submit_all(groups, CALL_SECONDS)
+    return {
+        lease: result
+        for group, results in zip(groups.values(), answers, strict=True)
+        for (lease, _), result in zip(group, results, strict=True)
+    }
 
 
 def _open_lease(delivery: Delivery) -> EntryLease | None:

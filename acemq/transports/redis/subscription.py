@@ -65,6 +65,7 @@ class RedisSubscription(LeasedSubscription[EntryLease]):
         except BaseException:
             self.begin_closing()
             raise
+        self._note_active_until(self._fetcher.active_until)
         self._phase, self._has_gap = self._working_phase(), self._fetcher.repairs > 0
         self._task = supervise(self._fetch_loop, f"acemq fetches from {self.queue}")
 
@@ -134,6 +135,7 @@ class RedisSubscription(LeasedSubscription[EntryLease]):
                 self._enter_phase(SubscriptionPhase.RECOVERING, self._error)
             elif fetcher.term != term:
                 self._lose(self.held, LostBy.LEASE)
+        self._note_active_until(fetcher.active_until)
         self._last_contact, self._failures = self._clock.monotonic(), 0
         self._contact_due_at = self._server.time() + MAX_WAIT_SECONDS
         if self._phase is SubscriptionPhase.RECOVERING:
@@ -157,4 +159,6 @@ class RedisSubscription(LeasedSubscription[EntryLease]):
         await self.wake_up.wait(min(RETRY_SECONDS * self._failures, MAX_FAILURE_PAUSE_SECONDS))
 
     def _working_phase(self) -> SubscriptionPhase:
+        if self._may_be_replaced:
+            return SubscriptionPhase.RECOVERING
         return SubscriptionPhase.WAITING if self._fetcher.is_standby else SubscriptionPhase.ACTIVE

@@ -8,30 +8,28 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Collection
+from contextlib import suppress
 from secrets import token_hex
 from typing import Any
 
 from acemq._redis import Argument, ForeignKeyFound, LuaScript
 from acemq.topology import Binding, Finding, Topology, check_drift, without
-from acemq.transport import AccessDenied, ApplyMode, ExchangeMissing, Kind, QueueMissing
+from acemq.transport import AccessDenied, ApplyMode, ExchangeMissing, Kind, QueueMissing, TransportError
 from acemq.transports.base.topology import as_created, check_bindings, find_differences, is_private, private_part
 
 from . import scripts
+from .attempts import Attempts
 from .declarations import StoredTopology, field_name
 from .keys import RedisQueue, topology_key
+from .markers import RedisMarker
 from .reconnector import RedisReconnector
 
 log = logging.getLogger("acemq.redis")
 
-MARKER_SECONDS = 7 * 24 * 3600
-"""Lifetime of a client's marker after its last renewal."""
-OWNER_LEASE_SECONDS = 60
-"""A private queue stays this long after the last renewal of its owner's marker."""
-
 
 class RedisTopology:
-    """Each client counts its declarations in a key, its marker. A lower count shows that the server has lost some.
+    """Each client counts its declarations in its marker. A lower count shows that the server has lost some.
 
     Every method makes one attempt, and can be repeated.
     """
@@ -39,9 +37,9 @@ class RedisTopology:
     def __init__(self, server: RedisReconnector, on_change: Callable[[], None]) -> None:
         self._server, self._on_change = server, on_change
         self._prefix = server.options.prefix
-        self.client_id = token_hex(8)
+        self._marker = RedisMarker(server)
+        self.client_id = self._marker.client_id
         self.key = topology_key(self._prefix, "declarations")
-        self.marker = self._marker_of(self.client_id)
         self.stored = StoredTopology(self._prefix, {})
         self.applied = Topology()
         """What this client has declared."""
@@ -61,18 +59,21 @@ class RedisTopology:
 
     async def repair(self, name: str) -> RedisQueue:
         """Return a queue for which a script has found no keys, ready for use. Raises `QueueMissing`."""
+        attempts = Attempts()
         while not await self._create_keys(queue := (await self.refresh()).queue(name)):
-            pass
+            await attempts.again()
         return queue
 
     async def run_on(self, name: str, script: LuaScript, *arguments: Argument) -> Any:
         """Run a script on a queue. Raises `QueueMissing`."""
-        queue = self.stored.queues.get(name) or await self.repair(name)
+        queue, attempts = self.stored.queues.get(name) or await self.repair(name), Attempts()
         while (result := await self._server.run(script, queue.keys, (*queue.arguments, *arguments))) is None:
+            await attempts.again()
             queue = await self.repair(name)
         return result
 
     async def apply(self, topology: Topology, mode: ApplyMode) -> list[Finding]:
+        attempts = Attempts()
         while True:
             stored = await self.refresh()
             for queue in topology.queues:
@@ -87,8 +88,10 @@ class RedisTopology:
                 if await self._declare(topology, stored):
                     self._remember(topology)
                     return as_created(findings)
+            await attempts.again()
 
     async def delete(self, kind: Kind, name: str, *, only_if_empty: bool = False) -> bool:
+        attempts = Attempts()
         while True:
             try:
                 queue = await self.repair(name) if kind == "queue" else None
@@ -105,6 +108,7 @@ class RedisTopology:
                     self.waiting_bindings.intersection_update(self.applied.bindings)
                 if is_deleted is not None:
                     return is_deleted
+            await attempts.again()
 
     async def delete_queue(self, queue: RedisQueue, *, only_if_empty: bool = False) -> bool | None:
         """Return whether the queue was deleted. `None`: the keys do not belong to this declaration."""
@@ -119,43 +123,50 @@ class RedisTopology:
         """Refuse a queue that is exclusive to another client which is still running."""
         queue = self.stored.queues.get(name)
         if queue is not None and queue.queue.exclusive:
-            for owner in self.stored.owners.get(name, ()):
-                if owner != self.client_id and await self._is_running(owner):
-                    raise AccessDenied(f"queue {name!r} is exclusive to another connection")
+            others = [owner for owner in self.stored.owners.get(name, ()) if owner != self.client_id]
+            if await self._marker.running_among(others):
+                raise AccessDenied(f"queue {name!r} is exclusive to another connection")
 
-    async def delete_if_ownerless(self, name: str) -> None:
+    async def delete_ownerless(self, names: Collection[str]) -> None:
+        """Delete those of these private queues whose owners have all ended."""
         stored = self.stored
-        owners = stored.owners.get(name, ())
-        gone = [owner for owner in owners if not await self._is_running(owner)]
-        if len(gone) < len(owners):
-            for owner in gone:
-                await self._undeclare(field_name("owner", name, owner))
-        elif gone and is_private(stored.queues[name].queue) and await self._create_keys(stored.queues[name]):
-            await self.delete_queue(stored.queues[name])
+        running = await self._marker.running_among({owner for name in names for owner in stored.owners.get(name, ())})
+        for name in names:
+            # A queue on a node that is down must not keep the others. The next cleanup finds it again.
+            with suppress(TransportError):
+                if (
+                    name in stored.queues
+                    and name in stored.owners
+                    and self.stored.owners.get(name) == stored.owners[name]
+                ):
+                    await self._remove_ended_owners(stored.queues[name], stored.owners[name], running)
+
+    async def _remove_ended_owners(self, queue: RedisQueue, owners: list[str], running: set[str]) -> None:
+        if not running.isdisjoint(owners):
+            for owner in set(owners) - running:
+                await self._undeclare(field_name("owner", queue.name, owner))
+        elif is_private(queue.queue) and await self._create_keys(queue):
+            await self.delete_queue(queue)
+
+    async def renew(self) -> None:
+        """Show that this client is still running."""
+        if self._declarations:
+            await self._marker.run(scripts.RENEW_MARKER)
 
     async def leave(self) -> None:
         """Delete this client's marker, and its private queues that have no other owner."""
         if self._declarations:
             private, self.applied = private_part(self.applied), Topology()
-            await self._server.client.call("DEL", self.marker, key=self.marker)
-            for queue in private.queues:
+            await self._marker.run(scripts.REMOVE_MARKER)
+            if private.queues:
                 await self._load()
-                await self.delete_if_ownerless(queue.name)
-
-    async def _is_running(self, client: str) -> bool:
-        left: int = await self._server.client.call("TTL", self._marker_of(client), key=self.key)
-        return left > MARKER_SECONDS - OWNER_LEASE_SECONDS
-
-    def _marker_of(self, client: str) -> str:
-        return topology_key(self._prefix, f"client:{client}")
+                await self.delete_ownerless([queue.name for queue in private.queues])
 
     # Steps
 
     async def _load(self) -> None:
         expected = self._declarations
-        found, version, words = await self._server.run(
-            scripts.LOAD_TOPOLOGY, (self.key, self.marker), (self.stored.version,)
-        )
+        found, version, words = await self._marker.run(scripts.LOAD_TOPOLOGY, self.stored.version)
         if found < expected == self._declarations:
             self._declarations, self._has_lost_declarations = found, True
         if words is not None and version != self.stored.version:
@@ -175,7 +186,9 @@ class RedisTopology:
         return None if is_owner else private
 
     async def _restore(self) -> None:
+        attempts = Attempts()
         while (lost := self._lost_part()) is not None:
+            await attempts.again()
             bindings = tuple(each for each in lost.bindings if self._has_ends(each, lost))
             possible = Topology(exchanges=lost.exchanges, queues=lost.queues, bindings=bindings)
             if await self._declare(possible, self.stored):
@@ -209,9 +222,8 @@ class RedisTopology:
             if queue.name not in stored.queues:
                 new = RedisQueue(self._prefix, queue, version)
                 await self._server.run(scripts.CREATE_QUEUE, new.keys, (*new.arguments, "check"))
-        arguments: list[Argument] = [version, count, MARKER_SECONDS]
-        arguments += stored.changes_for(topology, self.client_id, version)
-        if is_written := await self._server.run(scripts.DECLARE, (self.key, self.marker), arguments):
+        changes = stored.changes_for(topology, self.client_id, version)
+        if is_written := await self._marker.run(scripts.DECLARE, version, count, *changes):
             self._declarations = count
         await self._load()
         if not is_written:
@@ -232,6 +244,7 @@ class RedisTopology:
     async def _undeclare_queue(self, queue: RedisQueue) -> None:
         if self.stored.queues.get(queue.name) is queue:
             await self._undeclare(field_name("queue", queue.name))
+        await self._server.run(scripts.EXPIRE_MARK, queue.keys, queue.arguments)
 
     async def _undeclare(self, field: bytes) -> bool:
         arguments = (token_hex(8), field, self.stored.fields.get(field, b""))

@@ -6,7 +6,6 @@ A piece of work is never interrupted: a cancelled caller only stops waiting for 
 from __future__ import annotations
 
 import asyncio
-import logging
 import os
 import sqlite3
 from abc import ABC, abstractmethod
@@ -37,8 +36,6 @@ from acemq.transport import AccessDenied, MessageRefused, NotConnected, SchemaMi
 
 from . import schema
 from .options import DatabaseOptions
-
-log = logging.getLogger("acemq.sql")
 
 T = TypeVar("T")
 
@@ -115,12 +112,12 @@ class Database(ABC):
             ):  # a user who may only read can still count messages
                 raise
 
-    def translate(self, error: BaseException) -> TransportError:
+    def translate(self, error: BaseException, *, within: float | None = None) -> TransportError:
         """Translate a driver's error into one of the port. Drivers' texts name users and hosts, but no secrets."""
         where = self.address.endpoint
         if isinstance(error, TransportError):
             return error
-        text, step = error_text(error), advice_for(error)
+        text, step = error_text(error, within=within), advice_for(error)
         match self.dialect.error_kind(error):
             case ErrorKind.DENIED if self.dialect.name == "sqlite":
                 return SchemaMissing(f"{where}: {text}. Name a file of SQLite, or a new one, where you may write")
@@ -168,16 +165,20 @@ class ServerDatabase(Database):
             self._make_engine()
         try:
             async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
+                await self._close_idle()  # work that ends during an outage may have taken the whole pool there
                 await run_transaction(self._transactional, self._read_committed, self._check_server)
         except AcemqError:
             raise
         except Exception as error:
-            translated = handshake_error(self.address.endpoint, error) or self.translate(error)
+            refusal = handshake_error(self.address.endpoint, error)
+            translated = refusal or self.translate(error, within=CONNECT_TIMEOUT_SECONDS)
             if isinstance(translated, ReadOnlyServer) and self._engine is not None:
                 await drop_idle(self._engine)  # the idle connections lead to the same server
             raise translated from error
 
     async def run(self, work: Work[T], *, autocommit: bool = False, read_only: bool = False) -> T:
+        if self._engine is None:  # the pool would open a connection that nothing closes
+            raise NotConnected("the transport is closing")
         if autocommit and self.dialect.array_statements:
             if self.options.engine is None:
                 return await self._run_autocommit(work)
@@ -305,7 +306,7 @@ class FileDatabase(Database):
         except AcemqError:
             raise
         except Exception as error:
-            raise self.translate(error) from error
+            raise self.translate(error, within=CONNECT_TIMEOUT_SECONDS) from error
         if self.version_connection is None:
             self.version_connection = sqlite3.connect(self.address.path, isolation_level=None)
 

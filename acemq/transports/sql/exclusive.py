@@ -5,12 +5,14 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from math import inf
 from typing import TYPE_CHECKING
 
 import sqlalchemy as sa
 from sqlalchemy import exc
 
 from acemq._aio import shielded
+from acemq._sql.idle_limit import with_idle_limit
 from acemq._sql.statements import Statements, decode_text
 from acemq.transport import TransportError
 
@@ -23,15 +25,33 @@ EXCLUSIVE_RENEW_SECONDS = EXCLUSIVE_LEASE_SECONDS / 3
 
 
 def acquire_lease(
-    connection: sa.Connection, now: int, statements: Statements, queue: int, consumer_id: str, lease: float
+    connection: sa.Connection,
+    now: int,
+    statements: Statements,
+    queue: int,
+    consumer_id: str,
+    lease: float,
+    revoked: int | None = None,
+    is_standby: bool = False,
 ) -> int | None:
-    """Acquire or renew the lease, and return its fencing token; `None` while another consumer has it."""
+    """Acquire or renew the lease, and return its fencing token; `None` while another consumer has it.
+
+    `revoked`: a token of this consumer that is to be replaced by the next one. Each fetch locks the lease's row, so
+    no fetch with the old token is still running afterwards.
+
+    `is_standby`: wait for no lock. Behind that of a frozen consumer, each standby would occupy a connection.
+    """
     parameters = {"queue": queue, "holder": consumer_id, "lease": int(lease * 1_000_000), "now": now}
-    row = connection.execute(statements["exclusive"], parameters).first()
+    row = connection.execute(statements["exclusive_unless_locked" if is_standby else "exclusive"], parameters).first()
     if row is None:
+        if is_standby and connection.scalar(statements["exclusive_exists"], parameters):
+            return None
         connection.execute(statements["insert_exclusive"], parameters)
         return 1
     holder, token, left = decode_text(row[0]), int(row[1]), int(row[2])
+    if holder == consumer_id and token == revoked:
+        connection.execute(statements["take_exclusive"], parameters)
+        return token + 1
     if holder == consumer_id:  # after an outage, too, if no other consumer has taken over
         connection.execute(statements["renew_exclusive"], {**parameters, "fence": token})
         return token
@@ -45,10 +65,10 @@ def acquire_lease(
     return token + 1
 
 
-def is_lease_held(connection: sa.Connection, now: int, statements: Statements, queue: int) -> bool:
-    """Whether a consumer has the lease now."""
-    row = connection.execute(statements["exclusive"], {"queue": queue, "now": now}).first()
-    return row is not None and int(row[2]) > 0
+def lease_holder(connection: sa.Connection, now: int, statements: Statements, queue: int) -> str | None:
+    """The consumer that has the lease now. It waits for no lock."""
+    holder = connection.scalar(statements["exclusive_holder"], {"queue": queue, "now": now})
+    return None if holder is None else decode_text(holder)
 
 
 class ExclusiveLease:
@@ -58,20 +78,36 @@ class ExclusiveLease:
         self._operations = operations
         self.consumer_id = operations.next_id()
         self.fence: int | None = None
-        self._renew_at = 0.0
+        self._revoked: int | None = None
+        self._renew_at = self._ends_at = 0.0
         self._asking: asyncio.Task[None] | None = None
         self._is_released = False
+        self._may_be_held = False
+        """Also true when the answer to an acquisition was lost."""
 
     @property
     def is_held(self) -> bool:
         return self.fence is not None
 
+    @property
+    def until(self) -> float:
+        """End of the lease, by the transport's clock. `inf` while it is not held."""
+        return self._ends_at if self.is_held else inf
+
     def renew_soon(self) -> None:
         """Renew it before the next fetch: another consumer may have taken over during an outage."""
         self._renew_at = 0.0
 
+    def revoke_fence(self) -> None:
+        """Get the next token before the next fetch. A fetch without an answer may still run, or arrive later."""
+        self._revoked, self._renew_at = self.fence, 0.0
+
+    def was_kept_since(self, fence: int | None) -> bool:
+        """Whether no other consumer has had the queue. Losing it and getting it back takes two tokens."""
+        return self.fence == fence or (fence is not None and self.fence == fence + 1)
+
     def reset(self) -> None:
-        self.fence, self._renew_at = None, 0.0
+        self.fence, self._revoked, self._renew_at = None, None, 0.0
 
     async def acquire(self, queue: int) -> None:
         """Acquire the lease if it is free, and renew it in time if it is held."""
@@ -85,39 +121,46 @@ class ExclusiveLease:
             await shielded(self._asking)
 
     async def _ask(self, queue: int) -> None:
-        operations = self._operations
-        began = operations.loop.time()
+        operations, is_standby = self._operations, self.fence is None
+        began, ends_at = operations.loop.time(), operations.options.clock.monotonic() + EXCLUSIVE_LEASE_SECONDS
+
+        def is_taken(connection: sa.Connection) -> bool:
+            holder = lease_holder(connection, operations.now(), operations.statements, queue)
+            return holder not in (None, self.consumer_id)
+
+        def acquire(connection: sa.Connection) -> int | None:
+            now, statements, lease = operations.now(), operations.statements, EXCLUSIVE_LEASE_SECONDS
+            return acquire_lease(connection, now, statements, queue, self.consumer_id, lease, self._revoked, is_standby)
+
+        # A standby that locked the row would delay the fetches of the active consumer.
+        if is_standby and await operations.reconnector.run_now(is_taken, autocommit=True, read_only=True):
+            self._may_be_held = False
+            return
+        self._may_be_held = True
         for _ in range(3):
             try:
-                self.fence = await operations.reconnector.run_now(
-                    lambda connection: acquire_lease(
-                        connection,
-                        operations.now(),
-                        operations.statements,
-                        queue,
-                        self.consumer_id,
-                        EXCLUSIVE_LEASE_SECONDS,
-                    ),
-                )
+                self.fence = await operations.reconnector.run_now(with_idle_limit(acquire))
+                self._may_be_held = self.is_held
                 break
             except TransportError as error:
                 # Two consumers inserted the first row at once.
                 cause = error.__cause__
                 if not isinstance(cause, exc.IntegrityError):
                     raise
-        self._renew_at = began + EXCLUSIVE_RENEW_SECONDS
+        self._renew_at, self._ends_at = began + EXCLUSIVE_RENEW_SECONDS, ends_at
 
     async def release(self, queue: int) -> None:
         """Give up the lease for good."""
         self._is_released = True
         if self._asking is not None and not self._asking.done():
             await asyncio.wait({self._asking})  # otherwise it could take effect after the release
-        fence, operations = self.fence, self._operations
-        self.fence = None
-        if fence is None:
+        may_be_held, operations = self._may_be_held, self._operations
+        self.fence, self._may_be_held = None, False
+        if not may_be_held:
             return
-        parameters = {"queue": queue, "holder": self.consumer_id, "fence": fence}
+        parameters = {"queue": queue, "holder": self.consumer_id}
+        release = operations.statements["release_exclusive"]
         with suppress(TransportError):
             await operations.reconnector.run(
-                lambda connection: connection.execute(operations.statements["release_exclusive"], parameters), within=1
+                with_idle_limit(lambda connection: connection.execute(release, parameters)), within=1
             )

@@ -11,13 +11,14 @@ from contextlib import suppress
 from datetime import timedelta
 from functools import partial
 from itertools import count
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 from msgspec.structs import replace
 
 from acemq._aio import OwnLoop
 from acemq._sql.errors import error_text
+from acemq._sql.idle_limit import with_idle_limit
 from acemq.clock import SYSTEM
 from acemq.envelope import new_id
 from acemq.errors import AcemqError
@@ -49,13 +50,12 @@ from .routes import RoutingTable, load_routes, topology_version
 from .settle import DeliveryHandle, SettleCommand, find_settled, renew, settle
 from .subscription import Subscription
 
-T = TypeVar("T")
-
 log = logging.getLogger("acemq.sql")
 
 ANSWER_TIMEOUT_SECONDS = 10.0
 """Time limit of operations that get none from their caller."""
 _MICROSECONDS_PER_SECOND = 1_000_000
+SETTLE_AGAIN_SECONDS = 0.2
 LISTENER_RESTART_SECONDS = 0.2
 """Pause before a new listening connection is opened: the server may be closing all of them."""
 RESTORE_SECONDS = 60.0
@@ -549,7 +549,7 @@ class SqlOperations:
             this_request, request = request, replace(request, is_retry=True)
             return fetch_messages(connection, self.now(), dialect, statements, this_request)
 
-        taken = await self.reconnector.run_now(work, autocommit=not is_retry)
+        taken = await self.reconnector.run_now(with_idle_limit(work), autocommit=not is_retry)
         if taken.rows and dialect.array_statements and known is not None and not known.levels:
             # There may be more due messages, which come before new ones.
             last.first_seq = None if taken.due_count else taken.rows[0][0]
@@ -633,13 +633,18 @@ class SqlOperations:
             return settle(connection, self.now(), dialect, statements, commands)
 
         repeated = [command for command in commands if command.is_repeated]
-        try:
-            done = await self.reconnector.run_now(work, autocommit=True)
-        except NotConnected:
+        has_failed = False
+        while True:
+            try:
+                done = await self.reconnector.run_now(with_idle_limit(work), autocommit=True)
+                break
+            except NotConnected:
+                if has_failed and max(each.lease_until for each in commands) <= self.options.clock.monotonic():
+                    raise
             # The answer was lost, but the settlement may have taken effect. Settle again, then check what is left.
+            await asyncio.sleep(SETTLE_AGAIN_SECONDS if has_failed else 0)
+            repeated, has_failed = commands, True
             await self.reconnector.wait_connected(float("inf"))
-            done = await self.reconnector.run_now(work, autocommit=True)
-            repeated = commands
         if repeated:
             before = await self.reconnector.run_now(
                 lambda connection: find_settled(connection, statements, repeated), autocommit=True, read_only=True
@@ -656,7 +661,7 @@ class SqlOperations:
     async def renew(self, commands: Sequence[SettleCommand], lease: timedelta) -> set[int]:
         dialect, statements = self.database.dialect, self.statements
         return await self.reconnector.run(
-            lambda connection: renew(connection, self.now(), dialect, statements, commands, lease),
+            with_idle_limit(lambda connection: renew(connection, self.now(), dialect, statements, commands, lease)),
             within=ANSWER_TIMEOUT_SECONDS,
             autocommit=True,
         )

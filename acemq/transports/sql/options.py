@@ -8,6 +8,7 @@ from datetime import timedelta
 from typing import Any
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq._sql.address import Address
 from acemq._sql.dialects import DIALECTS
@@ -74,13 +75,13 @@ def read_options(address: Address, query: Mapping[str, str], given: Mapping[str,
     """Return the checked options. Refuses unknown ones by name."""
     title = address.dialect.title
     options = merge_options(DatabaseOptions, title, query, given, parsers=_QUERY_PARSERS, checks=_OPTION_CHECKS)
+    tls = check_login(address if options.engine is None else None, options.tls, options.credentials)
     _check_combination(address, options)
-    return options
+    return replace(options, tls=tls)
 
 
 def _check_combination(address: Address, options: DatabaseOptions) -> None:
     name = address.dialect.name
-    check_login(address if options.engine is None else None, options.tls, options.credentials)
     if options.schema and name != "postgresql":
         raise ConfigurationError(
             f"schema={options.schema!r} is for PostgreSQL; on {address.dialect.title} the URL names the database"
@@ -88,6 +89,10 @@ def _check_combination(address: Address, options: DatabaseOptions) -> None:
     if options.durability != "power" and name != "sqlite":
         raise ConfigurationError(f"durability={options.durability!r} is for SQLite; a server has a setting of its own")
     if options.engine is not None:
+        if address.tls is not None:
+            raise ConfigurationError(
+                "the URL's keys for TLS have no use with engine=, which connects by itself: configure TLS on the engine"
+            )
         if key := next(iter(address.url.query), None):
             raise ConfigurationError(
                 f"query key {key!r} has no use with engine=, which connects by itself: put it into the engine's URL"

@@ -13,11 +13,10 @@ from typing import Any
 from msgspec.structs import replace
 
 from acemq._aio import shielded
-from acemq._checks import check_range
 from acemq._sql.address import Address
 from acemq._sql.asyncmy_driver import sendable_bytes
-from acemq.clock import check_duration
 from acemq.errors import AcemqError, ClosedError, ConfigurationError
+from acemq.security.exposure import exposure_notes
 from acemq.topology import Topology, without
 from acemq.transport import (
     FOREVER,
@@ -40,7 +39,7 @@ from acemq.transport import (
     TransportError,
     TransportState,
 )
-from acemq.transports.base.arguments import check_mode, check_subscription
+from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
 from acemq.transports.base.events import TimedEvent
 from acemq.transports.base.leases import report_stale
 from acemq.transports.base.life_cycle import LifeCycle
@@ -49,7 +48,7 @@ from acemq.transports.base.topology import check_supported, with_dead_letter_que
 
 from . import topology as tables
 from .database import Database, database_of
-from .exclusive import is_lease_held
+from .exclusive import lease_holder
 from .fetch import to_deliveries
 from .message_tables import MessageTables
 from .operations import ANSWER_TIMEOUT_SECONDS, SqlOperations
@@ -95,9 +94,7 @@ def _notes(address: Address, options: DatabaseOptions) -> tuple[str, ...]:
     )
     if address.dialect.name == "sqlite" and options.durability == "process":
         return (*notes, "durability='process': the last confirmed messages may be lost in a power failure.")
-    if options.tls is not None and not options.tls.is_verified:
-        return (*notes, f"No certificate is checked: {options.tls!r}.")
-    return notes
+    return (*notes, *exposure_notes(options.tls))
 
 
 class SqlTransport(LifeCycle[SqlOperations]):
@@ -216,10 +213,13 @@ class SqlTransport(LifeCycle[SqlOperations]):
     async def is_claimed(self, queue: str) -> bool:
         operations = self._require_open()
         queue_id = await operations.find_queue(queue)
-        return await operations.reconnector.run(
-            lambda connection: is_lease_held(connection, operations.now(), operations.statements, queue_id),
+        holder = await operations.reconnector.run(
+            lambda connection: lease_holder(connection, operations.now(), operations.statements, queue_id),
             within=ANSWER_TIMEOUT_SECONDS,
+            autocommit=True,
+            read_only=True,
         )
+        return holder is not None
 
     async def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
         operations = self._require_open()
@@ -342,10 +342,8 @@ class SqlTransport(LifeCycle[SqlOperations]):
     ) -> Sequence[Delivery]:
         operations = self._require_open()
         operations.pulled.prune(self._clock.monotonic())
-        check_range("most", most, 1)
-        if lease is not None:
-            check_lease("lease", lease)
-        until = operations.loop.time() + check_duration("wait", wait, zero=True).total_seconds()
+        check_pull(most, wait, lease)
+        until = operations.loop.time() + wait.total_seconds()
         wake_up, is_cancelled = TimedEvent(), asyncio.Event()
         pulling = operations.reconnector.track(self._pull(operations, queue, most, until, lease, wake_up, is_cancelled))
         try:

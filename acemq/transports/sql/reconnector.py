@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import Any, TypeVar
 
 from acemq._aio import shielded
+from acemq._reasons import no_answer
 from acemq._sql.database import Work, retry_transaction
 from acemq._sql.dialects import ErrorKind
 from acemq._sql.errors import error_text, is_refused_login
@@ -145,7 +146,7 @@ class Reconnector(BaseReconnector):
             asking = self.track(self._probe())
             done, _ = await asyncio.wait({asking}, timeout=PROBE_TIMEOUT_SECONDS if self.database.can_hang else None)
             if not done:
-                self.report_loss(f"no answer within {PROBE_TIMEOUT_SECONDS:g} s")
+                self.report_loss(no_answer(PROBE_TIMEOUT_SECONDS))
         await self.database.drop_idle()
 
     async def _try_connect(self, deadline: float | None) -> bool:
@@ -171,7 +172,7 @@ class Reconnector(BaseReconnector):
             self._record_error(str(error))
             return False
         except TimeoutError:
-            self._record_error(f"no answer within {PREPARE_TIMEOUT_SECONDS:g} s")
+            self._record_error(no_answer(PREPARE_TIMEOUT_SECONDS))
             self.database.abort()
             await self.database.drop_idle()
             return False

@@ -10,9 +10,9 @@ import msgspec
 import sqlalchemy as sa
 
 from acemq._sql.statements import Statements, decode_text
-from acemq.topology import ExchangeKind, Queue, dead_letter_queue_of
+from acemq.topology import ExchangeKind, Queue
 from acemq.transports.base.routing import TopologySnapshot
-from acemq.transports.base.topology import decode_queue
+from acemq.transports.base.topology import decode_queue, queue_for_expired
 
 _MICROSECOND = timedelta(microseconds=1)
 MAX_MICROSECONDS = 2**61
@@ -60,9 +60,9 @@ class RoutingTable(TopologySnapshot[QueueRow]):
     def dead_letter_queue_of(self, queue: str) -> int | None:
         """Return the id of the dead-letter queue for expired messages of this queue. `None`: they are deleted."""
         row = self.queues.get(queue)
-        if row is None or not row.queue.dead_letter:
+        if row is None or (target := queue_for_expired(row.queue)) is None:
             return None
-        dead_letter_row = self.queues.get(dead_letter_queue_of(queue))
+        dead_letter_row = self.queues.get(target)
         return None if dead_letter_row is None else dead_letter_row.id
 
 

@@ -6,6 +6,7 @@ import asyncio
 import logging
 from typing import TYPE_CHECKING
 
+from acemq._aio import shielded
 from acemq.transport import LostBy, NotConnected, QueueMissing, Sink, SubscriptionPhase, TransportError
 from acemq.transports.base.subscription import LeasedSubscription
 
@@ -38,12 +39,15 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         self._consumer_id = "" if self.exclusive is None else self.exclusive.consumer_id
         self._phase, self._generation = SubscriptionPhase.RECOVERING, 0  # until `start` has found the queue
         self._task: asyncio.Task[None] | None = None
+        self._closing: asyncio.Task[None] | None = None
         self._fetch_done = asyncio.Event()
         self._fetch_done.set()
         self._idle_poll_seconds = FIRST_POLL_SECONDS
         self._next_due_at: float | None = None
         self._unanswered_fetch_id: str | None = None
         """Id of a fetch that has had no answer. The next fetch uses it again."""
+        self._is_fetch_outdated = False
+        """Deliveries may have returned to the exclusive queue since the current fetch was first sent."""
         self._expects_messages = False
         """The last fetch has found messages, so the next may, too."""
 
@@ -52,8 +56,14 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         await self._fetch_done.wait()
 
     async def close(self) -> None:
-        if self._is_closed:
-            return
+        if self._closing is None and not self._is_closed:
+            self.stop_fetching()
+            # In a task of its own, so that the queue is given up even if the caller stops waiting.
+            self._closing = self._operations.reconnector.track(self._close())
+        if self._closing is not None and not self._closing.done():
+            await shielded(self._closing)
+
+    async def _close(self) -> None:
         await self.stop()
         held = list(self.held)
         self.discard()
@@ -84,6 +94,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         self._generation = 1
         if self.exclusive is not None:
             await self.exclusive.acquire(self.queue_id)
+            self._note_active_until(self.exclusive.until)
         self._phase = self._active_phase()
         self._task = asyncio.create_task(self._fetch_loop(), name=f"acemq fetches from {self.queue}")
 
@@ -127,13 +138,16 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
     def _active_phase(self) -> SubscriptionPhase:
         if self.exclusive is not None and not self.exclusive.is_held:
             return SubscriptionPhase.WAITING
-        return SubscriptionPhase.ACTIVE
+        return SubscriptionPhase.RECOVERING if self._may_be_replaced else SubscriptionPhase.ACTIVE
 
     def _count_unacknowledged(self) -> int:
         """Leave out the deliveries that are being settled."""
         return sum(not handle.is_released for handle in self.held)
 
     # Fetching
+
+    def _interrupt_fetch(self) -> None:
+        self._is_fetch_outdated = self.exclusive is not None
 
     async def _fetch_loop(self) -> None:
         while not self._is_closed:
@@ -153,13 +167,15 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         self.wake_up.clear()
         if self._needs_exclusivity and self.queue_id is not None:
             await self._renew_exclusivity(self.queue_id)
-        room = min(self._prefetch - len(self.held), MAX_MESSAGES_PER_FETCH)
-        if self._phase is not SubscriptionPhase.ACTIVE or self._is_paused or self._is_stopped or room <= 0:
-            await self.wake_up.wait(self._standby_seconds())
-            return
-        if lapsed := [SettleCommand(each.seq, each.fetch_id, each.queue_id, 0) for each in self._lapsed]:
+        is_active = self._phase is SubscriptionPhase.ACTIVE
+        if is_active and self._lapsed:
+            lapsed = [SettleCommand(each.seq, each.fetch_id, each.queue_id, 0) for each in self._lapsed]
             await self._operations.settle(lapsed)
             del self._lapsed[: len(lapsed)]
+            return
+        room = min(self._prefetch - len(self.held), MAX_MESSAGES_PER_FETCH)
+        if not is_active or self._is_paused or self._is_stopped or room <= 0:
+            await self.wake_up.wait(self._standby_seconds())
             return
         taken = await self._fetch(room)
         if taken is None:
@@ -181,6 +197,8 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
             fence = self.exclusive.fence
         self._fetch_done.clear()
         began = self._clock.monotonic()
+        if self._unanswered_fetch_id is None:
+            self._is_fetch_outdated = False
         fetch_id = self._unanswered_fetch_id or self._operations.next_id()
         try:
             taken = await self._operations.fetch(
@@ -198,9 +216,11 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
             self._last_contact = self._clock.monotonic()
             if taken.rows:
                 fetched = to_deliveries(taken.rows, self.queue, queue_id, fetch_id, self, began + self.lease)
-                # A lease may have ended during the fetch. These messages must not pass that one.
-                if self._is_stopped or self._lapsed or queue_id != self.queue_id:
+                if self._is_stopped or queue_id != self.queue_id:
                     await self._operations.give_back(fetched)
+                elif self._is_fetch_outdated:  # these messages must not pass those that have returned
+                    self._lapsed += fetched
+                    self.wake_up.set()
                 else:
                     self._deliver(fetched)
             if taken.lost_exclusivity:
@@ -209,6 +229,8 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
             return taken
         except TransportError:
             self._unanswered_fetch_id = fetch_id
+            if self.exclusive is not None:
+                self.exclusive.revoke_fence()
             raise
         finally:
             self._fetch_done.set()
@@ -238,18 +260,23 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
     async def _renew_exclusivity(self, queue_id: int) -> None:
         assert self.exclusive is not None
         fence = self.exclusive.fence
+        if self._may_be_replaced:
+            self.exclusive.renew_soon()
         await self.exclusive.acquire(queue_id)
-        if self.exclusive.fence != fence:
+        was_in_doubt = self._may_be_replaced and queue_id == self.queue_id
+        self._note_active_until(self.exclusive.until)
+        if not self.exclusive.was_kept_since(fence):
             # Another consumer has taken over these messages, even if it has left the queue since.
             self._lose(self.held, LostBy.LEASE)
         if self._phase is SubscriptionPhase.ACTIVE and not self.exclusive.is_held:
             self._become_standby()
-        elif self._phase is SubscriptionPhase.WAITING:
+        elif self._phase is SubscriptionPhase.WAITING or was_in_doubt:
             self._enter_phase(self._active_phase())
 
     def _become_standby(self) -> None:
         """Another consumer has taken over the queue, and with it the messages that were unacknowledged here."""
         assert self.exclusive is not None
         self.exclusive.reset()
+        self._note_active_until(self.exclusive.until)
         self._lose(self.held, LostBy.LEASE)
         self._enter_phase(SubscriptionPhase.WAITING)

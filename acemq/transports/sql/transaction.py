@@ -37,6 +37,9 @@ async def publish_in_transaction(
     def work(connection: sa.Connection, committer: Committer) -> list[PublishResult]:
         results: list[PublishResult] = []
         notice = operations.caller_notification()
+        if database.dialect.name == "sqlite":
+            # Waits for the write lock, and removes nothing. After a read, SQLite would fail at once instead.
+            connection.execute(database.statements["delete_meta"], {"name": ""})
         for portion in split_batch(batch):
             written = write_messages(
                 connection, operations.now(), database.dialect, database.statements, operations.routes, portion,

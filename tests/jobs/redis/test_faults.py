@@ -187,7 +187,7 @@ async def test_a_frozen_server_costs_no_attempt_and_doubles_no_job(cluster, redi
         await cluster.noted("began", 20)
         with redis_server.frozen():
             enqueueing = asyncio.create_task(cluster.tasks.once.enqueue())
-            await until(lambda: "no reply within" in caplog.text)
+            await until(lambda: "no answer within" in caplog.text)
         handles.append(await enqueueing)
         assert await cluster.worked_off() == {("succeeded", 1): 201}
     assert cluster.ran_once(handles)

@@ -118,9 +118,9 @@ async def test_an_unsuitable_server_is_refused_before_any_write(start_redis):
     assert contents(plain) == contents(evicting) == {}
 
 
-async def test_a_volatile_policy_can_be_allowed_as_no_key_expires(start_redis):
+async def test_a_volatile_policy_needs_no_option_as_no_key_expires(start_redis):
     server = start_redis(maxmemory_policy="volatile-lru")
-    await run_one(Jobs(RedisJobStore(server.url, allow_eviction=True)))
+    await run_one(Jobs(server.url))
     assert "expires=0" in server.info("keyspace")["db0"]
 
 

@@ -11,6 +11,7 @@ from math import inf
 from tests.simulation.checker import Violation
 from tests.simulation.jobs import scenario as times
 from tests.simulation.jobs.history import ACTIVE, ENDED
+from tests.simulation.jobs.sagas import violations_of_saga
 from tests.simulation.jobs.scenario import Job
 
 DEATHS = {"kill", "crash", "forced_stop", "unsettled_stop"}
@@ -42,7 +43,7 @@ def each_job_ends_as_its_handler_says(scenario, history):
     for label in dict.fromkeys([*(each.job for each in history.enqueued), *history.labels()]):
         if (state := history.state_of(label)) not in ENDED:
             yield f"{label} is {state or 'not in the store'} at the end"
-        elif state == "succeeded" and history.results.get(label) != label:
+        elif state == "succeeded" and history.results.get(label) != (None if _is_saga(scenario, label) else label):
             yield f"{label} has succeeded, and its result is {history.results.get(label)}"
         for before, change in pairwise(history.changes_of(label)):
             outcome = change.reason or change.state
@@ -50,8 +51,13 @@ def each_job_ends_as_its_handler_says(scenario, history):
                 allowed = _outcomes_of_run(scenario, history, before, change)
             elif before.state == "pending":
                 allowed = {"running", "dependency"} | _cancellation(history, label, before.at, change.at)
+                allowed |= {"expired"} if _may_be_too_late(scenario, history, change, 0) else set()
             else:
-                allowed = {"pending", "dependency"} if before.state == "dead" and change.call == "requeue" else set()
+                # A dependant whose dedupe key was taken at the requeue comes back when its dependency ends.
+                is_late = before.reason == "dependency" and scenario.task_of(label).dedupe
+                is_late = is_late and _has_requeue(history, before.at, change.at)
+                comes_back = before.state == "dead" and (change.call == "requeue" or is_late)
+                allowed = {"pending", "dependency"} if comes_back else set()
             if outcome not in allowed:
                 yield f"{label} is {outcome} at {change.at:.3f}, and should be {' or '.join(sorted(allowed))}"
 
@@ -60,6 +66,8 @@ def _outcomes_of_run(scenario, history, start, end):
     """Return the states, or the reasons of death, that may follow a start."""
     task, run = scenario.task_of(start.label), history.run_of(start.label, start.fence)
     cancelled = _cancellation(history, start.label, start.at, end.at)
+    if task.saga_steps:
+        return {"pending"} | cancelled | (set() if end.call == "recover" else _ends_of_saga(scenario, history, end))
     again = {"pending"} | cancelled | ({"expired"} if _may_expire(scenario, history, end) else set())
 
     def retried(last_reason):
@@ -93,6 +101,28 @@ def _outcomes_of_run(scenario, history, start, end):
     return set()
 
 
+def _has_requeue(history, since, until):
+    changes = (each for label in history.labels() for each in history.changes_of(label))
+    return any(each.call == "requeue" and since <= each.at <= until for each in changes)
+
+
+def _is_saga(scenario, label):
+    return scenario.task_of(label).saga_steps > 0
+
+
+def _ends_of_saga(scenario, history, end):
+    """The rule for sagas checks the first three."""
+    ends, calls = {"succeeded", "compensated", "unresolved"}, history.saga_calls_of(end.label)
+    task, changes = scenario.task_of(end.label), history.changes_of(end.label)
+    if _may_be_too_late(scenario, history, end, 0) and not any(call.at < end.at for call in calls):
+        ends.add("expired")
+    if any(call.step == task.saga_steps for call in calls):  # which the old build lacks
+        ends.add("unreadable")
+    if end.attempt > task.attempts + 5 and any(each.call == "recover" for each in changes):
+        ends.add("exhausted")
+    return ends
+
+
 def _cancellation(history, label, since, until):
     cancels = history.happened({"cancel_done", "cancel_requested"}, since, until)
     return {"cancelled" for each in cancels if each.label == label}
@@ -102,7 +132,21 @@ def _may_expire(scenario, history, end):
     task, changes = scenario.task_of(end.label), history.changes_of(end.label)
     since = [each for each in changes if each.at <= end.at and (each is changes[0] or each.call == "requeue")][-1]
     longest_delay = max(task.retry_seconds, times.THROTTLE_SECONDS, 5)
-    return task.has_max_age and _elapsed(history, since.at, end.at) + longest_delay > times.MAX_AGE_SECONDS
+    is_old = task.has_max_age and _elapsed(history, since.at, end.at) + longest_delay > times.MAX_AGE_SECONDS
+    return is_old or _may_be_too_late(scenario, history, end, longest_delay)
+
+
+def _expiry_of(scenario, history, change):
+    """Return the store's time at which a job expires."""
+    is_requeued = any(each.call == "requeue" and each.at <= change.at for each in history.changes_of(change.label))
+    if is_requeued or not scenario.task_of(change.label).has_expiry:
+        return inf
+    return history.call_of(change.label, change.at).due + times.EXPIRY_SECONDS
+
+
+def _may_be_too_late(scenario, history, change, delay):
+    steps_back = sum(each.limit for each in history.happened({"clock_back"}))
+    return change.store_time + steps_back + delay + SLACK_SECONDS > _expiry_of(scenario, history, change)
 
 
 def _is_abandoned(scenario, run):
@@ -132,7 +176,9 @@ def attempts_are_counted_and_on_time(scenario, history):
             yield f"{run.label} runs at {run.began:.3f} as attempt {run.attempt}, which the store has not started"
     for label in history.labels():
         task, changes = scenario.task_of(label), history.changes_of(label)
-        used, since, wait = 0, changes[0].at, getattr(scenario.source_of(label), "delay", 0)
+        first_start = next((each.at for each in changes if each.state != "pending"), inf)
+        call = history.call_of(label, first_start)
+        used, since, wait = 0, call.at, scenario.source_of(call.call).delay if call.call else 0
         for before, change in pairwise(changes):
             if change.state == "running":
                 if change.attempt != used + 1:
@@ -149,7 +195,7 @@ def attempts_are_counted_and_on_time(scenario, history):
                 if change.call == "recover":
                     continue
                 if run is None:
-                    used = change.attempt if task.has_timeout else used - 1
+                    used = change.attempt if task.has_timeout or task.saga_steps else used - 1
                 elif run.result == "snooze" or run.cancelled == "shutdown":
                     used -= 1
                 else:
@@ -320,6 +366,7 @@ def _wrong_duplicates(history, until, labels):
         states = [each.state for each in history.changes_of(holder) if each.at < insert.at]
         is_held = {
             "started": states == ["pending"],
+            "debounce": states == ["pending"],
             "done": states[-1] in ACTIVE,
             "window": _elapsed(history, first.at, insert.at) < times.DEDUPE_SECONDS,
         }[until]
@@ -453,6 +500,47 @@ def stops_are_orderly(scenario, history):
             yield f"{stop.process} leaves jobs behind at its stop, although nothing has hindered it"
 
 
+def calls_keep_their_options(scenario, history):
+    """A job runs with its last call, and not after the expiry of that. Debounce loses no call.
+
+    jobs/guide.md: "A waiting job with this key gets the new arguments, headers, due time, expiry and timeout."
+    jobs/guide.md: "A running job is left alone, and a new job is stored"
+    jobs/guide.md: "No run begins after `expires_at`, or later than `expires_in` after the enqueue"
+    jobs/guide.md: "A slow response of the store can delay a run beyond that."
+    jobs/guide.md: "A requeue lifts the expiry."
+    """
+    for each in history.enqueued:
+        is_stored = any((call.label, call.call) == (each.job, each.label) for call in history.calls)
+        if scenario.task_of(each.label).dedupe == "debounce" and not is_stored:
+            yield f"the call of {each.label} has not reached {each.job}"
+    for call in history.calls:
+        if any(each.label == call.label and each.at < call.at for each in history.starts()):
+            yield f"{call.label} gets the call of {call.call} at {call.at:.3f}, after its start"
+        if call.call and abs(call.store_time + scenario.source_of(call.call).delay - call.due) > SLACK_SECONDS:
+            yield f"{call.label} is due at {call.due:.3f}, which is not the delay of {call.call}"
+    for start in history.starts():
+        call, run = history.call_of(start.label, start.at), history.run_of(start.label, start.fence)
+        if run and run.call != call.call:
+            yield f"{run.label} runs with the call of {run.call}, and not with that of {call.call}"
+        fetched = start.store_time - _elapsed(history, start.fetched, start.at)
+        if run and fetched > _expiry_of(scenario, history, start):
+            yield f"{run.label} runs at {run.began:.3f}, after its expiry"
+
+
+def sagas_are_done_or_undone(scenario, history):
+    """A saga does all its steps or undoes them, for a true reason. Otherwise operators see it as half done.
+
+    jobs/sagas.md: "A saga ends with all steps done, with all undone, or is shown as half done."
+    jobs/sagas.md: "Steps are undone in reverse order. Once the undoing has begun, no step runs again"
+    jobs/sagas.md: "A recorded step or undo does not run again. One that a crash or a stop has interrupted does"
+    jobs/sagas.md: "A cancel lets the running step end, and then undoes the saga."
+    jobs/sagas.md: "**The failed step is not undone**, also if it has timed out."
+    """
+    for label in history.labels():
+        if _is_saga(scenario, label):
+            yield from violations_of_saga(scenario, history, label)
+
+
 RULES = {
     1: each_job_ends_as_its_handler_says,
     2: attempts_are_counted_and_on_time,
@@ -463,4 +551,6 @@ RULES = {
     7: each_occurrence_is_recorded_once,
     8: operators_are_obeyed,
     9: stops_are_orderly,
+    10: calls_keep_their_options,
+    11: sagas_are_done_or_undone,
 }

@@ -37,7 +37,56 @@ def draw(seed):
     events = [_event(random, kind, jobs, features) for kind in kinds for _ in range(random.choice((1, 1, 2, 3)))]
     events.sort(key=lambda event: event.at)
     concurrency, round_trip = random.choice((1, 3, 3, 10)), random.choice((0, 0, 0.05, 0.3))
-    return Scenario(seed, processes, concurrency, round_trip, tasks, schedules, tuple(jobs), tuple(events))
+    scenario = Scenario(seed, processes, concurrency, round_trip, tasks, schedules, tuple(jobs), tuple(events))
+    return _with_sagas(_with_options_of_calls(scenario, Random(f"options {seed}")), Random(f"sagas {seed}"))
+
+
+def _with_sagas(scenario, random):
+    """Add a saga, jobs of it, and events that aim at those. They have a generator of their own, too."""
+    if random.random() < 0.65:
+        return scenario
+    task = replace(
+        _task(random, "saga", ()),
+        has_max_age=False,
+        retry_after_crash=True,
+        is_timeout_of_call=random.random() < 0.3,
+        has_expiry=random.random() < 0.2,
+        saga_steps=random.choice((2, 3, 4)),
+    )
+    jobs, troubles = list(scenario.jobs), ("fail", "fail", "fatal", "throttle", "hang", "crash")
+    for _ in range(random.randint(1, 4)):
+        job = replace(
+            _job(random, _moment(random), task, jobs, random.choice(((), (), ("locks", "dependencies"))), ()),
+            work_seconds=random.choice((0, 0.2, 1, 4)),
+            trouble=random.choice((None, *troubles)),
+            times=random.choice((1, 2, ALWAYS, ALWAYS)),
+            troubled_step=random.randrange(task.saga_steps + 1),
+            undo_trouble=random.choice((None, None, None, "fail", "hang", "crash")),
+        )
+        jobs.append(job)
+    kinds = random.choices(
+        (*get_args(EventKind), "cancel", "cancel", "requeue", "stop", "kill"), k=random.randint(0, 4)
+    )
+    added = [replace(_event(random, kind, jobs[len(scenario.jobs) :], ()), call="record_step") for kind in kinds]
+    events = sorted((*scenario.events, *added), key=lambda event: event.at)
+    return replace(scenario, tasks=(*scenario.tasks, task), jobs=tuple(jobs), events=tuple(events))
+
+
+def _with_options_of_calls(scenario, random):
+    """They have a generator of their own, so that a seed without them draws what it drew when it found a fault."""
+    if random.random() < 0.6:
+        return scenario
+    tasks = []
+    for task in scenario.tasks:
+        is_debounced = not task.is_renamed and random.random() < 0.5
+        options = {"is_timeout_of_call": task.has_timeout, "has_expiry": random.random() < 0.6}
+        tasks.append(replace(task, **options, dedupe="debounce" if is_debounced else task.dedupe))
+    debounced = {task.name for task in tasks if task.dedupe == "debounce"}
+    jobs = [
+        replace(job, after=(), after_end=False, delay=random.choice((0, 1, 3))) if job.task in debounced else job
+        for job in scenario.jobs
+    ]
+    return replace(scenario, tasks=tuple(tasks), jobs=tuple(jobs))
 
 
 def _moment(random):

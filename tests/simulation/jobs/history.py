@@ -41,6 +41,18 @@ class Change:
 
 
 @dataclass
+class StoredCall:
+    """The call of a job, as the store showed it after an enqueue that has made or replaced it."""
+
+    label: str
+    at: float
+    call: str | None
+    """The label of that enqueue. `None`: a schedule has made the job."""
+    store_time: float
+    due: float
+
+
+@dataclass
 class Run:
     """One call of a handler."""
 
@@ -51,6 +63,8 @@ class Run:
     fence: int
     results: dict[str, str]
     """The results of its dependencies."""
+    call: str | None
+    """The enqueue whose headers it has got."""
     ended: float = inf
     result: str = "running"
     """`ok`, `killed`, `stopped` for a cancellation or an error of a step, or the trouble of its job."""
@@ -72,6 +86,20 @@ class Step:
 
 
 @dataclass
+class SagaCall:
+    """One call of a step of a saga, or of its undo function."""
+
+    label: str
+    step: int
+    is_undo: bool
+    fence: int
+    at: float
+    has_worked: bool = False
+    has_failed: bool = False
+    """By an error or at a time limit, and not because its run was to end."""
+
+
+@dataclass
 class Occurrence:
     schedule: str
     scope: str
@@ -87,8 +115,10 @@ class Occurrence:
 class History:
     enqueued: list[Enqueued] = field(default_factory=list)
     changes: list[Change] = field(default_factory=list)
+    calls: list[StoredCall] = field(default_factory=list)
     runs: list[Run] = field(default_factory=list)
     steps: list[Step] = field(default_factory=list)
+    saga_calls: list[SagaCall] = field(default_factory=list)
     incidents: list[Incident] = field(default_factory=list)
 
     # The state at the end
@@ -98,6 +128,8 @@ class History:
     """The store's time at which the schedules were disabled."""
     results: dict[str, str] = field(default_factory=dict)
     """What `handle.result()` returns for each succeeded job."""
+    half_done: list[str] = field(default_factory=list)
+    """The sagas that operators see as such."""
     leftovers: list[str] = field(default_factory=list)
     errors: list[str] = field(default_factory=list)
 
@@ -107,6 +139,9 @@ class History:
 
     def changes_of(self, label):
         return [change for change in self.changes if change.label == label]
+
+    def saga_calls_of(self, label):
+        return [call for call in self.saga_calls if call.label == label]
 
     def state_of(self, label, before=inf):
         """`None`: the job was not stored yet."""
@@ -120,6 +155,9 @@ class History:
         later = (each for each in self.changes_of(label) if each.fence >= fence)
         return next((each for each in later if each.state != "running"), None)
 
+    def call_of(self, label, before):
+        return [each for each in self.calls if each.label == label and each.at <= before][-1]
+
     def run_of(self, label, fence):
         return next((run for run in self.runs if (run.label, run.fence) == (label, fence)), None)
 
@@ -132,7 +170,7 @@ class History:
 
     def timeline(self):
         """Return one line for each thing that happened, in order, and then the occurrences."""
-        timed = [(each.at, each) for each in (*self.changes, *self.steps)]
+        timed = [(each.at, each) for each in (*self.changes, *self.calls, *self.steps, *self.saga_calls)]
         timed += [(each.began, each) for each in (*self.enqueued, *self.runs, *self.incidents)]
         lines = [f"{at:9.3f}  {_described(each)}" for at, each in sorted(timed, key=lambda pair: pair[0])]
         return lines + [f"{'':9}  {each}" for each in self.occurrences]
@@ -145,10 +183,15 @@ def _described(entry):
         case Change():
             reason = f" as {entry.reason}" if entry.reason else ""
             return f"{entry.call} of {entry.process}: {entry.label} is {entry.state}{reason}, attempt {entry.attempt}"
+        case StoredCall():
+            return f"{entry.label} has the call of {entry.call}, due at {entry.due:.3f}"
         case Run():
             cancelled = f" ({entry.cancelled})" if entry.cancelled else ""
             return f"{entry.process} handles {entry.label} until {entry.ended:.3f}: {entry.result}{cancelled}"
         case Step():
             return f"step {entry.name} of {entry.label} {entry.kind}"
+        case SagaCall():
+            outcome = f"{'works' if entry.has_worked else 'has no effect'}{', and fails' if entry.has_failed else ''}"
+            return f"{'undo' if entry.is_undo else 'step'} {entry.step} of {entry.label} {outcome}"
         case Incident():
             return str(entry)

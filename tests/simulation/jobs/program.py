@@ -6,15 +6,22 @@ import asyncio
 from contextlib import suppress
 from datetime import timedelta
 
-from acemq import Ack, FatalError, RetryPolicy, StoreUnavailableError, ThrottledError
+from acemq import Ack, FatalError, JobSnooze, RetryPolicy, StoreUnavailableError, ThrottledError
 from acemq.jobs import Dedupe, JobContext, JobIdempotency, Jobs, Misfire, Overlap, Scope, Until
 from tests.simulation.jobs import scenario as times
 from tests.simulation.jobs.history import Enqueued, Run, Step
+from tests.simulation.jobs.sagas import SagaSteps
 from tests.simulation.jobs.scenario import Job
 from tests.simulation.jobs.world import label_of
 
 DAY = timedelta(days=1)
-DEDUPE_UNTIL = {"started": Until.STARTED, "done": Until.DONE, "window": timedelta(seconds=times.DEDUPE_SECONDS)}
+TIMEOUT = timedelta(seconds=times.TIMEOUT_SECONDS)
+DEDUPE_UNTIL = {
+    "started": Until.STARTED,
+    "debounce": Until.STARTED,
+    "done": Until.DONE,
+    "window": timedelta(seconds=times.DEDUPE_SECONDS),
+}
 
 
 class Program:
@@ -25,6 +32,14 @@ class Program:
         self.tasks = {task.name: self._declare(task) for task in world.scenario.tasks}
 
     def _declare(self, task):
+        if task.saga_steps:
+            return self.jobs.saga(
+                SagaSteps(self._world, self._crash).saga(task, is_new=self._is_new),
+                queue=task.queue,
+                retry=RetryPolicy.fixed(task.attempts, timedelta(seconds=task.retry_seconds)),
+                timeout=TIMEOUT if task.has_timeout and not task.is_timeout_of_call else None,
+                keep_result=DAY,
+            )
         is_renamed = task.is_renamed and self._is_new
         # A task with idempotency keys is renamed as the guide says: the old build has the new name as an alias.
         coming = [f"{task.name}.v2"] if task.is_renamed and task.is_idempotent else []
@@ -33,12 +48,21 @@ class Program:
             aliases=[task.name] if is_renamed else coming,
             queue=task.queue,
             retry=RetryPolicy.fixed(task.attempts, timedelta(seconds=task.retry_seconds)),
-            timeout=timedelta(seconds=times.TIMEOUT_SECONDS) if task.has_timeout else None,
+            timeout=TIMEOUT if task.has_timeout and not task.is_timeout_of_call else None,
             max_age=timedelta(seconds=times.MAX_AGE_SECONDS) if task.has_max_age else DAY,
             retry_after_crash=task.retry_after_crash,
             idempotency=JobIdempotency(key=lambda key: key, retention=DAY) if task.is_idempotent else None,
             keep_result=DAY,
         )(self._handle)
+
+    def _configured(self, source, delay=0):
+        """Return the task of an enqueue or a schedule, with the options that both can have."""
+        task = next(task for task in self._world.scenario.tasks if task.name == source.task)
+        return self.tasks[task.name].options(
+            lock=source.lock,
+            timeout=TIMEOUT if task.has_timeout and task.is_timeout_of_call else None,
+            expires_in=timedelta(seconds=delay + times.EXPIRY_SECONDS) if task.has_expiry else None,
+        )
 
     async def work(self):
         """Declare the schedules, and return a running worker."""
@@ -46,7 +70,7 @@ class Program:
             self.jobs.schedule(
                 schedule.name,
                 f"@every {(self._is_new and schedule.new_every) or schedule.every}s",
-                self.tasks[schedule.task].options(lock=schedule.lock).call(""),
+                self._configured(schedule).call(""),
                 misfire=Misfire(schedule.misfire),
                 tolerance=timedelta(seconds=times.TOLERANCE_SECONDS),
                 overlap=Overlap.ALLOW if schedule.may_overlap else Overlap.SKIP,
@@ -68,13 +92,13 @@ class Program:
 
     async def enqueue(self, job, after):
         """Store a job, and return its id. After an error, do what the guide says."""
-        until = DEDUPE_UNTIL.get(self._world.scenario.task_of(job.label).dedupe)
-        task = self.tasks[job.task].options(
+        dedupe = self._world.scenario.task_of(job.label).dedupe
+        task = self._configured(job, job.delay).options(
+            headers={"call": job.label},
             tags=[job.label],
             delay=timedelta(seconds=job.delay) if job.delay else None,
             priority=job.priority,
-            dedupe=until and Dedupe(job.key, until),
-            lock=job.lock,
+            dedupe=dedupe and Dedupe(job.key, DEDUPE_UNTIL[dedupe], replace=dedupe == "debounce"),
             after=after,
             after_end=job.after_end and bool(after),
         )
@@ -97,7 +121,8 @@ class Program:
 
     async def _handle(self, job: JobContext, key: str) -> str:
         results = {self._world.labels[job_id]: result for job_id, result in job.results.items()}
-        run = Run(label_of(job), self._process, self._clock.stamp(), job.attempt, job.fence, results)
+        call = job.headers.get("call")
+        run = Run(label_of(job), self._process, self._clock.stamp(), job.attempt, job.fence, results, call)
         self._history.runs.append(run)
         source = self._world.scenario.source_of(run.label)
         try:
@@ -149,5 +174,5 @@ class Program:
             case "reject":
                 return Ack.reject("the order is refused")
             case "snooze":
-                return Ack.in_progress(delay)
+                return JobSnooze(delay)
         return run.label

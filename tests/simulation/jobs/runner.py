@@ -113,6 +113,8 @@ async def _until(is_so, at_most=CALM_SECONDS):
 async def _inspect(world, operator):
     history = world.history
     for job_id, label in world.labels.items():
+        if (saga := await operator.jobs.read.saga(job_id)) and saga.is_half_done:
+            history.half_done.append(label)
         if history.state_of(label) in ("succeeded", "duplicate"):
             with suppress(LookupError):
                 task = operator.tasks[world.scenario.task_of(label).name]

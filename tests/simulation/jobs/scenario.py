@@ -48,6 +48,8 @@ TIMEOUT_SECONDS = 6
 """The `timeout` of a task that has a short one."""
 HANG_SECONDS = 20
 MAX_AGE_SECONDS = 10
+EXPIRY_SECONDS = 3
+"""Time from the due time of a call to its expiry."""
 THROTTLE_SECONDS = 4
 """The delay that the troubles `throttle` and `snooze` ask for."""
 DEDUPE_SECONDS = 5
@@ -63,14 +65,19 @@ class Task(Brief):
     attempts: int = 3
     retry_seconds: float = 1
     has_timeout: bool = False
+    is_timeout_of_call: bool = False
+    """Each call has the short `timeout`, instead of the task."""
     has_max_age: bool = False
+    has_expiry: bool = False
     retry_after_crash: bool = False
     is_idempotent: bool = False
-    dedupe: Literal["started", "done", "window"] | None = None
+    dedupe: Literal["started", "done", "window", "debounce"] | None = None
     steps: int = 0
     """The new build runs them in the opposite order."""
     is_renamed: bool = False
     """The new build has another name for it, and the old one as an alias."""
+    saga_steps: int = 0
+    """It is a saga with so many steps. The new build has one more at the end."""
 
 
 @dataclass(frozen=True, repr=False)
@@ -94,6 +101,10 @@ class Job(Brief):
     trouble: Trouble | None = None
     times: int = 1
     """Runs that end in the trouble. Later ones succeed."""
+    troubled_step: int = 0
+    """The step of a saga that has the trouble."""
+    undo_trouble: Trouble | None = None
+    """Of the undo function of a saga's first step."""
 
 
 @dataclass(frozen=True, repr=False)

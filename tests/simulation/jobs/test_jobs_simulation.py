@@ -18,9 +18,10 @@ from tests.simulation.quotes import ROOT, missing_quotes
 from tests.simulation.search import JOBS
 
 SEEDS = range(60)
+HEARTBEAT_HIDES_CLOCK_STEP = 891042313408
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("seed", [*SEEDS, HEARTBEAT_HIDES_CLOCK_STEP])
 def test_the_guarantees_hold(seed):
     if failure := JOBS.failure_of(seed):
         pytest.fail(failure, pytrace=False)
@@ -92,6 +93,17 @@ def stop_without_a_drain(patch):
     patch.setattr(Worker, "drain", lambda worker: drain(worker, timedelta()))
 
 
+def forget_to_replace(patch):
+    def plain(job):
+        return structs.replace(job, dedupe=job.dedupe and structs.replace(job.dedupe, replace=False))
+
+    change_each(patch, "insert", plain)
+
+
+def forget_steps_of_sagas(patch):
+    answer(patch, "record_step", True)
+
+
 def has_event(scenario, *kinds):
     return any(event.kind in kinds for event in scenario.events)
 
@@ -110,6 +122,8 @@ FAULTS = {
     7: (allow_each_overlap, lambda scenario: any(not each.may_overlap for each in scenario.schedules)),
     8: (ignore_pauses, lambda scenario: has_event(scenario, "pause")),
     9: (stop_without_a_drain, lambda scenario: has_event(scenario, "stop", "deploy")),
+    10: (forget_to_replace, lambda scenario: any(task.dedupe == "debounce" for task in scenario.tasks)),
+    11: (forget_steps_of_sagas, lambda scenario: any(task.saga_steps for task in scenario.tasks)),
 }
 """By rule: a fault, and the scenarios that can show it. The others are left out to save time."""
 

@@ -6,7 +6,7 @@ from datetime import timedelta
 
 from acemq import MemoryJobStore
 from acemq.jobs import JobFilter, JobState, Place
-from tests.simulation.jobs.history import Change
+from tests.simulation.jobs.history import Change, StoredCall
 from tests.simulation.memory.loops import EPOCH
 from tests.simulation.memory.world import Outage, Recorder
 
@@ -49,6 +49,7 @@ class World(Recorder):
         """Time of the last fetch of each job, by id."""
         self._seen = {}
         """The last state, by id, of each job that has not succeeded."""
+        self._revisions = {}
 
     def id_of(self, label):
         return next((job_id for job_id, each in self.labels.items() if each == label), None)
@@ -64,6 +65,10 @@ class World(Recorder):
         succeeded = [await self.store.get(job_id) for job_id in self._seen if job_id not in records]
         at, store_time = self.clock.stamp(), seconds_of(self.store_clock.now())
         for record in (*succeeded, *records.values()):
+            if self._revisions.get(record.id) != record.revision:
+                self._revisions[record.id] = record.revision
+                stored = record.headers.get("call"), store_time, seconds_of(record.scheduled_for)
+                self.history.calls.append(StoredCall(self._label(record), at, *stored))
             state = record.outcome or ("pending" if record.state is JobState.FETCHED else record.state.value)
             seen = state, record.reason.value if state == "dead" else None
             if self._seen.get(record.id) != seen:

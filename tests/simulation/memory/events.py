@@ -38,7 +38,7 @@ class Events:
     # The broker and the stores
 
     async def _fail_calls(self, event):
-        if event.kind == "failed_ack" and self._world.scenario.broker != "leased":
+        if event.kind == "failed_ack" and not self._world.scenario.has_leases:
             return  # elsewhere an acknowledgement fails only with its connection
         seconds = min(event.seconds, MAX_FAULT_SECONDS)
         verb, effect = _FAULTS[event.kind]
@@ -67,7 +67,7 @@ class Events:
             await asyncio.sleep(event.seconds)
 
     async def expire_leases(self, event):
-        if self._world.scenario.broker == "leased":
+        if self._world.scenario.has_leases:
             self._world.note("expire_leases")
             for queue in sorted({message.queue for message in self._broker.snapshot()}):
                 self._broker.expire_leases(queue)

@@ -17,6 +17,7 @@ BROKERS = {
     "leased": {"lease": timedelta(seconds=30)},  # as a database or Redis
     "rabbitmq3": {"profile": Profile.RABBITMQ},
     "rabbitmq4": {"profile": Profile.RABBITMQ_4},
+    "aws": {"profile": Profile.AWS},
 }
 
 _broker_numbers = itertools.count()

@@ -30,6 +30,7 @@ from acemq.stores.job_values import (
     queue_rate_key,
 )
 from acemq.stores.job_values.schedules import NODE_KEPT, Scope
+from acemq.stores.jobs.half_done import HALF_DONE_FAULT
 from acemq.stores.jobs.rules import (
     WORKER_KEPT,
     AuditDetails,
@@ -273,7 +274,8 @@ class Controls:
 
 
 def _expiry(row: JobRow, kept: timedelta | None) -> datetime | None:
-    return None if kept is None or row.finished_at is None else row.finished_at + kept
+    is_kept = row.state is JobState.DEAD and row.fault == HALF_DONE_FAULT
+    return None if is_kept or kept is None or row.finished_at is None else row.finished_at + kept
 
 
 def _key_is_held(data: JobData, row: JobRow, now: datetime) -> bool:

@@ -27,6 +27,7 @@ from acemq.stores.job_values import (
 from acemq.stores.job_values.schedules import Occurrence, ScheduleRecord
 from acemq.stores.jobs.changes import Changes
 from acemq.stores.jobs.deaths import Death, Deaths
+from acemq.stores.jobs.half_done import HALF_DONE_FAULT, may_be_half_done
 from acemq.stores.jobs.rules import ATTEMPTS_KEPT, storable
 from acemq.stores.jobs.transitions import RunEnd, SeriesOutcome, StoredBreaker
 from acemq.stores.memory.jobs.order import JobOrder
@@ -170,6 +171,9 @@ class JobData:
         self._end(row, now)
         row.state, row.reason, row.abandoned = JobState.DEAD, reason, abandoned
         self.note_failure(row, reason, failure)
+        has_run = row.attempt or row.interruptions or row.requeued_by
+        if may_be_half_done(row.task, reason, failure) and has_run and not (row.max_attempts or row.max_age):
+            row.fault = HALF_DONE_FAULT
         self.dead[row.id] = row
         self.deaths.announce([Death(row.run, row.task, row.queue, row.attempt, reason, row.last_error or "")])
         self.order.ended(row, now)

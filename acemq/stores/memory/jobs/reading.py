@@ -32,7 +32,7 @@ from acemq.stores.memory.jobs.data import JobData
 from acemq.stores.memory.jobs.rows import JobQueueRow, JobRow
 
 
-class Reading:
+class MemoryReading:
     _data: JobData
 
     async def get(self, job_id: str) -> JobRecord | None:
@@ -97,6 +97,12 @@ class Reading:
         self._data.now()
         return [worker.record for _, worker in sorted(self._data.workers.items())]
 
+    async def live_workers(self) -> list[WorkerRecord]:
+        return self._live_workers(self._data.now())
+
+    def _live_workers(self, now: datetime) -> list[WorkerRecord]:
+        return [worker.record for worker in self._data.workers.values() if worker.alive_until > now]
+
     def _matching(self, place: Place, match: JobFilter) -> Iterator[JobRow]:
         rows: Iterable[JobRow] = {
             Place.ACTIVE: self._data.active.rows,
@@ -130,7 +136,7 @@ class Reading:
             breakers=data.breakers,
             held_until=data.starts.held_until,
             paused={name for name, queue in data.active.queues.items() if queue.paused_at is not None},
-            live_workers=[worker.record for worker in data.workers.values() if worker.alive_until > now],
+            live_workers=self._live_workers(now),
         )
 
     def _queue_view(self, queue: JobQueueRow, now: datetime) -> QueueView:

@@ -7,16 +7,17 @@ from datetime import datetime, timedelta
 
 from acemq._checks import check_range
 from acemq.clock import SYSTEM, Clock
-from acemq.stores.job_values import Actor, JobRecord, JobStoreCapabilities
+from acemq.stores.job_values import Acted, Actor, JobRecord, JobStoreCapabilities
+from acemq.stores.jobs.rules import details_of
 from acemq.stores.memory.jobs.controls import Controls
 from acemq.stores.memory.jobs.data import JobData
-from acemq.stores.memory.jobs.reading import Reading
+from acemq.stores.memory.jobs.reading import MemoryReading
 from acemq.stores.memory.jobs.results import MemoryResults
 from acemq.stores.memory.jobs.schedules import MemorySchedules
 from acemq.stores.memory.jobs.worker_operations import WorkerOperations
 
 
-class MemoryJobStore(MemorySchedules, WorkerOperations, Reading, Controls, MemoryResults):
+class MemoryJobStore(MemorySchedules, WorkerOperations, MemoryReading, Controls, MemoryResults):
     """A job store in memory, for tests and for jobs that may be lost when the process ends.
 
     It is used from one event loop at a time.
@@ -34,7 +35,13 @@ class MemoryJobStore(MemorySchedules, WorkerOperations, Reading, Controls, Memor
         self._data = JobData(clock, max_active=max_active, max_done=max_done, max_dead=max_dead)
         self.deaths = self._data.deaths
         self.capabilities = JobStoreCapabilities(
-            durable=False, shared=False, transactional=False, push=False, max_active=max_active
+            durable=False,
+            shared=False,
+            transactional=False,
+            push=False,
+            expiry=True,
+            debounce=True,
+            max_active=max_active,
         )
 
     async def open(self) -> None:
@@ -59,6 +66,9 @@ class MemoryJobStore(MemorySchedules, WorkerOperations, Reading, Controls, Memor
         if (record := await self.get(job_id)) is not None:
             self._write_audit(actor, "reveal", job_id, self._data.now(), affected=(job_id,))
         return record
+
+    async def record_act(self, actor: Actor, action: str, target: str, acted: Acted, detail: str = "") -> None:
+        self._write_audit(actor, action, target, self._data.now(), **details_of(acted, detail))
 
     async def wait(self, queues: Sequence[str], timeout: timedelta, *, since: int | None = None) -> bool:
         self._data.now()

@@ -60,10 +60,14 @@ class WorkerOperations:
     _data: JobData
 
     async def insert(self, jobs: Sequence[NewJob], *, repeated: bool = False) -> list[Inserted]:
+        return self._insert(jobs, repeated=repeated)
+
+    def _insert(self, jobs: Sequence[NewJob], *, repeated: bool = False) -> list[Inserted]:
         check_new_jobs(jobs, self.capabilities.max_payload)
         data, now = self._data, self._data.now()
         inserted: list[Inserted] = []
-        rows: list[JobRow] = []
+        rows: dict[str, JobRow] = {}
+        replaced: list[tuple[JobRow, NewJob]] = []
         keys: dict[tuple[str, str], str] = {}
         duplicates: dict[str, str] = {}
         for job_id in stored_dependencies([job for job in jobs if data.find(job.id) is None] if repeated else jobs):
@@ -76,22 +80,38 @@ class WorkerOperations:
             if job.dedupe is not None:
                 key = job.task, job.dedupe.key
                 holder = keys.get(key) or data.holder_of_dedupe_key(*key, now)
+                if holder is not None and job.dedupe.replace:
+                    old = rows.get(holder) or data.active.rows.get(holder)
+                    if old is not None and old.dedupe is not None and old.dedupe.until is Until.STARTED:
+                        replaced.append((old, job))
+                    else:
+                        holder = None
                 if holder is not None:
                     inserted.append(Inserted(holder, was_new=False))
                     duplicates[job.id] = holder
                     continue
                 keys[key] = job.id
-            rows.append(new_row(job, now))
+            rows[job.id] = new_row(job, now)
             inserted.append(Inserted(job.id))
         data.check_room(len(rows))
         with data.order.changes(now):
-            for row in rows:
+            for row in rows.values():
                 data.take_dedupe_key(row, now)
                 if row.after:
                     data.order.link(row, duplicates)
                 data.order.enter(row)
-        data.changes.notify(row.queue for row in rows)
+        for old, job in replaced:
+            self._replace(old, new_row(job, now))
+        data.changes.notify(row.queue for row in rows.values())
         return inserted
+
+    def _replace(self, row: JobRow, new: JobRow) -> None:
+        if row.id in self._data.active.rows:  # a job of the same batch is dead at once if its dependency is
+            row.payload, row.content_type, row.headers = new.payload, new.content_type, new.headers
+            row.eligible_since = row.scheduled_for = new.due_at
+            row.revision += 1
+            self._data.pend(row, new.due_at, new.waiting)
+            self._data.changes.notify((row.queue,))
 
     # Fetching
 
@@ -357,4 +377,5 @@ def _fetched_job(row: JobRow) -> FetchedJob:
         created_by=row.created_by,
         after=row.after,
         breaker=row.breaker,
+        is_requeued=row.requeued_by is not None,
     )

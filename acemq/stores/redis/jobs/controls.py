@@ -32,6 +32,7 @@ from acemq.stores.jobs.rules import (
     check_revision,
     describe_edit,
     describe_keep,
+    details_of,
 )
 from acemq.stores.redis.jobs.encoding import from_lua
 from acemq.stores.redis.jobs.reading import RedisJobReading
@@ -40,6 +41,9 @@ from acemq.stores.redis.jobs.rows import StoredCall, job_record, large_size
 
 class RedisJobControls(RedisJobReading):
     capabilities: JobStoreCapabilities
+
+    async def record_act(self, actor: Actor, action: str, target: str, acted: Acted, detail: str = "") -> None:
+        await self._runner.step("record_act", actor=actor, action=action, target=target, **details_of(acted, detail))
 
     # Queues and circuit breakers
 

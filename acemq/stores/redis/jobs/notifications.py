@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 from functools import partial
 
-from acemq._aio import Pauses, supervise
+from acemq._aio import Pauses, end_task, supervise
 from acemq._redis import RedisClient
 from acemq.clock import Clock
 from acemq.errors import AcemqError
@@ -39,8 +39,8 @@ class RedisJobNotifications:
     async def close(self) -> None:
         listener, self._listener, self._is_listening = self._listener, None, False
         self.changes.end()
-        if listener is not None and listener.cancel():
-            await asyncio.wait([listener])
+        if listener is not None:
+            await end_task(listener)
 
     async def _listen(self, client: RedisClient) -> None:
         pauses, has_warned = Pauses(FIRST_RECONNECT_SECONDS, LONGEST_RECONNECT_SECONDS), False

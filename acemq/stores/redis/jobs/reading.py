@@ -27,6 +27,7 @@ from acemq.stores.job_values import (
     WorkerRecord,
 )
 from acemq.stores.jobs.rules import check_page
+from acemq.stores.jobs.saga_reasons import as_read
 from acemq.stores.jobs.summaries import group_faults, sum_series
 from acemq.stores.redis.jobs.encoding import from_lua, stamp, to_datetime
 from acemq.stores.redis.jobs.rows import job_record
@@ -50,7 +51,7 @@ class RedisJobReading:
         return next(map(JobState, await self._runner.step("state", id=job_id)), None)
 
     async def attempts(self, job_id: str) -> list[AttemptRecord]:
-        return [from_lua(AttemptRecord, each) for each in await self._runner.step("attempts", id=job_id)]
+        return [as_read(from_lua(AttemptRecord, each)) for each in await self._runner.step("attempts", id=job_id)]
 
     async def results(self, ids: Sequence[str]) -> dict[str, TaskResult]:
         return {id: from_lua(TaskResult, result) async for id, result in self._by_ids("results", ids)}
@@ -92,6 +93,10 @@ class RedisJobReading:
     async def workers(self) -> list[WorkerRecord]:
         workers = {worker["id"]: worker async for _, worker in self._all("workers")}  # a heartbeat may repeat one
         return [from_lua(WorkerRecord, workers[id]) for id in sorted(workers)]
+
+    async def live_workers(self) -> list[WorkerRecord]:
+        live = set(await self._runner.step("live_workers"))
+        return [worker for worker in await self.workers() if worker.id in live]
 
     async def series(self, since: datetime, step: timedelta, queue: str | None) -> list[Point]:
         rows = self._all("series", after=stamp(since))

@@ -10,6 +10,7 @@ from typing import Any
 import msgspec
 
 from acemq.stores.job_values import FencedId, FetchedJob, JobOutcome, JobRecord, NewJob, RateLimit, Start, Succeed
+from acemq.stores.jobs.saga_reasons import as_read, as_stored
 from acemq.stores.redis.jobs.encoding import for_lua, from_lua, to_datetime, to_microseconds
 
 LARGE_CALL_SIZE = 10_000
@@ -47,6 +48,8 @@ def new_job(job: NewJob) -> dict[str, Any]:
     if job.dedupe is not None:
         fields.update(dedupe_key=job.dedupe.key, dedupe_until=for_lua(job.dedupe.until))
     new: dict[str, Any] = {"job": fields, "call": call}
+    if job.dedupe is not None and job.dedupe.replace:
+        new["replace"] = True
     if job.delay or job.run_at or job.after:
         new |= for_lua({"delay": job.delay, "run_at": job.run_at, "after": job.after or None})
     return new
@@ -59,6 +62,7 @@ class RareFields(msgspec.Struct, frozen=True, gc=False):
     created_by: str | None = None
     after: tuple[str, ...] = ()
     breaker: int | None = None
+    requeued_by: str | None = None
 
 
 class FetchedRow(msgspec.Struct, array_like=True, gc=False):
@@ -111,6 +115,7 @@ def fetched_job(row: FetchedRow) -> FetchedJob:
         after=rare.after,
         breaker=rare.breaker,
         is_started=row.is_started,
+        is_requeued=rare.requeued_by is not None,
     )
 
 
@@ -128,10 +133,10 @@ def ended_runs(outcomes: Iterable[JobOutcome]) -> list[object]:
     """Return the argument of `steps.settle`."""
     return [
         each.job if each == Succeed(job=each.job) else {"kind": type(each).__name__, **for_lua(each)}
-        for each in outcomes
+        for each in map(as_stored, outcomes)
     ]
 
 
 def job_record(shown: dict[str, Any]) -> JobRecord:
     """Return the record for a result of `show_job`."""
-    return from_lua(JobRecord, shown | msgspec.structs.asdict(_decode_call(shown["call"])))
+    return as_read(from_lua(JobRecord, shown | msgspec.structs.asdict(_decode_call(shown["call"]))))

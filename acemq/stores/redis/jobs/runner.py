@@ -82,13 +82,14 @@ _decode_reply = msgspec.msgpack.Decoder(StepReply).decode
 
 class RedisJobRunner(RedisKeyStore):
     def __init__(self, url: str | RedisAddress, clock: Clock | None, options: RedisKeyOptions, deaths: Deaths) -> None:
-        super().__init__(url, "jobs", options)
+        super().__init__(url, "jobs", options, has_expiring_data=False)
         self._make_client = partial(self._make_client, check=self._check_eviction)
         self._prefix = f"{{{self._prefix.removesuffix(':')}}}:"
         # While a slot moves, a cluster runs a script only on a node with all its keys. One key never exists, so no step
         # sees half of the store.
         self._keys = (f"{self._prefix}store:layout", f"{self._prefix}absent")
         self._channel = f"{self._prefix}notify:{self._make_client().address.database}"  # databases share channels
+        self.address = f"{self._endpoint} (keys {self._prefix}*)"
         self._clock = clock
         self._created_at: tuple[str, ...] = ()
         self._is_closed = False
@@ -109,7 +110,7 @@ class RedisJobRunner(RedisKeyStore):
         if facts.eviction.startswith("allkeys"):
             raise ConfigurationError(
                 f"Redis at {self._endpoint} has maxmemory-policy {facts.eviction}, which would delete parts of jobs. "
-                "Set it to noeviction; for jobs, allow_eviction=True accepts only the volatile policies"
+                "Set it to noeviction or to a volatile policy"
             )
 
     async def close(self) -> None:

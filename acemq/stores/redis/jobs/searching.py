@@ -5,6 +5,7 @@ from __future__ import annotations
 import heapq
 
 from acemq.stores.job_values import Cursor, JobFilter, Place
+from acemq.stores.jobs.saga_reasons import stored_filter
 from acemq.stores.redis.jobs.encoding import STAMP_LENGTH, stamp, to_datetime
 from acemq.stores.redis.jobs.runner import RedisJobRunner
 
@@ -44,6 +45,10 @@ class JobSearch:
     async def _plan(self) -> tuple[list[str], dict[str, str]]:
         """Return the lists to read, and the fields that remain to be compared job by job."""
         fields: dict[str, str] = {name: value for name in _FIELDS if (value := getattr(self._match, name)) is not None}
+        if self._match.reason is not None and self._place is Place.DEAD:
+            fields["reason"], mark, has_mark = stored_filter(self._match.reason)
+            if mark:
+                fields["mark"] = mark if has_mark else ""
         for name in ("tag", "schedule", *(("fault", "reason") if self._place is Place.DEAD else ())):
             if name in fields:
                 return [f"{self._place}:{name}:{fields.pop(name)}"], fields

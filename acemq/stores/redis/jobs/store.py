@@ -36,8 +36,8 @@ from acemq.stores.job_values import (
 )
 from acemq.stores.job_values.schedules import NODE_TIMEOUT
 from acemq.stores.jobs.deaths import Deaths
-from acemq.stores.jobs.inserts import SharedInserts
 from acemq.stores.jobs.rules import check_new_jobs
+from acemq.stores.jobs.shared_calls import SharedInserts
 from acemq.stores.redis.jobs import rows
 from acemq.stores.redis.jobs.controls import RedisJobControls
 from acemq.stores.redis.jobs.encoding import for_lua, from_lua, to_datetime, to_microseconds
@@ -84,8 +84,20 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
         self._make_runner = partial(RedisJobRunner, url, clock, options, self.deaths)
         self.forget_connections()
         self.capabilities = JobStoreCapabilities(
-            durable=True, shared=True, transactional=False, push=True, starts_at_fetch=True, max_active=max_active
+            durable=True,
+            shared=True,
+            transactional=False,
+            push=True,
+            starts_at_fetch=True,
+            expiry=True,
+            debounce=True,
+            max_active=max_active,
         )
+
+    @property
+    def display_address(self) -> str:
+        """The server and the keys of the jobs, without secrets."""
+        return self._runner.address
 
     # Setup
 

@@ -16,14 +16,16 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._aio import TaskSet
+from acemq._sql.borrowed_connection import borrow, connection_behind
 from acemq._sql.database import CLOSE_SECONDS, Work, abort_idle, drop_idle, run_transaction
 from acemq._sql.dialects import SQLITE, find_dialect
+from acemq._sql.idle_limit import begin_with_idle_limit
 from acemq._sql.isolation import isolation_level
 from acemq._sql.own_pool import with_own_pool
 from acemq._sql.sqlite_file import Durability, FileThread, SqliteFile
 from acemq.errors import ConfigurationError, StoreUnavailableError
 from acemq.stores.sql.jobs.connecting import check_file
-from acemq.stores.sql.jobs.frozen import begin_with_idle_limit
+from acemq.stores.sql.jobs.frozen import OWN_SETTINGS
 
 R = TypeVar("R")
 
@@ -37,18 +39,21 @@ class JobDatabase:
         """Connects nowhere."""
         if durability not in ("power", "process"):
             raise ConfigurationError(f"durability={durability!r} must be 'power' or 'process'")
-        if find_dialect(engine.dialect.name) is SQLITE:
+        self.engine = engine
+        self.sync_engine = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
+        self._of_test = connection_behind(self.sync_engine)
+        """The connection of a test, in whose transaction all work runs."""
+        is_file = find_dialect(engine.dialect.name) is SQLITE and self._of_test is None
+        if is_file:
             check_file(engine.url)
         elif durability != "power":
             raise ConfigurationError(f"durability={durability!r} is for SQLite; a server has a setting of its own")
-        self.engine = engine
-        self.sync_engine = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
         self.dialect = self.sync_engine.dialect.name
         self._tasks = TaskSet(on_error=lambda name, error: None)  # the caller may be gone
         self._is_own = is_own
         self._durability: Durability = durability
         open_file = partial(_open_file, engine.url.set(drivername=SQLITE.driver), durability)
-        self.writer = FileThread("acemq jobs", open_file) if self.dialect == "sqlite" else None
+        self.writer = FileThread("acemq jobs", open_file) if is_file else None
         """The thread that writes to a SQLite file; `None` on a server."""
         self._reader = self.writer and FileThread("acemq jobs", open_file)
         """Reads have a thread of their own, so that they go on while a write waits for another process."""
@@ -98,6 +103,8 @@ class JobDatabase:
         return not late
 
     async def _run(self, work: Work[R], read_only: bool) -> R:
+        if self._of_test is not None:
+            return work(borrow(self._of_test))
         if thread := self._reader if read_only else self.writer:
             return await thread.call(lambda file: file.run(work, read_only))
         async with asyncio.timeout(CALL_SECONDS):
@@ -109,7 +116,7 @@ class JobDatabase:
         by_statement = not self._is_own and _is_mysql_with_transactions(connection)
         with (
             isolation_level(connection, None if self._is_own or by_statement else "READ COMMITTED"),
-            connection.begin() if read_only else begin_with_idle_limit(connection),
+            connection.begin() if read_only else begin_with_idle_limit(connection, **OWN_SETTINGS),
         ):
             if by_statement:
                 connection.exec_driver_sql("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")

@@ -15,6 +15,7 @@ from msgspec.structs import asdict
 
 from acemq.stores.job_values import CompletedKey, DeadReason, FailureText, FencedId, JobView, KeptResult
 from acemq.stores.jobs.deaths import Death
+from acemq.stores.jobs.half_done import HALF_DONE_FAULT, may_be_half_done
 from acemq.stores.jobs.rules import ATTEMPTS_KEPT, storable
 from acemq.stores.jobs.transitions import RunEnd, SeriesOutcome
 from acemq.stores.sql.jobs.leases import free_keys
@@ -29,7 +30,7 @@ MINUTE = 60_000_000
 DECIDING = (
     *("id", "queue", "task", "fence", "state", "attempt", "interruptions", "worker", "started_at", "eligible_since"),
     *("max_attempts", "max_age", "retry_after_crash", "cancel_at", "due_at", "lock_key", "awaited"),
-    *("dedupe_key", "dedupe_until"),
+    *("dedupe_key", "dedupe_until", "requeued_by"),
 )
 """Columns on which the end of a run depends."""
 _WAITING_OF: dict[JobView | None, int] = {None: 0} | {view: number for number, view in DELAY_VIEWS.items()}
@@ -121,7 +122,7 @@ class Ends:
             "error_type": failure and storable(failure.error_type),
             "error": failure and storable(failure.text),
             "traceback": failure and storable(failure.traceback),
-            "fault": failure and failure.fault,
+            "fault": HALF_DONE_FAULT if _is_half_done(row, reason, failure) else failure and failure.fault,
             "abandoned": int(abandoned),
         }
         self._dead.append((row, details))
@@ -218,6 +219,14 @@ class Ends:
 
 def _bound(name: str, value: int | str | None) -> sa.Label[Any]:
     return sa.literal(value, sa.BigInteger() if isinstance(value, int) else sa.Text()).label(name)
+
+
+def _is_half_done(row: Row, reason: DeadReason, failure: FailureText | None) -> bool:
+    return (
+        may_be_half_done(row["task"], reason, failure)
+        and any(row[name] for name in ("attempt", "interruptions", "requeued_by"))
+        and not (row["max_attempts"] or row["max_age"])
+    )
 
 
 def lock_runs(tx: JobTransaction, ids: Iterable[str]) -> Sequence[Row]:

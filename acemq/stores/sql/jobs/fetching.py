@@ -43,7 +43,7 @@ CLOSED, OPEN = 0, 1
 _KEY = ("queue", "task", "node", "rank_key")
 _FETCHED_COLUMNS = (
     *("id", "queue", "rank_key", "due_at", "created_at", "scheduled_for", *PERMIT_COLUMNS),
-    *("occurrence", "payload", "content_type", "headers", "tags", "created_by", "after_ids"),
+    *("occurrence", "payload", "content_type", "headers", "tags", "created_by", "after_ids", "requeued_by"),
 )
 _order_in_queue = itemgetter("rank_key", "due_at", "created_at", "id")
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import nullcontext
 from itertools import groupby
 from operator import itemgetter
 from typing import Any, TypeAlias
@@ -11,12 +12,21 @@ from typing import Any, TypeAlias
 import sqlalchemy as sa
 
 from acemq.stores.job_values import Inserted, NewJob, Until
-from acemq.stores.sql.jobs import waits
+from acemq.stores.sql.jobs import debounce, waits
 from acemq.stores.sql.jobs.rows import UNTIL_DONE, UNTIL_STARTED, Row, Values, dedupe_until, new_row, to_microseconds
+from acemq.stores.sql.jobs.snapshots import latest_rows
 from acemq.stores.sql.jobs.transaction import JobTransaction, chunks
 
 _Key: TypeAlias = tuple[str, str]
 """A task, and one of its dedupe keys."""
+
+
+def insert_and_wake(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -> list[Inserted]:
+    changes_jobs = tx.is_callers and any(job.dedupe is not None and job.dedupe.replace for job in jobs)
+    with latest_rows(tx.connection) if changes_jobs else nullcontext():
+        inserted = insert(tx, jobs, repeated)
+    tx.wakes.update(job.queue for job, result in zip(jobs, inserted, strict=True) if result.was_new)
+    return inserted
 
 
 def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -> list[Inserted]:
@@ -24,7 +34,8 @@ def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -
     is_ordered = any(job.lock is not None or job.after for job in jobs)
     # Before any write, since a caller may commit in spite of the error.
     dependencies = waits.check_dependencies(tx, jobs, there) if is_ordered else {}
-    owners = _take_keys(tx, [job for job in jobs if job.dedupe is not None and job.id not in there])
+    keyed = [job for job in jobs if job.dedupe is not None and job.id not in there]
+    owners = _take_keys(tx, keyed)
     rows: list[Values] = []
     for job in jobs:
         if job.id not in there and owners.get(job.id, job.id) == job.id:
@@ -40,6 +51,7 @@ def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -
         (tx.insert_missing if repeated else tx.insert)(tx.tables.jobs, chunk)
     for chunk in chunks(tags):
         tx.insert_missing(tx.tables.tags, chunk)
+    debounce.replace(tx, keyed, owners)
     return [Inserted(owners.get(job.id, job.id), owners.get(job.id, job.id) == job.id) for job in jobs]
 
 
@@ -71,7 +83,17 @@ def _take_keys(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[str, str]:
         assert job.dedupe is not None
         first.setdefault((job.task, job.dedupe.key), job)
     owners = _take(tx, {key: _key_row(job, tx.now) for key, job in first.items()})
-    return {job.id: owners[job.task, job.dedupe.key] for job in jobs if job.dedupe is not None}
+    replaceable = debounce.lock_waiting(tx, jobs, owners)
+    found: dict[str, str] = {}
+    taken_over: dict[_Key, Values] = {}
+    for job in jobs:
+        assert job.dedupe is not None
+        key = job.task, job.dedupe.key
+        if job.dedupe.replace and owners[key] not in replaceable:
+            owners[key], taken_over[key] = job.id, _key_row(job, tx.now)
+        found[job.id] = owners[key]
+    tx.update_each(tx.tables.dedupe_keys, [taken_over[key] for key in sorted(taken_over)])
+    return found
 
 
 def _key_row(job: NewJob, now: int) -> Values:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -14,6 +14,7 @@ from acemq.stores.job_values import (
     AuditRecord,
     Count,
     Cursor,
+    DeadReason,
     Fault,
     JobFilter,
     JobRecord,
@@ -24,6 +25,7 @@ from acemq.stores.job_values import (
     QueueView,
 )
 from acemq.stores.jobs.rules import check_page, storable
+from acemq.stores.jobs.saga_reasons import stored_filter
 from acemq.stores.jobs.summaries import group_faults, sum_series
 from acemq.stores.jobs.transitions import runnable_from
 from acemq.stores.sql.jobs.ending import MINUTE
@@ -47,12 +49,18 @@ from acemq.stores.sql.jobs.transaction import JobTransaction, chunks
 MAX_COUNTED_JOBS = 10_000
 """Of one queue. Health checks and metrics read the queues every few seconds."""
 
+_IN_INDEX_ORDER = sa.text(
+    "SELECT set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),"
+    " set_config('jit', 'off', true)"
+)
+
 # Jobs
 
 
 def page(tx: JobTransaction, place: Place, match: JobFilter, after: Cursor | None, most: int) -> Page[JobRecord]:
     check_page(most)
     table, at = _place(tx, place)
+    _stop_at_limit(tx, place)
     found = sa.select(table).where(*_matching(tx, place, match))
     if place is Place.ACTIVE:  # ids grow with the time at which they were made
         found = found.where(table.c.id < after.id) if after else found
@@ -67,6 +75,7 @@ def page(tx: JobTransaction, place: Place, match: JobFilter, after: Cursor | Non
 
 def count(tx: JobTransaction, place: Place, match: JobFilter, ceiling: int) -> Count:
     table, _ = _place(tx, place)
+    _stop_at_limit(tx, place)
     some = sa.select(table.c.id).where(*_matching(tx, place, match)).limit(ceiling + 1).subquery()
     found = tx.connection.execute(sa.select(sa.func.count()).select_from(some)).scalar_one()
     return Count(min(found, ceiling), found <= ceiling)
@@ -74,6 +83,7 @@ def count(tx: JobTransaction, place: Place, match: JobFilter, ceiling: int) -> C
 
 def faults(tx: JobTransaction, match: JobFilter, newest: int) -> list[Fault]:
     d = tx.tables.dead
+    _stop_at_limit(tx, Place.DEAD)
     columns = (d.c.fault, d.c.reason, d.c.error_type, d.c.dead_at, d.c.id)
     found = sa.select(*columns).where(*_matching(tx, Place.DEAD, match)).order_by(d.c.dead_at.desc(), d.c.id.desc())
     grouped = group_faults(
@@ -84,6 +94,12 @@ def faults(tx: JobTransaction, match: JobFilter, newest: int) -> list[Fault]:
     for chunk in chunks([fault.sample for fault in grouped]):
         texts |= {row["id"]: row["error"] for row in tx.all(sa.select(d.c.id, d.c.error).where(d.c.id.in_(chunk)))}
     return [replace(fault, text=texts.get(fault.sample)) for fault in grouped]
+
+
+def _stop_at_limit(tx: JobTransaction, place: Place) -> None:
+    """With statistics from before a burst, PostgreSQL would read all ended jobs that match, and then sort them."""
+    if tx.dialect == "postgresql" and place is not Place.ACTIVE:
+        tx.connection.execute(_IN_INDEX_ORDER)
 
 
 def _place(tx: JobTransaction, place: Place) -> tuple[sa.Table, sa.Column[Any]]:
@@ -101,10 +117,12 @@ def _place(tx: JobTransaction, place: Place) -> tuple[sa.Table, sa.Column[Any]]:
 def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.ColumnElement[bool]]:
     table, at = _place(tx, place)
     same: dict[str, object] = {name: getattr(match, name) for name in ("queue", "task", "created_by", "schedule")}
-    same["reason" if place is Place.DEAD else "last_reason"] = match.reason
+    same["last_reason"] = None if place is Place.DEAD else match.reason
     if any(isinstance(text, str) and storable(text) != text for text in (*same.values(), match.tag, match.fault)):
         return [sa.false()]  # no job has such a text, and the database would refuse it
     found = [table.c[name] == value for name, value in same.items() if value is not None]
+    if match.reason is not None and place is Place.DEAD:
+        found += _has_reason(table, match.reason)
     if match.fault is not None:
         found.append(table.c.fault == match.fault if place is Place.DEAD else sa.false())
     if match.tag is not None:
@@ -117,6 +135,14 @@ def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.Col
     if match.state is not None:
         found.append(_has_state(table, place, match.state))
     return found
+
+
+def _has_reason(dead: sa.Table, reason: DeadReason) -> Iterator[sa.ColumnElement[bool]]:
+    stored, mark, has_mark = stored_filter(reason)
+    yield dead.c.reason == stored.value
+    if mark:
+        is_marked = sa.func.coalesce(dead.c.error_type, "").like(f"{mark}%")
+        yield is_marked if has_mark else ~is_marked
 
 
 def _has_state(table: sa.Table, place: Place, state: JobState) -> sa.ColumnElement[bool]:

@@ -10,6 +10,7 @@ from datetime import timedelta
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
+from acemq._aio import end_task
 from acemq._sql.commits import CommitNotifier
 from acemq._sql.install_lock import stable_hash
 from acemq._sql.notifications import PostgresListener
@@ -23,6 +24,11 @@ from acemq.stores.sql.jobs.transaction import JobTransaction
 FILE_CHECK_SECONDS = 0.1
 
 
+def channel_of(tables: JobTables) -> str:
+    # Without the schema: one process may name it, and another find it by its search path.
+    return f"acemq_jobs_{abs(stable_hash(tables.jobs.name)):x}"
+
+
 class Notifications:
     def __init__(self, database: JobDatabase, tables: JobTables, clock: Clock | None, *, listen: bool) -> None:
         self.changes = Changes(clock or SYSTEM)
@@ -34,8 +40,7 @@ class Notifications:
         self._listener: PostgresListener | None = None
         self._task: asyncio.Task[None] | None = None
         if listen and database.dialect == "postgresql":
-            # Without the schema: one process may name it, and another find it by its search path.
-            self.channel = f"acemq_jobs_{abs(stable_hash(tables.jobs.name)):x}"
+            self.channel = channel_of(tables)
             if isinstance(engine := database.engine, AsyncEngine):
                 self._listener = PostgresListener(lambda: engine, self.channel, self.wake)
         self.hears_other_processes = self._listener is not None or database.writer is not None
@@ -59,8 +64,7 @@ class Notifications:
         self.changes.end()
         task, self._task = self._task, None
         if task is not None:
-            task.cancel()
-            await asyncio.wait((task,))
+            await end_task(task)
 
     async def _listen(self) -> None:
         if self._listener is not None:

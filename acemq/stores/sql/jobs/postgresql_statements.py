@@ -88,7 +88,7 @@ taken AS (
     WHERE NOT EXISTS (SELECT FROM declined)))
   RETURNING id, fence, task, queue, node, rank_key, max_attempts, due_at, created_at, scheduled_for,
     state = 2 AS is_started, attempt - (state = 2)::int AS attempt,
-    occurrence, payload, content_type, headers, tags, created_by, after_ids)
+    occurrence, payload, content_type, headers, tags, created_by, after_ids, requeued_by)
 SELECT taken.*, {_NOW} AS now, (SELECT count(*) FROM ready) AS ready,
   EXISTS (SELECT FROM declined) AS is_declined,
   (SELECT json_object_agg(task, generation)::text FROM ready WHERE generation IS NOT NULL) AS generations,

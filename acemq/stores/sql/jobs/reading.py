@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from acemq.stores.job_values import AttemptRecord, DeadReason, JobRecord, JobState, JobView, Place, WorkerRecord
 from acemq.stores.jobs.rules import ATTEMPTS_KEPT
+from acemq.stores.jobs.saga_reasons import as_read
 from acemq.stores.jobs.transitions import StoredBreaker, Surroundings, view_of
 from acemq.stores.sql.jobs.fetching import CLOSED
 from acemq.stores.sql.jobs.rates import rate_holds
@@ -69,7 +70,7 @@ def attempts(tx: JobTransaction, job_id: str) -> list[AttemptRecord]:
     t = tx.tables.attempts
     rows = tx.all(sa.select(t).where(t.c.job_id == job_id).order_by(t.c.fence.desc()).limit(ATTEMPTS_KEPT))
     same = ("fence", "attempt", "worker", "outcome", "error_type", "traceback")
-    return [
+    runs = (
         AttemptRecord(
             **{name: row[name] for name in same},
             reason=row["reason"] and DeadReason(row["reason"]),
@@ -80,7 +81,8 @@ def attempts(tx: JobTransaction, job_id: str) -> list[AttemptRecord]:
             retry_at=maybe_time(row["retry_at"]),
         )
         for row in reversed(rows)
-    ]
+    )
+    return [as_read(run) for run in runs]
 
 
 def records(tx: JobTransaction, place: Place, rows: Sequence[Row]) -> list[JobRecord]:
@@ -105,8 +107,12 @@ def _surroundings(tx: JobTransaction) -> Surroundings:
         breakers=open_breakers(tx),
         held_until=rate_holds(tx),
         paused=set(tx.connection.scalars(sa.select(q.c.name).where(q.c.paused_at.is_not(None)))),
-        live_workers=workers(tx, tx.tables.workers.c.alive_until > tx.now),
+        live_workers=live_workers(tx),
     )
+
+
+def live_workers(tx: JobTransaction) -> list[WorkerRecord]:
+    return workers(tx, tx.tables.workers.c.alive_until > tx.now)
 
 
 def workers(tx: JobTransaction, *conditions: sa.ColumnElement[bool]) -> list[WorkerRecord]:

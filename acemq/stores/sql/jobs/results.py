@@ -3,13 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 import sqlalchemy as sa
 from msgspec.structs import asdict
 
 from acemq.stores.job_values import EncodedResult, FencedId, TaskResult
-from acemq.stores.sql.jobs.rows import RUNNING, Row
+from acemq.stores.sql.jobs.rows import RUNNING, Row, sorted_ids
 from acemq.stores.sql.jobs.transaction import JobTransaction, chunks
+
+MAX_SHARED_STEPS = 100
+"""Of one transaction. Each may have 64 KiB."""
+
+
+class NewStep(NamedTuple):
+    job: FencedId
+    name: str
+    result: EncodedResult
 
 
 def read_results(tx: JobTransaction, ids: Sequence[str]) -> dict[str, TaskResult]:
@@ -22,14 +32,22 @@ def read_results(tx: JobTransaction, ids: Sequence[str]) -> dict[str, TaskResult
     }
 
 
-def record_step(tx: JobTransaction, job: FencedId, name: str, result: EncodedResult) -> bool:
+def record_steps(tx: JobTransaction, steps: Sequence[NewStep], *, skip_locked: bool) -> list[bool]:
+    """Return for each step whether its run has the job. With `skip_locked`, it is false for a locked job too."""
     j = tx.tables.jobs
-    # The lock keeps recovery away until the commit, so that the next run reads this step.
-    rows = tx.lock(sa.select(j.c.fence, j.c.state).where(j.c.id == job.id))
-    if not rows or (rows[0]["fence"], rows[0]["state"]) != (job.fence, RUNNING):
-        return False
-    tx.upsert(tx.tables.steps, {"job_id": job.id, "name": name, **asdict(result)}, {"job_id": job.id})
-    return True
+    running = sa.select(j.c.id, j.c.fence, j.c.state).where(tx.by_id(j, sorted_ids([each.job.id for each in steps])))
+    # The lock keeps recovery away until the commit, so that the next run reads these steps.
+    rows = tx.lock(tx.through_key(running), skip=True) if skip_locked else tx.lock(running)
+    runs = {FencedId(row["id"], row["fence"]) for row in rows if row["state"] == RUNNING}
+    new = [{"job_id": job.id, "name": name, **asdict(result)} for job, name, result in steps if job in runs]
+    tx.insert_missing(tx.tables.steps, new)
+    return [each.job in runs for each in steps]
+
+
+def have_steps(tx: JobTransaction, ids: Sequence[str]) -> list[bool]:
+    t = tx.tables.steps
+    found = {row["job_id"] for row in tx.all(sa.select(t.c.job_id).distinct().where(tx.by_id(t, ids, "job_id")))}
+    return [job_id in found for job_id in ids]
 
 
 def read_steps(tx: JobTransaction, job_id: str) -> dict[str, EncodedResult]:

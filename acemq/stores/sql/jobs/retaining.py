@@ -10,6 +10,7 @@ import sqlalchemy as sa
 
 from acemq.stores.job_values import Actor, Purged, Retention
 from acemq.stores.job_values.schedules import NODE_KEPT, Scope
+from acemq.stores.jobs.half_done import HALF_DONE_FAULT
 from acemq.stores.jobs.rules import WORKER_KEPT, describe_keep
 from acemq.stores.sql.jobs.controls import lock_queue, write_audit
 from acemq.stores.sql.jobs.dead import delete_ended
@@ -74,8 +75,9 @@ def _purge_ended(tx: JobTransaction, at: Any, own_time: Any, kept: timedelta | N
     """Delete jobs that have ended. Returns how many, and whether some were left for their many details."""
     table: sa.Table = at.table
     ids: list[str] = []
+    may_go = [sa.func.coalesce(table.c.fault, "") != HALF_DONE_FAULT] if table is tx.tables.dead else []
     for is_expired in _expired(tx, at, own_time, maybe_microseconds(kept)):
-        old = sa.select(table.c.id).where(is_expired).order_by(at).limit(most - len(ids))
+        old = sa.select(table.c.id).where(is_expired, *may_go).order_by(at).limit(most - len(ids))
         ids += [row["id"] for row in tx.lock(old, skip=True)]  # another worker may delete at the same time
         if len(ids) >= most:
             break

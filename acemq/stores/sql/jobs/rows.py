@@ -23,6 +23,7 @@ from acemq.stores.job_values import (
     Place,
     Until,
 )
+from acemq.stores.jobs.saga_reasons import as_read
 
 PENDING, FETCHED, RUNNING = 0, 1, 2
 LOCKED, WAITING = -1, -2
@@ -144,6 +145,7 @@ def to_fetched(row: Row, breaker: int | None, is_started: bool = False) -> Fetch
         to_tags(row["after_ids"]),
         breaker,
         is_started,
+        row["requeued_by"] is not None,
     )
 
 
@@ -169,7 +171,7 @@ def to_record(place: Place, row: Row) -> JobRecord:
             state, finished_at, reason = JobState.DEAD, row["dead_at"], row["reason"]
             values |= {name: row[name] for name in ("error_type", "traceback", "fault", "original_payload")}
             values |= {"last_error": row["error"], "abandoned": bool(row["abandoned"])}
-    return JobRecord(
+    record = JobRecord(
         **values,
         priority=-row["rank_key"],
         state=state,
@@ -184,6 +186,7 @@ def to_record(place: Place, row: Row) -> JobRecord:
         tags=to_tags(row["tags"]),
         headers=to_headers(row["headers"]),
     )
+    return as_read(record)
 
 
 def sorted_ids(ids: Sequence[str]) -> list[str]:

@@ -9,9 +9,6 @@ from typing import Literal
 
 import sqlalchemy as sa
 
-from acemq._sql.borrowed_connection import is_borrowed
-from acemq._sql.caught_errors import refuse_commit_after_rollback
-from acemq.errors import ConfigurationError
 from acemq.stores.job_values import (
     Bury,
     DeadReason,
@@ -23,6 +20,7 @@ from acemq.stores.job_values import (
 )
 from acemq.stores.job_values.schedules import NODE_TIMEOUT
 from acemq.stores.jobs.rules import storable
+from acemq.stores.jobs.saga_reasons import as_stored
 from acemq.stores.jobs.transitions import REASONS_BEFORE_START, RunFacts, after_lost_lease, after_run
 from acemq.stores.sql.jobs.ending import DECIDING, Ends, lock_runs
 from acemq.stores.sql.jobs.rows import FETCHED, MICROSECOND, PENDING, RUNNING, Row, to_microseconds
@@ -33,24 +31,22 @@ def settle(tx: JobTransaction, outcomes: Sequence[JobOutcome]) -> list[bool]:
     rows = {FencedId(row["id"], row["fence"]): row for row in lock_runs(tx, (each.job.id for each in outcomes))}
     ends = Ends(tx)
     # Each run ends once, also if a batch names it twice.
-    results = [(row := rows.pop(each.job, None)) is not None and _settle(tx, ends, row, each) for each in outcomes]
+    results = [
+        (row := rows.pop(each.job, None)) is not None and _settle(tx, ends, row, each)
+        for each in map(as_stored, outcomes)
+    ]
     ends.write()
     return results
 
 
 def finish(tx: JobTransaction, done: Succeed) -> bool:
     """Settle a run in the caller's transaction, which may stay open for long."""
-    if is_borrowed(tx.connection.engine):
-        raise ConfigurationError(
-            "finish_in cannot see whether a connection of a driver commits; give a SQLAlchemy session or connection"
-        )
     if _has_lost(tx, done.job):  # so that a run that has lost its job locks nothing
         return False
     rows = [row for row in lock_runs(tx, [done.job.id]) if row["fence"] == done.job.fence]
     ends = Ends(tx)
     is_done = bool(rows) and _settle(tx, ends, rows[0], done)
     ends.write()
-    refuse_commit_after_rollback(tx.connection)  # or the handler would return, and its job succeed without its work
     return is_done
 
 

@@ -1,4 +1,4 @@
-"""Lets a caller's transaction on MariaDB write a job that a heartbeat has changed since its snapshot."""
+"""Lets a caller's transaction on MariaDB write a job that another one has changed since its snapshot."""
 
 from __future__ import annotations
 

@@ -29,7 +29,7 @@ from acemq.stores.sql.jobs.errors import kind_of, passing_driver_errors, transla
 from acemq.stores.sql.jobs.notifications import Notifications
 from acemq.stores.sql.jobs.postgresql import FastSteps, can_use
 from acemq.stores.sql.jobs.rows import to_microseconds
-from acemq.stores.sql.jobs.tables import JobTables
+from acemq.stores.sql.jobs.tables import shared_tables
 from acemq.stores.sql.jobs.transaction import JobTransaction
 
 R = TypeVar("R")
@@ -54,7 +54,7 @@ class Runner:
                 raise ConfigurationError(f"{option}={value!r} must be True or False")
         self.database = JobDatabase(engine, durability, is_own=is_own)
         self.dialect = self.database.dialect
-        self.tables = JobTables(self.dialect, prefix, schema, sa.MetaData())
+        self.tables = shared_tables(self.dialect, prefix, schema)
         self.notifications = Notifications(self.database, self.tables, clock, listen=listen)
         self.fast: FastSteps | None = None
         """The frequent steps, where there is a faster way for them."""

@@ -12,12 +12,16 @@ import sqlalchemy as sa
 from msgspec.structs import replace
 from sqlalchemy.ext.asyncio import AsyncEngine
 
+from acemq._sql.address import endpoint_of
+from acemq._sql.borrowed_connection import is_borrowed
+from acemq._sql.caught_errors import refuse_commit_after_rollback
 from acemq._sql.database import drop_idle
 from acemq._sql.ddl import TableLocation
 from acemq._sql.joining import AsyncTransaction, SyncTransaction
 from acemq._sql.own_pool import with_own_pool
 from acemq._sql.sqlite_file import Durability
 from acemq.clock import SYSTEM, Clock
+from acemq.errors import ConfigurationError
 from acemq.security import CredentialsSource, Tls
 from acemq.stores.job_values import (
     Acted,
@@ -64,8 +68,8 @@ from acemq.stores.job_values import (
 from acemq.stores.job_values.schedules import NewOccurrence, Occurrence, Overlap, ScheduleChange, ScheduleRecord, Tick
 from acemq.stores.jobs.changes import ANY_QUEUE
 from acemq.stores.jobs.deaths import Deaths
-from acemq.stores.jobs.inserts import SharedInserts
-from acemq.stores.jobs.rules import check_new_jobs, check_page
+from acemq.stores.jobs.rules import check_new_jobs, check_page, details_of
+from acemq.stores.jobs.shared_calls import SharedCalls, SharedInserts
 from acemq.stores.sql.jobs import (
     breakers,
     controls,
@@ -85,7 +89,7 @@ from acemq.stores.sql.jobs import (
 )
 from acemq.stores.sql.jobs.ddl import job_tables_sql
 from acemq.stores.sql.jobs.rates import UsedUpLimits
-from acemq.stores.sql.jobs.results import read_results, read_steps, record_step
+from acemq.stores.sql.jobs.results import MAX_SHARED_STEPS, NewStep, have_steps, read_results, read_steps, record_steps
 from acemq.stores.sql.jobs.rows import to_time
 from acemq.stores.sql.jobs.snapshots import latest_rows
 from acemq.stores.sql.jobs.step_runner import Runner
@@ -152,11 +156,21 @@ class DbJobStore:
             transactional=True,
             push=self._notifications.hears_other_processes,
             starts_at_fetch=self._runner.fast is not None or self.name == "sqlite",
+            expiry=True,
+            debounce=True,
         )
+
+    @property
+    def display_address(self) -> str:
+        """The database and the table of the jobs, without secrets."""
+        url, schema, table, _ = self.location
+        return f"{endpoint_of(url)} (table {'.'.join(filter(None, (schema, table)))})"
 
     def _use(self, engine: AsyncEngine | sa.Engine) -> None:
         self._runner = self._make_runner(engine=engine)
         self._insert = SharedInserts(self._insert_now)
+        self._record_steps = SharedCalls(partial(self._record_steps_now, skip_locked=True), MAX_SHARED_STEPS)
+        self._have_steps = SharedCalls(self._have_steps_now, MAX_SHARED_STEPS)
         self._notifications = self._runner.notifications
 
     # Setup
@@ -201,25 +215,25 @@ class DbJobStore:
     async def insert(self, jobs: Sequence[NewJob], *, repeated: bool = False) -> list[Inserted]:
         check_new_jobs(jobs, self.capabilities.max_payload)
         if repeated:
-            return await self._runner.run(partial(_insert, jobs=jobs, repeated=True))
+            return await self._runner.run(partial(inserting.insert_and_wake, jobs=jobs, repeated=True))
         return await self._insert(jobs) if jobs else []
 
     async def _insert_now(self, jobs: Sequence[NewJob]) -> list[Inserted]:
         fast = self._runner.fast
         done = None if fast is None else await self._runner.run_fast(partial(fast.insert, jobs=jobs))
         if done is None:
-            return await self._runner.run(partial(_insert, jobs=jobs))
+            return await self._runner.run(partial(inserting.insert_and_wake, jobs=jobs))
         self._notifications.changes.notify({job.queue for job in jobs})
         return done
 
     async def insert_in(self, within: AsyncTransaction, jobs: Sequence[NewJob]) -> list[Inserted]:
         """Store jobs that exist once the caller's transaction is committed."""
         check_new_jobs(jobs, self.capabilities.max_payload)
-        return await self._runner.join(within, partial(_insert, jobs=jobs))
+        return await self._runner.join(within, partial(inserting.insert_and_wake, jobs=jobs))
 
     def insert_in_sync(self, within: SyncTransaction, jobs: Sequence[NewJob]) -> list[Inserted]:
         check_new_jobs(jobs, self.capabilities.max_payload)
-        return self._runner.join_sync(within, partial(_insert, jobs=jobs))
+        return self._runner.join_sync(within, partial(inserting.insert_and_wake, jobs=jobs))
 
     # Running
 
@@ -272,10 +286,20 @@ class DbJobStore:
         return await self._runner.read(partial(read_results, ids=ids))
 
     async def record_step(self, job: FencedId, name: str, result: EncodedResult) -> bool:
-        return await self._runner.run(partial(record_step, job=job, name=name, result=result))
+        step = [NewStep(job, name, result)]
+        # A caller's open transaction may lock the job. Only this step waits for that.
+        return all(await self._record_steps(step)) or all(await self._record_steps_now(step, skip_locked=False))
+
+    async def _record_steps_now(self, steps: Sequence[NewStep], *, skip_locked: bool) -> list[bool]:
+        return await self._runner.run(partial(record_steps, steps=steps, skip_locked=skip_locked))
 
     async def steps(self, job_id: str) -> dict[str, EncodedResult]:
+        if not any(await self._have_steps([job_id])):  # as for most runs, which can share the question
+            return {}
         return await self._runner.read(partial(read_steps, job_id=job_id))
+
+    async def _have_steps_now(self, ids: Sequence[str]) -> list[bool]:
+        return await self._runner.read(partial(have_steps, ids=ids))
 
     # Ends of runs
 
@@ -372,6 +396,9 @@ class DbJobStore:
     async def workers(self) -> list[WorkerRecord]:
         return await self._runner.read(reading.workers)
 
+    async def live_workers(self) -> list[WorkerRecord]:
+        return await self._runner.read(reading.live_workers)
+
     async def audit(self, after: Cursor | None, most: int, target: str | None = None) -> Page[AuditRecord]:
         return await self._runner.read(partial(listing.audit, after=after, most=most, target=target))
 
@@ -418,6 +445,9 @@ class DbJobStore:
             await self._runner.run(lambda tx: controls.write_audit(tx, actor, "reveal", job_id, affected=[job_id]))
         return record
 
+    async def record_act(self, actor: Actor, action: str, target: str, acted: Acted, detail: str = "") -> None:
+        await self._runner.run(lambda tx: controls.write_audit(tx, actor, action, target, **details_of(acted, detail)))
+
     # Retention
 
     async def keep(self, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
@@ -437,15 +467,15 @@ class DbJobStore:
         return purged
 
 
-def _insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -> list[Inserted]:
-    inserted = inserting.insert(tx, jobs, repeated)
-    tx.wakes.update(job.queue for job, result in zip(jobs, inserted, strict=True) if result.was_new)
-    return inserted
-
-
 def _finish(tx: JobTransaction, done: Succeed) -> bool:
+    if is_borrowed(tx.connection.engine):
+        raise ConfigurationError(
+            "finish_in cannot see whether a connection of a driver commits; give a SQLAlchemy session or connection"
+        )
     with latest_rows(tx.connection):
-        return settling.finish(tx, done)
+        if is_done := settling.finish(tx, done):
+            refuse_commit_after_rollback(tx.connection)  # or the job would succeed without its work
+        return is_done
 
 
 def _release(tx: JobTransaction, jobs: Sequence[FencedId]) -> list[bool]:

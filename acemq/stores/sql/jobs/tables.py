@@ -6,6 +6,7 @@ Times are microseconds since 1970, UTC. `rank_key` is the negative priority, so 
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 from typing import Any, TypeAlias
 
 import sqlalchemy as sa
@@ -439,3 +440,16 @@ class JobTables:
         for columns in indexes:
             names = columns.split()
             sa.Index(f"{table.name}_{'_'.join(names)}".removesuffix("_id"), *(table.c[name] for name in names))
+
+
+def shared_tables(dialect: str, prefix: str, schema: str | None) -> JobTables:
+    """Return the same objects for the same names, as SQLAlchemy keeps compiled statements by their tables."""
+    _check_name("prefix", prefix)
+    if schema is not None:
+        _check_name("schema", schema)
+    return _shared_tables(dialect, prefix, schema)
+
+
+@lru_cache(maxsize=8)
+def _shared_tables(dialect: str, prefix: str, schema: str | None) -> JobTables:
+    return JobTables(dialect, prefix, schema, sa.MetaData())

@@ -101,15 +101,17 @@ class JobTransaction:
         changes = {name: new[name] for name in rows[0] if name not in keys}
         if self.dialect in MYSQL:
             pairs = [(name, sa.func.if_(may_replace(new), value, table.c[name])) for name, value in changes.items()]
-            self.connection.execute(made.on_duplicate_key_update(pairs), rows)
+            # With the time of `has_expired` in its text, the statement never comes again.
+            uncached = {"compiled_cache": None}
+            self.connection.execute(made.on_duplicate_key_update(pairs), rows, execution_options=uncached)
         else:
             self.connection.execute(
                 made.on_conflict_do_update(index_elements=keys, set_=changes, where=may_replace(new)), rows
             )
 
     def has_expired(self, table: sa.Table) -> sa.ColumnElement[bool]:
-        """The time is not bound: MySQL's drivers batch an INSERT only if all its parameters belong to the rows."""
-        return table.c.expires_at <= sa.literal_column(str(self.now))
+        """On MySQL the time is not bound: its drivers batch an INSERT only if all parameters belong to the rows."""
+        return table.c.expires_at <= (sa.literal_column(str(self.now)) if self.dialect in MYSQL else self.now)
 
     def dialect_insert(self, table: sa.Table) -> Any:
         """Return an INSERT with the dialect's own clauses for a key that is there."""

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import sqlalchemy as sa
 
+from acemq._sql.borrowed_connection import isolation_of
 from acemq.stores.job_values import NewJob, Place
 from acemq.stores.jobs.order import stored_dependencies, unknown_dependency
 from acemq.stores.sql.jobs.rows import LOCKED, PENDING, WAITING, Row, Values, to_text
@@ -38,7 +39,7 @@ def check_dependencies(tx: JobTransaction, jobs: Sequence[NewJob], stored: set[s
 
 def _may_miss_jobs(tx: JobTransaction) -> bool:
     """Whether the transaction reads from a snapshot. The follow-up then finds out whether a dependency exists."""
-    return tx.is_callers and tx.dialect != "sqlite" and tx.connection.get_isolation_level() != "READ COMMITTED"
+    return tx.is_callers and tx.dialect != "sqlite" and isolation_of(tx.connection) != "READ COMMITTED"
 
 
 def link(

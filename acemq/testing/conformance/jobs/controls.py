@@ -7,12 +7,14 @@ from collections import Counter
 
 import pytest
 
+from acemq._inspection import implements
 from acemq.errors import StaleRevisionError, UnknownQueueError
-from acemq.stores.job_values import Actor, CancelResult, DeadReason, JobEdit, JobState, Requeue
-from acemq.stores.jobs import JobStore
+from acemq.stores.job_values import Acted, Actor, CancelResult, DeadReason, JobEdit, JobState, Requeue
+from acemq.stores.jobs import ActRecorder, JobStore
 from acemq.testing.conformance.jobs.bench import HOUR, MINUTE, OPERATOR, SECOND, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario
+from acemq.testing.conformance.runner import Undeclared
 
 
 class ControlScenarios(JobStoreHooks):
@@ -190,3 +192,20 @@ class ControlScenarios(JobStoreHooks):
         assert first.next is not None
         assert [*first.rows, *(await store.audit(first.next, 200)).rows] == list(rows)
         await bench.forward(MINUTE)
+
+    @job_scenario("J-239", "an act outside the store is audited")
+    async def test_j239_record_act(self, bench: Bench) -> None:
+        if not implements(store := bench.store, ActRecorder):
+            raise Undeclared("record_act")
+        actor, sample = Actor(by="bob", via="cli", request="r-1"), tuple(f"m {each}" for each in range(12))
+        acted = Acted(affected=40, skipped={"filter": 2, "gone": 1}, sample=sample)
+        await store.record_act(actor, "replay", "orders.dlq", acted, "into orders")
+        await bench.forward(SECOND)
+        await store.record_act(actor, "discard_records", "outbox", Acted())
+        other = await bench.open()
+        nothing, record = (await other.audit(None, 10)).rows
+        assert (record.by, record.via, record.request, record.at) == ("bob", "cli", "r-1", START)
+        assert (record.action, record.target, record.detail) == ("replay", "orders.dlq", "into orders")
+        assert (record.affected, record.skipped, record.sample) == (40, 3, sample[:10])
+        assert (nothing.action, nothing.affected, nothing.sample) == ("discard_records", 0, ())
+        assert list((await other.audit(None, 10, target="orders.dlq")).rows) == [record]

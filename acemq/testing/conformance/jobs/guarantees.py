@@ -17,6 +17,8 @@ JOB_ROWS: tuple[GuaranteeRow, ...] = (
     GuaranteeRow("fetch and start in one round trip", ("J-180",), needs="starts_at_fetch", refusal=""),
     GuaranteeRow("a worker that lost its job cannot change it", ("J-034", "J-035", "J-036", "J-040")),
     GuaranteeRow("one job for a dedupe key", ("J-006", "J-007", "J-008", "J-009")),
+    GuaranteeRow("a job can expire before its start", ("J-230",), needs="expiry", refusal=""),
+    GuaranteeRow("debounce loses no call", ("J-231", "J-232", "J-236", "J-237"), needs="debounce", refusal=""),
     GuaranteeRow("exact cap for all workers of a queue", ("J-024", "J-025")),
     GuaranteeRow("jobs with one lock run one at a time, in order", ("J-200", "J-202", "J-203", "J-207")),
     GuaranteeRow("a job waits for its dependencies", ("J-210", "J-212", "J-218", "J-219")),

@@ -12,6 +12,7 @@ does not declare is skipped.
 from __future__ import annotations
 
 from acemq.testing.conformance.jobs.breakers_and_claims import KeyScenarios
+from acemq.testing.conformance.jobs.call_options import CallOptionScenarios
 from acemq.testing.conformance.jobs.controls import ControlScenarios
 from acemq.testing.conformance.jobs.dead import DeadJobScenarios
 from acemq.testing.conformance.jobs.dependencies import DependencyScenarios
@@ -46,6 +47,7 @@ class JobStoreConformance(
     RateScenarios,
     JobLockScenarios,
     DependencyScenarios,
+    CallOptionScenarios,
     ReadingScenarios,
     RetentionScenarios,
     RandomScenarios,

@@ -10,7 +10,8 @@ local LOWER_LEVEL_TURN = 10
 
 local purpose, most, lease, fetch_id = ARGV[3], tonumber(ARGV[4]), tonumber(ARGV[5]), ARGV[6]
 local exclusive_lease = tonumber(ARGV[7])
-local stored = call('HMGET', meta, 'id', 'largest', 'active', 'active_until', 'active_fetch', 'term', 'cursor0')
+local stored = call('HMGET', meta, 'id', 'largest', 'active', 'active_until', 'active_fetch', 'term', 'cursor0',
+  'watcher', 'watched')
 if stored[1] ~= queue_id then return false end
 if not extra_key then ignore_memory_limit(meta) end -- otherwise the next deletion does that
 
@@ -163,6 +164,19 @@ local function first_level()
   return #used > 1 and used[(turn - 1) % (#used - 1) + 1] or levels - 1
 end
 
+-- One idle consumer, the watcher, ends its wait at the next due time. Returns whether that is another consumer.
+-- The others still fetch after MAX_WAIT, which covers a watcher that has died.
+local function is_watched_by_another(due, will_watch)
+  local consumer, watcher = fetch_id:match('^(.*):'), stored[8]
+  if watcher ~= consumer and tonumber(stored[9]) == tonumber(due) then return true end
+  if will_watch then
+    call('HSET', meta, 'watcher', consumer, 'watched', ('%.0f'):format(due))
+  elseif watcher == consumer then
+    call('HDEL', meta, 'watcher', 'watched')
+  end
+  return false
+end
+
 if #ARGV > 7 then undo_unanswered_fetches() end
 local term = exclusive_lease > 0 and hold_exclusive_queue() or 0
 if exclusive_lease > 0 and term == 0 then
@@ -196,7 +210,12 @@ if taken > 0 then
 end
 
 local wait = has_more and 0 or math.max(0, math.min(due - now, MAX_WAIT))
-if wait == 0 or (wait < MAX_WAIT and (taken > 0 or most == 0)) then
+local is_idle = taken == 0 and most > 0
+-- Only a fetch that has waited is sure to pass the watch on when its consumer leaves.
+if wait < MAX_WAIT and exclusive_lease == 0 and is_watched_by_another(due, is_idle and extra_key) and wait > 0 then
+  wait = MAX_WAIT
+end
+if wait == 0 or (wait < MAX_WAIT and not is_idle) then
   wake(wake_ups) -- this consumer may not come back in time
 elseif taken > 0 and is_woken then
   call('DEL', wake_ups)

@@ -170,6 +170,15 @@ FOR UPDATE SKIP LOCKED
 -- exclusive
 SELECT holder, token, until_at - {now} FROM {t}exclusive WHERE queue_id = :queue FOR UPDATE
 
+-- exclusive_unless_locked
+SELECT holder, token, until_at - {now} FROM {t}exclusive WHERE queue_id = :queue FOR UPDATE SKIP LOCKED
+
+-- exclusive_exists
+SELECT 1 FROM {t}exclusive WHERE queue_id = :queue
+
+-- exclusive_holder
+SELECT holder FROM {t}exclusive WHERE queue_id = :queue AND until_at > {now}
+
 -- insert_exclusive
 INSERT INTO {t}exclusive (queue_id, holder, token, until_at) VALUES (:queue, :holder, 1, {now} + :lease)
 
@@ -183,7 +192,7 @@ UPDATE {t}message SET state = 0 WHERE queue_id = :queue AND state <> 0 AND state
 UPDATE {t}exclusive SET until_at = {now} + :lease WHERE queue_id = :queue AND holder = :holder AND token = :fence
 
 -- release_exclusive
-UPDATE {t}exclusive SET until_at = 0 WHERE queue_id = :queue AND holder = :holder AND token = :fence
+UPDATE {t}exclusive SET until_at = 0 WHERE queue_id = :queue AND holder = :holder
 
 -- has_exclusive
 SELECT 1 FROM {t}exclusive WHERE queue_id = :queue AND holder = :holder AND token = :fence

@@ -65,3 +65,7 @@ GROUP BY state, due
 -- some_due
 SELECT seq FROM {t}message WHERE queue_id = :queue AND state = 2 AND visible_at <= {now}
 ORDER BY visible_at, seq LIMIT :most FOR UPDATE SKIP LOCKED
+
+-- has_exclusive
+-- With a lock, so that the next token is given out only after this fetch has ended.
+SELECT 1 FROM {t}exclusive WHERE queue_id = :queue AND holder = :holder AND token = :fence LOCK IN SHARE MODE

@@ -45,19 +45,20 @@ WITH message AS (
 
 -- fetch
 -- While an old snapshot keeps dead rows from being removed, skipping them takes most of the time. So most fetches of a
--- busy queue begin at `floor` and do not look for `due` messages.
+-- busy queue begin at `floor` and do not look for `due` messages. An exclusive consumer first locks its lease, so
+-- that the next token is given out only after this fetch has ended.
 WITH clock AS MATERIALIZED (SELECT {now} AS now),
  due AS (
   SELECT seq, rank_key FROM {t}message
   WHERE CAST(:due AS boolean) AND queue_id = :queue AND state <> 0 AND visible_at <= (SELECT now FROM clock)
     AND (CAST(:fence AS bigint) IS NULL OR EXISTS (SELECT 1 FROM {t}exclusive
-         WHERE queue_id = :queue AND holder = :holder AND token = :fence))
+         WHERE queue_id = :queue AND holder = :holder AND token = :fence FOR SHARE))
   ORDER BY visible_at, seq LIMIT :most FOR UPDATE SKIP LOCKED),
  fresh AS (
   SELECT seq, rank_key FROM {t}message
   WHERE queue_id = :queue AND state = 0 AND (rank_key, seq) >= (CAST(:rank AS smallint), CAST(:floor AS bigint))
     AND (CAST(:fence AS bigint) IS NULL OR EXISTS (SELECT 1 FROM {t}exclusive
-         WHERE queue_id = :queue AND holder = :holder AND token = :fence))
+         WHERE queue_id = :queue AND holder = :holder AND token = :fence FOR SHARE))
   ORDER BY rank_key, seq LIMIT :most FOR UPDATE SKIP LOCKED),
  pick AS (
   SELECT seq FROM (SELECT * FROM due UNION ALL SELECT * FROM fresh) AS both_kinds ORDER BY rank_key, seq LIMIT :most),

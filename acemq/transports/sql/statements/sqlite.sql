@@ -7,6 +7,9 @@ SELECT seq, holder FROM {t}message WHERE seq IN :seqs AND state = 1
 -- exclusive
 SELECT holder, token, until_at - {now} FROM {t}exclusive WHERE queue_id = :queue
 
+-- exclusive_unless_locked
+SELECT holder, token, until_at - {now} FROM {t}exclusive WHERE queue_id = :queue
+
 -- some_ready
 SELECT seq FROM {t}message WHERE queue_id = :queue AND state = 0 ORDER BY rank_key, seq LIMIT :most
 

@@ -5,7 +5,6 @@ import django
 django.setup()
 
 from acemq import AceMQ, App, Message, Topology  # noqa: E402
-from acemq.contrib.django import closing_old_connections  # noqa: E402
 from shop.models import Order  # noqa: E402
 from shop.outbox import store  # noqa: E402
 
@@ -14,7 +13,6 @@ app.declare(Topology().queue("orders", dead_letter=True).queue("newsletter"))
 
 
 @app.consume("orders", str, concurrency=8)
-@closing_old_connections
 def ship(message: Message[str]) -> None:
     Order.objects.filter(number=message.payload).update(shipped=True)
 

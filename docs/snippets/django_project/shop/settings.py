@@ -13,7 +13,7 @@ DATABASES = {
         "PORT": database.port,
     }
 }
-INSTALLED_APPS = ["shop"]
+INSTALLED_APPS = ["acemq.contrib.django", "shop"]
 ROOT_URLCONF = "shop.views"
 ALLOWED_HOSTS = ["localhost", "127.0.0.1"]
 SECRET_KEY = "of an example"

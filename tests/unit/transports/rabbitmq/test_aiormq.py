@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 import asyncio
 import inspect
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -142,6 +143,25 @@ async def test_our_own_cancellation_goes_through() -> None:
     task.cancel()
     with pytest.raises(asyncio.CancelledError):
         await task
+
+
+async def test_a_time_limit_holds_although_the_channel_fails_at_that_moment() -> None:
+    call = aiormq.abc.TaskWrapper(asyncio.create_task(asyncio.sleep(60)))
+    asyncio.get_running_loop().call_soon(call.throw, aiormq.ChannelNotFoundEntity("no queue"))
+    with pytest.raises(TimeoutError):
+        async with asyncio.timeout(0):
+            await call_aiormq(call)
+
+
+async def test_a_task_that_was_cancelled_earlier_gets_the_error_of_a_call_in_its_cleanup() -> None:
+    async def fail() -> None:
+        raise aiormq.ChannelNotFoundEntity("no queue")
+
+    async with asyncio.timeout(0):
+        with suppress(asyncio.CancelledError):
+            await asyncio.sleep(60)
+        with pytest.raises(TransportError, match="no queue"):
+            await call_aiormq(fail())
 
 
 def test_the_heartbeat_that_it_is_fed_is_one_to_its_parser() -> None:

@@ -22,7 +22,6 @@ from tests.fuzz.received import CONSUMES, OUTSTANDING, PUBLISHES, PULLS, Outcome
 from tests.unit.transports.rabbitmq.fake_socket import (
     HANDLED,
     UNHANDLED,
-    Received,
     Rig,
     content,
     marshal,
@@ -164,14 +163,6 @@ async def test_methods_with_random_arguments_do_what_they_say_or_end_the_link(
 
 
 # Each fault by name
-
-
-def broken(*chunks: bytes) -> Received:
-    """The link has ended for it, and nothing of it was taken or passed on."""
-    received = receive_chunks(*chunks)
-    assert received.end is not None
-    assert received.end.by is LostBy.CONNECTION
-    return received
 
 
 OTHER = marshal(Heartbeat(), 0)

@@ -2,10 +2,14 @@
 
 local needs_memory = false -- a server at its memory limit refuses new jobs, and nothing else
 
+local function due_time(new)
+  return max(now, new.run_at or now + (new.delay or 0))
+end
+
 -- `new`: the fields of the `job`, its `call`, and `delay` or `run_at`.
 local function store_job(new, parent_ids)
   local job = setmetatable(new.job, Jobs.metatable)
-  job.created_at, job.due_at = now, max(now, new.run_at or now + (new.delay or 0))
+  job.created_at, job.due_at = now, due_time(new)
   if parent_ids then
     Order.link(job, parent_ids)
   end
@@ -19,6 +23,19 @@ local function store_job(new, parent_ids)
   index.groups:add(groups[job.queue][job.task].name)
   Job.activate(job)
   needs_memory = true
+end
+
+-- Give a job the call and the due time of a new one. Returns its id, unless it keeps its key beyond its start.
+local function replace_job(id, new)
+  local job = Jobs:get(id)
+  if job and job.dedupe_until == 'started' then
+    Job.pend(job, due_time(new))
+    job.eligible_since, job.scheduled_for = job.due_at, job.due_at
+    job.revision, job.large_size = job.revision + 1, new.job.large_size
+    Calls:put(id, new.call)
+    needs_memory = true
+    return id
+  end
 end
 
 -- Return the dependencies of a job, each once. A duplicate stands for the job that has its dedupe key.
@@ -49,6 +66,9 @@ function steps.insert(request)
         return
       end
       holders[id] = Job.holder_of_key(new.job)
+      if holders[id] and new.replace then
+        holders[id] = replace_job(holders[id], new)
+      end
       if not holders[id] then
         store_job(new, parent_ids)
       end

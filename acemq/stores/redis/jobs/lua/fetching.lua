@@ -15,7 +15,7 @@ local function show_fetched(ids)
       id, job.fence, job.task, job.queue, job.priority, job.attempt, job.max_attempts or 0,
       job.due_at, job.created_at, job.state == 'running', call_of(id),
     }
-    if job.scheduled_for or job.tags or job.created_by or job.has_dependencies or job.breaker then
+    if job.scheduled_for or job.tags or job.created_by or job.has_dependencies or job.breaker or job.requeued_by then
       append(row, {
         scheduled_for = job.scheduled_for,
         occurrence = job.occurrence,
@@ -23,6 +23,7 @@ local function show_fetched(ids)
         created_by = job.created_by,
         after = job.has_dependencies and Dependencies:get(id),
         breaker = job.breaker,
+        requeued_by = job.requeued_by,
       })
     end
     return row

@@ -222,9 +222,23 @@ function Job.note_failure(job, reason, failure)
   Failures:put(job.id, failure)
 end
 
+-- Follows `acemq.stores.jobs.half_done`.
+local HALF_DONE_FAULT = 'half-done'
+
+local function is_half_done(job)
+  return string.find(job.task, '^saga%.')
+    and not (job.reason == 'expired' or job.reason == 'dependency')
+    and not string.find(job.error_type or '', '^compensated: ')
+    and (job.attempt > 0 or job.interruptions > 0 or job.requeued_by)
+    and not (job.max_attempts or job.max_age)
+end
+
 function Job.bury(job, reason, failure)
   job.waiting = nil
   Job.note_failure(job, reason, failure)
+  if is_half_done(job) then
+    job.fault = HALF_DONE_FAULT
+  end
   Job.finish(job, 'dead', 'dead')
   append(deaths, { job.id, job.fence, job.task, job.queue, job.attempt, reason, failure and failure.text or '' })
 end

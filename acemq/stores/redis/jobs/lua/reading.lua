@@ -13,13 +13,17 @@ local function copy(record)
   return shown
 end
 
+function steps.live_workers()
+  return map(index['live-workers']:after(stamp[now + 1], -1), after_time)
+end
+
 local live_workers
 
 local served_by = {}
 
 -- Reads the task lists of workers only until one has the task.
 local function is_served(job)
-  live_workers = live_workers or map(index['live-workers']:after(stamp[now + 1], -1), after_time)
+  live_workers = live_workers or steps.live_workers()
   for _, id in ipairs(live_workers) do
     if not served_by[id] then
       local record = Workers:get(id) or { queues = NONE, tasks = NONE }
@@ -112,9 +116,17 @@ function steps.count(request)
   return count
 end
 
+-- `mark` is not stored. It begins the type of the error, as `acemq.stores.jobs.saga_reasons` says.
+local function field_of(job, name)
+  if name == 'mark' then
+    return string.match(job.error_type or '', '^%l+: ') or ''
+  end
+  return job[name]
+end
+
 local function has_fields(id, fields)
   for name, value in pairs(fields) do
-    if Jobs:get(id)[name] ~= value then
+    if field_of(Jobs:get(id), name) ~= value then
       return false
     end
   end

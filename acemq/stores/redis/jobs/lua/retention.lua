@@ -9,11 +9,29 @@ function steps.lease_retention(request)
   return 0
 end
 
+local MAX_SKIPPED_SAGAS = 10000
+
+-- Remove and return the first entries until `time`, but not those of half done sagas.
+local function pop_expired(place, group, time, most)
+  local list, half_done = index[place .. ':group:' .. group], index['dead:fault:' .. HALF_DONE_FAULT]
+  if place ~= 'dead' or not string.find(group, ' saga%.') then
+    return list:pop_until(time, most)
+  end
+  local old = {}
+  for _, entry in ipairs(list:first_until(time, most + min(half_done:count(NONE), MAX_SKIPPED_SAGAS))) do
+    if #old < most and not half_done:has(entry) then
+      list:remove(entry)
+      append(old, entry)
+    end
+  end
+  return old
+end
+
 local function purge_jobs(place, setting, default, most)
   local count = 0
   for _, group in ipairs(index.groups:all()) do
     local kept = Queues:get(string.match(group, '%S+'))[setting] or default
-    local old = kept and index[place .. ':group:' .. group]:pop_until(now - kept, most - count) or NONE
+    local old = kept and pop_expired(place, group, now - kept, most - count) or NONE
     for _, job in ipairs(Jobs:get_all(map(old, after_time))) do
       Job.delete(job, place)
     end

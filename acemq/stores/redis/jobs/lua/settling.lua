@@ -111,9 +111,10 @@ function outcomes.GiveBack(job, give_back)
   Job.pend(job, now)
 end
 
--- Only these two reasons show before a job starts.
+local REASONS_BEFORE_START = { unreadable = true, exhausted = true, expired = true }
+
 local function bury_unstarted(bury)
-  local job = (bury.reason == 'unreadable' or bury.reason == 'exhausted') and Job.fenced(bury.job, 'fetched')
+  local job = REASONS_BEFORE_START[bury.reason] and Job.fenced(bury.job, 'fetched')
   if job then
     Job.bury(job, bury.reason, bury.failure)
     return true

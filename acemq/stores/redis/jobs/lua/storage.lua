@@ -149,9 +149,14 @@ function Index:after(entry, most)
   return call('ZRANGE', self.key, '(' .. entry, '+', 'BYLEX', 'LIMIT', 0, most)
 end
 
--- Remove and return the first entries whose time is not later than `time`.
+-- Return the first entries whose time is not later than `time`.
+function Index:first_until(time, most)
+  return call('ZRANGE', self.key, '-', '(' .. stamp[time + 1], 'BYLEX', 'LIMIT', 0, most)
+end
+
+-- Remove and return them.
 function Index:pop_until(time, most)
-  local entries = call('ZRANGE', self.key, '-', '(' .. stamp[time + 1], 'BYLEX', 'LIMIT', 0, most)
+  local entries = self:first_until(time, most)
   for _, entry in ipairs(entries) do
     self:remove(entry)
   end

@@ -1,0 +1,97 @@
+"""The bus of an `App`: its handlers are decorated at import, and it is bound to the connection of each run."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from typing import TYPE_CHECKING, Any, TypeVar, Unpack
+
+from acemq._aio import Opening
+from acemq.ack import Ack
+from acemq.app.parts import Input
+from acemq.app.patterns import PatternPart
+from acemq.consuming.options import ConsumeOptions
+from acemq.message import Message
+from acemq.mq import AceMQ
+from acemq.patterns.bus.bus import Bus, on_connection_of, queues_of_bus
+from acemq.patterns.bus.class_routes import CommandRoute, EventRoute
+from acemq.patterns.bus.handlers import Deliveries
+from acemq.patterns.bus.subscriptions import group_queue
+from acemq.publishing.options import PublishOptions
+from acemq.publishing.producer import Receipt
+from acemq.topology import Topology
+
+if TYPE_CHECKING:
+    from acemq.app.program import Program
+
+T = TypeVar("T")
+A = TypeVar("A", bound=Awaitable[Ack | None] | Ack | None)
+
+
+class _BusPart(PatternPart[Bus, Bus]):
+    options: ConsumeOptions
+
+    def inputs(self) -> Sequence[Input]:
+        bus, found = self.described, list[Input]()
+        queues = {queue.name: queue for queue in queues_of_bus(bus)}
+        routes: list[CommandRoute | EventRoute] = [*bus.routes.commands, *bus.routes.events]
+        for route in routes:
+            if isinstance(route, CommandRoute):
+                name, subscription = route.queue, None
+            elif bus.group is not None:
+                name, subscription = group_queue(route.exchange, bus.group), (route.exchange, route.key)
+            else:
+                continue
+            if name in queues and (taken := queues[name].handlers.get(route.payload)) is not None:
+                codec, limit = self.options.get("codec"), self.options.get("handler_timeout")
+                types = (route.type, *route.aliases)
+                found.append(Input(taken.handler, name, route.payload, codec, limit, subscription, types=types))
+        return found
+
+    def topology(self) -> Topology:
+        return self.described.topology()
+
+    def opening(self, mq: AceMQ) -> Opening[Any] | None:
+        return self.on(mq).start(**self.options) if queues_of_bus(self.described) else None
+
+    def _bind(self, mq: AceMQ) -> Bus:
+        return on_connection_of(mq.bus(self.described.routes, group=self.described.group), self.described)
+
+
+class AppBus:
+    """A bus of an `App`. Made by `App.bus`. Its calls that send raise `ClosedError` unless the `App` runs."""
+
+    def __init__(self, program: Program, described: Bus, options: ConsumeOptions) -> None:
+        self._part = _BusPart(program, "a bus", described)
+        self._part.options = options
+
+    def handle(
+        self, payload: type[T], *, deliveries: Deliveries | None = None
+    ) -> Callable[[Callable[[Message[T]], A]], Callable[[Message[T]], A]]:
+        """Decorate the handler of a class. See `Bus.handle`."""
+
+        def decorate(handler: Callable[[Message[T]], A]) -> Callable[[Message[T]], A]:
+            self._part.change(self._part.described.handle(payload, handler, deliveries=deliveries))
+            return handler
+
+        return decorate
+
+    def fallback(self, handler: Callable[[Message[bytes]], A]) -> Callable[[Message[bytes]], A]:
+        """Decorate the handler of all other types. See `Bus.fallback`."""
+        self._part.change(self._part.described.fallback(handler))
+        return handler
+
+    async def send(self, command: object, **options: Unpack[PublishOptions]) -> Receipt:
+        """See `Bus.send`."""
+        return await (await self._part.declared()).send(command, **options)
+
+    async def publish(self, event: object, **options: Unpack[PublishOptions]) -> Receipt:
+        """See `Bus.publish`."""
+        return await (await self._part.declared()).publish(event, **options)
+
+    async def send_many(self, commands: Iterable[object], **options: Unpack[PublishOptions]) -> list[Receipt]:
+        """See `Bus.send_many`."""
+        return await (await self._part.declared()).send_many(commands, **options)
+
+    async def publish_many(self, events: Iterable[object], **options: Unpack[PublishOptions]) -> list[Receipt]:
+        """See `Bus.publish_many`."""
+        return await (await self._part.declared()).publish_many(events, **options)

@@ -1,0 +1,100 @@
+"""The parts of an `App`: handlers, patterns and relays. Its run, topology and AsyncAPI document treat them alike."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
+from datetime import timedelta
+from typing import Any, Protocol, TypedDict
+
+import msgspec
+
+from acemq._aio import Opening
+from acemq.codec import AnyCodec, Payload
+from acemq.consuming.shutdown import Stage
+from acemq.mq import AceMQ
+from acemq.stores import OffsetStore, OutboxStore
+from acemq.topology import Topology
+
+
+class Input(msgspec.Struct, frozen=True, eq=False):
+    """The messages that one function of an `App` receives."""
+
+    handler: Callable[..., Any]
+    source: str
+    """Its queue or ordered queue, or the exchange and pattern of a private subscription."""
+    payload: Payload[Any]
+    codec: AnyCodec | None = None
+    time_limit: timedelta | None = None
+    subscription: tuple[str, str] | None = None
+    """Exchange and pattern, if the messages come from an exchange."""
+    is_private: bool = False
+    replies: bool = False
+    partitions: int = 0
+    """Number of partitions, if the source is an ordered queue."""
+    types: tuple[str, ...] = ()
+    """Message types by which a bus selects the function."""
+    is_stream: bool = False
+    """Whether the source is a stream, which gives every entry to each of its readers."""
+    offsets: OffsetStore | None = None
+
+
+class Started(Protocol):
+    async def drain(self, timeout: timedelta | None = None) -> object: ...
+
+
+class Part(ABC):
+    """Something that an `App` declares and runs."""
+
+    stage = Stage.CONSUMERS
+    """When a stop drains it."""
+
+    def inputs(self) -> Sequence[Input]:
+        return ()
+
+    def topology(self) -> Topology:
+        """Return the queues, exchanges and bindings that it declares itself. Needs no connection."""
+        return Topology()
+
+    async def declare(self, mq: AceMQ) -> None:  # noqa: B027 - most parts have no senders
+        """Declare what its senders need. A run with `consume=False` calls this, too."""
+
+    @abstractmethod
+    def opening(self, mq: AceMQ) -> Opening[Any] | None:
+        """Return what fetches, which opens as `Started`. `None`: it only sends. Refuses bad options, before any I/O."""
+
+
+class HandlerPart(Part):
+    """A decorated function with one consumer."""
+
+    def __init__(self, received: Input, opening: Callable[[AceMQ], Opening[Any]], topology: Topology) -> None:
+        self._input, self._opening, self._topology = received, opening, topology
+        self.stage = Stage.RESPONDERS if received.replies else Stage.CONSUMERS
+
+    def inputs(self) -> Sequence[Input]:
+        return (self._input,)
+
+    def topology(self) -> Topology:
+        return self._topology
+
+    def opening(self, mq: AceMQ) -> Opening[Any]:
+        return self._opening(mq)
+
+
+class RelayOptions(TypedDict, total=False):
+    """Options of `App.relay`. They are those of `Outbox.relay`."""
+
+    interval: timedelta
+    batch: int
+
+
+class RelayPart(Part):
+    """The relay of an outbox."""
+
+    stage = Stage.ANSWERS  # after the handlers, whose last records it may still publish
+
+    def __init__(self, store: OutboxStore, options: RelayOptions) -> None:
+        self.store, self._options = store, options
+
+    def opening(self, mq: AceMQ) -> Opening[Any]:
+        return mq.outbox(self.store).relay(**self._options)

@@ -1,0 +1,249 @@
+"""Ordered queues and pipelines of an `App`: described at import, and bound to the connection of each run."""
+
+from __future__ import annotations
+
+import asyncio
+from abc import abstractmethod
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from datetime import timedelta
+from functools import partial
+from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar, Unpack, cast
+
+from msgspec.structs import replace
+
+from acemq._aio import Opening
+from acemq.ack import Ack
+from acemq.app.parts import Input, Part
+from acemq.clock import check_duration
+from acemq.connection import runtime_of
+from acemq.errors import AuthenticationError, ConfigurationError, ConnectionFailedError, PublishRefusedError
+from acemq.message import Message, callable_name
+from acemq.mq import AceMQ
+from acemq.patterns.ordered.builder import Ordered
+from acemq.patterns.ordered.partition import PartitionFailure
+from acemq.patterns.ordered.queue import HOLD, OrderedQueue
+from acemq.patterns.pipeline import Pipeline, RunningPipeline, SlipForm, StepOptions
+from acemq.publishing.options import PublishOptions
+from acemq.publishing.producer import Receipt
+from acemq.stores import Idempotency, IdempotencyStore
+from acemq.topology import Topology
+
+if TYPE_CHECKING:
+    from acemq.app.program import Program
+
+T = TypeVar("T")
+In = TypeVar("In")
+Out = TypeVar("Out", covariant=True)
+Next = TypeVar("Next")
+A = TypeVar("A", bound=Awaitable[Ack | None] | Ack | None)
+D = TypeVar("D")
+B = TypeVar("B")
+
+
+class PatternPart(Part, Generic[D, B]):
+    """A pattern with senders. It has a description `D`, and an object `B` on the connection of the current run."""
+
+    def __init__(self, program: Program, name: str, described: D) -> None:
+        self.name, self.described, self._program = name, described, program
+        self._bound: tuple[AceMQ, B] | None = None
+        self._declared_on: AceMQ | None = None
+        program.add(self, name)
+
+    @abstractmethod
+    def _bind(self, mq: AceMQ) -> B: ...
+
+    async def _declare(self, mq: AceMQ) -> None:
+        """Declare its queues, unless its senders do so."""
+
+    def change(self, described: D) -> None:
+        self._program.check_open(f"a part of {self.name}")
+        self.described, self._bound, self._declared_on = described, None, None
+
+    def on(self, mq: AceMQ) -> B:
+        if self._bound is None or self._bound[0] is not mq:
+            self._bound = mq, self._bind(mq)
+        return self._bound[1]
+
+    async def declare(self, mq: AceMQ) -> None:
+        if self._declared_on is not mq:
+            await self._declare(mq)
+            self._declared_on = mq
+
+    async def declared(self) -> B:
+        await self.declare(mq := self._program.mq)
+        return self.on(mq)
+
+    async def for_sending(self, options: PublishOptions) -> B:
+        """Like `declared`, with the time limit and the error of a publish."""
+        mq = self._program.mq
+        if self._declared_on is not mq:
+            await runtime_of(mq).producer.wait_for_start(options)
+            within = check_duration("timeout", options.get("timeout", runtime_of(mq).producer.timeout))
+            try:
+                async with asyncio.timeout(within.total_seconds()):
+                    await self.declare(mq)
+            except AuthenticationError:
+                raise  # waiting does not help
+            except (ConnectionFailedError, TimeoutError) as error:
+                reason = str(error) or mq.state.last_error or f"no answer within {within}"
+                raise PublishRefusedError(f"{self.name} is not declared yet, and nothing was sent: {reason}") from error
+        return self.on(mq)
+
+
+class _OrderedPart(PatternPart[Ordered[T], OrderedQueue[T]]):
+    handler: Callable[..., Any] | None = None
+    options: dict[str, Any]
+
+    def inputs(self) -> Sequence[Input]:
+        if self.handler is None:
+            return ()
+        it, limit = self.described, self.options["handler_timeout"]
+        return (Input(self.handler, it.name, it.payload, time_limit=limit, partitions=it.count),)
+
+    def topology(self) -> Topology:
+        return self.described.topology()
+
+    def opening(self, mq: AceMQ) -> Opening[Any] | None:
+        return None if self.handler is None else self.on(mq).consume(self.handler, **self.options)
+
+    def _bind(self, mq: AceMQ) -> OrderedQueue[T]:
+        return OrderedQueue(replace(self.described, connection=mq))
+
+    async def _declare(self, mq: AceMQ) -> None:
+        await replace(self.described, connection=mq).declare()
+
+
+class AppOrdered(Generic[T]):
+    """An ordered queue of an `App`. Made by `App.ordered`. The methods that describe it change it, and return it."""
+
+    def __init__(self, program: Program, described: Ordered[T]) -> None:
+        name = f"ordered queue {described.name!r}"
+        if any(isinstance(part, _OrderedPart) and part.name == name for part in program.parts):
+            # With another number of partitions, one of them would send where the other does not consume.
+            raise ConfigurationError(f"{name} is defined twice; call app.ordered() once, and import its result")
+        self._part = _OrderedPart(program, name, described)
+
+    def partitions(self, count: int) -> Self:
+        """See `Ordered.partitions`."""
+        return self._as(self._part.described.partitions(count))
+
+    def keyed_by(self, key: Callable[[T], str]) -> Self:
+        """See `Ordered.keyed_by`."""
+        return self._as(self._part.described.keyed_by(key))
+
+    def on_failure(self, mode: PartitionFailure, *, attempts: int = 3, delay: timedelta = timedelta(seconds=1)) -> Self:
+        """See `Ordered.on_failure`."""
+        return self._as(self._part.described.on_failure(mode, attempts=attempts, delay=delay))
+
+    def sharing(self, at_most: int, *, take_over_after: timedelta = timedelta(seconds=15)) -> Self:
+        """See `Ordered.sharing`."""
+        return self._as(self._part.described.sharing(at_most, take_over_after=take_over_after))
+
+    def repartitioning(self) -> Self:
+        """See `Ordered.repartitioning`."""
+        return self._as(self._part.described.repartitioning())
+
+    def _as(self, described: Ordered[T]) -> Self:
+        self._part.change(described)
+        return self
+
+    def consume(
+        self,
+        *,
+        prefetch: int = 1,
+        handler_timeout: timedelta | None = None,
+        idempotency: IdempotencyStore | Idempotency | None = None,
+        hold: timedelta = HOLD,
+    ) -> Callable[[Callable[[Message[T]], A]], Callable[[Message[T]], A]]:
+        """Decorate its one handler. The options are those of `OrderedQueue.consume`."""
+        part = self._part
+        options: dict[str, Any] = {
+            "prefetch": prefetch,
+            "handler_timeout": handler_timeout,
+            "idempotency": idempotency,
+            "hold": hold,
+        }
+
+        def decorate(handler: Callable[[Message[T]], A]) -> Callable[[Message[T]], A]:
+            if part.handler is not None:
+                raise ConfigurationError(f"{part.name} has a handler already: {callable_name(part.handler)!r}")
+            OrderedQueue(part.described).consume(handler, **options).drop()  # refuses bad arguments here
+            part.change(part.described)
+            part.handler, part.options = handler, options
+            return handler
+
+        return decorate
+
+    async def send(self, payload: T, *, key: str | None = None, **options: Unpack[PublishOptions]) -> Receipt:
+        """See `OrderedQueue.send`. Raises `ClosedError` unless the `App` runs."""
+        return await (await self._part.for_sending(options)).send(payload, key=key, **options)
+
+    async def send_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
+        """See `OrderedQueue.send_many`. Raises `ClosedError` unless the `App` runs."""
+        return await (await self._part.for_sending(options)).send_many(payloads, **options)
+
+    async def declared(self) -> OrderedQueue[T]:
+        """Return the queue of the current run, for its depths, its counters and its halted partitions."""
+        return await self._part.declared()
+
+
+class _PipelinePart(PatternPart[Pipeline[In, Any], RunningPipeline[In, Any]]):
+    def inputs(self) -> Sequence[Input]:
+        it = self.described
+        return [
+            Input(step.call, it.queue_for(step.name), step.takes, time_limit=step.options.get("handler_timeout"))
+            for step in it.steps
+            if step.call is not None
+        ]
+
+    def topology(self) -> Topology:
+        return self.described.topology()
+
+    def opening(self, mq: AceMQ) -> Opening[Any]:
+        running, steps = self.on(mq), [step for step in self.described.steps if step.call is not None]
+        return Opening(self.name, partial(running.open_steps, steps), lambda opened: opened.close())
+
+    def _bind(self, mq: AceMQ) -> RunningPipeline[In, Any]:
+        it = self.described
+        it.check_steps()
+        return RunningPipeline(Pipeline(mq, it.name, it.entry, it.steps, it.form))
+
+    async def _declare(self, mq: AceMQ) -> None:
+        await self.on(mq).open_steps(())
+
+
+class AppPipeline(Generic[In, Out]):
+    """A pipeline of an `App`. Made by `App.pipeline`. The methods that describe it change it, and return it."""
+
+    def __init__(self, program: Program, described: Pipeline[In, Out]) -> None:
+        self._part: _PipelinePart[In] = _PipelinePart(program, f"pipeline {described.name!r}", described)
+
+    def step(
+        self: AppPipeline[In, T | Ack | None],
+        name: str,
+        call: Callable[[T], Awaitable[Next]],
+        **options: Unpack[StepOptions],
+    ) -> AppPipeline[In, Next]:
+        """See `Pipeline.step`."""
+        self._part.change(self._part.described.step(name, call, **options))
+        return cast("AppPipeline[In, Next]", self)
+
+    def elsewhere(self, name: str, gives: type[Next]) -> AppPipeline[In, Next]:
+        """See `Pipeline.elsewhere`."""
+        self._part.change(self._part.described.elsewhere(name, gives))
+        return cast("AppPipeline[In, Next]", self)
+
+    def writing_slip_as(self, form: SlipForm) -> Self:
+        """See `Pipeline.writing_slip_as`."""
+        self._part.change(self._part.described.writing_slip_as(form))
+        return self
+
+    async def send(
+        self, payload: In, *, via: Sequence[str] | None = None, **options: Unpack[PublishOptions]
+    ) -> Receipt:
+        """See `RunningPipeline.send`. Raises `ClosedError` unless the `App` runs."""
+        return await (await self._part.for_sending(options)).send(payload, via=via, **options)
+
+    async def declared(self) -> RunningPipeline[In, Out]:
+        """Return the pipeline of the current run, for its depths, its counters and `resume`."""
+        return await self._part.declared()

@@ -1,0 +1,55 @@
+"""Streams of an `App`: their readers are declared at import, and opened on the connection of each run."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterable
+from typing import TYPE_CHECKING, Generic, TypeVar, Unpack
+
+from acemq.ack import Ack
+from acemq.app.parts import HandlerPart, Input
+from acemq.codec import Payload
+from acemq.message import Message, callable_name
+from acemq.patterns.streams.stream import ReadOptions, check_own_offsets, check_reader
+from acemq.publishing.options import PublishOptions
+from acemq.publishing.producer import Receipt
+from acemq.topology import Topology, check_name
+
+if TYPE_CHECKING:
+    from acemq.app.program import Program
+
+T = TypeVar("T")
+A = TypeVar("A", bound=Awaitable[Ack | None] | Ack | None)
+
+
+class AppStream(Generic[T]):
+    """A stream of an `App`. Made by `App.stream`."""
+
+    def __init__(self, program: Program, name: str, payload: Payload[T]) -> None:
+        self.name = check_name("stream", name)
+        self._program, self._payload = program, payload
+
+    def read(self, **options: Unpack[ReadOptions]) -> Callable[[Callable[[Message[T]], A]], Callable[[Message[T]], A]]:
+        """Decorate the handler of a reader. The options are those of `Stream.read`.
+
+        A stream can have many readers. Each process that runs the `App` reads every entry.
+        """
+        program, name, payload, store = self._program, self.name, self._payload, options.get("offsets")
+
+        def decorate(handler: Callable[[Message[T]], A]) -> Callable[[Message[T]], A]:
+            check_reader(handler, payload, options)
+            check_own_offsets(name, store, (each.offsets for each in program.handlers if each.source == name))
+            codec, limit = options.get("codec"), options.get("handler_timeout")
+            received = Input(handler, name, payload, codec, limit, is_stream=True, offsets=store)
+            part = HandlerPart(received, lambda mq: mq.stream(name, payload).read(handler, **options), Topology())
+            program.add(part, f"handler {callable_name(handler)!r}")
+            return handler
+
+        return decorate
+
+    async def publish(self, payload: T, **options: Unpack[PublishOptions]) -> Receipt:
+        """See `Stream.publish`. Raises `ClosedError` unless the `App` runs."""
+        return await self._program.mq.stream(self.name, self._payload).publish(payload, **options)
+
+    async def publish_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
+        """See `Stream.publish_many`. Raises `ClosedError` unless the `App` runs."""
+        return await self._program.mq.stream(self.name, self._payload).publish_many(payloads, **options)

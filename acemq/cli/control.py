@@ -1,0 +1,300 @@
+"""The commands that ask running processes: `acemq consumers` and `acemq ordered`."""
+
+from __future__ import annotations
+
+import shlex
+import time
+from collections.abc import Awaitable, Callable
+from datetime import timedelta
+from functools import partial
+from typing import Annotated
+
+import typer
+
+from acemq.cli.audit import Auditor
+from acemq.cli.brokers import BrokerAccess
+from acemq.cli.command import command
+from acemq.cli.exit_codes import ExitCode, PartlyDone, confirm
+from acemq.cli.logs import printable
+from acemq.cli.options import Yes, duration
+from acemq.cli.output import Output
+from acemq.control.messages import HaltStatus, plain
+from acemq.errors import ConfigurationError, ConnectionFailedError
+from acemq.jobs import Jobs
+from acemq.mq import AceMQ
+from acemq.ops import control
+from acemq.ops.control import ANSWER_WAIT, NO_ANSWER_TEXT, ControlResult, Processes
+from acemq.patterns.ordered.partition import resume_command, skip_command
+
+consumers = typer.Typer(
+    help="List, pause and resume the consumers of running processes.", no_args_is_help=True, rich_markup_mode=None
+)
+ordered = typer.Typer(
+    help="List partitions of ordered queues, and continue halted ones.", no_args_is_help=True, rich_markup_mode=None
+)
+
+Wait = Annotated[
+    timedelta,
+    typer.Option(
+        "--wait", parser=duration, metavar="TIME", show_default=False, help="Time for processes to answer. Default: 2s."
+    ),
+]
+QueueName = Annotated[str, typer.Argument(metavar="QUEUE", help="A queue, or an ordered queue with all partitions.")]
+OrderedName = Annotated[str, typer.Argument(metavar="NAME", help="The ordered queue, such as ledger.")]
+Partition = Annotated[int, typer.Argument(metavar="PARTITION", min=0, help="Number of the partition.")]
+
+ACT_CODES = "0, 1, 2, 3, 4, 5"
+NEEDS_ALL = 'The processes need control="all", or ACEMQ_CONTROL=all.'
+
+
+# Consumers
+
+
+@command(consumers, "ls", example="acemq consumers ls", codes="0, 2, 4", without=["topology"])
+def list_consumers(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
+    """List the consumers of each process, with states and counters."""
+    output, found = broker.output, broker.run(partial(control.read_processes, wait=wait))
+    output.json_items("consumers", found.answers, answered=len(found.answers))
+    rows = [
+        (
+            *(each.queue, each.state, each.in_flight, each.held),
+            *(each.counters.get(name) for name in ("acked", "retried", "dead_lettered")),
+            answer.process,
+        )
+        for answer in found.answers
+        for each in answer.consumers
+    ]
+    if rows:
+        numbers = ("RUNNING", "HELD", "ACKED", "RETRIED", "DEAD")
+        output.table(("QUEUE", "STATE", *numbers, "PROCESS"), sorted(rows, key=lambda row: str(row[0])), right=numbers)
+    output.line(_answered(len(found.answers)))
+
+
+@command(
+    consumers,
+    "pause",
+    example="acemq consumers pause orders",
+    codes=ACT_CODES,
+    note=NEEDS_ALL,
+    without=["topology", "wide"],
+)
+def pause_consumers(broker: BrokerAccess, queue: QueueName, wait: Wait = ANSWER_WAIT, *, auditor: Auditor) -> None:
+    """Pause the consumers of a queue. Running handlers finish. A process that starts later is not paused."""
+    act = partial(control.pause_consumers, queue=queue, wait=wait)
+    note = "A process that starts later is not paused."
+    run_act(broker, auditor, act, f"Paused {queue}", _no_consumer(queue), note=note)
+
+
+@command(
+    consumers,
+    "resume",
+    example="acemq consumers resume orders",
+    codes=ACT_CODES,
+    note=NEEDS_ALL,
+    without=["topology", "wide"],
+)
+def resume_consumers(broker: BrokerAccess, queue: QueueName, wait: Wait = ANSWER_WAIT, *, auditor: Auditor) -> None:
+    """End the pause of the consumers of a queue."""
+    act = partial(control.resume_consumers, queue=queue, wait=wait)
+    run_act(broker, auditor, act, f"Resumed {queue}", _no_consumer(queue))
+
+
+def _no_consumer(queue: str) -> str:
+    return f"no process that has answered consumes {queue!r}; see `acemq consumers ls`"
+
+
+# Ordered queues
+
+
+@command(ordered, "ls", example="acemq ordered ls", without=["topology"])
+def list_partitions(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
+    """List the partitions with their processes. A halted one shows its message."""
+    output, found = broker.output, broker.run(partial(control.read_processes, wait=wait))
+    partitions = found.partitions
+    output.json_items("ordered", partitions, answered=len(found.answers))
+    if partitions:
+        rows = [(each.name, each.partition, each.state, each.process) for each in partitions]
+        output.table(("NAME", "PARTITION", "STATE", "PROCESS"), rows, right=("PARTITION",))
+    elif found.answers:
+        output.line("No process that has answered consumes an ordered queue.")
+    output.line(_answered(len(found.answers)))
+    for halt in found.halts:
+        output.line()
+        _show_halt(halt, output)
+    if found.halts or not found.answers:
+        raise typer.Exit(ExitCode.ATTENTION)
+
+
+def _show_halt(halt: HaltStatus, output: Output) -> None:
+    facts: list[tuple[str, object]] = [
+        ("message", halt.message_id),
+        ("key", halt.key),
+        ("error", halt.error),
+        ("attempts", halt.attempts),
+        ("since", halt.since),
+        ("try again", resume_command(halt.name, halt.partition)),
+        ("dead-letter", skip_command(halt.name, halt.partition, halt.message_id)),
+    ]
+    output.table(("HALTED", f"{halt.name}, partition {halt.partition}"), facts)
+
+
+@command(ordered, "resume", example="acemq ordered resume ledger 5", codes=ACT_CODES, without=["topology", "wide"])
+def resume_partition(
+    broker: BrokerAccess,
+    name: OrderedName,
+    partition: Partition,
+    wait: Wait = ANSWER_WAIT,
+    *,
+    auditor: Auditor,
+) -> None:
+    """Try the message again at which a partition is halted."""
+    halt = _find_halt(broker, name, partition, wait)
+    act = partial(control.resume_partition, name=name, partition=partition, message_id=halt.message_id, wait=wait)
+    done = f"Resumed {name}, partition {partition}, at message {halt.message_id}"
+    note = "If the message fails again, the partition halts again; see `acemq ordered ls`."
+    run_act(broker, auditor, act, done, _no_longer_halted(halt), note=note)
+
+
+@command(
+    ordered,
+    "skip",
+    example="acemq ordered skip ledger 5 --message m-81",
+    codes=ACT_CODES,
+    note=NEEDS_ALL,
+    without=["topology", "wide"],
+)
+def skip_message(
+    broker: BrokerAccess,
+    name: OrderedName,
+    partition: Partition,
+    message: Annotated[
+        str | None,
+        typer.Option(metavar="ID", help="Skip only this message, so that the command is safe to repeat."),
+    ] = None,
+    yes: Yes = False,
+    wait: Wait = ANSWER_WAIT,
+    *,
+    auditor: Auditor,
+) -> None:
+    """Dead-letter the message at which a partition is halted. The partition continues with the next one."""
+    halt = _find_halt(broker, name, partition, wait)
+    if message is not None and plain(message) != halt.message_id:
+        raise ConfigurationError(
+            f"partition {partition} of {name!r} is halted at message {halt.message_id}, not at {message}; "
+            "see `acemq ordered ls`. Nothing was done"
+        )
+    what = f"message {halt.message_id} of {name}, partition {partition}"
+    # Each advice names the message: the same command without it would skip the next one that halts the partition.
+    naming = f"--message {shlex.quote(halt.message_id)}"
+    question = f"Dead-letter {what} ({halt.error}), so that later messages of its key pass it?"
+    confirm(printable(question), yes=yes, instead="--yes" if message else f"{naming} --yes")
+    act = partial(
+        control.skip_message,
+        name=name,
+        partition=partition,
+        message_id=halt.message_id,
+        since=halt.since,
+        wait=wait,
+    )
+    note = f"The message is in {name}.{partition}.dlq."
+    silent = f"no process has answered the skip, which may be done; see `acemq ordered ls`, or repeat it with {naming}"
+    run_act(broker, auditor, act, f"Skipped {what},", _no_longer_halted(halt), note=note, silent=silent)
+
+
+def _find_halt(broker: BrokerAccess, name: str, partition: int, wait: timedelta) -> HaltStatus:
+    def halt_in(found: Processes) -> HaltStatus | None:
+        return found.halt_of(name, partition)
+
+    found = broker.run(partial(control.read_processes, wait=wait, until=halt_in))
+    if (halt := halt_in(found)) is not None:
+        return halt
+    states = {each.partition: each.state for each in found.partitions if each.name == name}
+    if not found.answers:
+        raise ConnectionFailedError(NO_ANSWER_TEXT)
+    if states.get(partition) == "unknown":
+        raise ConnectionFailedError(
+            f"the process that consumes partition {partition} of {name!r} has not answered; "
+            "check that it runs, and has control= on"
+        )
+    if not states:
+        reason = f"no process that has answered consumes an ordered queue {name!r}"
+    elif partition not in states:
+        reason = f"ordered queue {name!r} has partitions 0 to {max(states)}, not {partition}"
+    else:
+        reason = f"partition {partition} of {name!r} is not halted"
+    raise ConfigurationError(f"{reason}; see `acemq ordered ls`. Nothing was done")
+
+
+def _no_longer_halted(halt: HaltStatus) -> str:
+    return (
+        f"no process that has answered still has the halt of partition {halt.partition} of {halt.name!r} at message "
+        f"{halt.message_id}; see `acemq ordered ls`"
+    )
+
+
+# Acts
+
+
+def run_act(
+    broker: BrokerAccess,
+    auditor: Auditor,
+    act: Callable[..., Awaitable[ControlResult]],
+    done: str,
+    not_here: str,
+    *,
+    note: str = "",
+    silent: str = NO_ANSWER_TEXT,
+) -> None:
+    """Send an act, and print its result.
+
+    `not_here`: the error if it concerns no process that has answered. `silent`: the error without any answer.
+    """
+    output, began = broker.output, None
+
+    async def send(mq: AceMQ, jobs: Jobs | None) -> ControlResult:
+        nonlocal began
+        began = time.monotonic()
+        return await act(mq, by=auditor.actor, jobs=jobs)
+
+    try:
+        result = broker.run_audited(auditor, send)
+    except KeyboardInterrupt:
+        if began is None:
+            raise
+        text = "interrupted; processes may have done it: see `acemq consumers ls` or `acemq ordered ls`"
+        raise PartlyDone("Interrupted", text) from None
+    took = timedelta(seconds=time.monotonic() - (began or 0))
+    if not result.answers:
+        raise ConnectionFailedError(silent)
+    _raise_unless_acted(result, not_here, output)
+    count = len(result.answers)
+    output.json_result(
+        result.affected, skipped=result.skipped, took=took, answered=count, answers=result.answers, note=note
+    )
+    for each in result.having("done"):
+        output.line(f"{done} in {each.process}.")
+    for each in result.having("begun"):
+        output.line(f"{each.process} has begun, and has not ended yet; see `acemq ordered ls`.")
+    for each in result.having("refused", "failed"):
+        output.line(f"{each.process} has {each.outcome}: {each.detail}.")
+    output.line(f"{_answered(count)} {note if result.having('done') else ''}".rstrip())
+    if result.skipped:
+        raise typer.Exit(ExitCode.PARTLY)
+
+
+def _raise_unless_acted(result: ControlResult, not_here: str, output: Output) -> None:
+    if result.having("done", "begun"):
+        return
+    if not (others := result.having("failed") or result.having("refused")):
+        raise ConfigurationError(not_here)
+    first = others[0]
+    who = f"{first.process} has" if len(others) == 1 else f"{len(others):,} processes have"
+    text = f"{who} {first.outcome}: {first.detail}. Nothing was done"
+    output.error(first.outcome.capitalize(), text, answers=result.answers)
+    raise typer.Exit(ExitCode.REFUSED if first.outcome == "refused" else ExitCode.ATTENTION)
+
+
+def _answered(count: int) -> str:
+    if not count:
+        return f"N{NO_ANSWER_TEXT[1:]}."
+    return "1 process has answered." if count == 1 else f"{count:,} processes have answered."

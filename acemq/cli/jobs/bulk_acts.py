@@ -1,0 +1,192 @@
+"""Commands that change jobs by their ids or by a filter: `cancel`, `requeue` and `purge`."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from datetime import timedelta
+from typing import Annotated
+
+import typer
+
+from acemq.cli import bulk
+from acemq.cli.bulk import DryRun
+from acemq.cli.command import command
+from acemq.cli.exit_codes import ExitCode, confirm
+from acemq.cli.jobs.access import By, Note, StoreAccess, operator
+from acemq.cli.jobs.changing import Delay, NewPriority
+from acemq.cli.jobs.reading import OfFault, OfQueue, OfReason, OfTag, OfTask
+from acemq.cli.options import Yes, duration
+from acemq.cli.output import counted
+from acemq.errors import ConfigurationError
+from acemq.jobs import Jobs
+from acemq.jobs.admin.dead_jobs import SLOWEST_PER_SECOND, check_requeue
+from acemq.jobs.admin.readers import ALL
+from acemq.jobs.deaths import error_line
+from acemq.ops import bulk_jobs
+from acemq.ops import jobs as ops
+from acemq.ops.bulk import BulkResult, BulkScope, Pace
+from acemq.ops.bulk_jobs import JobSelection, JobVerb
+from acemq.stores.job_values import Acted, CancelResult, JobFilter
+
+commands = typer.Typer()
+
+CODES = "0, 1, 2, 3, 4, 5"
+_DONE = {"cancel": "cancelled", "requeue": "requeued", "purge": "deleted"}
+
+JobIds = Annotated[list[str] | None, typer.Argument(metavar="[ID]...", help="Ids of dead jobs, at most 1,000.")]
+OlderThan = Annotated[
+    timedelta | None,
+    typer.Option(parser=duration, metavar="TIME", help="Only jobs that are pending or dead for longer than this."),
+]
+Everything = Annotated[bool, typer.Option("--all", help="All jobs instead of ids or a filter, at most 10,000.")]
+
+
+@command(commands, "cancel", example="acemq jobs cancel ID --note 'wrong month'", codes=CODES)
+def cancel_jobs(
+    store: StoreAccess,
+    id: Annotated[str | None, typer.Argument(metavar="[ID]", help="Id of a job.")] = None,
+    queue: OfQueue = None,
+    task: OfTask = None,
+    tag: OfTag = None,
+    older_than: OlderThan = None,
+    everything: Everything = False,
+    dry_run: DryRun = False,
+    yes: Yes = False,
+    note: Note = "",
+    by: By = None,
+) -> None:
+    """Cancel a job, or the pending jobs of a filter. A running one is asked to stop, wherever it runs."""
+    match, actor = JobFilter(queue=queue, task=task, tag=tag), operator(by)
+    if id is None:
+        chosen = JobSelection(match=match, older_than=older_than, everything=everything)
+
+        def act(jobs: Jobs, scope: BulkScope, pace: Pace) -> Awaitable[BulkResult]:
+            return bulk_jobs.cancel(jobs, chosen, scope, by=actor, note=note, pace=pace)
+
+        return _by_filter(store, "cancel", chosen, act, dry_run=dry_run, yes=yes)
+    _refuse_filter(match, older_than, everything, dry_run)
+    match result := store.run(lambda jobs: ops.cancel(jobs, id, by=actor, note=note)):
+        case CancelResult.DONE:
+            return store.acted("The job is cancelled.", result=result)
+        case CancelResult.REQUESTED:
+            return store.acted("The job runs; its worker was asked to stop it.", result=result)
+        case _:
+            store.acted("The job had ended before.", 0, {"ended": 1}, result=result)
+            raise typer.Exit(ExitCode.REFUSED)
+
+
+@command(commands, "requeue", example="acemq jobs requeue --fault 3fa91c02 --rate 20", codes=CODES)
+def requeue_jobs(
+    store: StoreAccess,
+    ids: JobIds = None,
+    queue: OfQueue = None,
+    task: OfTask = None,
+    tag: OfTag = None,
+    reason: OfReason = None,
+    fault: OfFault = None,
+    older_than: OlderThan = None,
+    everything: Everything = False,
+    dry_run: DryRun = False,
+    yes: Yes = False,
+    rate: Annotated[
+        float | None, typer.Option(min=SLOWEST_PER_SECOND, metavar="N", help="Jobs that become due each second.")
+    ] = None,
+    inspected: Annotated[
+        bool, typer.Option("--inspected", help="Also requeue jobs that may be half done. Check their effects.")
+    ] = False,
+    delay: Delay = None,
+    priority: NewPriority = None,
+    by: By = None,
+) -> None:
+    """Let dead jobs run again, with all their attempts."""
+    match, actor = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault), operator(by)
+    how = check_requeue(inspected, delay, priority, rate)
+    if not ids:
+        chosen = JobSelection(match=match, older_than=older_than, everything=everything)
+
+        def act(jobs: Jobs, scope: BulkScope, pace: Pace) -> Awaitable[BulkResult]:
+            return bulk_jobs.requeue(jobs, chosen, scope, how, by=actor, pace=pace)
+
+        return _by_filter(store, "requeue", chosen, act, dry_run=dry_run, yes=yes)
+    _refuse_filter(match, older_than, everything, dry_run)
+    return _by_ids(
+        store,
+        "requeue",
+        lambda jobs: jobs.dead.requeue_many(
+            ids, by=actor, inspected=inspected, delay=delay, priority=priority, per_second=rate
+        ),
+    )
+
+
+@command(commands, "purge", example="acemq jobs purge --task mail.send.v1 --older-than 7d", codes=CODES)
+def purge_jobs(
+    store: StoreAccess,
+    ids: JobIds = None,
+    queue: OfQueue = None,
+    task: OfTask = None,
+    tag: OfTag = None,
+    reason: OfReason = None,
+    fault: OfFault = None,
+    older_than: OlderThan = None,
+    everything: Everything = False,
+    dry_run: DryRun = False,
+    yes: Yes = False,
+    by: By = None,
+) -> None:
+    """Delete dead jobs, with their history."""
+    match, actor = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault), operator(by)
+    if not ids:
+        chosen = JobSelection(match=match, older_than=older_than, everything=everything)
+
+        def act(jobs: Jobs, scope: BulkScope, pace: Pace) -> Awaitable[BulkResult]:
+            return bulk_jobs.purge(jobs, chosen, scope, by=actor, pace=pace)
+
+        return _by_filter(store, "purge", chosen, act, dry_run=dry_run, yes=yes)
+    _refuse_filter(match, older_than, everything, dry_run)
+    confirm(f"Delete {counted(len(ids), 'dead job')} for good?", yes=yes)
+    return _by_ids(store, "purge", lambda jobs: jobs.dead.purge(ids, by=actor))
+
+
+def _refuse_filter(match: JobFilter, older_than: timedelta | None, everything: bool, dry_run: bool) -> None:
+    if match != ALL or older_than is not None or everything:
+        raise ConfigurationError("name the jobs by id, or give a filter; not both")
+    if dry_run:
+        raise ConfigurationError("--dry-run is for a filter; `acemq jobs show ID` shows one job")
+
+
+def _by_ids(store: StoreAccess, verb: JobVerb, act: Callable[[Jobs], Awaitable[Acted]]) -> None:
+    acted = store.run(act)
+    asked = acted.affected + sum(acted.skipped.values())
+    result = BulkResult(
+        asked=asked, affected=acted.affected, skipped=acted.skipped, sample=acted.sample, took=store.took
+    )
+    bulk.report(store.output, result, "job", _DONE[verb], ops.SKIP_REASONS)
+
+
+def _by_filter(
+    store: StoreAccess,
+    verb: JobVerb,
+    chosen: JobSelection,
+    act: Callable[[Jobs, BulkScope, Pace], Awaitable[BulkResult]],
+    *,
+    dry_run: bool,
+    yes: bool,
+) -> None:
+    # This connection is closed before the question, so that none stays open while the operator decides.
+    output, preview = store.output, store.run(lambda jobs: bulk_jobs.preview(jobs, verb, chosen))
+    scope, fault = preview.scope, chosen.match.fault
+    if not scope.most and fault is not None and chosen == JobSelection(match=JobFilter(fault=fault)):
+        raise ConfigurationError(f"no dead job has fault {fault!r}; `acemq jobs faults` lists the faults")
+    rows = [
+        (job.id, job.task, job.queue, error_line(job.error_type, job.last_error) or job.reason)
+        for job in preview.examples
+    ]
+    thing = "pending job" if verb == "cancel" else "dead job"
+    bulk.agree(output, preview, thing, ("ID", "TASK", "QUEUE", "LAST ERROR"), rows, dry_run=dry_run, yes=yes)
+
+    def run(pace: Pace) -> BulkResult:
+        return store.run(lambda jobs: act(jobs, scope, pace), has_own_limits=True)
+
+    result = bulk.carry_out(output, verb, scope.most, store.timeout, run)
+    reasons = {**ops.SKIP_REASONS, "gone": f"no longer a {thing}"}
+    bulk.report(output, result, "job", _DONE[verb], reasons, more=preview.more)

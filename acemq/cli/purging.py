@@ -1,0 +1,51 @@
+"""`acemq dlq purge`: deletes dead-lettered and parked messages."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import typer
+
+from acemq.cli import bulk
+from acemq.cli.audit import Auditor
+from acemq.cli.brokers import BrokerAccess, Where
+from acemq.cli.bulk import DryRun
+from acemq.cli.command import command
+from acemq.cli.options import Yes
+from acemq.ops import bulk_messages
+from acemq.ops.bulk import BulkResult, Pace
+
+commands = typer.Typer()
+
+
+@command(
+    commands,
+    "purge",
+    example="acemq dlq purge orders.dlq --where type=order.tested",
+    codes="0, 2, 3, 4, 5",
+    note="The other messages are fetched and requeued to their places.",
+    without=["topology"],
+)
+def purge_messages(
+    broker: BrokerAccess,
+    source: Annotated[str, typer.Argument(help="The queue, such as orders.dlq.")],
+    where: Where = None,
+    dry_run: DryRun = False,
+    yes: Yes = False,
+    *,
+    auditor: Auditor,
+) -> None:
+    """Delete dead-lettered or parked messages for good."""
+    output, selection, actor = broker.output, bulk_messages.MessageSelection(source, tuple(where or ())), auditor.actor
+    # This connection is closed before the question, so that none stays open while the operator decides.
+    preview = broker.run(lambda mq: bulk_messages.preview(mq, "purge", selection))
+    rows = [(output.listed_id(each.id), each.type, each.error) for each in preview.examples]
+    bulk.agree(output, preview, "message", ("ID", "TYPE", "ERROR"), rows, dry_run=dry_run, yes=yes)
+
+    def act(pace: Pace) -> BulkResult:
+        return broker.run_audited(
+            auditor, lambda mq, jobs: bulk_messages.purge(mq, selection, preview.scope, by=actor, pace=pace, jobs=jobs)
+        )
+
+    result = bulk.carry_out(output, f"purge {source}", preview.scope.most, broker.timeout, act)
+    bulk.report(output, result, "message", "deleted", {"gone": "no longer in the queue"}, more=preview.more)

@@ -1,0 +1,76 @@
+"""`--max-jobs` and `--max-memory`: notices when a process has reached one, and lets its work end."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable
+
+from acemq._aio.memory import resident_bytes, size_text
+from acemq.app import Run
+from acemq.consuming.consumer import Consumer
+from acemq.consuming.shutdown import Stage
+from acemq.jobs import Worker
+
+log = logging.getLogger("acemq")
+
+CHECK_SECONDS = 0.1
+LEAST_GROWTH = 1.25
+"""A process may always grow to this multiple of its first size. A lower limit would replace it all the time."""
+LEAST_IDLE_SECONDS = 60.0
+"""Age before which a process that has done no work is not replaced."""
+HANDLER_SECONDS = 600.0
+"""Longest wait for handlers of messages. Unlike jobs, they need not have a time limit."""
+
+
+class LimitWatch:
+    """Watches a run that has started."""
+
+    def __init__(self, run: Run, max_jobs: int | None, max_memory: int | None, *, is_only_process: bool) -> None:
+        self._runtime = run._runtime  # pyright: ignore[reportPrivateUsage]
+        self._run, self._started_at = run, time.monotonic()
+        self._max_jobs, self._max_memory = max_jobs, max_memory
+        if max_memory is not None and max_memory < (least := int(resident_bytes() * LEAST_GROWTH)):
+            text = "--max-memory is too low, as a new process has %s; it is replaced at %s instead"
+            log.warning(text, size_text(resident_bytes()), size_text(least))
+            self._max_memory = least
+        for worker in self._workers:
+            # One of several processes works on until its turn.
+            worker.limit(jobs=max_jobs if is_only_process else None, child_memory=self._max_memory)
+
+    @property
+    def _workers(self) -> set[Worker]:
+        return {*self._run.workers, *(each for each in self._runtime.workers if isinstance(each, Worker))}
+
+    @property
+    def _consumers(self) -> list[Consumer]:
+        return [each for each in self._runtime.consumers if isinstance(each, Consumer) and each.stage < Stage.ANSWERS]
+
+    async def reached(self) -> str:
+        """Return which limit the process has reached, once it has."""
+        while True:
+            done = sum(each.jobs_taken for each in self._workers) + sum(each.settled for each in self._consumers)
+            if self._max_jobs is not None and done >= self._max_jobs:
+                return f"has reached --max-jobs={self._max_jobs}"
+            may_go = done or time.monotonic() > self._started_at + LEAST_IDLE_SECONDS
+            if self._max_memory is not None and may_go and (memory := resident_bytes()) > self._max_memory:
+                return f"has reached --max-memory with {size_text(memory)}"
+            await asyncio.sleep(CHECK_SECONDS)
+
+    async def finish_work(self) -> None:
+        """Take no more work, and wait for the running. The time limit of a stop would cut off each long job."""
+        workers = self._workers
+        consumers = [each for each in self._consumers if each.stage is Stage.CONSUMERS]  # these may need responders
+        for worker in workers:
+            worker.limit(jobs=0)
+        for consumer in consumers:
+            consumer.pause()
+        end = time.monotonic() + HANDLER_SECONDS
+        await _until(lambda: not any(each.in_flight for each in workers))
+        await _until(lambda: not any(each.in_flight for each in consumers) or time.monotonic() > end)
+
+
+async def _until(is_met: Callable[[], bool]) -> None:
+    while not is_met():
+        await asyncio.sleep(CHECK_SECONDS)

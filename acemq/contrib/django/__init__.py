@@ -1,0 +1,47 @@
+"""acemq in a Django project: a backend for `django.tasks`, and jobs and messages of a transaction.
+
+messages.py   publishes with a transaction       backend.py       `TaskBackend`, with task_calls.py and task_results.py
+declaring.py  options and schedules of tasks     project.py       the `Jobs` of one entry in `TASKS`
+store.py      its store, made at the first use   job_database.py  statements on Django's own connection
+address.py    the URL of a database of Django    programs.py      the `Jobs` as the commands load them
+deck.py       the Deck as URL patterns           testing.py       `TaskHarness`, for the tests of a project
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from acemq.contrib.django.declaring import schedule, task_options, with_options
+from acemq.contrib.django.messages import add_to_outbox, connection, publish_on_commit
+from acemq.contrib.django.old_connections import P as P
+from acemq.contrib.django.old_connections import R as R
+from acemq.contrib.django.old_connections import closing_old_connections
+from acemq.contrib.django.project import enqueue, get_jobs
+
+if TYPE_CHECKING:
+    from acemq.contrib.django.backend import TaskBackend as TaskBackend
+    from acemq.contrib.django.deck import deck_urls as deck_urls
+
+__all__ = [
+    "add_to_outbox",
+    "closing_old_connections",
+    "connection",
+    "enqueue",
+    "get_jobs",
+    "publish_on_commit",
+    "schedule",
+    "task_options",
+    "with_options",
+]
+
+
+def __getattr__(name: str) -> object:
+    if name == "TaskBackend":  # which needs Django 6 or the package django-tasks
+        from acemq.contrib.django.backend import TaskBackend
+
+        return TaskBackend
+    if name == "deck_urls":  # which needs the extra `deck`
+        from acemq.contrib.django.deck import deck_urls
+
+        return deck_urls
+    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

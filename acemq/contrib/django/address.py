@@ -1,0 +1,73 @@
+"""Turns the settings of a Django database into the URL by which a worker makes connections of its own."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from typing import Any, cast
+
+import sqlalchemy as sa
+
+from acemq._sql.asyncmy_driver import URL_OPTIONS
+from acemq.errors import ConfigurationError
+
+_NOT_FOR_LIBPQ = frozenset({
+    "assume_role", "client_encoding", "context", "cursor_factory", "isolation_level", "pool", "prepare_threshold",
+    "server_side_binding",
+})  # fmt: skip
+"""Keys of `OPTIONS` that concern only Django's own connections to PostgreSQL."""
+_SOCKET_FOLDERS = ("/var/run/postgresql", "/run/postgresql", "/tmp")
+"""Where the builds of libpq look for a server without a host."""
+
+
+def url_of(vendor: str, alias: str, database: Mapping[str, Any]) -> str:
+    """`database`: the entry of `DATABASES`, with Django's defaults."""
+    options: Mapping[str, Any] = database["OPTIONS"]
+    if not (name := str(database["NAME"] or "")):
+        raise ConfigurationError(
+            f"DATABASES[{alias!r}] has no NAME, so a worker cannot find it; give its URL as 'url' in OPTIONS of TASKS"
+        )
+    if vendor == "sqlite":
+        query = {"timeout": str(options["timeout"])} if "timeout" in options else {}
+        return sa.URL.create(vendor, database=name, query=query).render_as_string()
+    host, port = str(database["HOST"] or ""), str(database["PORT"] or "")
+    query = _of_postgresql(options, host, port) if vendor == "postgresql" else _of_mysql(options, host)
+    is_in_query = not query.keys().isdisjoint(("host", "service", "unix_socket"))
+    url = sa.URL.create(
+        vendor,
+        username=database["USER"] or None,
+        password=database["PASSWORD"] or None,
+        host=None if is_in_query else host or "localhost",
+        port=None if is_in_query or not port else int(port),
+        database=name,
+        query=query | ({"password": database["PASSWORD"]} if database["PASSWORD"] and not database["USER"] else {}),
+    )
+    return url.render_as_string(hide_password=False)
+
+
+def _of_postgresql(options: Mapping[str, Any], host: str, port: str) -> dict[str, str]:
+    query = {key: str(value) for key, value in options.items() if key not in _NOT_FOR_LIBPQ and value is not None}
+    if role := options.get("assume_role"):
+        query["options"] = f"{query.get('options', '')} -c role={role}".lstrip()
+    if not host or host.startswith("/") or "," in host:
+        query.setdefault("host", host or os.environ.get("PGHOST") or _socket_folder(port))
+        query.update({"port": port} if port else {})
+    return query
+
+
+def _socket_folder(port: str) -> str:
+    socket = f".s.PGSQL.{port or os.environ.get('PGPORT') or 5432}"
+    return next((each for each in _SOCKET_FOLDERS if os.path.exists(f"{each}/{socket}")), _SOCKET_FOLDERS[0])
+
+
+def _of_mysql(options: Mapping[str, Any], host: str) -> dict[str, str]:
+    tls = options.get("ssl")
+    files: Mapping[str, Any] = cast("Mapping[str, Any]", tls) if isinstance(tls, Mapping) else {}
+    given = {**options, **{f"ssl_{key}": value for key, value in files.items()}}
+    if tls and not given.keys() & {"ssl_ca", "ssl_capath"}:  # Django's connection is encrypted, so this one must be
+        given.setdefault("ssl_mode", "required")
+    # The store needs its own character set, and its own way to end transactions.
+    query = {key: str(given[key]) for key in given.keys() & URL_OPTIONS - {"ssl", "charset", "autocommit"}}
+    if query.get("ssl_mode", "").upper() == "PREFERRED":  # the default of mysqlclient, which asyncmy lacks
+        del query["ssl_mode"]
+    return query | ({"unix_socket": host} if host.startswith("/") else {})

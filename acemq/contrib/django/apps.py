@@ -1,0 +1,44 @@
+"""The app `acemq.contrib.django`: it has the commands, and `migrate` creates its tables."""
+
+from __future__ import annotations
+
+import sys
+from typing import TextIO
+
+import django
+from django.apps import AppConfig
+from django.conf import settings
+from django.db.models.signals import post_migrate, pre_migrate
+
+from acemq.contrib.django.project import projects
+from acemq.contrib.django.store import DjangoJobStore, is_testing
+from acemq.jobs.worker.children.hooks import prepare_children
+
+
+class AcemqConfig(AppConfig):
+    name = "acemq.contrib.django"
+    label = verbose_name = "acemq"
+
+    def ready(self) -> None:
+        if getattr(settings, "SETTINGS_MODULE", None):  # after `settings.configure()`, the program must do it
+            prepare_children(django.setup)
+        pre_migrate.connect(_create_tables, sender=self)
+        post_migrate.connect(_empty_tables_after_test, sender=self)
+
+
+def _create_tables(using: str, verbosity: int, stdout: TextIO | None = None, **_: object) -> None:
+    """No migration does this: settings name the tables, and the migrations of other apps may enqueue jobs."""
+    for store in _stores_in(using):
+        if store.database.create_tables() and verbosity:
+            (stdout or sys.stdout).write("  Created the tables for the jobs of acemq.\n")
+
+
+def _empty_tables_after_test(using: str, plan: object = None, **_: object) -> None:
+    """A `TransactionTestCase` ends with `flush`, which empties only the tables of models, and has no plan."""
+    if plan is None and is_testing():
+        for store in _stores_in(using):
+            store.database.empty_tables()
+
+
+def _stores_in(alias: str) -> list[DjangoJobStore]:
+    return [each.store for each in projects() if each.store.is_in_database and each.store.alias == alias]

@@ -1,0 +1,88 @@
+"""`TaskBackend`: acemq as the backend of `django.tasks`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from functools import cached_property
+from typing import Any
+
+from django.apps import apps
+from django.core import checks
+from django.utils import timezone
+
+from acemq.contrib.django.history import History
+from acemq.contrib.django.project import Project, project_for
+from acemq.contrib.django.task_results import new_result, stored_result
+from acemq.contrib.django.tasks_api import BaseTaskBackend, Task, TaskResult, TaskResultDoesNotExist, task_enqueued
+from acemq.errors import AcemqError, DecodeError, JobRefusedError
+from acemq.jobs.limits import check_id
+
+
+class TaskBackend(BaseTaskBackend):
+    """Stores the tasks of `django.tasks` as jobs. `manage.py acemq_worker` runs them.
+
+        TASKS = {"default": {"BACKEND": "acemq.contrib.django.TaskBackend"}}
+
+    Within `transaction.atomic()`, a job exists once that commits. Otherwise it is committed when `enqueue` returns.
+    """
+
+    supports_defer = supports_async_task = supports_get_result = supports_priority = True
+
+    @cached_property
+    def _project(self) -> Project:
+        return project_for(self.alias, self.options)
+
+    def validate_task(self, task: Task) -> None:
+        super().validate_task(task)
+        self._project.declared.add(task)  # Django calls this for each task that a module defines
+
+    def enqueue(self, task: Task, args: Sequence[object], kwargs: Mapping[str, object]) -> TaskResult:
+        self.validate_task(task)
+        configured, arguments = self._project.declared.call_of(task, args, kwargs)
+        job = self._project.enqueue(configured, *arguments)
+        result = new_result(self.alias, task, job.id, *arguments, enqueued_at=timezone.now())
+        if job.was_new:
+            task_enqueued.send(type(self), task_result=result)
+        return result
+
+    def get_result(self, result_id: str) -> TaskResult:
+        """Return the present state of a job. A value is kept for `keep_result`, by default as long as its job."""
+        history = None
+        with suppress(JobRefusedError):  # no job has such an id
+            history = self._project.history(check_id(str(result_id)))
+        if history is None:
+            raise TaskResultDoesNotExist(f"there is no job {result_id!r}; ended jobs are deleted after a time")
+        return self._result_of(history)
+
+    def _result_of(self, history: History) -> TaskResult:
+        job, by_name = history.job, self._project.declared.by_name
+        if job.task not in by_name:
+            self._project.import_tasks()
+        if (declared := by_name.get(job.task)) is None:
+            raise TaskResultDoesNotExist(
+                f"job {job.id} names {job.task!r}, which is no task of django.tasks here; "
+                "define it in a module `tasks`, or list its module as 'imports' in OPTIONS of TASKS"
+            )
+        task, value, arguments = declared.job_task, None, dict[str, Any]()
+        assert task.result_codec is not None
+        assert task.defaults.keep_result is not None
+        if history.result is not None:
+            value = task.result_codec.decode(history.result.value, f"the result of job {job.id}")
+        elif job.outcome and job.finished_at and history.now - job.finished_at >= task.defaults.keep_result:
+            raise TaskResultDoesNotExist(f"the result of job {job.id} has expired; a longer keep_result= keeps it")
+        with suppress(DecodeError):  # the job is dead for that, and its errors say so
+            arguments = task.arguments.decode(job.payload, job.content_type)
+        return stored_result(self.alias, declared.task, history, arguments, value)
+
+    def check(self, **kwargs: object) -> list[checks.Error]:
+        """Report wrong settings in Django's system check. It connects nowhere."""
+        found: list[checks.Error] = []
+        if not apps.is_installed("acemq.contrib.django"):
+            text = "acemq has no commands and no tables; add 'acemq.contrib.django' to INSTALLED_APPS"
+            found.append(checks.Error(text, id="acemq.E001"))
+        try:
+            _ = self._project.store.name
+        except AcemqError as error:
+            found.append(checks.Error(str(error), id="acemq.E002"))
+        return found

@@ -1,0 +1,153 @@
+"""The Deck among the URL patterns of a project.
+
+Under WSGI, Django would give each request a new event loop. So a plain view hands each request to one lasting loop.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import atexit
+import logging
+import threading
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import TYPE_CHECKING, Any, cast
+
+from asgiref.sync import async_to_sync
+from django.core.exceptions import PermissionDenied
+from django.db import connections, transaction
+from django.http import Http404, HttpRequest, HttpResponse
+from django.urls import URLPattern, path
+from django.views.decorators.csrf import csrf_exempt
+
+from acemq._aio import LoopThread, Portal
+from acemq._aio.forks import after_fork
+from acemq._inspection import is_async
+from acemq.contrib.django.messages import connection, named_url
+from acemq.contrib.django.project import projects
+from acemq.deck import Deck, Operator
+from acemq.errors import ConfigurationError
+from acemq.ops.sources import Sources
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+    from starlette.types import Message, Scope
+
+    from acemq.jobs import Jobs
+    from acemq.mq import AceMQ
+    from acemq.stores import OutboxKeeper
+    from acemq.topology import Topology
+
+log = logging.getLogger("acemq.deck")
+
+_OPERATOR = "acemq.operator"
+"""Key in the ASGI scope for what `authorize` has returned."""
+
+
+def deck_urls(
+    *,
+    authorize: Callable[[HttpRequest], Operator | Awaitable[Operator | None] | None],
+    topology: Topology | None = None,
+    jobs: Jobs | None = None,
+    outbox: OutboxKeeper | None = None,
+    title: str = "",
+) -> list[URLPattern]:
+    """Return the URL patterns of a Deck, for WSGI and ASGI: `path("deck/", include(deck_urls(…)))`.
+
+    The keywords are those of `acemq.deck.Deck`, but `authorize` gets Django's request. The broker is that of the
+    setting `ACEMQ_URL`, if there is one. The overview has the name `acemq-deck`. The call connects nowhere.
+    """
+    if not callable(authorize):
+        raise ConfigurationError("authorize= must be a function of the request that returns an Operator or None")
+    mounted = _MountedDeck(topology, jobs, outbox, title)
+
+    @csrf_exempt  # the Deck checks the origin of each POST
+    def view(request: HttpRequest, deck_path: str = "", **_: object) -> HttpResponse:
+        return mounted.respond(_scope_of(request, deck_path, _ask(authorize, request)), request.body)
+
+    for alias in connections:  # an open transaction of Django could lock out the job store
+        transaction.non_atomic_requests(alias)(view)
+    return [path("", view, name="acemq-deck"), path("<path:deck_path>", view)]
+
+
+class _MountedDeck:
+    """A Deck in the event loop of the process's connection. Without a broker, it has a loop of its own."""
+
+    def __init__(self, topology: Topology | None, jobs: Jobs | None, outbox: OutboxKeeper | None, title: str) -> None:
+        self._make = partial(Deck, topology=topology, jobs=jobs, outbox=outbox, authorize=_operator_in, title=title)
+        self._make(None if named_url() is None else Sources())  # refuses bad arguments here
+        self._jobs = jobs
+        self._reset()
+        after_fork(self, _MountedDeck._reset)
+
+    def _reset(self) -> None:
+        self._lock = threading.Lock()
+        self._started: tuple[Deck, Portal] | None = None
+
+    def respond(self, scope: Scope, body: bytes) -> HttpResponse:
+        with self._lock:
+            deck, portal = self._started = self._started or self._start()
+        start, *parts = portal.call(partial(_call, deck, scope, body))
+        response = HttpResponse(b"".join(part.get("body", b"") for part in parts), status=start["status"])
+        for name, value in start["headers"]:
+            if name == b"set-cookie":
+                response.cookies.load(value.decode("latin-1"))
+            else:
+                response[name.decode("latin-1")] = value.decode("latin-1")
+        return response
+
+    def _start(self) -> tuple[Deck, Portal]:
+        for project in projects():
+            if project.jobs is self._jobs:
+                project.import_tasks()  # for the forms that enqueue and edit
+        if named_url() is not None:
+            mq, loop = connection().run(_with_loop)
+        else:
+            thread = LoopThread("acemq Deck loop")
+            mq, loop = None, thread.start()
+            atexit.register(thread.stop)
+        return self._make(mq), Portal(loop, "the Deck")
+
+
+async def _with_loop(mq: AceMQ) -> tuple[AceMQ, asyncio.AbstractEventLoop]:
+    return mq, asyncio.get_running_loop()
+
+
+def _ask(authorize: Callable[[HttpRequest], Any], request: HttpRequest) -> object:
+    """Call it in Django's thread, where it can use the session and the database."""
+    try:
+        return async_to_sync(authorize)(request) if is_async(authorize) else authorize(request)
+    except (PermissionDenied, Http404):
+        return None
+    except Exception:
+        log.exception("authorize has failed, so the Deck refuses the request")
+        return None
+
+
+async def _operator_in(request: Request) -> Operator | None:
+    return cast("Operator | None", request.scope[_OPERATOR])
+
+
+def _scope_of(request: HttpRequest, deck_path: str, operator: object) -> Scope:
+    headers = {name.lower(): value for name, value in request.headers.items()} | {"host": request.get_host()}
+    return {
+        "type": "http",
+        "method": request.method,
+        "scheme": request.scheme,
+        "path": request.path,
+        "root_path": request.path.removesuffix(deck_path).rstrip("/"),
+        "query_string": request.META.get("QUERY_STRING", "").encode(errors="replace"),
+        "headers": [(name.encode(), value.encode("latin-1", "replace")) for name, value in headers.items()],
+        _OPERATOR: operator,
+    }
+
+
+async def _call(deck: Deck, scope: Scope, body: bytes) -> list[Message]:
+    received, sent = asyncio.Queue["Message"](), list["Message"]()
+    received.put_nowait({"type": "http.request", "body": body})
+
+    async def send(message: Message) -> None:
+        sent.append(message)
+
+    await deck(scope, received.get, send)
+    return sent

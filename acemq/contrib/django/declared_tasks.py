@@ -1,0 +1,114 @@
+"""Gives each task of `django.tasks` a task of acemq. A job names one of these, so no row can cause an import."""
+
+from __future__ import annotations
+
+import inspect
+import sys
+import threading
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+from django.apps import apps
+from django.utils import timezone
+
+from acemq._checks import check_kind
+from acemq._inspection import is_async, signature_of
+from acemq.contrib.django.task_calls import AsyncTaskCall, TaskCall, as_json
+from acemq.contrib.django.task_copies import call_options_of
+from acemq.contrib.django.tasks_api import InvalidTask, Task
+from acemq.errors import ConfigurationError, JobRefusedError
+from acemq.jobs import ConfiguredTask
+from acemq.jobs import Task as JobTask
+from acemq.jobs.limits import LONGEST_DELAY
+from acemq.retry import RetryPolicy
+
+if TYPE_CHECKING:
+    from acemq.contrib.django.project import Project
+
+_OWN_ATOMIC = "use transaction.atomic() in the function instead"
+
+
+class Declared(msgspec.Struct, frozen=True):
+    task: Task
+    job_task: JobTask[..., Any]
+    signature: inspect.Signature
+    is_atomic: bool
+
+
+class DeclaredTasks:
+    """The tasks that one backend can enqueue and run."""
+
+    def __init__(self, project: Project, defaults: Mapping[str, Any]) -> None:
+        self._project = project
+        # For Django, an exception ends a task, and its result lasts as long as its job.
+        keep = min(project.jobs.retention.done or LONGEST_DELAY, LONGEST_DELAY)
+        self._defaults: dict[str, Any] = {"retry": RetryPolicy.none(), "keep_result": keep, **defaults}
+        self._by_path: dict[str, Declared] = {}
+        self.by_name: dict[str, Declared] = {}
+        """By the names that jobs store."""
+        self._lock = threading.Lock()
+
+    def add(self, task: Task) -> Declared:
+        """Declare a task, unless it is known. Raises Django's `InvalidTask`."""
+        if (declared := self._by_path.get(task.module_path)) is None:
+            with self._lock:
+                declared = self._by_path.get(task.module_path) or self._declare(task)
+        return declared
+
+    def _declare(self, task: Task) -> Declared:
+        own, project = dict(getattr(task.func, "acemq_options", {})), self._project
+        name, is_atomic = own.pop("name", task.module_path.lstrip("_")), own.pop("atomic", False)
+        options = {**self._defaults, **own}
+        if is_atomic or is_async(task.func):
+            options["process"] = own.get("process", False)  # the backend's default is for tasks that can have it
+        try:
+            if task.module_path.endswith("<lambda>"):
+                raise ConfigurationError("a worker finds a function by its name, and a lambda has none; use def")
+            check_kind("atomic", is_atomic, bool)
+            if is_atomic and (is_async(task.func) or options["process"]):
+                raise ConfigurationError(f"atomic=True needs a plain function without process=True; {_OWN_ATOMIC}")
+            kind = AsyncTaskCall if is_async(task.func) else TaskCall
+            call = kind(project.alias, task, project.store.alias if is_atomic else None)
+            job_task = project.jobs.task(name, queue=task.queue_name, priority=int(task.priority), **options)(call)
+        except (ConfigurationError, JobRefusedError) as error:
+            raise InvalidTask(f"{task.module_path}: {error}") from error
+        call.job_task = job_task
+        declared = Declared(task, job_task, signature_of(task.func, follow_wrapped=False), is_atomic)
+        self.by_name.update(dict.fromkeys((name, *job_task.defaults.aliases), declared))
+        self._by_path[task.module_path] = declared
+        return declared
+
+    def add_imported(self, modules: Iterable[str]) -> None:
+        """Declare the tasks of other backends too, as `using(backend=…)` may send them here."""
+        for name in (*(f"{app.name}.tasks" for app in apps.get_app_configs()), *modules):
+            for value in list(getattr(sys.modules.get(name), "__dict__", {}).values()):
+                if issubclass(type(value), Task):  # `isinstance` would evaluate lazy objects
+                    self.add(value)
+
+    def call_of(
+        self, task: Task, args: Sequence[object], kwargs: Mapping[str, object]
+    ) -> tuple[ConfiguredTask[..., Any], tuple[Any, Any]]:
+        """Return acemq's task with the options of this one, and its arguments. Raises `TypeError` for a wrong call."""
+        declared = self.add(task)
+        if declared.is_atomic and self._project.store.other is not None:
+            raise InvalidTask(f"{task.module_path}: atomic=True needs the jobs in a database of Django; {_OWN_ATOMIC}")
+        try:
+            declared.signature.bind(*(None,) * task.takes_context, *args, **kwargs)
+        except TypeError as error:
+            raise TypeError(f"{task.module_path}() {error}") from None
+        options, defaults = dict(call_options_of(task)), declared.job_task.defaults
+        if (task.queue_name, task.priority) != (defaults.queue, defaults.priority):
+            options.update(queue=task.queue_name, priority=int(task.priority))
+        if (run_at := task.run_after) is not None:
+            options["run_at"] = run_at if timezone.is_aware(run_at) else timezone.make_aware(run_at)
+        configured = declared.job_task.options(**options) if options else declared.job_task
+        try:
+            positional, named = as_json([list(args), kwargs])
+        except (TypeError, ValueError) as error:
+            kind = TypeError if isinstance(error, TypeError) else ValueError
+            raise kind(
+                f"an argument of {task.module_path} cannot be stored: {error}; "
+                "pass a value that JSON can hold, such as str(instance.pk) or time.isoformat()"
+            ) from None
+        return configured, (positional, named)

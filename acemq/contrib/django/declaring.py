@@ -1,0 +1,135 @@
+"""What `django.tasks` lacks: options of a task, options of one call, and schedules."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Any, TypedDict, TypeVar, Unpack, cast
+
+from django.conf import settings
+
+from acemq._checks import check_option_names
+from acemq.contrib.django.project import aliases, project_of
+from acemq.errors import ConfigurationError
+from acemq.jobs import Breaker, Dedupe, Failure, Misfire, Overlap, Rate, Scope
+from acemq.retry import RetryPolicy
+
+if TYPE_CHECKING:
+    from acemq.contrib.django.tasks_api import Task
+
+F = TypeVar("F", bound=Callable[..., Any])
+T = TypeVar("T")
+
+
+class DjangoTaskOptions(TypedDict, total=False):
+    """Options of `task_options`. Except for `atomic`, they are those of `Jobs.task`."""
+
+    name: str
+    """The name that its jobs store. Default: the module and the name of the function."""
+    aliases: Sequence[str]
+    retry: RetryPolicy
+    max_age: timedelta | None
+    timeout: timedelta
+    retry_after_crash: bool
+    classify: Callable[[Exception], Failure | None]
+    breaker: Breaker
+    rate: Rate
+    keep_result: timedelta
+    process: bool
+    atomic: bool
+    """Run the function in `transaction.atomic()`, and commit the end of its job with its work. Default: `False`."""
+    redact: Sequence[str]
+    """`"args"`, `"kwargs"` or both."""
+
+
+class CallOptions(TypedDict, total=False):
+    """Options of `with_options`. They are those of `ConfiguredTask.options`."""
+
+    delay: timedelta
+    expires_in: timedelta
+    expires_at: datetime
+    timeout: timedelta
+    headers: Mapping[str, str | None]
+    dedupe: Dedupe
+    lock: str
+    after: Iterable[object]
+    """Results of `enqueue`, or their ids."""
+    after_end: bool
+    tags: Sequence[str]
+    created_by: str
+
+
+class DjangoScheduleOptions(TypedDict, total=False):
+    """Options of `schedule`. They are those of `Jobs.schedule`."""
+
+    zone: str
+    """Default: the setting `TIME_ZONE`."""
+    misfire: Misfire
+    window: timedelta
+    tolerance: timedelta
+    overlap: Overlap
+    scope: Scope
+    node_timeout: timedelta
+    version: int
+    enabled: bool
+
+
+def task_options(**options: Unpack[DjangoTaskOptions]) -> Callable[[F], F]:
+    """Decorate a function below Django's `@task`: `@task_options(retry=RetryPolicy.fixed(3, MINUTE))`.
+
+    Other backends ignore the options.
+    """
+    check_option_names("task_options", options, DjangoTaskOptions.__annotations__)
+
+    def decorate(function: F) -> F:
+        if not callable(function):
+            raise ConfigurationError("@task_options decorates a function; write it below @task")
+        vars(function)["acemq_options"] = {**getattr(function, "acemq_options", {}), **options}
+        return function
+
+    return decorate
+
+
+def with_options(task: T, **options: Unpack[CallOptions]) -> T:
+    """Return a task of `django.tasks` with options for its calls: `with_options(ship, lock="o-1").enqueue("o-1")`.
+
+    The given task stays as it is. Other backends ignore the options.
+    """
+    from acemq.contrib.django.task_copies import with_call_options  # which needs Django's task API
+
+    check_option_names("with_options", options, CallOptions.__annotations__)
+    return cast("T", with_call_options(_checked(task, "task.options(…)"), options))
+
+
+def schedule(
+    name: str,
+    cron: str,
+    task: object,
+    *,
+    args: Sequence[object] = (),
+    kwargs: Mapping[str, object] | None = None,
+    **options: Unpack[DjangoScheduleOptions],
+) -> None:
+    """Declare a schedule for a task of `django.tasks`, in a module that workers import, such as `tasks.py`.
+
+    Together, the workers enqueue at most one job for each occurrence. Raise `version` with each change.
+    Other backends ignore the schedule.
+    """
+    check_option_names("schedule", options, DjangoScheduleOptions.__annotations__)
+    checked = _checked(task, "get_jobs().schedule(…)")
+    if checked.backend in aliases():
+        project = project_of(checked.backend)
+        configured, arguments = project.declared.call_of(checked, args, kwargs or {})
+        options.setdefault("zone", getattr(settings, "TIME_ZONE", None) or "UTC")
+        project.jobs.schedule(name, cron, configured.call(*arguments), **options)
+
+
+def _checked(task: object, for_own_tasks: str) -> Task:
+    from acemq.contrib.django.tasks_api import Task
+
+    if not isinstance(task, Task):
+        raise ConfigurationError(
+            f"task must be a task of django.tasks, not {type(task).__name__}; decorate its function with @task, "
+            f"or for a task of acemq use {for_own_tasks}"
+        )
+    return task

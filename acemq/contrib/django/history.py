@@ -1,0 +1,27 @@
+"""What a store knows of one job."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+
+import msgspec
+
+from acemq.stores.job_values import AttemptRecord, JobRecord, TaskResult
+from acemq.stores.jobs import JobStore
+
+
+class History(msgspec.Struct, frozen=True):
+    job: JobRecord
+    attempts: Sequence[AttemptRecord]
+    """Its latest runs that have not succeeded, the oldest first."""
+    result: TaskResult | None
+    now: datetime
+    """By the clock of the store."""
+
+
+async def read_history(store: JobStore, job_id: str) -> History | None:
+    if (job := await store.get(job_id)) is None:
+        return None
+    results = await store.results([job_id])
+    return History(job, await store.attempts(job_id), results.get(job_id), await store.now())

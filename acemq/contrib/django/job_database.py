@@ -1,0 +1,147 @@
+"""The tables of the jobs, written and read on Django's own connection and in its transaction."""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+import sqlalchemy as sa
+from django.db import DatabaseError, connections, transaction
+from django.db.backends.base.base import BaseDatabaseWrapper
+from sqlalchemy.exc import DBAPIError
+
+from acemq._sql.borrowed_connection import borrow, is_driver_connection
+from acemq._sql.dialects import ErrorKind
+from acemq.clock import Clock
+from acemq.contrib.django.history import History
+from acemq.errors import ConfigurationError, SchemaMissingError
+from acemq.stores.job_values import Inserted, JobState, NewJob, Succeed
+from acemq.stores.jobs.rules import check_new_jobs
+from acemq.stores.sql.jobs import followups, inserting, reading, schema, settling
+from acemq.stores.sql.jobs.errors import kind_of
+from acemq.stores.sql.jobs.notifications import channel_of
+from acemq.stores.sql.jobs.results import read_results
+from acemq.stores.sql.jobs.rows import PENDING, to_microseconds, to_time
+from acemq.stores.sql.jobs.single_insert import SingleInsert
+from acemq.stores.sql.jobs.tables import shared_tables
+from acemq.stores.sql.jobs.transaction import JobTransaction
+
+_VENDORS = ("postgresql", "mysql", "sqlite")
+
+
+class DjangoJobDatabase:
+    """Each call uses the connection of the calling thread, and raises Django's errors as a query would."""
+
+    def __init__(self, alias: str, *, prefix: str = "acemq_", schema: str | None = None, listen: bool = True) -> None:
+        if alias not in connections:
+            raise ConfigurationError(
+                f"DATABASES has no alias {alias!r}; set 'database' in OPTIONS of TASKS to one of: "
+                + ", ".join(connections)
+            )
+        self.alias, self.vendor = alias, connections[alias].vendor
+        if self.vendor not in _VENDORS:
+            raise ConfigurationError(
+                f"database {alias!r} is not PostgreSQL, MySQL, MariaDB or SQLite, so it cannot keep jobs; "
+                "name another as 'database' in OPTIONS of TASKS, or give a URL as 'store'"
+            )
+        self.clock: Clock | None = None
+        """Replaces the clock of the database, in a test."""
+        self._tables = shared_tables(self.vendor, prefix, schema)
+        self._channel = channel_of(self._tables) if listen and self.vendor == "postgresql" else None
+        self._single = SingleInsert(self._tables, self._channel) if self.vendor == "postgresql" else None
+
+    def insert(self, jobs: Sequence[NewJob], max_payload: int) -> list[Inserted]:
+        """Store jobs in the open transaction, or commit them."""
+        check_new_jobs(jobs, max_payload)
+        if self._single and self.clock is None and len(jobs) == 1 and (statement := self._single.of(jobs[0])):
+            with self._errors(), transaction.mark_for_rollback_on_error(self.alias), self._database.cursor() as cursor:
+                cursor.execute(*statement)
+            return [Inserted(jobs[0].id)]
+        # An unknown dependency is refused here. Without a savepoint, Django would then undo the caller's work silently.
+        with self._writing(savepoint=any(job.after for job in jobs)) as tx:
+            return inserting.insert_and_wake(tx, jobs)
+
+    def finish(self, done: Succeed) -> bool:
+        """Record a success in the open transaction. `False`: the run has lost its job."""
+        with self._writing() as tx:
+            return settling.finish(tx, done)
+
+    def history(self, job_id: str) -> History | None:
+        with self._borrowed() as tx:
+            if (job := reading.get(tx, job_id)) is None:
+                return None
+            results = read_results(tx, [job_id]) if job.state is JobState.SUCCEEDED else {}
+            return History(job, reading.attempts(tx, job_id), results.get(job_id), to_time(tx.now))
+
+    def waiting_tasks(self, queues: Sequence[str]) -> set[str]:
+        """Return the tasks of the jobs that wait in these queues."""
+        s, j = self._tables.subqueue_rows, self._tables.jobs
+        is_in = [j.c[name] == s.c[name] for name in ("queue", "task", "node", "rank_key")]
+        has_job = sa.exists().where(j.c.state == sa.literal_column(str(PENDING)), *is_in)
+        with self._borrowed() as tx:
+            return set(tx.connection.scalars(sa.select(s.c.task).where(s.c.queue.in_(queues), has_job)))
+
+    def create_tables(self) -> bool:
+        """Create or complete the tables. Returns whether one was missing."""
+        with transaction.atomic(self.alias), self._borrowed() as tx:
+            return schema.create(tx.connection, self._tables)
+
+    def empty_tables(self) -> None:
+        with self._writing() as tx:
+            for table in self._tables.all:
+                if table is not self._tables.meta:
+                    tx.change(sa.delete(table))
+
+    def driver_connection(self) -> Any:
+        """Return the connection of the driver, after the checks that Django makes before a query."""
+        database = self._database
+        database.validate_no_broken_transaction()
+        with database.cursor():
+            if not is_driver_connection(database.connection):
+                raise ConfigurationError(
+                    f"acemq cannot use the driver of database {self.alias!r}; install psycopg 3, mysqlclient or PyMySQL"
+                )
+            return database.connection
+
+    def not_migrated(self) -> SchemaMissingError:
+        option = "" if self.alias == "default" else f" --database {self.alias}"
+        return SchemaMissingError(
+            f"database {self.alias!r} lacks the tables for jobs; "
+            f"add 'acemq.contrib.django' to INSTALLED_APPS, and run `manage.py migrate{option}`"
+        )
+
+    @property
+    def _database(self) -> BaseDatabaseWrapper:
+        return connections[self.alias]
+
+    @contextmanager
+    def _writing(self, *, savepoint: bool = False) -> Generator[JobTransaction]:
+        with transaction.atomic(self.alias, savepoint=savepoint), self._borrowed() as tx:
+            if self.vendor == "sqlite":
+                # A write that changes nothing. After a read, SQLite would refuse at once instead of waiting.
+                tx.change(sa.delete(self._tables.meta).where(sa.false()))
+            yield tx
+            if tx.followups:
+                followups.conclude(tx)
+            for queue in tx.wakes if self._channel else ():
+                tx.all(sa.select(sa.func.pg_notify(self._channel, queue)))
+
+    @contextmanager
+    def _borrowed(self) -> Generator[JobTransaction]:
+        now = None if self.clock is None else to_microseconds(self.clock.now())
+        connection = borrow(self.driver_connection(), vars(self._database).setdefault("acemq_info", {}))
+        with self._errors(), self._database.wrap_database_errors:
+            try:
+                yield JobTransaction(connection, self._tables, now, is_callers=True)
+            except DBAPIError as error:
+                raise error.orig or error from None
+
+    @contextmanager
+    def _errors(self) -> Generator[None]:
+        try:
+            yield
+        except DatabaseError as error:
+            if kind_of(self.vendor, error.__cause__ or error) is ErrorKind.SCHEMA:
+                raise self.not_migrated() from error
+            raise

@@ -1,0 +1,1 @@
+"""The commands that `manage.py` gets, and the code that they share."""

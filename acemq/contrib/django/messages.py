@@ -1,0 +1,151 @@
+"""Messages of a Django project: those of a transaction, and the connection of a web process.
+
+The settings `ACEMQ_URL` and `ACEMQ_OPTIONS` are the arguments of `acemq.connect`. Without a URL, the environment
+variable `ACEMQ_URL` is used.
+"""
+
+from __future__ import annotations
+
+import atexit
+import logging
+import os
+import threading
+from copy import deepcopy
+from typing import TYPE_CHECKING, Any, Unpack, cast
+
+from django.conf import settings
+from django.db import DEFAULT_DB_ALIAS, IntegrityError, connections, transaction
+
+from acemq._checks import check_option_names
+from acemq._urls import read_scheme
+from acemq.app.program import URL_VARIABLE, connection_to
+from acemq.blocking import BlockingMQ
+from acemq.codec import Codecs
+from acemq.codec.formats import as_bytes
+from acemq.connection.options import ConnectOptions, check_connect
+from acemq.errors import ConfigurationError
+from acemq.publishing.draft import build_draft
+from acemq.publishing.encoding import check_destination, check_envelope, check_values
+from acemq.publishing.options import PUBLISH_OPTIONS, PublishOptions
+from acemq.stores import OutboxRecord
+
+if TYPE_CHECKING:
+    from acemq.stores.sql.outbox import DbOutboxStore
+
+log = logging.getLogger("acemq")
+
+_MYSQL_DUPLICATE = 1062
+"""Error number for a key that exists."""
+
+
+def publish_on_commit(
+    exchange: str, routing_key: str, payload: object, *, using: str | None = None, **options: Unpack[PublishOptions]
+) -> None:
+    """Publish after the outermost transaction has been committed. Without a transaction, publish now.
+
+    An empty exchange sends to the queue that `routing_key` names. If publishing fails, the error is logged, and later
+    callbacks of the commit still run. The message is then lost, as it is if the process dies after the commit.
+    `add_to_outbox` loses none.
+
+    `using` is the database, by default the first. `options` are those of `Connection.publish`.
+    """
+    check_option_names("publish_on_commit", options, PUBLISH_OPTIONS)
+    _check_message(exchange, routing_key, payload, options)
+    # The caller may change them before the commit, for example in a loop.
+    payload = deepcopy(payload) if (raw := as_bytes(payload)) is None else raw
+    if "headers" in options:
+        options["headers"] = dict(options["headers"])
+
+    def publish() -> None:
+        try:
+            connection().publish(exchange, routing_key, payload, **options)
+        except Exception:
+            target = f"exchange {exchange!r} on {routing_key!r}" if exchange else f"queue {routing_key!r}"
+            log.exception("a message for %s was not published after the commit of its transaction", target)
+
+    transaction.on_commit(publish, using=using)
+
+
+def add_to_outbox(store: DbOutboxStore, record: OutboxRecord, *, using: str = DEFAULT_DB_ALIAS) -> bool:
+    """Write a message to the outbox, in the current transaction of Django. Returns False if its id exists already.
+
+    A relay publishes it after the commit. Raises `ConfigurationError` outside of `transaction.atomic()`, and if the
+    id exists with another exchange or routing key.
+    """
+    database = connections[using]
+    if not database.in_atomic_block:
+        raise ConfigurationError(
+            f"database {using!r} has no transaction that a message could join; call this within transaction.atomic()"
+        )
+
+    def execute(statement: str, values: dict[str, Any]) -> bool | None:
+        with database.cursor() as cursor:
+            try:
+                cursor.execute(statement, values)
+            except IntegrityError as error:
+                if database.vendor == "mysql" and error.args[0] == _MYSQL_DUPLICATE:
+                    return None
+                raise
+            return cursor.rowcount == 1 if cursor.description is None else cursor.fetchone() is not None
+
+    return store.add_through(execute, record, kind=database.vendor)
+
+
+# The connection of a web process
+
+
+def connection() -> BlockingMQ:
+    """Return the connection of this process. The first call opens it, also while the broker is away."""
+    return _process.connection()
+
+
+class _Process:
+    """Holds the connection of this process. A web server may fork, and each process needs a connection of its own."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._mq: BlockingMQ | None = None
+
+    def connection(self) -> BlockingMQ:
+        with self._lock:
+            if self._mq is None:
+                mq = BlockingMQ(connection_to(_url(), _options(), wait=False)).open()
+                atexit.register(mq.close)
+                self._mq = mq
+            return self._mq
+
+
+def named_url() -> str | None:
+    url: str | None = getattr(settings, URL_VARIABLE, None) or os.environ.get(URL_VARIABLE)
+    return url or None
+
+
+def _url() -> str:
+    if (url := named_url()) is None:
+        raise ConfigurationError(f"Django's settings have no {URL_VARIABLE}, the URL of the broker")
+    return url
+
+
+def _options() -> ConnectOptions:
+    return cast("ConnectOptions", getattr(settings, "ACEMQ_OPTIONS", {}))
+
+
+def _check_message(exchange: str, routing_key: str, payload: object, options: PublishOptions) -> None:
+    """Refuse what cannot be published here, where the caller can still roll back."""
+    read_scheme(_url())
+    check_connect(_options())
+    check_destination(exchange, routing_key)
+    check_values(options)
+    check_envelope(build_draft(exchange, routing_key, payload, options).envelope)
+    if "codec" not in options and "codec" not in _options():  # a codec of the program might store the payload
+        Codecs.default().write(payload, options.get("content_type"))
+
+
+def _forget() -> None:
+    global _process
+    _process = _Process()
+
+
+_process = _Process()
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_forget)

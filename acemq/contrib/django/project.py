@@ -1,0 +1,186 @@
+"""The `Jobs` of a Django project: one for each entry in the setting `TASKS`."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Awaitable, Mapping, Sequence
+from importlib import import_module
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, cast, overload
+
+from django.conf import settings
+from django.db import DEFAULT_DB_ALIAS
+from django.utils.module_loading import autodiscover_modules, import_string
+
+from acemq._checks import check_kind
+from acemq.contrib.django.history import History, read_history
+from acemq.contrib.django.store import DjangoJobStore
+from acemq.errors import ConfigurationError
+from acemq.jobs import BlockingJobs, ConfiguredTask, JobHandle, Jobs
+from acemq.jobs.jobs import JobsOptions
+from acemq.jobs.limits import check_list
+
+if TYPE_CHECKING:
+    from acemq.contrib.django.declared_tasks import DeclaredTasks
+    from acemq.stores.jobs import JobStore
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+DEFAULT_BACKEND = "default"
+_OF_TABLES = ("prefix", "schema", "listen")
+_OF_JOBS = (*(name for name in JobsOptions.__annotations__ if name != "codec"), "on_diagnostic")
+_OF_TASKS = ("retry", "retry_after_crash", "process")
+"""Defaults for the tasks of `django.tasks`."""
+_OPTIONS = frozenset(("database", "url", "store", "imports", *_OF_TABLES, *_OF_JOBS, *_OF_TASKS))
+_FUNCTIONS = ("context", "on_diagnostic")
+"""Options that a dotted path may name, as the settings cannot import the project."""
+
+
+class Project:
+    """The store and the tasks of one backend. Django makes a backend object for each thread; they all share this."""
+
+    def __init__(self, alias: str, options: Mapping[str, Any]) -> None:
+        if unknown := options.keys() - _OPTIONS:
+            known = ", ".join(sorted(_OPTIONS))
+            raise ConfigurationError(f"TASKS[{alias!r}] has the unknown option {min(unknown)!r}; known are: {known}")
+        if "store" in options and "url" in options:
+            raise ConfigurationError(f"TASKS[{alias!r}] has both 'store' and 'url' in its OPTIONS; leave one out")
+        self.alias, self.options = alias, options
+        self._imports = check_list("imports", options.get("imports", ()))
+        database = options.get("database", DEFAULT_DB_ALIAS)
+        self.store = DjangoJobStore(database, options.get("url"), options.get("store"), self._given(_OF_TABLES))
+        of_jobs = self._given(_OF_JOBS)
+        of_jobs |= {name: _imported_later(path) for name in _FUNCTIONS if isinstance(path := of_jobs.get(name), str)}
+        self.jobs = Jobs(cast("JobStore", self.store), **of_jobs)
+        self._declared: DeclaredTasks | None = None
+        self._blocking = BlockingJobs(self.jobs)
+
+    def _given(self, names: tuple[str, ...]) -> dict[str, Any]:
+        return {name: self.options[name] for name in names if name in self.options}
+
+    def import_tasks(self) -> None:
+        """Import the module `tasks` of each installed app, and the modules of the option `imports`."""
+        autodiscover_modules("tasks")
+        for name in self._imports:
+            import_module(name)
+        if self.alias in aliases():
+            self.declared.add_imported(self._imports)
+
+    def queues(self) -> list[str]:
+        """Return the queues of the setting, and those of the tasks."""
+        tasks = self.jobs._runtime.tasks.values()  # pyright: ignore[reportPrivateUsage]
+        listed = _entries().get(self.alias, {}).get("QUEUES", ())
+        return sorted({*listed, *(task.defaults.queue for task in tasks)}) or ["default"]
+
+    def unknown_tasks(self, queues: Sequence[str]) -> list[str]:
+        """Return the tasks of waiting jobs that this program lacks. It looks only into a database of Django."""
+        waiting = self.store.database.waiting_tasks(queues) if self._uses_django else set[str]()
+        return sorted(waiting - self.jobs._runtime.tasks.keys())  # pyright: ignore[reportPrivateUsage]
+
+    @property
+    def declared(self) -> DeclaredTasks:
+        """The tasks of `django.tasks`."""
+        if self._declared is None:
+            from acemq.contrib.django.declared_tasks import DeclaredTasks  # which needs that API
+
+            with _lock:
+                self._declared = self._declared or DeclaredTasks(self, self._given(_OF_TASKS))
+        return self._declared
+
+    @property
+    def _uses_django(self) -> bool:
+        """Whether the jobs are on Django's connection. A `JobsHarness` gives them a store of its own."""
+        return self.jobs.store is cast("JobStore", self.store) and self.store.is_in_database
+
+    def enqueue(self, task: ConfiguredTask[..., Any], /, *args: object, **kwargs: object) -> JobHandle:
+        if self._uses_django:
+            return task.enqueue_in_sync(cast("Any", self.store.database), *args, **kwargs)
+        return self._blocking.enqueue(task, *args, **kwargs)
+
+    def history(self, job_id: str) -> History | None:
+        if self._uses_django:
+            return self.store.database.history(job_id)
+
+        async def read(jobs: Jobs) -> History | None:
+            return await read_history(await jobs._runtime.opened(), job_id)  # pyright: ignore[reportPrivateUsage]
+
+        return self._blocking.run(read)
+
+
+_projects: list[Project] = []
+"""Also those of settings that a test has overridden: their tasks are declared only once, on import."""
+_lock = threading.RLock()
+
+
+def project_for(alias: str, options: Mapping[str, Any]) -> Project:
+    with _lock:
+        for project in _projects:
+            if project.alias == alias and project.options == options:
+                return project
+        _projects.append(project := Project(alias, options))
+        return project
+
+
+def project_of(backend: str) -> Project:
+    """Return the project of an alias in `TASKS`. The default one needs no entry, and may be that of another backend."""
+    if backend in aliases():
+        return project_for(backend, _entries()[backend].get("OPTIONS", {}))
+    if backend != DEFAULT_BACKEND:
+        raise ConfigurationError(
+            f"TASKS has no entry {backend!r} with the BACKEND 'acemq.contrib.django.TaskBackend'; "
+            f"add it, or name one of: {', '.join(aliases()) or DEFAULT_BACKEND}"
+        )
+    return project_for(backend, {})
+
+
+def aliases() -> list[str]:
+    """Return the aliases in `TASKS` whose backend is that of acemq."""
+    if not _entries():
+        return []
+    from acemq.contrib.django.backend import TaskBackend  # which needs Django's task API
+
+    return [alias for alias, entry in _entries().items() if issubclass(import_string(entry["BACKEND"]), TaskBackend)]
+
+
+def projects() -> list[Project]:
+    """Return the project of each entry. Without one, that is the default project."""
+    return [project_of(alias) for alias in aliases() or [DEFAULT_BACKEND]]
+
+
+def _entries() -> Mapping[str, Mapping[str, Any]]:
+    return getattr(settings, "TASKS", {})
+
+
+def _imported_later(path: str) -> Any:
+    def call(*args: object) -> object:
+        return import_string(path)(*args)
+
+    return call
+
+
+def get_jobs(backend: str = DEFAULT_BACKEND) -> Jobs:
+    """Return the `Jobs` of an entry in `TASKS`: for acemq's own tasks, middlewares and the calls of operators.
+
+    Without that setting, the jobs are in the default database. The call connects nowhere.
+    """
+    return project_of(backend).jobs
+
+
+@overload
+def enqueue(task: ConfiguredTask[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
+@overload
+def enqueue(task: ConfiguredTask[P, T], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
+def enqueue(task: ConfiguredTask[P, object], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
+    """Store a call of a task of `get_jobs()`, on Django's connection.
+
+    Within `transaction.atomic()`, the job exists once that commits. Otherwise it is committed on return.
+    """
+    check_kind("task", task, ConfiguredTask)
+    runtime = task._enqueuer.runtime  # pyright: ignore[reportPrivateUsage]
+    for project in _projects:
+        if project.jobs._runtime is runtime:  # pyright: ignore[reportPrivateUsage]
+            return project.enqueue(task, *args, **kwargs)
+    raise ConfigurationError(
+        f"task {task.name!r} belongs to other Jobs; declare it with @get_jobs().task(…), "
+        "or call its enqueue_in_sync(connection.connection, …)"
+    )

@@ -1,0 +1,160 @@
+"""The job store of a Django project."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Generator, Mapping, Sequence
+from contextlib import contextmanager
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, cast
+
+from django.db import connections
+
+from acemq._inspection import implements
+from acemq.clock import Clock
+from acemq.errors import ConfigurationError, SchemaMissingError
+from acemq.stores.job_values import Inserted, JobStoreCapabilities, NewJob, Succeed
+from acemq.stores.jobs import AddressedJobStore, JobStore, RenewableJobStore, TransactionalJobWriter
+from acemq.stores.registry import job_store_at, needing_sql
+
+if TYPE_CHECKING:
+    from acemq.contrib.django.job_database import DjangoJobDatabase
+
+_OF_DATABASES = JobStoreCapabilities(
+    durable=True, shared=True, transactional=True, push=False, expiry=True, debounce=True
+)
+
+
+def is_testing() -> bool:
+    """Whether Django's test runner or pytest-django has set up its environment."""
+    return hasattr(getattr(sys.modules.get("django.test.utils"), "_TestState", None), "saved_data")
+
+
+class JobAtomic:
+    """The `atomic()` block of a task with `atomic=True`, as `finish_in_sync` takes it."""
+
+    is_active = True
+
+    def get_transaction(self) -> JobAtomic:
+        return self
+
+
+class DjangoJobStore:
+    """Writes jobs on Django's connection, and leaves all other calls to a store that it makes at their first use.
+
+    Tasks are declared on import. A test runner replaces the databases later, and its tests must not reach the real one.
+    """
+
+    def __init__(self, alias: str, url: str | None, other: JobStore | str | None, tables: Mapping[str, Any]) -> None:
+        """`url` replaces the address in the settings of `alias`. `other` is a store outside of Django's databases."""
+        self.alias, self._url, self.other, self._table_options = alias, url, other, tables
+        self._real: JobStore | None = None
+        self._of_test: JobStore | None = None
+
+    @property
+    def is_in_database(self) -> bool:
+        return self.other is None or self._of_test is not None or is_testing()
+
+    @cached_property
+    def database(self) -> DjangoJobDatabase:
+        with needing_sql():
+            from acemq.contrib.django.job_database import DjangoJobDatabase
+
+        return DjangoJobDatabase(self.alias, **self._table_options)
+
+    @property
+    def name(self) -> str:
+        return self.database.vendor if self.is_in_database else self._store.name
+
+    @property
+    def capabilities(self) -> JobStoreCapabilities:
+        if not self.is_in_database:
+            return self._store.capabilities
+        return _OF_DATABASES if self._real is None or is_testing() else self._real.capabilities
+
+    @property
+    def display_address(self) -> str:
+        """Needs no store of the database, which a test must not make."""
+        if not self.is_in_database:
+            return cast("AddressedJobStore", self._store).display_address
+        tables = ", ".join(f"{option}={value}" for option, value in self._table_options.items())
+        return f"DATABASES[{self.alias!r}]{f' ({tables})' if tables else ''}"
+
+    async def open(self) -> None:
+        try:
+            await self._store.open()
+        except SchemaMissingError as error:
+            if not self.is_in_database or "there is no table" not in str(error):
+                raise
+            raise self.database.not_migrated() from None
+
+    async def close(self) -> None:
+        if (store := self._of_test or self._real) is not None:
+            await store.close()
+
+    def forget_connections(self) -> None:
+        if implements(self._real, RenewableJobStore):
+            self._real.forget_connections()
+
+    def insert_in_sync(self, within: object, jobs: Sequence[NewJob]) -> list[Inserted]:
+        if self.is_in_database and within is self.database:
+            return self.database.insert(jobs, _OF_DATABASES.max_payload)
+        return self._writer.insert_in_sync(cast("Any", within), jobs)
+
+    async def insert_in(self, within: Any, jobs: Sequence[NewJob]) -> list[Inserted]:
+        return await self._writer.insert_in(within, jobs)
+
+    async def finish_in(self, within: Any, done: Succeed) -> bool:
+        return await self._writer.finish_in(within, done)
+
+    def finish_in_sync(self, within: Any, done: Succeed) -> bool:
+        if isinstance(within, JobAtomic):
+            return self.database.finish(done)
+        return self._writer.finish_in_sync(within, done)
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        return getattr(self._store, name)
+
+    @contextmanager
+    def on_connection_of_test(self, clock: Clock) -> Generator[None]:
+        """Within the block, make all calls on this thread's connection, and by this clock."""
+        from acemq._sql.borrowed_connection import engine_on
+        from acemq.stores.sql import DbJobStore
+
+        if self._of_test is not None:
+            raise ConfigurationError("a TaskHarness is open already; use one at a time")
+        engine = engine_on(self.database.driver_connection())
+        self._of_test = DbJobStore(engine, clock=clock, create_schema=False, **self._table_options)
+        self.database.clock = clock
+        try:
+            yield
+        finally:
+            self._of_test = self.database.clock = None
+
+    @property
+    def _writer(self) -> TransactionalJobWriter:
+        return cast("TransactionalJobWriter", self._store)
+
+    @property
+    def _store(self) -> JobStore:
+        if self._of_test is not None:
+            return self._of_test
+        if is_testing():
+            raise ConfigurationError(
+                "this call would reach the job store past the transaction of the test; "
+                "make it within `with TaskHarness():`"
+            )
+        if self._real is None:
+            self._real = self._make_store()
+        return self._real
+
+    def _make_store(self) -> JobStore:
+        if self.other is not None:
+            return job_store_at(self.other, **self._table_options) if isinstance(self.other, str) else self.other
+        vendor = self.database.vendor
+        from acemq.contrib.django.address import url_of  # after `database`, which reports a missing SQLAlchemy
+
+        url = self._url or url_of(vendor, self.alias, connections[self.alias].settings_dict)
+        return job_store_at(url, create_schema=False, **self._table_options)

@@ -1,0 +1,120 @@
+"""The functions that a worker calls for the tasks of `django.tasks`: they add its context and its signals."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from functools import partial
+from importlib import import_module
+from typing import Any, cast
+
+from asgiref.sync import sync_to_async
+from django.conf import settings
+from django.db import transaction
+from django.utils.module_loading import import_string
+
+from acemq.ack import Ack
+from acemq.contrib.django.store import JobAtomic
+from acemq.contrib.django.task_results import ended, running_result
+from acemq.contrib.django.tasks_api import Task, TaskContext, TaskResult, normalize_json, task_finished, task_started
+from acemq.errors import FatalError
+from acemq.jobs import JobContext
+from acemq.jobs import Task as JobTask
+from acemq.jobs.worker.failures import decide
+from acemq.stores.job_values import FencedId
+
+_NO_RESULT = Ack.accept()
+"""Stands for `None`, which needs no row: a job without a result ends in one statement."""
+
+
+def as_json(value: object) -> Any:
+    """Return a value as it is after a round trip through JSON. Raises `TypeError` and `ValueError` as Django does."""
+    return json.loads(json.dumps(normalize_json(value)))
+
+
+class _Call:
+    job_task: JobTask[..., Any]
+
+    def __init__(self, alias: str, task: Task, atomic_in: str | None) -> None:
+        """`atomic_in`: the database in whose transaction the function runs and its job ends."""
+        self._alias, self._task, self._atomic_in = alias, task, atomic_in
+        self._sender = import_string(getattr(settings, "TASKS")[alias]["BACKEND"])  # noqa: B009
+        self.__module__, self.__qualname__ = task.func.__module__, task.func.__qualname__  # for logs and faults
+
+    def __reduce__(self) -> tuple[Callable[..., object], tuple[str, ...]]:
+        return _in_child_process, (self._alias, self._task.func.__module__, self.job_task.name)
+
+    def _arguments(self, result: TaskResult, args: list[Any]) -> list[Any]:
+        return [TaskContext(task_result=result), *args] if self._task.takes_context else args
+
+    def _checked(self, value: object) -> object:
+        if value is None or isinstance(value, Ack):
+            return _NO_RESULT if value is None else value
+        try:
+            value = as_json(value)
+        except (TypeError, ValueError) as error:  # a retry would repeat the work, and fail in the same way
+            raise FatalError(
+                f"the result of {self._task.module_path} cannot be stored: {error}; return a value that JSON can hold"
+            ) from error
+        self.job_task.kept(value)  # raises before the signal reports a success
+        return value
+
+    def _started(self, result: TaskResult) -> None:
+        task_started.send_robust(self._sender, task_result=result)
+
+    def _finished(self, job: JobContext, result: TaskResult, value: object) -> None:
+        """`value`: what the function has returned or raised. An error of a receiver is logged, and changes nothing."""
+        outcome = decide(FencedId(job.id, job.fence), value, self.job_task, job.attempt, job.cancelled)
+        task_finished.send_robust(self._sender, task_result=ended(result, outcome, value))
+
+
+class TaskCall(_Call):
+    def __call__(self, job: JobContext, args: list[Any], kwargs: dict[str, Any]) -> Any:
+        self._started(result := running_result(self._alias, self._task, job, args, kwargs))
+        call = partial(self._task.func, *self._arguments(result, args), **kwargs)
+        try:
+            value = self._checked(call()) if self._atomic_in is None else self._call_atomic(job, call)
+        except BaseException as error:
+            self._finished(job, result, error)  # here, as receivers read `sys.exc_info()`
+            raise
+        self._finished(job, result, value)
+        return value
+
+    def _call_atomic(self, job: JobContext, call: Callable[[], object]) -> object:
+        block = JobAtomic()
+        try:
+            with transaction.atomic(self._atomic_in):
+                value = self._checked(call())
+                # The last statement: it raises if an error that the function has caught has ended the transaction.
+                if not isinstance(value, Ack) or value.verdict is _NO_RESULT.verdict:
+                    job.finish_in_sync(cast("Any", block), result=None if isinstance(value, Ack) else value)
+                else:
+                    transaction.set_rollback(True, self._atomic_in)
+            return value
+        finally:
+            block.is_active = False
+
+
+class AsyncTaskCall(_Call):
+    """Receivers of the signals run in a thread, where they may make queries."""
+
+    async def __call__(self, job: JobContext, args: list[Any], kwargs: dict[str, Any]) -> Any:
+        await sync_to_async(self._started)(result := running_result(self._alias, self._task, job, args, kwargs))
+        try:
+            value = self._checked(await self._task.func(*self._arguments(result, args), **kwargs))
+        except GeneratorExit:  # the event loop has ended
+            raise
+        except BaseException as error:
+            await sync_to_async(self._finished)(job, result, error)
+            raise
+        await sync_to_async(self._finished)(job, result, value)
+        return value
+
+
+def _in_child_process(alias: str, module: str, name: str) -> Callable[..., Any]:
+    from acemq.contrib.django.project import project_of  # which imports this module
+
+    declared = project_of(alias).declared
+    import_module(module)
+    declared.add_imported([module])
+    return declared.by_name[name].job_task.function

@@ -1,0 +1,149 @@
+"""An act on many things: preview, slices and result. Its state travels in the address, so any process continues it."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Awaitable, Callable, Sequence
+from datetime import timedelta
+from typing import Any
+
+import msgspec
+from starlette.responses import Response
+
+from acemq.deck.access import Role, is_from_own_page
+from acemq.deck.acts.single import ActForm, FormInput, check_words
+from acemq.deck.addresses import address, packed, with_query
+from acemq.deck.fields import FormFields, WrongField
+from acemq.deck.problems import Trouble, trouble_of
+from acemq.deck.responses import redirect
+from acemq.deck.visit import Visit
+from acemq.ops.bulk import MAX_ITEMS, BulkResult, BulkScope, Pace, Preview
+from acemq.ops.jobs import SKIP_REASONS
+from acemq.ops.wording import counted
+
+SLICE = timedelta(seconds=10)
+PER_CALL = timedelta(seconds=5)
+"""With the slice and the audit record, a request ends within 20 s."""
+
+REASONS = {
+    **SKIP_REASONS,
+    "gone": "no longer there, or changed since the preview",
+    "needs_inspection": "the work may be half done; check its effects, then requeue with “inspected”",
+    "missing_target": "the queue that they failed in is gone",
+    "not_retired": "no longer retired",
+}
+
+
+class BulkAct(msgspec.Struct, frozen=True, kw_only=True):
+    verb: str
+    done: str
+    thing: str
+    lead: str
+    role: Role = "operate"
+    selected_by: tuple[str, ...]
+    """Fields of the filter. Ticked rows come as `id`."""
+    inputs: Sequence[FormInput] = ()
+    preview: Callable[[Visit], Awaitable[Preview[Any]]]
+    run: Callable[[Visit, BulkScope, Pace], Awaitable[BulkResult]]
+    back: Callable[[FormFields], str]
+
+    def selection(self, fields: FormFields) -> dict[str, object]:
+        given = {name: fields.given[name] for name in self.selected_by if name in fields.given}
+        return {**given, "id": [packed(each) for each in fields.ids()]}
+
+
+class SoFar(msgspec.Struct, frozen=True):
+    """The number of the preview, and what the slices have done with it."""
+
+    asked: int
+    scope: BulkScope
+    """Of the next slice."""
+    skipped: Counter[str]
+
+    @classmethod
+    def read(cls, fields: FormFields) -> SoFar:
+        asked, affected = (fields.number(name, 0, MAX_ITEMS) or 0 for name in ("most", "affected"))
+        skipped = +Counter({name: fields.number(name, 0, MAX_ITEMS) or 0 for name in REASONS})
+        if (before := fields.time("before")) is None:
+            raise WrongField("before", "This form lacks the time of its preview. Begin with the preview.")
+        left = asked - affected - skipped.total()
+        return cls(asked, BulkScope(most=left, before=before, after=fields.cursor(), affected=affected), skipped)
+
+    def after(self, result: BulkResult) -> SoFar:
+        return SoFar(self.asked, self.scope.rest(result), self.skipped + Counter(result.skipped))
+
+    def as_fields(self) -> dict[str, object]:
+        scope = self.scope
+        numbers = {"affected": scope.affected or None, **self.skipped}
+        return {"most": self.asked, "before": scope.before, "after": scope.after, **numbers}
+
+
+async def show_preview(name: str, act: BulkAct, visit: Visit, trouble: Trouble | None = None) -> Response:
+    preview, selection = await act.preview(visit), act.selection(visit.fields)
+    most = preview.scope.most
+    if preview.ids:
+        selection["id"] = [packed(each) for each in preview.ids]
+    form = ActForm(
+        heading=f"{act.verb.capitalize()} {counted(most, act.thing)}" if most else f"No {act.thing} matches",
+        lead=act.lead,
+        button=f"{act.verb.capitalize()} {most}",
+        to=address("acts", name, **selection, most=most, before=preview.scope.before, more=1 if preview.more else None),
+        back=act.back(visit.fields),
+        inputs=act.inputs,
+        words=preview.words,
+    )
+    status = trouble.status if trouble else 200
+    return visit.page("act.html", status, form=form, trouble=trouble, preview=preview, selection=selection)
+
+
+async def carry_out(name: str, act: BulkAct, visit: Visit) -> Response:
+    """Work on one slice. Its numbers are reported also if it is interrupted."""
+    so_far, trouble = SoFar.read(visit.fields), None
+    result = BulkResult(asked=so_far.scope.most)
+
+    def progress(newest: BulkResult) -> None:
+        nonlocal result
+        result = newest
+
+    try:
+        check_words(visit, f"{act.verb} {so_far.asked}")
+        if so_far.scope.most:
+            async with asyncio.timeout((SLICE + PER_CALL).total_seconds()):
+                result = await act.run(visit, so_far.scope, Pace(per_call=PER_CALL, within=SLICE, progress=progress))
+    except Exception as error:
+        trouble = trouble_of(error, PER_CALL.total_seconds())
+        if trouble.status != 503 and so_far.asked == result.left:
+            return await show_preview(name, act, visit, trouble)
+    finally:
+        visit.readings.forget()
+    ended = {
+        "doubt": result.in_doubt or None,
+        "error": trouble and trouble.reason,
+        "goes_on": 1 if trouble is None and 0 < result.left < result.asked else None,
+    }
+    return redirect(visit.request, _address(act, visit.fields, so_far.after(result), name, "result", **ended))
+
+
+async def show_result(name: str, act: BulkAct, visit: Visit) -> Response:
+    fields = visit.fields
+    if not is_from_own_page(visit.request):  # a link must not offer an act without its preview
+        return redirect(visit.request, act.back(fields))
+    so_far = SoFar.read(fields)
+    return visit.page(
+        "result.html",
+        act=act,
+        so_far=so_far,
+        reasons=REASONS,
+        in_doubt=fields.number("doubt"),
+        error=fields.text("error"),
+        goes_on=fields.text("goes_on"),
+        rest=with_query(_address(act, fields, so_far, name), {"confirm": f"{act.verb} {so_far.asked}"}),
+        again=address("acts", name, **act.selection(fields)) if fields.text("more") else None,
+        back=act.back(fields),
+    )
+
+
+def _address(act: BulkAct, fields: FormFields, so_far: SoFar, *path: str, **further: object) -> str:
+    inputs = fields.only("more", *(each.name for each in act.inputs))
+    return address("acts", *path, **act.selection(fields), **inputs, **so_far.as_fields(), **further)

@@ -1,0 +1,193 @@
+"""Acts on one job, and on the jobs of a filter or of ticked rows."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from functools import partial
+
+from starlette.exceptions import HTTPException
+from starlette.responses import Response
+
+from acemq.deck.acts.bulk import BulkAct
+from acemq.deck.acts.single import ActForm, FormInput, SingleAct
+from acemq.deck.addresses import address
+from acemq.deck.fields import FILTER_FIELDS, FormFields, WrongField, blaming
+from acemq.deck.formats import as_json
+from acemq.deck.views.jobs import show_details
+from acemq.deck.visit import Visit
+from acemq.jobs import CancelResult, JobRecord, JobState
+from acemq.jobs.admin.dead_jobs import check_requeue
+from acemq.jobs.admin.readers import ALL
+from acemq.jobs.jobs import tasks_of
+from acemq.jobs.limits import check_job_name, check_note
+from acemq.jobs.records import REDACTED
+from acemq.ops import bulk_jobs
+from acemq.ops import jobs as ops
+from acemq.ops.bulk import BulkResult, BulkScope, Pace, Preview
+from acemq.ops.bulk_jobs import JobSelection, JobVerb
+
+MAX_DELAY_SECONDS = 366 * 86_400
+_CANCELLED = {
+    CancelResult.DONE: "The job is cancelled.",
+    CancelResult.REQUESTED: "The job runs, and its worker is asked to stop it.",
+    CancelResult.TOO_LATE: "The job has ended already. Nothing was changed.",
+    CancelResult.UNKNOWN: "The job is gone. Nothing was changed.",
+}
+
+
+async def _enqueue_form(visit: Visit) -> ActForm:
+    tasks = {each.name: f"{each.name} ({', '.join(each.arguments.names)})" for each in tasks_of(visit.jobs).values()}
+    if not tasks:
+        raise HTTPException(404, "This Deck knows no task. Give it the Jobs that has your tasks.")
+    like = visit.fields.text("like")
+    job = None if like is None else (await ops.details(visit.jobs, like)).job
+    return ActForm(
+        heading="Enqueue a job" if job is None else f"Run {job.task} again",
+        lead="The task checks the arguments. The new job names you as its creator.",
+        button="Enqueue",
+        to=address("acts", "enqueue"),
+        back="jobs" if job is None else address("jobs", job.id),
+        inputs=[
+            FormInput("task", "Task", "choice", job and job.task, choices=dict(sorted(tasks.items()))),
+            _arguments_input(job, "A JSON object, by parameter name."),
+            FormInput("queue", "Queue", "text", job and job.queue, "Empty: that of the task."),
+            FormInput("priority", "Priority", "number", job and job.priority, "From -100 to 100."),
+            FormInput("delay", "Delay in seconds", "number"),
+        ],
+    )
+
+
+async def _enqueue(visit: Visit) -> Response:
+    fields = visit.fields
+    task, arguments = fields.required("task"), fields.json_object("arguments")
+    priority, delay = fields.number("priority", -100, 100), fields.number("delay", 0, MAX_DELAY_SECONDS)
+    if hidden := [name for name, value in arguments.items() if value == REDACTED]:
+        raise WrongField("arguments", f"The value of “{hidden[0]}” is redacted. Give it anew.")
+    if queue := fields.text("queue"):
+        with blaming("queue"):
+            check_job_name("queue", queue)
+    with blaming("arguments" if task in tasks_of(visit.jobs) else "task"):
+        wait = timedelta(seconds=delay) if delay else None
+        job = await ops.enqueue(visit.jobs, task, arguments, by=visit.actor, queue=queue, priority=priority, delay=wait)
+    return visit.done(address("jobs", job.id), f"The job is enqueued in {job.queue}.")
+
+
+async def _edit_form(visit: Visit) -> ActForm:
+    job = (await ops.details(visit.jobs, visit.fields.required("job"))).job
+    return ActForm(
+        heading=f"Edit the arguments of {job.task}",
+        lead="The task checks them. A dead job stays dead until it is requeued.",
+        button="Save",
+        to=address("acts", "edit-job", job=job.id, revision=job.revision),
+        back=address("jobs", job.id),
+        inputs=[_arguments_input(job, f"A JSON object, by parameter name. {REDACTED} keeps a redacted value.")],
+    )
+
+
+async def _edit(visit: Visit) -> Response:
+    jobs, id, arguments = visit.jobs, visit.fields.required("job"), visit.fields.json_object("arguments")
+    job, revision = (await ops.details(jobs, id)).job, visit.fields.number("revision", 1, 2**31) or 1
+    is_dead = job.state is JobState.DEAD
+    with blaming("arguments"):
+        await (jobs.dead.edit if is_dead else jobs.edit)(id, revision=revision, by=visit.actor, arguments=arguments)
+    return visit.done(address("jobs", id), f"The arguments are saved.{' Requeue the job to run it.' * is_dead}")
+
+
+def _arguments_input(job: JobRecord | None, hint: str) -> FormInput:
+    text = "{}" if job is None else job.payload if job.arguments is None else as_json(job.arguments)
+    return FormInput("arguments", "Arguments", "json", text, hint)
+
+
+async def _run_now(visit: Visit) -> Response:
+    id = visit.fields.required("job")
+    await ops.edit(visit.jobs, id, by=visit.actor, changes={}, unset=(), priority=None, delay=timedelta())
+    return visit.done(address("jobs", id), "The job is due now.")
+
+
+async def _cancel_one(visit: Visit) -> Response:
+    id = visit.fields.required("job")
+    return visit.done(address("jobs", id), _CANCELLED[await ops.cancel(visit.jobs, id, by=visit.actor, note="")])
+
+
+async def _reveal(visit: Visit) -> Response:
+    """Answer with the page itself: an address that showed the values would do so again at each visit."""
+    details = await ops.details(visit.jobs, visit.fields.required("job"), revealed_by=visit.actor)
+    return await show_details(visit, details)
+
+
+def _selection(fields: FormFields) -> JobSelection:
+    match, ids, everything = fields.job_filter(), fields.ids(), bool(fields.text("all"))
+    if match == ALL and not (ids or everything):
+        raise HTTPException(400, "No job is selected. Go back, and tick at least one row.")
+    return JobSelection(match=match, ids=ids, everything=everything)
+
+
+async def _preview(verb: JobVerb, visit: Visit) -> Preview[JobRecord]:
+    return await bulk_jobs.preview(visit.jobs, verb, _selection(visit.fields))
+
+
+async def _cancel(visit: Visit, scope: BulkScope, pace: Pace) -> BulkResult:
+    note = visit.fields.text("note") or ""
+    with blaming("note"):
+        check_note(note)
+    return await bulk_jobs.cancel(visit.jobs, _selection(visit.fields), scope, by=visit.actor, note=note, pace=pace)
+
+
+async def _requeue(visit: Visit, scope: BulkScope, pace: Pace) -> BulkResult:
+    how = check_requeue(bool(visit.fields.text("inspected")), None, None, visit.fields.number("rate", 1))
+    return await bulk_jobs.requeue(visit.jobs, _selection(visit.fields), scope, how, by=visit.actor, pace=pace)
+
+
+async def _purge(visit: Visit, scope: BulkScope, pace: Pace) -> BulkResult:
+    return await bulk_jobs.purge(visit.jobs, _selection(visit.fields), scope, by=visit.actor, pace=pace)
+
+
+def _list_of(place: str, fields: FormFields) -> str:
+    return address("jobs", place=place, **fields.only(*FILTER_FIELDS))
+
+
+ACTS = {
+    "enqueue": SingleAct(_enqueue, _enqueue_form),
+    "edit-job": SingleAct(_edit, _edit_form),
+    "run-now": SingleAct(_run_now),
+    "cancel-job": SingleAct(_cancel_one),
+    "reveal": SingleAct(_reveal),
+}
+BULK_ACTS = {
+    "cancel-jobs": BulkAct(
+        verb="cancel",
+        done="cancelled",
+        thing="pending job",
+        lead="They become dead jobs, which can be requeued. Running jobs are left out.",
+        selected_by=(*FILTER_FIELDS, "all"),
+        inputs=[FormInput("note", "Note for your colleagues")],
+        preview=partial(_preview, "cancel"),
+        run=_cancel,
+        back=partial(_list_of, "active"),
+    ),
+    "requeue-jobs": BulkAct(
+        verb="requeue",
+        done="requeued",
+        thing="dead job",
+        lead="Each runs again with all its attempts, and keeps its id and its history.",
+        selected_by=(*FILTER_FIELDS, "all"),
+        inputs=[
+            FormInput("rate", "Jobs per second", "number", hint="Empty: all are due at once."),
+            FormInput("inspected", "Inspected: also those whose work may be half done", "tick"),
+        ],
+        preview=partial(_preview, "requeue"),
+        run=_requeue,
+        back=partial(_list_of, "dead"),
+    ),
+    "purge-jobs": BulkAct(
+        verb="purge",
+        done="purged",
+        thing="dead job",
+        lead="They are deleted for good, with their history.",
+        role="purge",
+        selected_by=(*FILTER_FIELDS, "all"),
+        preview=partial(_preview, "purge"),
+        run=_purge,
+        back=partial(_list_of, "dead"),
+    ),
+}

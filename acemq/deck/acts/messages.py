@@ -1,0 +1,77 @@
+"""Replay and purge of dead-lettered and parked messages."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Literal
+
+from starlette.exceptions import HTTPException
+
+from acemq.deck.acts.bulk import BulkAct
+from acemq.deck.acts.single import FormInput
+from acemq.deck.addresses import address
+from acemq.deck.fields import FormFields
+from acemq.deck.views.dead import CAUSE_FIELDS, cause_of
+from acemq.deck.visit import Visit
+from acemq.ops import bulk_messages
+from acemq.ops.bulk import BulkResult, BulkScope, Pace, Preview
+from acemq.ops.bulk_messages import MessageSelection
+from acemq.ops.dead_letters import DeadLetter
+
+
+def _selection(fields: FormFields) -> MessageSelection:
+    where, ids = tuple(f"{name}={value}" for name, value in cause_of(fields.given).items()), fields.ids()
+    if not (where or ids or fields.text("all")):
+        raise HTTPException(400, "No message is selected. Go back, and tick at least one row.")
+    return MessageSelection(fields.required("source"), where, frozenset(ids))
+
+
+async def _preview(verb: Literal["purge", "replay"], visit: Visit) -> Preview[DeadLetter]:
+    async with visit.readings.turn("fetch"):
+        return await bulk_messages.preview(await visit.mq(), verb, _selection(visit.fields))
+
+
+async def _replay(visit: Visit, scope: BulkScope, pace: Pace) -> BulkResult:
+    selection, rate = _selection(visit.fields), visit.fields.number("rate", 1)
+    async with visit.readings.turn("fetch"):  # messages that a view has fetched would count as gone
+        return await bulk_messages.replay(
+            await visit.mq(), selection, scope, rate=rate, by=visit.actor, pace=pace, jobs=visit.audit_jobs
+        )
+
+
+async def _purge(visit: Visit, scope: BulkScope, pace: Pace) -> BulkResult:
+    selection = _selection(visit.fields)
+    async with visit.readings.turn("fetch"):
+        return await bulk_messages.purge(
+            await visit.mq(), selection, scope, by=visit.actor, pace=pace, jobs=visit.audit_jobs
+        )
+
+
+def _back(fields: FormFields) -> str:
+    return address("dead", **fields.only("source"))
+
+
+BULK_ACTS = {
+    "replay-messages": BulkAct(
+        verb="replay",
+        done="replayed",
+        thing="message",
+        lead="Each returns to the queue that it failed in, and starts at attempt 1. One that fails again comes back.",
+        selected_by=("source", *CAUSE_FIELDS, "all"),
+        inputs=[FormInput("rate", "Messages per second", "number", hint="Empty: as fast as possible.")],
+        preview=partial(_preview, "replay"),
+        run=_replay,
+        back=_back,
+    ),
+    "purge-messages": BulkAct(
+        verb="purge",
+        done="purged",
+        thing="message",
+        lead="They are deleted for good. The other messages keep their places.",
+        role="purge",
+        selected_by=("source", *CAUSE_FIELDS, "all"),
+        preview=partial(_preview, "purge"),
+        run=_purge,
+        back=_back,
+    ),
+}

@@ -1,0 +1,92 @@
+"""Acts on job queues and circuit breakers."""
+
+from __future__ import annotations
+
+from starlette.responses import Response
+
+from acemq.deck.acts.single import ActForm, FormInput, SingleAct
+from acemq.deck.addresses import address
+from acemq.deck.fields import blaming
+from acemq.deck.visit import Visit
+from acemq.ops import jobs as ops
+from acemq.ops.wording import counted
+
+
+async def _pause_form(visit: Visit) -> ActForm:
+    name = visit.fields.required("queue")
+    return ActForm(
+        heading=f"Pause {name}",
+        lead="No worker starts a job of this queue until it is resumed. Running jobs continue.",
+        button="Pause",
+        to=address("acts", "pause-queue", queue=name),
+        back=address("queues", "jobs", name),
+        inputs=[FormInput("note", "Note for your colleagues")],
+    )
+
+
+async def _pause(visit: Visit) -> Response:
+    name = visit.fields.required("queue")
+    with blaming("note"):
+        is_new = await visit.jobs.queues.pause(name, by=visit.actor, note=visit.fields.text("note") or "")
+    return visit.done(
+        address("queues", "jobs", name), f"Queue {name} {'is paused' if is_new else 'was paused already'}."
+    )
+
+
+async def _resume(visit: Visit) -> Response:
+    name = visit.fields.required("queue")
+    was_paused = await visit.jobs.queues.resume(name, by=visit.actor)
+    return visit.done(
+        address("queues", "jobs", name), f"Queue {name} {'is resumed' if was_paused else 'was not paused'}."
+    )
+
+
+async def _cap_form(visit: Visit) -> ActForm:
+    name = visit.fields.required("queue")
+    cap = (await ops.queue_report(visit.jobs, name)).queue.cap
+    return ActForm(
+        heading=f"Cap {name}",
+        lead="All workers together run at most so many jobs of this queue. A lower cap cancels nothing.",
+        button="Set the cap",
+        to=address("acts", "cap-queue", queue=name),
+        back=address("queues", "jobs", name),
+        inputs=[FormInput("cap", "Jobs at once", "number", cap, "Empty: no cap.")],
+    )
+
+
+async def _cap(visit: Visit) -> Response:
+    name, most = visit.fields.required("queue"), visit.fields.number("cap")
+    await ops.cap_queue(visit.jobs, name, most, by=visit.actor)
+    effect = "has no cap" if most is None else f"runs at most {counted(most, 'job')} at once"
+    return visit.done(address("queues", "jobs", name), f"Queue {name} {effect}.")
+
+
+async def _breaker_form(visit: Visit) -> ActForm:
+    return ActForm(
+        heading="Open a circuit breaker",
+        lead="The jobs of the task are held until an operator closes it. They lose no attempt.",
+        button="Open the breaker",
+        to=address("acts", "open-breaker"),
+        back="workers",
+        inputs=[FormInput("task", "Task")],
+    )
+
+
+async def _open_breaker(visit: Visit) -> Response:
+    with blaming("task"):
+        found = await visit.jobs.breakers.open(visit.fields.required("task").strip(), by=visit.actor)
+    return visit.done("workers", f"The circuit breaker of {found.task} is {found.state}.")
+
+
+async def _close_breaker(visit: Visit) -> Response:
+    found = await visit.jobs.breakers.close(visit.fields.required("task"), by=visit.actor)
+    return visit.done("workers", f"The circuit breaker of {found.task} is {found.state}.")
+
+
+ACTS = {
+    "pause-queue": SingleAct(_pause, _pause_form),
+    "resume-queue": SingleAct(_resume),
+    "cap-queue": SingleAct(_cap, _cap_form),
+    "open-breaker": SingleAct(_open_breaker, _breaker_form),
+    "close-breaker": SingleAct(_close_breaker),
+}

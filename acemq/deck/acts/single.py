@@ -1,0 +1,67 @@
+"""An act on one thing: its form, and how it is carried out."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from typing import Literal
+
+import msgspec
+from starlette.responses import Response
+
+from acemq.deck.access import Role
+from acemq.deck.fields import WrongField
+from acemq.deck.problems import Trouble, trouble_of
+from acemq.deck.visit import Visit
+
+
+class FormInput(msgspec.Struct, frozen=True):
+    name: str
+    label: str
+    kind: Literal["text", "number", "json", "tick", "choice"] = "text"
+    value: object = ""
+    """Until the operator has given one."""
+    hint: str = ""
+    choices: Mapping[str, str] = {}
+    """Labels by value."""
+
+
+class ActForm(msgspec.Struct, frozen=True, kw_only=True):
+    heading: str
+    lead: str
+    button: str
+    to: str
+    """Address of the act, with the fields that name its target."""
+    back: str
+    inputs: Sequence[FormInput] = ()
+    words: str | None = None
+    """What the operator types to confirm."""
+
+
+class SingleAct(msgspec.Struct, frozen=True):
+    run: Callable[[Visit], Awaitable[Response]]
+    form: Callable[[Visit], Awaitable[ActForm]] | None = None
+    """`None`: a button is enough."""
+    role: Role = "operate"
+
+
+async def ask(act: SingleAct, visit: Visit, trouble: Trouble | None = None) -> Response:
+    assert act.form is not None
+    form = await act.form(visit)
+    return visit.page("act.html", trouble.status if trouble else 200, form=form, trouble=trouble, preview=None)
+
+
+async def carry_out(act: SingleAct, visit: Visit) -> Response:
+    try:
+        return await act.run(visit)
+    except Exception as error:
+        trouble = trouble_of(error)
+        if act.form is None or trouble.status == 503:
+            raise
+        return await ask(act, visit, trouble)
+    finally:
+        visit.readings.forget()
+
+
+def check_words(visit: Visit, words: str) -> None:
+    if (visit.fields.text("confirm") or "").split() != words.split():
+        raise WrongField("confirm", "These are not the words that confirm it. Nothing was changed.")

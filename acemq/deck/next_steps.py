@@ -1,0 +1,63 @@
+"""The links that stand for the next steps of the attention list and of `explain`."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from acemq.deck.addresses import address
+from acemq.ops.attention.entries import Entry, NextStep
+
+
+class StepLink(NamedTuple):
+    text: str
+    to: str | None
+    """`None`: the text is a command."""
+
+
+def step_of(entry: Entry) -> StepLink:
+    step, subject = entry.next_step, entry.subject
+    match entry.source, entry.what:
+        case _, "no answer":
+            return StepLink(f"acemq {step.command}", None)
+        case "outbox", what:
+            return StepLink("Review the records" if what == "retired" else "See the outbox", "outbox")
+        case _, "halted" if step.command == "streams resume":
+            return StepLink("See the reader", address("queues", "broker", subject))
+        case _, "halted":
+            return StepLink("See the halt", address("queues", "ordered", subject))
+        case _, "dead letters":
+            return StepLink("Review the messages", address("dead", source=subject))
+        case _, "half done":
+            return StepLink("See the saga", address("jobs", subject))
+        case _, "dead jobs":
+            selected = {name.removeprefix("--"): value for name, value in step.options.items()}
+            return StepLink("Review the jobs", address("dead", **selected))
+        case _, "schedule unserved" | "missed":
+            return StepLink("See the schedule", address("schedules", subject))
+        case _, "breaker open":
+            return StepLink("See the breaker", "workers#breakers")
+        case _, "unhealthy":
+            return StepLink("See the process", "workers#processes")
+        case source, _:
+            return StepLink("See the queue", address("queues", "broker" if source == "broker" else "jobs", subject))
+
+
+def link_of(step: NextStep) -> StepLink | None:
+    """Return the link for a next step of `explain`."""
+    match step.command:
+        case "jobs show":
+            return StepLink("See the job", address("jobs", *step.arguments))
+        case "dlq show":
+            return StepLink("See the message", address("dead", *step.arguments))
+        case "outbox release":
+            return StepLink("See the record", address("outbox", *step.arguments))
+        case "ordered resume":
+            return StepLink("See the halt", address("queues", "ordered", step.arguments[0]))
+        case _:
+            return None
+
+
+def section_of(entry: Entry) -> str:
+    """Return the path of the view in the navigation under which the entry is counted."""
+    first = (step_of(entry).to or "").partition("?")[0].partition("#")[0].partition("/")[0]
+    return "" if first == "queues" else first

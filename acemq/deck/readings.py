@@ -1,0 +1,148 @@
+"""The reading of the overview, which all browsers of one process share."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections import deque
+from collections.abc import Sequence
+from datetime import UTC, datetime, timedelta
+from functools import partial
+
+import msgspec
+from msgspec.structs import replace
+
+from acemq.jobs import Jobs
+from acemq.jobs.jobs import opened_store
+from acemq.ops.attention.entries import Entry, Findings
+from acemq.ops.attention.jobs import RECENT, live_workers
+from acemq.ops.attention.overview import Overview, read_overview
+from acemq.ops.attention.schedules import schedule_findings
+from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
+from acemq.ops.control import Processes
+from acemq.ops.jobs import QueueReport, list_queues
+from acemq.ops.sources import SOURCE_LIMIT, SourceName, Sources, read_each
+from acemq.stores.job_values import WorkerRecord
+
+SHARED_SECONDS = 5.0
+SCHEDULES_KEPT_SECONDS = 60.0
+COUNTS_KEPT_SECONDS = 60.0
+"""For the marks in the navigation, which no view waits for."""
+QUICK_ANSWER_WAIT = timedelta(milliseconds=300)
+"""For processes, while an operator waits for a page: they answer within 250 ms. A refresh gives them the whole 2 s."""
+MAX_DEPTHS = 120
+
+
+class Snapshot(msgspec.Struct, frozen=True):
+    overview: Overview
+    job_queues: Sequence[QueueReport]
+    taken: float
+    """By the monotonic clock."""
+
+    @property
+    def age(self) -> float:
+        return time.monotonic() - self.taken
+
+    @property
+    def processes(self) -> Processes:
+        return Processes() if self.overview.broker is None else self.overview.broker.processes
+
+    @property
+    def broker_queues(self) -> dict[str, BrokerQueue]:
+        return {} if self.overview.broker is None else {each.queue: each for each in self.overview.broker.queues}
+
+    @property
+    def ordered(self) -> dict[str, tuple[str, ...]]:
+        """The partitions' queues of each ordered queue that a process reports."""
+        return {each.name: each.queues for answer in self.processes.answers for each in answer.ordered}
+
+    def silence_of(self, source: SourceName) -> list[Entry]:
+        return [each for each in self.overview.entries if each.what == "no answer" and each.source == source]
+
+
+class SharedReadings:
+    """Reads only while a request waits, so the Deck has no task to start or stop."""
+
+    def __init__(self) -> None:
+        self.absent: frozenset[SourceName] = frozenset()
+        """Stores whose database does not have their tables."""
+        self.depths: dict[str, deque[tuple[datetime, int]]] = {}
+        self._last: Snapshot | None = None
+        self._answers = 1
+        """Number of processes that a reading expects."""
+        self._schedules: tuple[float, Findings] | None = None
+        self._changed = 0.0
+        self._locks: dict[tuple[asyncio.AbstractEventLoop, str], asyncio.Lock] = {}
+
+    def recent(self, seconds: float = COUNTS_KEPT_SECONDS) -> Snapshot | None:
+        return self._last if self._last is not None and self._last.age < seconds else None
+
+    def forget(self) -> None:
+        """After an act. A reading that has begun before it is not kept either."""
+        self._last, self._schedules, self._changed = None, None, time.monotonic()
+
+    def turn(self, name: str) -> asyncio.Lock:
+        """Return the lock of this name in this event loop."""
+        loop = asyncio.get_running_loop()
+        self._locks = {key: lock for key, lock in self._locks.items() if not key[0].is_closed()}
+        return self._locks.setdefault((loop, name), asyncio.Lock())
+
+    async def read(self, sources: Sources, *, is_awaited: bool) -> Snapshot:
+        """`is_awaited`: by an operator, who does not queue behind the slower reading of a refresh."""
+        async with self.turn("page" if is_awaited else "refresh"):
+            is_renewed = is_awaited and self.turn("refresh").locked()
+            if found := self.recent(SHARED_SECONDS + (SOURCE_LIMIT.total_seconds() if is_renewed else 0)):
+                return found
+            began = time.monotonic()
+            found = await self._read(replace(sources, answer_wait=QUICK_ANSWER_WAIT) if is_awaited else sources)
+            if is_awaited and found.overview.broker and len(found.processes.answers) < self._answers:
+                found = await self._read(sources)  # a slow process may have a halt
+            if began > self._changed:
+                self._keep(found)
+            return found
+
+    async def schedule_entries(self, jobs: Jobs) -> Sequence[Entry]:
+        """Return the part of the attention list that is about schedules, without waiting for other sources."""
+        store = await opened_store(jobs)
+        now = await store.now()
+        return (await self._check_schedules(jobs, await live_workers(store, now), now - RECENT, now)).entries
+
+    async def _read(self, sources: Sources) -> Snapshot:
+        async def job_queues() -> list[QueueReport]:
+            if sources.jobs is None:
+                return []
+            (read,) = await read_each(sources, {"job store": partial(list_queues, sources.jobs)}, SOURCE_LIMIT)
+            if read.status.state == "no answer":
+                notes.append(f"The job queues were not read: {read.status.detail}")
+            return read.value or []
+
+        notes: list[str] = []
+        overview, queues = await asyncio.gather(
+            read_overview(sources, check_schedules=self._check_schedules), job_queues()
+        )
+        found = Snapshot(overview, queues, time.monotonic())
+        if found.silence_of("job store"):
+            return found
+        return replace(found, overview=replace(overview, notes=(*overview.notes, *notes)))
+
+    async def _check_schedules(
+        self, jobs: Jobs, workers: Sequence[WorkerRecord], since: datetime, now: datetime
+    ) -> Findings:
+        began, kept = time.monotonic(), self._schedules
+        if kept is None or kept[0] < max(began - SCHEDULES_KEPT_SECONDS, self._changed):
+            kept = self._schedules = began, await schedule_findings(jobs, workers, since, now)
+        return kept[1]
+
+    def _keep(self, found: Snapshot) -> None:
+        self._last = found
+        self.absent = frozenset(each.name for each in found.overview.sources if each.state == "absent")
+        if found.overview.broker is not None:
+            self._answers = len(found.processes.answers)
+            self._add_depths(found, found.overview.broker)
+
+    def _add_depths(self, found: Snapshot, survey: BrokerSurvey) -> None:
+        ready = {each.queue: each.ready for each in survey.queues if each.ready is not None}
+        ready |= {name: sum(ready.get(each, 0) for each in queues) for name, queues in found.ordered.items()}
+        self.depths = {name: self.depths.get(name) or deque(maxlen=MAX_DEPTHS) for name in ready}
+        for name, depth in ready.items():
+            self.depths[name].append((datetime.now(UTC), depth))

@@ -1,0 +1,87 @@
+"""Pages, redirects and static files, each with the headers that protect it."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from functools import cache
+from importlib.resources import files
+from typing import cast
+
+import jinja2
+from starlette.requests import Request
+from starlette.responses import HTMLResponse, Response
+
+from acemq.deck import formats
+from acemq.deck.addresses import address, packed, root_of
+from acemq.jobs.deaths import error_line
+from acemq.ops.wording import counted
+
+HEADERS = {
+    "Cache-Control": "no-store",
+    "Content-Security-Policy": "default-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
+    "Referrer-Policy": "same-origin",
+    "X-Content-Type-Options": "nosniff",
+}
+STATIC_FILES = {
+    "/static/deck.css": "text/css",
+    "/static/deck.js": "text/javascript",
+    "/static/icon.svg": "image/svg+xml",
+}
+"""They need no operator: the page that refuses a request has styles, too."""
+THEME_COOKIE = "acemq_deck_theme"
+THEMES = ("system", "light", "dark")
+
+_templates = jinja2.Environment(
+    loader=jinja2.PackageLoader("acemq.deck"),
+    autoescape=True,
+    finalize=formats.visible,
+    undefined=jinja2.StrictUndefined,
+    trim_blocks=True,
+    lstrip_blocks=True,
+    auto_reload=False,
+)
+cast("dict[str, object]", _templates.filters).update(
+    as_json=formats.as_json,
+    counted=counted,
+    cut=formats.cut,
+    cut_error=formats.cut_error,
+    error_line=error_line,
+    number=formats.number,
+    packed=packed,
+    prose=formats.prose,
+    sentence=formats.sentence,
+    short_id=formats.short_id,
+    span=formats.span,
+)
+
+
+def render(request: Request, template: str, status: int = 200, /, **values: object) -> Response:
+    """Return a page. A template that extends `bare.html` needs only `title`, which is that of the Deck."""
+    root, now, theme = root_of(request), datetime.now(UTC), request.cookies.get(THEME_COOKIE)
+
+    def link(*parts: object, **query: object) -> str:
+        return root + address(*parts, **query)
+
+    def time(at: datetime | None) -> str:
+        return formats.moment(at, now)
+
+    text = _templates.get_template(template).render(
+        {"root": root, "link": link, "time": time, "countdown": formats.countdown, "now": now},
+        theme=theme if theme in THEMES else "system",
+        **values,
+    )
+    return HTMLResponse(text, status, HEADERS)
+
+
+def redirect(request: Request, to: str = "") -> Response:
+    """`to` is an address below the root."""
+    return Response(status_code=303, headers={**HEADERS, "Location": root_of(request) + to})
+
+
+def static_file(path: str) -> Response:
+    return Response(_content(path), media_type=STATIC_FILES[path], headers=HEADERS)
+
+
+@cache
+def _content(path: str) -> bytes:
+    return files("acemq.deck").joinpath(path.lstrip("/")).read_bytes()

@@ -1,0 +1,73 @@
+"""Every address of the Deck, with the role that it needs."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Awaitable, Callable, Iterator
+from functools import partial
+from typing import NamedTuple
+from urllib.parse import unquote
+
+from starlette.exceptions import HTTPException
+from starlette.responses import Response
+
+from acemq.deck.access import Role
+from acemq.deck.acts import BULK_ACTS, SINGLE_ACTS, bulk, single
+from acemq.deck.views import audit, dead, explain, jobs, outbox, overview, queues, schedules, theme, workers
+from acemq.ops.sources import SOURCE_LIMIT
+
+ONE_SOURCE_SECONDS = SOURCE_LIMIT.total_seconds()
+REQUEST_SECONDS = 20.0
+
+
+class DeckRoute(NamedTuple):
+    method: str
+    pattern: str
+    """Each group becomes an argument of `respond`, after the `Visit`."""
+    role: Role
+    respond: Callable[..., Awaitable[Response]]
+    seconds: float = REQUEST_SECONDS
+    """A view of several sources limits each by itself, and shows the others."""
+
+
+def _routes_of_acts() -> Iterator[DeckRoute]:
+    for name, act in SINGLE_ACTS.items():
+        yield DeckRoute("POST", f"/acts/{name}", act.role, partial(single.carry_out, act))
+        if act.form is not None:
+            yield DeckRoute("GET", f"/acts/{name}", act.role, partial(single.ask, act))
+    for name, many in BULK_ACTS.items():
+        yield DeckRoute("GET", f"/acts/{name}", many.role, partial(bulk.show_preview, name, many))
+        yield DeckRoute("POST", f"/acts/{name}", many.role, partial(bulk.carry_out, name, many))
+        yield DeckRoute("GET", f"/acts/{name}/result", many.role, partial(bulk.show_result, name, many))
+
+
+ROUTES = (
+    DeckRoute("GET", "/?", "view", overview.show),
+    DeckRoute("GET", "/queues/jobs/(.+)", "view", queues.show_job_queue, ONE_SOURCE_SECONDS),
+    DeckRoute("GET", "/queues/(?:broker|ordered)/(.+)", "view", queues.show_broker_queue),
+    DeckRoute("GET", "/dead", "view", dead.show),
+    DeckRoute("GET", "/dead/([^/]+)/(.+)", "view", dead.show_message),
+    DeckRoute("GET", "/jobs", "view", jobs.show_list, ONE_SOURCE_SECONDS),
+    DeckRoute("GET", "/jobs/(.+)", "view", jobs.show_job, ONE_SOURCE_SECONDS),
+    DeckRoute("GET", "/schedules", "view", schedules.show_list, ONE_SOURCE_SECONDS),
+    DeckRoute("GET", "/schedules/(.+)", "view", schedules.show_schedule, ONE_SOURCE_SECONDS),
+    DeckRoute("GET", "/outbox", "view", outbox.show_list, ONE_SOURCE_SECONDS),
+    DeckRoute("GET", "/outbox/(.+)", "view", outbox.show_record, ONE_SOURCE_SECONDS),
+    DeckRoute("GET", "/workers", "view", workers.show_workers),
+    DeckRoute("GET", "/audit", "view", audit.show_audit, ONE_SOURCE_SECONDS),
+    DeckRoute("GET", "/explain", "view", explain.find),
+    DeckRoute("GET", "/explain/(.+)", "view", explain.show_explanation),
+    DeckRoute("POST", "/theme", "view", theme.keep),
+    *_routes_of_acts(),
+)
+
+
+def route_of(method: str, path: str) -> tuple[DeckRoute, list[str]]:
+    """Return the route and its arguments."""
+    found = [(route, match) for route in ROUTES if (match := re.fullmatch(route.pattern, path, re.DOTALL))]
+    for route, match in found:
+        if route.method == ("GET" if method == "HEAD" else method):
+            return route, [unquote(each) for each in match.groups()]
+    if found:
+        raise HTTPException(405, f"This address takes only {' and '.join(route.method for route, _ in found)}.")
+    raise HTTPException(404, "The Deck has no such address.")

@@ -1,0 +1,1 @@
+"""The views. Each reads through `acemq.ops`, and changes nothing."""

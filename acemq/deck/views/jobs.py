@@ -1,0 +1,58 @@
+"""The list of jobs, and one job beside it."""
+
+from __future__ import annotations
+
+from starlette.responses import Response
+
+from acemq.deck.fields import FILTER_FIELDS, WrongField
+from acemq.deck.problems import trouble_of
+from acemq.deck.visit import PAGE_ROWS, Visit
+from acemq.jobs.jobs import opened_store, tasks_of
+from acemq.ops import jobs as ops
+from acemq.ops.facts import job_facts
+from acemq.stores.job_values import DeadReason, JobState, Place
+
+_PLACES = {JobState.DEAD: Place.DEAD, JobState.SUCCEEDED: Place.ARCHIVE}
+
+
+async def show_list(visit: Visit) -> Response:
+    fields = visit.fields
+    place = fields.choice("place", Place) or (Place.DEAD if fields.only("fault", "reason") else Place.ACTIVE)
+    try:
+        fields.job_filter()
+    except WrongField as error:  # the form keeps the input
+        return visit.page("jobs.html", 400, **_form(visit, place), page=None, job=None, trouble=trouble_of(error))
+    return await _page(visit, place, None)
+
+
+async def show_job(visit: Visit, id: str) -> Response:
+    return await show_details(visit, await ops.details(visit.jobs, id))
+
+
+async def show_details(visit: Visit, details: ops.JobDetails) -> Response:
+    place = visit.fields.choice("place", Place) or _PLACES.get(details.job.state, Place.ACTIVE)
+    return await _page(visit, place, details)
+
+
+async def _page(visit: Visit, place: Place, details: ops.JobDetails | None) -> Response:
+    jobs, match = visit.jobs, visit.fields.job_filter()
+    return visit.page(
+        "jobs.html",
+        **_form(visit, place),
+        page=await jobs.read.page(place, match, visit.fields.cursor(), PAGE_ROWS),
+        count=await jobs.read.count(place, match),
+        store_now=await (await opened_store(jobs)).now(),
+        details=details,
+        job=details and details.job,
+        facts=details and job_facts(details),
+        trouble=None,
+    )
+
+
+def _form(visit: Visit, place: Place) -> dict[str, object]:
+    return {
+        "place": place,
+        "filter": visit.fields.only(*FILTER_FIELDS),
+        "reasons": list(DeadReason),
+        "tasks": tasks_of(visit.jobs),
+    }

@@ -1,0 +1,33 @@
+"""The outbox, and one of its records."""
+
+from __future__ import annotations
+
+from starlette.responses import Response
+
+from acemq.deck.visit import PAGE_ROWS, Visit
+from acemq.ops import outbox as ops
+from acemq.ops.dead_letters import MAX_MESSAGES
+from acemq.ops.facts import format_body, record_facts
+
+FAILING_SHOWN = 10
+
+
+async def show_list(visit: Visit) -> Response:
+    store, start = visit.outbox, visit.fields.number("from") or 0
+    return visit.page(
+        "outbox.html",
+        summary=await ops.summarize(store),
+        retired=visit.window(await ops.list_retired(store, limit=min(start + PAGE_ROWS + 1, MAX_MESSAGES))),
+        failing=await ops.list_failing(store, limit=FAILING_SHOWN),
+    )
+
+
+async def show_record(visit: Visit, id: str) -> Response:
+    record = await ops.find(visit.outbox, id)
+    return visit.page(
+        "record.html",
+        record=record,
+        is_retired=record.attempts >= visit.outbox.max_attempts,
+        facts=record_facts(record),
+        body=format_body(record.body) if visit.operator.may("operate") else None,
+    )

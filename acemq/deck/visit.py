@@ -1,0 +1,141 @@
+"""One request of an operator, with all that a view or an act needs."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import Generic, NamedTuple, TypeVar
+from urllib.parse import quote, urlencode
+
+import msgspec
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import Response
+
+from acemq.deck.access import Operator, is_from_own_page
+from acemq.deck.addresses import path_of, with_query
+from acemq.deck.fields import FormFields
+from acemq.deck.formats import cut
+from acemq.deck.next_steps import section_of, step_of
+from acemq.deck.readings import COUNTS_KEPT_SECONDS, SharedReadings, Snapshot
+from acemq.deck.responses import redirect, render
+from acemq.jobs import Jobs
+from acemq.mq import AceMQ
+from acemq.ops.sources import SourceName, Sources
+from acemq.stores import OutboxKeeper
+from acemq.stores.job_values import Actor
+
+T = TypeVar("T")
+
+PAGE_ROWS = 50
+REFRESH_HEADER = "acemq-refresh"
+MAX_RESULT_CHARACTERS = 600
+
+_SECTIONS: tuple[tuple[str, str, tuple[SourceName, ...]], ...] = (
+    ("", "Overview", ("broker", "job store", "outbox")),
+    ("dead", "Dead letters", ("broker", "job store")),
+    ("jobs", "Jobs", ("job store",)),
+    ("schedules", "Schedules", ("job store",)),
+    ("outbox", "Outbox", ("outbox",)),
+    ("workers", "Workers", ("broker", "job store")),
+    ("audit", "Audit", ("job store",)),
+)
+
+
+class RowWindow(msgspec.Struct, Generic[T], frozen=True):
+    """One page of a list that was read whole."""
+
+    rows: Sequence[T]
+    total: int
+    next: str | None
+    """Address of the next page."""
+
+
+class NavLink(NamedTuple):
+    path: str
+    name: str
+    levels: set[str]
+    """Of its entries in the attention list."""
+
+
+class Visit(msgspec.Struct, frozen=True):
+    request: Request
+    operator: Operator
+    fields: FormFields
+    sources: Sources
+    readings: SharedReadings
+    title: str
+
+    @property
+    def actor(self) -> Actor:
+        return Actor(by=self.operator.name, via="deck")
+
+    @property
+    def is_refresh(self) -> bool:
+        return REFRESH_HEADER in self.request.headers
+
+    def has(self, source: SourceName) -> bool:
+        given = {"broker": self.sources.broker, "job store": self.sources.jobs, "outbox": self.sources.outbox}
+        return given[source] is not None and source not in self.readings.absent
+
+    @property
+    def jobs(self) -> Jobs:
+        return _given(self.sources.jobs, "job store")
+
+    @property
+    def audit_jobs(self) -> Jobs | None:
+        """The `Jobs` whose store keeps the record of an act outside it."""
+        return self.sources.jobs if self.has("job store") else None
+
+    @property
+    def outbox(self) -> OutboxKeeper:
+        return _given(self.sources.outbox, "outbox")
+
+    async def mq(self) -> AceMQ:
+        return await _given(self.sources.broker, "broker")()
+
+    async def snapshot(self) -> Snapshot:
+        if "said" in self.fields.given:  # the act may have run in another process
+            self.readings.forget()
+        return await self.readings.read(self.sources, is_awaited=not self.is_refresh)
+
+    async def renew_counts(self) -> None:
+        """Keep the marks of the navigation from expiring, at a time when no operator waits."""
+        if self.is_refresh and self.readings.recent(COUNTS_KEPT_SECONDS / 2) is None:
+            await self.snapshot()
+
+    def window(self, rows: Sequence[T], name: str = "from", size: int = PAGE_ROWS) -> RowWindow[T]:
+        """`name`: the field that has the number of the first row."""
+        start = self.fields.number(name) or 0
+        start = start if start < len(rows) else 0
+        has_more = start + size < len(rows)
+        return RowWindow(rows[start : start + size], len(rows), self.here(**{name: start + size}) if has_more else None)
+
+    def here(self, **changes: object) -> str:
+        """Return the address of this page, with other values of some fields."""
+        if self.request.method == "POST":
+            return ""
+        kept = urlencode([pair for pair in self.fields.pairs if pair[0] not in (*changes, "said")])
+        path = quote(path_of(self.request).lstrip("/"), errors="replace")
+        return with_query(f"{path}?{kept}" if kept else path, changes)
+
+    def page(self, template: str, status: int = 200, /, **values: object) -> Response:
+        recent = self.readings.recent()
+        levels = defaultdict[str, set[str]](set)
+        for entry in recent.overview.entries if recent else ():
+            levels[section_of(entry)].add(entry.level)
+        nav = [NavLink(path, name, levels[path]) for path, name, needs in _SECTIONS if any(map(self.has, needs))]
+        # A link from elsewhere must not put words into the page.
+        said = self.fields.text("said") if is_from_own_page(self.request) else None
+        common = {"title": self.title, "visit": self, "may": self.operator.may, "step_of": step_of}
+        return render(self.request, template, status, **common, nav=nav, said=said, **values)
+
+    def done(self, to: str, said: str) -> Response:
+        """Answer an act. Its result travels in the address, as the next request may reach another process."""
+        return redirect(self.request, with_query(to, {"said": cut(said, MAX_RESULT_CHARACTERS)}))
+
+
+def _given(source: T | None, name: SourceName) -> T:
+    if source is None:
+        raise HTTPException(404, f"This Deck has no {name}, which this address needs.")
+    return source

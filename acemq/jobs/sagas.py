@@ -1,0 +1,100 @@
+"""Makes a task of a saga."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from datetime import timedelta
+from typing import Any, TypedDict
+
+from msgspec.structs import replace
+
+from acemq.errors import ConfigurationError, HandlerTypeError, TaskDefinitionError
+from acemq.jobs.context import JobContext, run_of
+from acemq.jobs.limits import JOB_RETRY, LONGEST_DELAY, check_function, check_text
+from acemq.jobs.runtime import JobRuntime
+from acemq.jobs.saga_log import SAGA_STEP_NAME_LIMIT
+from acemq.jobs.task import JobIdempotency, Task
+from acemq.jobs.worker.failures import Failure
+from acemq.jobs.worker.job_run import JobRun
+from acemq.jobs.worker.saga_run import SagaJobRun, SagaPlan
+from acemq.jobs.worker.step_codec import StepCodec
+from acemq.retry import RetryPolicy
+from acemq.saga import Saga, StepDefinition, steps_of
+from acemq.stores.job_values import Breaker, Rate
+
+MAX_SAGA_STEPS = 300
+"""A step has up to three entries in the log, and a job has at most 1,000 recorded steps."""
+_WITHOUT_LIMIT = RetryPolicy.forever(first=JOB_RETRY.first, ceiling=timedelta(minutes=5))
+
+
+class SagaOptions(TypedDict, total=False):
+    """Options of `Jobs.saga`. They are those of `Jobs.task`."""
+
+    queue: str
+    priority: int
+    retry: RetryPolicy | None
+    timeout: timedelta | None
+    classify: Callable[[Exception], Failure | None] | None
+    breaker: Breaker | None
+    idempotency: JobIdempotency | None
+    rate: Rate | None
+    keep_result: timedelta | None
+    aliases: Sequence[str]
+    redact: Sequence[str]
+
+
+class SagaHandler:
+    """The function of a saga's task, and the options that the task needs for it."""
+
+    _plan: SagaPlan
+
+    def __init__(self, saga: Saga[Any], runtime: JobRuntime) -> None:
+        self._name, self._steps, self._runtime = saga.name, steps_of(saga), runtime
+        if len(self._steps) > MAX_SAGA_STEPS:
+            raise TaskDefinitionError(f"saga {saga.name!r} has more than {MAX_SAGA_STEPS} steps; split it")
+        for step in self._steps:  # a wrong undo function would show only when a saga is half done
+            check_function("do", step.do, "subject")
+            if step.undo is not None:
+                check_function("undo", step.undo, "subject", "result")
+        self._codecs = {step.name: self._codec_of(step) for step in self._steps}
+
+        async def run_saga(job: JobContext, subject: object) -> object:
+            if not isinstance(run := run_of(job), JobRun):
+                raise ConfigurationError(f"saga {saga.name!r} needs a job here; enqueue it, or call saga.run()")
+            return await SagaJobRun(self._plan, run, runtime, subject).run()
+
+        run_saga.__annotations__ = {"job": JobContext, "subject": saga.subject, "return": None}
+        self.function = run_saga
+
+    def _codec_of(self, step: StepDefinition) -> StepCodec:
+        check_text("step name", step.name, SAGA_STEP_NAME_LIMIT)
+        try:
+            return StepCodec(step.name, step.do, self._runtime)
+        except HandlerTypeError as error:
+            raise TaskDefinitionError(f"saga {self._name!r} cannot record step {step.name!r}: {error}") from error
+
+    def adopt(self, task: Task[..., Any], timeout: timedelta | None, call_timeout: timedelta) -> None:
+        """Take over the limits of the task: the saga keeps them itself, so that it can undo its steps at each."""
+        self._plan = SagaPlan(
+            name=self._name,
+            steps=self._steps,
+            codecs=self._codecs,
+            note_codec=StepCodec("log", _note, self._runtime),
+            rules=task.with_timeout(call_timeout),
+            timeout=timeout,
+            call_timeout=call_timeout,
+        )
+        # The limit of a run is only for a function that ignores its own, and for a store that stays away.
+        seconds = call_timeout.total_seconds() + sum(_longest_seconds(step, call_timeout) for step in self._steps)
+        run_timeout = timedelta(seconds=min(seconds, LONGEST_DELAY.total_seconds()))
+        task.defaults = replace(task.defaults, retry=_WITHOUT_LIMIT, timeout=run_timeout, classify=None, is_saga=True)
+        task.fatal = task.fatal[:1]
+
+
+def _longest_seconds(step: StepDefinition, call_timeout: timedelta) -> float:
+    undoing = 0 if step.undo is None else ((step.undo_timeout or call_timeout) + step.delay).total_seconds()
+    return (step.timeout or call_timeout).total_seconds() + step.attempts * undoing
+
+
+def _note() -> dict[str, str] | None:
+    """Only its annotation is used: the type of the log's entries that have no result of a step."""

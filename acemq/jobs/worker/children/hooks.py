@@ -1,0 +1,16 @@
+"""Hooks by which an integration, such as that for Django, prepares child processes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+HOOKS: list[Callable[[], object]] = []
+
+
+def prepare_children(prepare: Callable[[], object]) -> None:
+    """Call `prepare()` in each new child process before it imports a task.
+
+    It is pickled: give a function at the top level of a module, or a `partial` of one. Repeating a call adds nothing.
+    """
+    if prepare not in HOOKS:
+        HOOKS.append(prepare)

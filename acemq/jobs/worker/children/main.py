@@ -1,0 +1,140 @@
+"""The program of a child process: it imports functions and runs jobs, one at a time, as its worker says."""
+
+from __future__ import annotations
+
+import asyncio
+import faulthandler
+import inspect
+import logging
+import os
+import signal
+import sys
+from collections.abc import Awaitable, Callable
+from contextlib import closing, suppress
+from contextvars import copy_context
+from functools import partial
+from typing import Any
+
+from opentelemetry.context import attach
+
+from acemq._aio.django_connections import call_as_request
+from acemq._aio.memory import resident_bytes
+from acemq._aio.signals import StopSignals
+from acemq.ack import Ack
+from acemq.errors import FatalError
+from acemq.jobs.context import CURRENT_JOB
+from acemq.jobs.worker.children.context import ChildContext, ChildRun
+from acemq.jobs.worker.children.logs import Forwarder
+from acemq.jobs.worker.children.messages import Channel, Load, Reply, RunTask, Setup
+from acemq.jobs.worker.children.pickling import dumps, load_when_needed, loads
+from acemq.jobs.worker.children.pool import ChildPool
+from acemq.jobs.worker.children.spawning import STOP_SIGNALS, disconnect, inherited_pipe
+from acemq.telemetry import text_of
+from acemq.telemetry.spans import context_of, span_context_in
+
+
+def main() -> None:
+    ChildPool.is_in_child = True
+    with suppress(RuntimeError, OSError):  # without standard error
+        faulthandler.enable()  # which prints the place of a crash
+    _Child(inherited_pipe(sys.argv[1]), inherited_pipe(sys.argv[2])).serve()
+
+
+class _Child:
+    def __init__(self, incoming: int, outgoing: int) -> None:
+        self._pid, self._pipes, self._channel = os.getpid(), (incoming, outgoing), Channel(incoming, outgoing)
+        self._forwarder = Forwarder(self._channel)
+        self._functions: dict[str, Callable[..., object]] = {}
+        self._is_prepared = False
+        # Not `SIG_IGN`, which the programs that a task starts would inherit.
+        self._signals = StopSignals(lambda: None)
+        self._signals.begin()
+        if sys.platform != "win32":
+            signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
+            os.register_at_fork(after_in_child=self._forked)
+
+    def serve(self) -> None:
+        while (message := self._channel.receive()) is not None:
+            match message:
+                case Setup():
+                    sys.argv[:] = message.argv
+                    load_when_needed(message.main)
+                case Load():
+                    self._reply(message.task, partial(self._load, message))
+                case RunTask():
+                    self._reply(message.task, partial(_in_own_context, partial(self._call, message)))
+                case _:
+                    raise AssertionError(f"a worker sends no {type(message).__name__}")
+
+    def _reply(self, task: str, work: Callable[[], object]) -> None:
+        try:
+            value, is_raised = _pickled_result(task, work()), False
+        except BaseException as error:
+            if isinstance(error, SystemExit) and os.getpid() != self._pid:
+                raise  # it ends a process that the function has forked
+            value, is_raised = dumps(_for_event_loop(error)), True
+        for stream in (sys.stdout, sys.stderr):
+            with suppress(Exception):
+                stream.flush()  # a later kill would lose what this job has printed
+        self._channel.send(Reply(value, is_raised, resident_bytes()))
+
+    def _load(self, load: Load) -> None:
+        self._forwarder.take_over(load.log_levels)
+        if not self._is_prepared:
+            self._is_prepared = True
+            for prepare in loads(load.hooks):
+                prepare()
+        self._functions[load.task] = loads(load.function)
+        self._forwarder.take_over(load.log_levels)
+        self._signals.begin()  # the module may have installed handlers for the worker
+
+    def _call(self, call: RunTask) -> object:
+        try:
+            arguments = loads(call.arguments)
+        except Exception as error:
+            raise FatalError(
+                f"a child process cannot load the arguments of task {call.task!r}: {type(error).__name__}; "
+                "use classes that pickle can load"
+            ) from error
+        run = ChildRun(call, arguments, self._channel)
+        CURRENT_JOB.set(context := ChildContext(run))
+        attach(context_of(span_context_in(call.trace)))
+        with closing(run):
+            first = (context,) if call.takes_context else ()
+            value = call_as_request(partial(self._functions[call.task], *first, **arguments))
+            if inspect.isawaitable(value):  # a plain decorator around an `async def` has not done the work yet
+                value = asyncio.run(_awaited(value))
+        return value if call.keeps_result or isinstance(value, Ack | BaseException) else None
+
+    def _forked(self) -> None:
+        """A process that a task forks would hide a crash of this one from the worker, and garble its messages."""
+        disconnect(*self._pipes)
+        logging.root.removeHandler(self._forwarder)
+        logging.basicConfig()
+
+
+def _in_own_context(call: Callable[[], object]) -> object:
+    return copy_context().run(call)
+
+
+async def _awaited(value: Awaitable[Any]) -> object:
+    return await value
+
+
+def _pickled_result(task: str, value: object) -> bytes:
+    try:
+        return dumps(value)
+    except Exception as error:
+        raise FatalError(
+            f"the result of task {task!r} cannot be sent from its child process: {text_of(error)}; "
+            "return a value that pickle can send"
+        ) from None
+
+
+def _for_event_loop(error: BaseException) -> BaseException:
+    """A coroutine cannot raise `StopIteration`, and the other two would stop the worker."""
+    if not isinstance(error, StopIteration | SystemExit | KeyboardInterrupt):
+        return error
+    wrapped = RuntimeError(f"{type(error).__name__} raised in a child process: {text_of(error)}")
+    wrapped.__cause__ = error
+    return wrapped.with_traceback(error.__traceback__)

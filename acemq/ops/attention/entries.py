@@ -1,0 +1,64 @@
+"""An entry of the attention list, and its next step."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import timedelta
+from typing import Literal, TypeAlias
+
+import msgspec
+
+from acemq.ops.sources import SourceName
+
+What: TypeAlias = Literal[
+    "no answer",
+    "halted",
+    "dead letters",
+    "retired",
+    "half done",
+    "dead jobs",
+    "late",
+    "unserved",
+    "schedule unserved",
+    "missed",
+    "paused",
+    "breaker open",
+    "unhealthy",
+]
+"""In the order of the list."""
+STOPPED: frozenset[What] = frozenset({"no answer", "halted", "dead letters", "retired", "half done"})
+
+
+class NextStep(msgspec.Struct, frozen=True):
+    """A command without the options that name its source. A web page makes a link of the same fields."""
+
+    command: str
+    """Such as `ordered resume`."""
+    arguments: tuple[str, ...] = ()
+    options: Mapping[str, str | None] = {}
+    """`None`: the option has no value."""
+
+
+class Entry(msgspec.Struct, frozen=True):
+    """Something that an operator should look at."""
+
+    source: SourceName
+    what: What
+    subject: str
+    """The queue, task, fault, schedule, outbox or process that it is about."""
+    detail: str
+    """One sentence. It may quote any text of a user, so a surface must escape it."""
+    next_step: NextStep
+    age: timedelta | None = None
+
+    @property
+    def level(self) -> Literal["stopped", "watch"]:
+        return "stopped" if self.what in STOPPED else "watch"
+
+
+class Findings(msgspec.Struct, frozen=True):
+    """The result of reading one source."""
+
+    entries: tuple[Entry, ...] = ()
+    notes: tuple[str, ...] = ()
+    """What was not checked."""

@@ -1,0 +1,51 @@
+"""Audit of acts outside the job store: on messages, outbox records and consumers."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from typing import TYPE_CHECKING
+
+from acemq._aio import run_to_end
+from acemq._inspection import implements
+from acemq._urls import without_secrets
+from acemq.stores.job_values import Acted, Actor
+from acemq.stores.jobs import ActRecorder
+from acemq.telemetry import one_line, text_of
+
+if TYPE_CHECKING:
+    from acemq.jobs import Jobs
+
+log = logging.getLogger("acemq.audit")
+
+RECORD_SECONDS = 3.0
+"""Longest wait for the job store."""
+MAX_TARGET_CHARS = 255
+
+
+async def audit_act(
+    actor: Actor, action: str, target: str, acted: Acted, *, detail: str = "", jobs: Jobs | None = None
+) -> None:
+    """Write an act that has ended to the logger `acemq.audit`, and with `jobs` as one `AuditRecord` to their store.
+
+    A store that fails causes only a warning, as the act is done. A cancelled caller still waits for the record.
+    `action` is a word of at most 40 characters, such as `replay`.
+    """
+    target = one_line(target)[:MAX_TARGET_CHARS]
+    numbers = f"{acted.affected} affected, {sum(acted.skipped.values())} skipped"
+    more = one_line(f"; {detail}") if detail else ""
+    log.info("%s (%s): %s %s: %s%s", one_line(actor.by), actor.via, action, target, numbers, more)
+    if jobs is not None:
+        await run_to_end(_record(jobs, actor, action, target, acted, detail))
+
+
+async def _record(jobs: Jobs, actor: Actor, action: str, target: str, acted: Acted, detail: str) -> None:
+    from acemq.jobs.jobs import opened_store  # which commands without a job store do not need
+
+    try:
+        async with asyncio.timeout(RECORD_SECONDS):
+            if implements(store := await opened_store(jobs), ActRecorder):
+                await store.record_act(actor, action, target, acted, detail)
+    except Exception as error:
+        reason = one_line(without_secrets(text_of(error))) or f"no answer within {RECORD_SECONDS:g} s"
+        log.warning("%s %s is done, but may be missing in the audit of the job store: %s", action, target, reason)

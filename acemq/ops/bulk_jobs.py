@@ -1,0 +1,183 @@
+"""Cancelling, requeueing and purging the jobs of a filter. The store audits each change."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
+from contextlib import aclosing
+from datetime import datetime, timedelta
+from functools import partial
+from typing import Literal, TypeAlias
+
+import msgspec
+from msgspec.structs import replace
+
+from acemq.errors import ConfigurationError
+from acemq.jobs import Acted, Actor, CancelResult, JobFilter, JobRecord, Jobs, JobState, Place
+from acemq.jobs.admin.dead_jobs import JOBS_PER_TRANSACTION, spread
+from acemq.jobs.admin.readers import ALL, check_filter
+from acemq.jobs.jobs import opened_store, tasks_of
+from acemq.jobs.limits import check_ids, check_span
+from acemq.jobs.records import readable
+from acemq.ops.bulk import MAX_EXAMPLES, MAX_ITEMS, UNLIMITED, BulkResult, BulkScope, Pace, Preview, Tally
+from acemq.ops.jobs import list_jobs
+from acemq.stores.job_values import Cursor, Requeue
+from acemq.stores.jobs import JobStore
+from acemq.stores.jobs.half_done import HALF_DONE_FAULT
+
+JobVerb: TypeAlias = Literal["cancel", "requeue", "purge"]
+
+
+class JobSelection(msgspec.Struct, frozen=True, kw_only=True):
+    """The jobs of a bulk act. An empty filter raises `ConfigurationError`: all jobs need `everything`."""
+
+    match: JobFilter = ALL
+    older_than: timedelta | None = None
+    """Counts from the enqueue of a pending job, and from the death of a dead one."""
+    everything: bool = False
+    ids: tuple[str, ...] = ()
+    """Ticked rows, instead of a filter."""
+
+    def __post_init__(self) -> None:
+        check_filter(self.match)
+        if self.older_than is not None:
+            check_span("--older-than", self.older_than)
+        is_empty = self.match == ALL and self.older_than is None
+        if self.ids:
+            check_ids(self.ids)
+            if self.everything or not is_empty:
+                raise ConfigurationError("ids and filters exclude each other; give one of them")
+        elif is_empty and not self.everything:
+            raise ConfigurationError("no jobs are selected; name them by id, or give a filter or --all")
+        if self.everything and not is_empty:
+            raise ConfigurationError("--all selects every job; leave it out, or the other filters")
+
+    def search(self, verb: JobVerb, before: datetime) -> tuple[Place, JobFilter]:
+        """Return where the jobs are, and their filter as of the time `before`."""
+        until = before - (self.older_than or timedelta())
+        match = replace(self.match, until=min(until, self.match.until or until))
+        if verb != "cancel":
+            return Place.DEAD, match
+        if match.state not in (None, JobState.PENDING):
+            raise ConfigurationError("a filter cancels only pending jobs; cancel a running one by its id")
+        return Place.ACTIVE, replace(match, state=JobState.PENDING)
+
+
+async def preview(jobs: Jobs, verb: JobVerb, selection: JobSelection) -> Preview[JobRecord]:
+    """Count the jobs as of now, by the store's clock. The examples are the newest."""
+    store = await opened_store(jobs)
+    now = await store.now()
+    place, match = selection.search(verb, now)
+    if selection.ids:
+        ticked = await _ticked(store, selection.ids, place, match, None)
+        scope = BulkScope(most=len(ticked), before=now)
+        examples = [readable(job, tasks_of(jobs)) for job in ticked[:MAX_EXAMPLES]]
+        return Preview(verb=verb, scope=scope, examples=examples, more=False)
+    count, page = await store.count(place, match, MAX_ITEMS), await list_jobs(jobs, place, match, MAX_EXAMPLES)
+    return Preview(verb=verb, scope=BulkScope(most=count.value, before=now), examples=page.rows, more=not count.exact)
+
+
+async def cancel(
+    jobs: Jobs, selection: JobSelection, scope: BulkScope, *, by: Actor, note: str = "", pace: Pace = UNLIMITED
+) -> BulkResult:
+    """Cancel pending jobs. One that starts between the read and its cancel is asked to stop."""
+
+    async def cancel_one(batch: Sequence[JobRecord]) -> Acted:
+        if await jobs.cancel(batch[0].id, by=by, note=note) in (CancelResult.DONE, CancelResult.REQUESTED):
+            return Acted(affected=1, sample=(batch[0].id,))
+        return Acted(skipped={"gone": 1})
+
+    # The newest first: the end of a job would let the next one with its lock start.
+    return await _newest_first(jobs, "cancel", selection, scope, pace, cancel_one, per_call=1)
+
+
+async def purge(
+    jobs: Jobs, selection: JobSelection, scope: BulkScope, *, by: Actor, pace: Pace = UNLIMITED
+) -> BulkResult:
+    """Delete dead jobs, with their history. A half done saga is deleted only by its id, or by its fault."""
+
+    async def delete(batch: Sequence[JobRecord]) -> Acted:
+        is_meant = selection.ids or selection.match.fault == HALF_DONE_FAULT
+        ids = [job.id for job in batch if is_meant or job.fault != HALF_DONE_FAULT]
+        acted = await jobs.dead.purge(ids, by=by) if ids else Acted()
+        return replace(acted, skipped=dict(Counter(acted.skipped) + Counter(half_done=len(batch) - len(ids))))
+
+    return await _newest_first(jobs, "purge", selection, scope, pace, delete, per_call=JOBS_PER_TRANSACTION)
+
+
+async def requeue(
+    jobs: Jobs, selection: JobSelection, scope: BulkScope, how: Requeue, *, by: Actor, pace: Pace = UNLIMITED
+) -> BulkResult:
+    """Requeue the newest dead jobs in the order of enqueue, so that a job follows those that it waits for."""
+    tally, found = Tally(scope.most, pace), list[tuple[datetime, str]]()
+    async with aclosing(_pages(jobs, "requeue", selection, replace(scope, after=None), tally)) as pages:
+        async for page in pages:
+            keys = ((job.created_at, job.id) for job in page)
+            found += (key for key in keys if scope.after is None or key > (scope.after.at, scope.after.id))
+            if len(found) >= scope.most:
+                break
+    found = sorted(found[: scope.most])
+    for start in range(0, len(found), JOBS_PER_TRANSACTION):
+        if not tally.goes_on:
+            return tally.result
+        batch = found[start : start + JOBS_PER_TRANSACTION]
+        options = msgspec.structs.asdict(spread(how, scope.affected + tally.result.affected))
+        call = partial(jobs.dead.requeue_many, [id for _, id in batch], by=by, **options)
+        await tally.change(len(batch), call, Cursor(*batch[-1]))
+    tally.no_more_found()
+    return tally.result
+
+
+async def _newest_first(
+    jobs: Jobs,
+    verb: JobVerb,
+    selection: JobSelection,
+    scope: BulkScope,
+    pace: Pace,
+    change: Callable[[Sequence[JobRecord]], Awaitable[Acted]],
+    *,
+    per_call: int,
+) -> BulkResult:
+    """Change each page right after it is read, so that its jobs still match."""
+    tally = Tally(scope.most, pace)
+    async with aclosing(_pages(jobs, verb, selection, scope, tally)) as pages:
+        async for page in pages:
+            wanted = page[: tally.result.left]
+            for start in range(0, len(wanted), per_call):
+                batch = wanted[start : start + per_call]
+                position = Cursor(*_position(batch[-1]))
+                await tally.change(len(batch), partial(change, batch), position)
+                if not tally.goes_on:
+                    return tally.result
+    tally.no_more_found()
+    return tally.result
+
+
+async def _pages(
+    jobs: Jobs, verb: JobVerb, selection: JobSelection, scope: BulkScope, tally: Tally
+) -> AsyncGenerator[Sequence[JobRecord]]:
+    store = await tally.read(opened_store(jobs))  # `jobs.read` would decode the arguments of each job
+    search, after = selection.search(verb, scope.before), scope.after
+    if selection.ids:
+        yield await tally.read(_ticked(store, selection.ids, *search, after))
+        return
+    while tally.result.left:
+        page = await tally.read(store.page(*search, after, JOBS_PER_TRANSACTION))
+        yield page.rows
+        if (after := page.next) is None:
+            return
+
+
+async def _ticked(
+    store: JobStore, ids: Sequence[str], place: Place, match: JobFilter, after: Cursor | None
+) -> list[JobRecord]:
+    """Return those of the jobs that a page of this search would have, in its order."""
+    assert match.until is not None
+    state = JobState.DEAD if place is Place.DEAD else match.state
+    end = (match.until, "") if after is None else (after.at, after.id)
+    found = [job for id in dict.fromkeys(ids) if (job := await store.get(id)) and job.state is state]
+    return sorted((job for job in found if _position(job) < end), key=_position, reverse=True)
+
+
+def _position(job: JobRecord) -> tuple[datetime, str]:
+    return job.finished_at or job.created_at, job.id

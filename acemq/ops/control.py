@@ -1,0 +1,289 @@
+"""Asks running processes for their consumers and halted partitions, and has them pause, resume or skip.
+
+A process answers if `control=` is on. The broker cannot tell how many there are, so each call waits for answers.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from datetime import datetime, timedelta
+from secrets import token_hex
+from typing import TYPE_CHECKING, TypeVar
+
+import msgspec
+from msgspec.structs import replace
+
+from acemq._aio import run_to_end
+from acemq._checks import check_range
+from acemq.clock import check_duration
+from acemq.connection import Connection, runtime_of
+from acemq.control import messages
+from acemq.control.messages import Act, ActAnswer, HaltStatus, Outcome, Process, ProcessStatus, Request, plain
+from acemq.errors import AcemqError
+from acemq.ops.audit import audit_act
+from acemq.publishing.public_errors import publish_error
+from acemq.stores import check_offset
+from acemq.stores.job_values import Acted, Actor
+from acemq.topology import check_name
+from acemq.transport import ApplyMode, Delivery, Published, Settlement, Transport, Verb
+
+if TYPE_CHECKING:
+    from acemq.jobs import Jobs
+
+A = TypeVar("A", ActAnswer, ProcessStatus)
+
+ANSWER_WAIT = timedelta(seconds=2)
+NO_ANSWER_TEXT = (
+    'no process has answered. An App that consumes answers unless it has control="off", the default on SQS; '
+    'connect() needs control="resume" or control="all". Check that the process runs, on this broker'
+)
+MAX_ANSWERS_PER_PULL = 100
+LAST_PULL_SECONDS = 0.5
+LAST_POLLS_SECONDS = 2
+"""On a broker that counts late, such as SQS, a poll lasts whole seconds, and another one follows it."""
+MAX_DELETE_SECONDS = 1.0
+
+
+class PartitionStatus(msgspec.Struct, frozen=True, kw_only=True):
+    """One partition of an ordered queue, as its active consumer reports it."""
+
+    name: str
+    partition: int
+    queue: str
+    state: str
+    """`halted`, the state of its consumer, or `unknown` if none of the processes that have answered is active."""
+    process: Process | None = None
+    halt: HaltStatus | None = None
+
+
+class Processes(msgspec.Struct, frozen=True):
+    """The processes that have answered, in the order of their names."""
+
+    answers: tuple[ProcessStatus, ...] = ()
+
+    @property
+    def halts(self) -> list[HaltStatus]:
+        return [halt for each in self.answers for halt in each.halts]
+
+    @property
+    def queues(self) -> list[str]:
+        """Names of the queues that they consume."""
+        return sorted({consumer.queue for each in self.answers for consumer in each.consumers})
+
+    @property
+    def partitions(self) -> list[PartitionStatus]:
+        """All partitions of their ordered queues, by name and number."""
+        found: dict[tuple[str, int], PartitionStatus] = {}
+        for answer in self.answers:
+            for each in _partitions_of(answer):
+                known = found.setdefault((each.name, each.partition), each)
+                if known.process is None or each.halt is not None:
+                    found[each.name, each.partition] = each
+        return [found[key] for key in sorted(found)]
+
+    def halt_of(self, name: str, partition: int) -> HaltStatus | None:
+        return next((each for each in self.halts if (each.name, each.partition) == (name, partition)), None)
+
+
+def _partitions_of(answer: ProcessStatus) -> list[PartitionStatus]:
+    states = {each.queue: each.state for each in answer.consumers}
+    halts = {(each.name, each.partition): each for each in answer.halts}
+    found: list[PartitionStatus] = []
+    for ordered in answer.ordered:
+        for number, queue in enumerate(ordered.queues):
+            process = answer.process if number in ordered.owned else None
+            halt = halts.get((ordered.name, number))
+            state = "halted" if halt else states.get(queue, "unknown") if process else "unknown"
+            found.append(
+                PartitionStatus(
+                    name=ordered.name, partition=number, queue=queue, state=state, process=process, halt=halt
+                )
+            )
+    return found
+
+
+class ControlResult(msgspec.Struct, frozen=True):
+    """The answers to an act. Without any, a process may still have done it, and then has a line in its log."""
+
+    answers: tuple[ActAnswer, ...] = ()
+
+    def having(self, *outcomes: Outcome) -> list[ActAnswer]:
+        return [each for each in self.answers if each.outcome in outcomes]
+
+    @property
+    def affected(self) -> int:
+        """Number of consumers or messages."""
+        return sum(each.affected for each in self.answers)
+
+    @property
+    def skipped(self) -> dict[str, int]:
+        """Processes that have the consumers or the halt and have not done it, by `refused`, `failed` or `begun`."""
+        return dict(Counter[str](each.outcome for each in self.having("refused", "failed", "begun")))
+
+
+async def read_processes(
+    mq: Connection, *, wait: timedelta = ANSWER_WAIT, until: Callable[[Processes], object] | None = None
+) -> Processes:
+    """Return the status of each process that answers within `wait`. `until`: return as soon as this is true."""
+    answers: dict[str, ProcessStatus] = {}
+
+    def so_far() -> Processes:
+        return Processes(_in_order(answers))
+
+    request = Request(token_hex(16), action="status")
+    await _ask(mq, request, ProcessStatus, answers, wait, lambda: until is not None and until(so_far()))
+    return so_far()
+
+
+async def pause_consumers(
+    mq: Connection, queue: str, *, by: Actor, jobs: Jobs | None = None, wait: timedelta = ANSWER_WAIT
+) -> ControlResult:
+    """Pause the consumers of a queue or an ordered queue. A process that starts later is not paused.
+
+    Here and below, `jobs` keeps the audit record.
+    """
+    return await _act(mq, _request("pause_consumers", queue, by), by, jobs, wait)
+
+
+async def resume_consumers(
+    mq: Connection, queue: str, *, by: Actor, jobs: Jobs | None = None, wait: timedelta = ANSWER_WAIT
+) -> ControlResult:
+    """End the pause of the consumers of a queue or an ordered queue. A halted partition stays halted."""
+    return await _act(mq, _request("resume_consumers", queue, by), by, jobs, wait)
+
+
+async def resume_partition(
+    mq: Connection,
+    name: str,
+    partition: int,
+    message_id: str,
+    *,
+    by: Actor,
+    jobs: Jobs | None = None,
+    wait: timedelta = ANSWER_WAIT,
+) -> ControlResult:
+    """Try the message again, if the partition is halted at it."""
+    return await _act(mq, _request("resume_partition", name, by, partition, message_id), by, jobs, wait)
+
+
+async def skip_message(
+    mq: Connection,
+    name: str,
+    partition: int,
+    message_id: str,
+    *,
+    since: datetime | None = None,
+    by: Actor,
+    jobs: Jobs | None = None,
+    wait: timedelta = ANSWER_WAIT,
+) -> ControlResult:
+    """Dead-letter the message, if the partition is halted at it. So a repeated call skips no second message.
+
+    `since`: that of the halt. With it, this also holds if the next message has the same id.
+    """
+    return await _act(mq, _request("skip_message", name, by, partition, message_id, since), by, jobs, wait)
+
+
+async def resume_reader(
+    mq: Connection, stream: str, offset: int, *, by: Actor, jobs: Jobs | None = None, wait: timedelta = ANSWER_WAIT
+) -> ControlResult:
+    """Try the entry again, in each reader of the stream that has stopped at it."""
+    return await _act(mq, replace(_request("resume_reader", stream, by), offset=check_offset(offset)), by, jobs, wait)
+
+
+async def skip_entry(
+    mq: Connection, stream: str, offset: int, *, by: Actor, jobs: Jobs | None = None, wait: timedelta = ANSWER_WAIT
+) -> ControlResult:
+    """Pass the entry, in each reader of the stream that has stopped at it. So a repeated call skips no second entry."""
+    return await _act(mq, replace(_request("skip_entry", stream, by), offset=check_offset(offset)), by, jobs, wait)
+
+
+def _request(
+    action: Act,
+    target: str,
+    by: Actor,
+    partition: int | None = None,
+    message_id: str | None = None,
+    since: datetime | None = None,
+) -> Request:
+    if partition is not None:
+        check_range("partition", partition, 0, 1_000_000)
+    return Request(
+        token_hex(16),
+        action=action,
+        by=plain(by.by)[:128],
+        target=check_name("queue", target),
+        partition=partition,
+        message_id=message_id and plain(message_id),
+        since=since,
+    )
+
+
+async def _act(mq: Connection, request: Request, by: Actor, jobs: Jobs | None, wait: timedelta) -> ControlResult:
+    answers: dict[str, ActAnswer] = {}
+    try:
+        await _ask(mq, request, ActAnswer, answers, wait, lambda: False)
+    finally:  # also if the caller is interrupted, or loses its connection while it waits
+        result = ControlResult(_in_order(answers))
+        if acting := result.having("done", "begun"):
+            sample = tuple(str(each) for each in (request.message_id, request.offset) if each is not None)
+            acted = Acted(affected=result.affected, skipped=result.skipped, sample=sample)
+            detail = plain(", ".join(f"{each.outcome} by {each.process}" for each in acting))
+            await audit_act(by, request.action, request.subject, acted, detail=detail, jobs=jobs)
+    return result
+
+
+async def _ask(
+    mq: Connection,
+    request: Request,
+    kind: type[A],
+    answers: dict[str, A],
+    wait: timedelta,
+    is_enough: Callable[[], object],
+) -> None:
+    """Publish a request, and put the last answer of each process into `answers`."""
+    check_duration("wait", wait)
+    runtime, loop = runtime_of(mq), asyncio.get_running_loop()
+    transport, queue = runtime.transport, messages.answer_queue_of(request)
+    if not await mq.exists(messages.EXCHANGE, "exchange"):
+        return  # no process has ever listened
+    try:
+        await runtime.ask(transport.apply(messages.answer_queue(request, transport.capabilities), ApplyMode.CREATE))
+        # It expires, so that a process that was away does not act after the operator has left.
+        message = messages.outgoing(messages.REQUEST_KEY, request, transport.capabilities, wait)
+        (result,) = await runtime.ask(transport.publish([message], within=runtime.producer.timeout))
+        if result.outcome is Published.UNROUTABLE:
+            return
+        if result.outcome is not Published.ROUTED:
+            raise publish_error(result, message)
+        end = loop.time() + wait.total_seconds()
+        while (left := end - loop.time()) > 0 and not is_enough():
+            pulled = await runtime.ask(_pull(transport, queue, left))
+            for delivery in pulled:
+                with suppress(ValueError):  # any client can publish here
+                    answer = messages.decode(delivery.body, kind)
+                    answers[answer.process.id] = answer
+            await transport.settle([Settlement(each, Verb.ACCEPT) for each in pulled])
+    finally:
+        await run_to_end(_delete(transport, queue))
+
+
+async def _pull(transport: Transport, queue: str, seconds: float) -> Sequence[Delivery]:
+    extra = LAST_POLLS_SECONDS if transport.capabilities.depth == "approximate" else 0
+    with suppress(TimeoutError):  # in memory, the wait is measured by a clock that may stand still
+        async with asyncio.timeout(seconds + LAST_PULL_SECONDS + extra):
+            return await transport.pull(queue, most=MAX_ANSWERS_PER_PULL, wait=timedelta(seconds=seconds))
+    return ()
+
+
+async def _delete(transport: Transport, queue: str) -> None:
+    with suppress(AcemqError, TimeoutError):  # then it ends with the connection
+        async with asyncio.timeout(MAX_DELETE_SECONDS):
+            await transport.delete(queue)
+
+
+def _in_order(answers: dict[str, A]) -> tuple[A, ...]:
+    return tuple(sorted(answers.values(), key=lambda each: (str(each.process), each.process.id)))

@@ -1,0 +1,110 @@
+"""The facts about one message, outbox record or job, as the commands and the Deck list them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, TypeAlias
+
+import msgspec
+
+from acemq.jobs.deaths import error_line
+from acemq.jobs.headers import expiry_of, is_reserved, timeout_of
+from acemq.stores.job_values import JobRecord, JobState, JobView
+
+if TYPE_CHECKING:
+    from acemq.ops.dead_letters import DeadLetter
+    from acemq.ops.jobs import JobDetails
+    from acemq.ops.outbox import RetiredRecord
+
+Facts: TypeAlias = list[tuple[str, object]]
+
+MAX_BODY_BYTES = 64 * 1024
+MAX_SHOWN_DEPENDENCIES = 5
+
+
+def message_facts(message: DeadLetter) -> Facts:
+    return [
+        ("id", message.id),
+        ("type", message.type),
+        ("correlation", message.correlation_id),
+        ("attempt", message.attempt),
+        ("replays", message.replays),
+        ("first seen", message.first_seen),
+        ("failed at", message.failed_at),
+        ("how", message.how),
+        ("error", message.error),
+        ("error type", message.error_type),
+        ("failed in", message.failed_queue),
+        ("failed by", message.failed_by),
+        ("content type", message.content_type),
+        ("size", f"{message.size:,} bytes"),
+    ]
+
+
+def record_facts(record: RetiredRecord) -> Facts:
+    return [
+        ("id", record.id),
+        ("type", record.type),
+        ("to", record.target),
+        ("key", record.key),
+        ("attempts", record.attempts),
+        ("written at", record.written_at),
+        ("error", record.error),
+        ("content type", record.content_type),
+        ("size", f"{record.size:,} bytes"),
+    ]
+
+
+def format_body(body: bytes) -> str:
+    """Return the body as indented JSON, as text or as hex, cut at `MAX_BODY_BYTES`."""
+    cut = f"\n… and {len(body) - MAX_BODY_BYTES:,} bytes more" if len(body) > MAX_BODY_BYTES else ""
+    part = body[:MAX_BODY_BYTES]
+    if not cut:
+        try:
+            return msgspec.json.format(part, indent=2).decode()
+        except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+            pass
+    try:
+        return part.decode() + cut
+    except UnicodeDecodeError:
+        return part.hex(" ", 4) + cut
+
+
+def job_facts(details: JobDetails) -> Facts:
+    job, _, steps, next_step, saga = details
+    headers = {name: value for name, value in job.headers.items() if not is_reserved(name)}
+    facts: Facts = [
+        ("task", job.task),
+        ("queue", job.queue),
+        ("state", state_of(job)),
+        ("next step", next_step),
+        ("due", job.due_at),
+        ("expires", None if job.requeued_by else expiry_of(job.headers, job.scheduled_for or job.created_at)),
+        ("timeout", timeout_of(job.headers)),
+        ("held until", job.until if job.view is JobView.HELD else None),
+        ("schedule", job.schedule),
+        ("node", job.node or None),
+        ("lock", job.lock),
+        ("after end of" if job.after_end else "after", _dependencies(job) or None),
+        ("priority", job.priority or None),
+        ("tags", ", ".join(job.tags) or None),
+        ("headers", msgspec.json.encode(headers).decode() if headers else None),
+        ("attempt", str(job.attempt) if saga else f"{job.attempt} of {job.max_attempts or 'any number'}"),
+        ("worker", job.worker),
+        ("progress", job.progress_note if job.progress is None else f"{job.progress} % {job.progress_note or ''}"),
+        ("recorded steps", ", ".join(steps) or None),
+        ("saga", saga and str(saga)),
+        ("cancelled by", job.cancel_requested_by),
+        ("error", error_line(job.error_type, job.last_error) or None),
+        ("fault", job.fault or None),
+        ("arguments", job.payload if job.arguments is None else msgspec.json.encode(job.arguments).decode()),
+    ]
+    return [fact for fact in facts if fact[1] is not None]
+
+
+def _dependencies(job: JobRecord) -> str:
+    more = len(job.after) - MAX_SHOWN_DEPENDENCIES
+    return ", ".join(job.after[:MAX_SHOWN_DEPENDENCIES]) + (f" and {more:,} more; see --json" if more > 0 else "")
+
+
+def state_of(job: JobRecord) -> str:
+    return f"dead: {job.reason}" if job.state is JobState.DEAD else str(job.view or job.outcome or job.state)

@@ -1,0 +1,101 @@
+"""The sources of `overview` and `explain`. They are read at the same time, and one that fails does not hide another."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Mapping
+from datetime import timedelta
+from typing import TYPE_CHECKING, Generic, Literal, TypeAlias, TypeVar
+
+import msgspec
+
+from acemq._urls import without_secrets
+from acemq.clock import check_duration
+from acemq.errors import SchemaMissingError, TopologyError
+from acemq.security import redact_user
+from acemq.telemetry import text_of
+
+if TYPE_CHECKING:
+    from acemq.jobs import Jobs
+    from acemq.mq import AceMQ
+    from acemq.stores import OutboxKeeper
+    from acemq.topology import Topology
+
+T = TypeVar("T")
+
+SourceName: TypeAlias = Literal["broker", "job store", "outbox"]
+
+SOURCE_LIMIT = timedelta(seconds=3)
+LATE_BROKER_SECONDS = 7
+"""A broker that counts late, such as SQS, takes a second to create a queue, and one to say that a queue is empty."""
+
+
+class Sources(msgspec.Struct, frozen=True, kw_only=True):
+    """What an operator can ask. Each source is optional, and the caller closes it."""
+
+    broker: Callable[[], Awaitable[AceMQ]] | None = None
+    """Returns the open connection. The time for connecting counts towards the limit."""
+    topology: Topology | None = None
+    queues: tuple[str, ...] = ()
+    """Further queues of the broker, such as those of an `App`'s handlers."""
+    jobs: Jobs | None = None
+    outbox: OutboxKeeper | None = None
+    if_present: frozenset[SourceName] = frozenset()
+    """Stores that count only if the database has their tables."""
+    answer_wait: timedelta | None = None
+    """The time that processes have to answer. Default: 2 s, or less if the limit of the broker is short."""
+
+
+class SourceStatus(msgspec.Struct, frozen=True):
+    """Whether a source was read."""
+
+    name: SourceName
+    state: Literal["read", "no answer", "absent"]
+    """`absent`: the database does not have its tables, and need not."""
+    detail: str = ""
+
+
+class Reading(msgspec.Struct, Generic[T], frozen=True):
+    status: SourceStatus
+    value: T | None = None
+
+
+async def read_each(
+    sources: Sources, readers: Mapping[SourceName, Callable[[], Awaitable[T]]], within: timedelta
+) -> list[Reading[T]]:
+    """Run the readers at the same time, each for at most `within`. SQS gets 7 s more."""
+    seconds = check_duration("within", within).total_seconds()
+
+    async def read(name: SourceName) -> Reading[T]:
+        extra = 0
+        try:
+            async with asyncio.timeout(seconds) as limit:
+                if name == "broker" and sources.broker is not None:
+                    extra = extra_seconds_of(await sources.broker())
+                    limit.reschedule((limit.when() or 0) + extra)
+                return Reading(SourceStatus(name, "read"), await readers[name]())
+        except Exception as error:  # also those of drivers, which an outbox does not translate
+            if name in sources.if_present and _has_no_tables(error):
+                return Reading(SourceStatus(name, "absent", "the database does not have its tables"))
+            return Reading(SourceStatus(name, "no answer", reason_of(error, seconds + extra)))
+
+    return list(await asyncio.gather(*map(read, readers)))
+
+
+def extra_seconds_of(mq: AceMQ) -> int:
+    """Return the time that a reading of this broker gets beyond its limit."""
+    return LATE_BROKER_SECONDS if mq.capabilities.depth == "approximate" else 0
+
+
+def reason_of(error: Exception, seconds: float | None = None) -> str:
+    """Return the text of an error without secrets, and without the statement that SQLAlchemy adds."""
+    text = redact_user(without_secrets(text_of(getattr(error, "orig", None) or error)))
+    is_late = isinstance(error, TimeoutError) and seconds is not None
+    return text or (f"no answer within {seconds:g} s" if is_late else type(error).__name__)
+
+
+def _has_no_tables(error: Exception) -> bool:
+    """A store that lacks only some tables or columns is there, and needs an upgrade."""
+    text = str(error)
+    is_first_missing = isinstance(error, SchemaMissingError) and "job_meta'" in text
+    return "there is no table" in text and (is_first_missing or isinstance(error, TopologyError))

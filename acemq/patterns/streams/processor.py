@@ -1,0 +1,297 @@
+"""Handles the entries of a stream, one at a time. A failed one is tried again in its place, and never appended."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import Mapping
+from typing import Any
+
+from opentelemetry.trace import Span
+
+from acemq._aio import is_cancelled
+from acemq._aio.deadline import Deadline
+from acemq._inspection import implements
+from acemq.ack import ACCEPT, Ack, Verdict
+from acemq.clock import InterruptibleSleep
+from acemq.connection import Runtime
+from acemq.consuming.outcomes import Case, Decision, decide, give_up
+from acemq.consuming.processor import MessageProcessor
+from acemq.consuming.subscriber import ConsumerState
+from acemq.consuming.workers import Processor
+from acemq.errors import AcemqError, DecodeError, StreamRetryError
+from acemq.message import Message
+from acemq.patterns.streams.probes import first_offset, has_reached, offset_before, offset_of
+from acemq.patterns.streams.saver import OffsetSaver
+from acemq.patterns.streams.start import From
+from acemq.patterns.streams.state import ReaderStop, StreamCounters, StreamFailure
+from acemq.telemetry import OFFSET_GONE, READER_STOPPED, Diagnostic
+from acemq.transport import Delivery, Seeks, Sink, Subscription, SubscriptionPhase, SubscriptionState
+
+log = logging.getLogger("acemq")
+
+_LAST_FAILURES = frozenset({Case.EXHAUSTED, Case.FATAL, Case.BAD_ANSWER, Case.REFUSED})
+"""Outcomes about which `on_failure` decides."""
+_NEED_REDELIVERY = frozenset({Verdict.RETRY, Verdict.IN_PROGRESS, Verdict.RELEASE})
+
+
+class EntryProcessor(Processor):
+    """Handles the entries of one reader in the order of their offsets.
+
+    An entry that is done is never handled again: after a lost connection, it is recognised by its offset.
+    """
+
+    def __init__(
+        self,
+        messages: MessageProcessor,
+        runtime: Runtime,
+        *,
+        start: From,
+        on_failure: StreamFailure,
+        saver: OffsetSaver | None,
+    ) -> None:
+        self.counters = StreamCounters()
+        self.last_offset: int | None = None
+        """Newest entry that is done, here or according to the store."""
+        self.stop: ReaderStop | None = None
+        self.saver = saver
+        self._messages, self._subscriber, self._settlements = messages, messages.subscriber, messages.settlements
+        self._settler, self._stream = messages.settler, messages.subscriber.queue
+        self._runtime, self._start, self._on_failure = runtime, start, on_failure
+        self._next: int | None = None
+        """Offset of the entry to handle next. `None`: the first delivery tells."""
+        self._tries = 0
+        """Failed attempts at that entry."""
+        self._pauses = InterruptibleSleep(runtime.clock)
+        self._checking: asyncio.Task[None] | None = None
+
+    async def subscribe(self, sink: Sink, prefetch: int, options: Mapping[str, object]) -> Subscription:
+        """Subscribe behind the saved offset, or else at the start."""
+        saved = None if self.saver is None else await self.saver.load()
+        start = self._start.position if saved is None else saved + 1
+        self._next = start if isinstance(start, int) else None
+        self.last_offset = None if saved == -1 else saved
+        if self.saver is not None and saved is None and self._start.is_relative:
+            # Otherwise a restart before the first entry would start later.
+            self.saver.note(await offset_before(self._runtime.transport, self._stream, start))
+            await self.saver.save()
+        options = {**options, "offset": start}
+        return await self._runtime.transport.subscribe(self._stream, sink, prefetch=prefetch, options=options)
+
+    def next_work(self) -> Delivery | None:
+        return self._messages.next_work()
+
+    async def process(self, work: Delivery, worker: asyncio.Task[Any]) -> None:
+        try:
+            if self._checking is not None:
+                self._end_check()
+            offset = offset_of(work)
+            if self.stop is not None:
+                await self._unsubscribe()  # a reconnect has subscribed again
+            elif self._next is not None and offset < self._next:
+                await self._settler.acknowledge(work)
+            elif offset == self._next or await self._may_jump_to(offset):
+                while await self._try(work, offset, worker):
+                    pass
+        except (KeyboardInterrupt, GeneratorExit):
+            raise
+        except BaseException as error:
+            if isinstance(error, asyncio.CancelledError) and is_cancelled():
+                raise
+            # The broker delivers nothing again by itself, and the next entry must not pass this one.
+            if work not in self._settlements.taken_back:
+                log.exception("handling an entry of %s failed inside the library", self._stream)
+                await self._stop_at(self._next or 0, f"acemq has failed: {self._runtime.report.named(error)}")
+        finally:
+            self._settlements.taken_back.discard(work)
+
+    # One entry
+
+    async def _try(self, delivery: Delivery, offset: int, worker: asyncio.Task[Any]) -> bool:
+        """Try an entry once. Return true if it is due for another attempt."""
+        messages, admission = self._messages, self._messages.admission
+        message = admission.check(delivery)
+        failure = await messages.try_decoding(message) if admission.is_async and isinstance(message, Message) else None
+        if isinstance(failure, DecodeError):
+            message = give_up(Case.UNDECODABLE, failure)
+        if isinstance(message, Decision):
+            unread: Message[Any] = Message(None, delivery, self._runtime.clock)
+            await self._copy(message, unread, offset, messages.open_span(unread), time.perf_counter())
+            return False
+        span, began = messages.start_observing(message)
+        if failure is not None:
+            return await self._failed(self._decide(failure), message, offset, span, began)
+        result = await messages.runner.run(message, span, worker)
+        if self._subscriber.state is ConsumerState.CLOSED:
+            return False  # the handler outlived its stop
+        is_plain = (result is None or result is ACCEPT) and message.listeners is None
+        if is_plain and (not began or self._settlements.observe_accepted(message, span, began)):
+            await self._settlements.acknowledge(delivery)
+        elif (decision := self._decide(self._without_redelivery(result))).outcome.case in (
+            Case.ACCEPTED,
+            Case.DUPLICATE,
+        ):
+            await self._settlements.settle(decision, message, span, began)
+        else:
+            return await self._failed(decision, message, offset, span, began)
+        self.counters.handled += 1
+        if self._advance(offset):
+            await self._save()
+        return False
+
+    def _without_redelivery(self, result: object) -> object:
+        """Replace a handler's request for another delivery by an error."""
+        if not isinstance(result, Ack) or result.verdict not in _NEED_REDELIVERY:
+            return result
+        if result.verdict is Verdict.RELEASE and self._subscriber.state is ConsumerState.DRAINING:
+            return result  # the close has cut the handler off, and the next reader begins with this entry
+        return StreamRetryError(
+            f"Ack.{result.verdict}() needs another delivery, and a stream has none; "
+            "raise an exception instead, which is tried `attempts` times in place"
+        )
+
+    def _decide(self, result: object) -> Decision:
+        return decide(result, self._tries + 1, self._settler.policy, None, self._messages.runner.handler)
+
+    async def _failed(
+        self, decision: Decision, message: Message[Any], offset: int, span: Span | None, began: float
+    ) -> bool:
+        """Apply any decision but an acknowledgement. Return true if the entry is due for another attempt."""
+        case = decision.outcome.case
+        if case is Case.RETRY or case in _LAST_FAILURES:
+            self._tries += 1
+            self.counters.failed += 1
+        is_stop = case in _LAST_FAILURES and self._on_failure is StreamFailure.STOP
+        if decision.outcome.copy in (".dlq", ".parked") and not is_stop:
+            await self._copy(decision, message, offset, span, began)
+            return False
+        decision = self._settler.redact(decision)
+        self._messages.record_try(message, decision, span, began, attempt=self._tries, halts=is_stop)
+        if is_stop:
+            await self._stop_at(offset, decision.reason or "no reason given", message.id, decision.error)
+            return False
+        if self._subscriber.state is not ConsumerState.DRAINING:
+            await self._pauses.pause(decision.delay.total_seconds())
+            await asyncio.sleep(0)  # without a delay, other tasks might never run
+        if self._subscriber.state is ConsumerState.DRAINING or message.delivery in self._settlements.taken_back:
+            return False
+        if self._subscriber.buffer.paused:
+            self._subscriber.buffer.put_back((message.delivery,))
+            return False
+        return True
+
+    async def _copy(
+        self, decision: Decision, message: Message[Any], offset: int, span: Span | None, began: float
+    ) -> None:
+        """Pass an entry once its copy is confirmed. After a lost connection or a stop, it is read again instead."""
+        copying = self._settlements.start(decision, message, span, began)
+        await asyncio.wait({copying})
+        if not copying.cancelling() and copying.result():
+            self.counters.skipped += 1
+            if self._advance(offset):
+                await self._save()
+
+    # The position
+
+    def _advance(self, offset: int) -> bool:
+        """Note that an entry is done. Return whether its offset is due to be saved."""
+        self.last_offset, self._next, self._tries = offset, offset + 1, 0
+        return self.saver is not None and self.saver.note(offset)
+
+    async def _save(self) -> None:
+        if self.saver is not None:
+            await self.saver.save()
+
+    async def _may_jump_to(self, offset: int) -> bool:
+        """Continue at an entry that was not the expected one. False: the reader must not handle it."""
+        expected = self._next
+        if self._subscriber.state is ConsumerState.DRAINING:
+            return False  # the stop has returned the entries between
+        if expected is None:
+            if self.saver is not None and self._start.is_relative:
+                self.saver.note(offset - 1)  # more exact than the offset that was saved at the start
+                await self.saver.save()
+        # A gap alone proves nothing: clients of the stream protocol store their positions under offsets, too.
+        elif await first_offset(self._runtime.transport, self._stream) > expected:
+            gone = f"offsets {expected} to {offset - 1} are gone, as max_age or max_bytes has removed them unread"
+            if self.last_offset is None and expected == self._start.position:
+                self._next = offset
+                await self._stop_at(offset, gone)
+                return False
+            self._runtime.report(Diagnostic(OFFSET_GONE, "error", f"{gone}; reading on from {offset}", self._stream))
+        self._next, self._tries = offset, 0
+        return True
+
+    def subscription_changed(self, state: SubscriptionState) -> None:
+        self._end_check()
+        if state.phase is SubscriptionPhase.ACTIVE and self.last_offset is not None and self.stop is None:
+            self._checking = self._runtime.run_background(self._check(self.last_offset), f"checks {self._stream}")
+
+    async def _check(self, offset: int) -> None:
+        """Stop if the stream ends before the reader's offset. The broker would silently leave out all entries up to it.
+
+        Any delivery ends the check.
+        """
+        try:
+            if await has_reached(self._runtime.transport, self._stream, offset):
+                return
+        except AcemqError:
+            return  # the subscription fails for the same reason, and the next one is checked
+        self._checking = None
+        await self._unsubscribe()
+        self._subscription.seek("first")
+        self._next = self.last_offset = None
+        cause = "it was created again, or the broker has lost its newest entries"
+        await self._stop_at(0, f"the stream ends before offset {offset}, which this reader has read; {cause}")
+
+    def _end_check(self) -> None:
+        if self._checking is not None:
+            self._checking.cancel()
+            self._checking = None
+
+    # Stopping at an entry
+
+    @property
+    def _subscription(self) -> Seeks:
+        subscription = self._subscriber.subscription
+        assert implements(subscription, Seeks)
+        return subscription
+
+    async def _unsubscribe(self) -> None:
+        """RabbitMQ closes a channel whose delivery stays unacknowledged for 30 minutes, so a stop keeps none."""
+        self._subscriber.buffer.ready.clear()
+        await self._subscription.give_back()
+
+    async def _stop_at(
+        self, offset: int, reason: str, message_id: str | None = None, error: BaseException | None = None
+    ) -> None:
+        await self._unsubscribe()
+        await self._save()
+        self.stop = ReaderStop(self._stream, offset, reason, self._runtime.clock.now())
+        self._runtime.report(
+            Diagnostic(READER_STOPPED, "error", str(self.stop), self._stream, None, message_id, self._tries, error)
+        )
+
+    def resume(self, *, skip: bool) -> bool:
+        """Subscribe again, from the first attempt or behind the entry. False: the reader has not stopped."""
+        stop, self.stop = self.stop, None
+        if stop is None:
+            return False
+        self._tries = 0
+        if skip:
+            self.counters.skipped += 1
+            self._advance(stop.offset)
+        self._subscription.resume()
+        return True
+
+    # Closing
+
+    def drain(self) -> None:
+        self._end_check()
+        self._pauses.end()
+
+    async def flush(self, deadline: Deadline) -> None:
+        self._end_check()
+        if self.saver is not None:
+            await self.saver.close(deadline)

@@ -1,0 +1,93 @@
+"""`StreamReader`: passes the entries of a stream to a handler, and its consumer."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from datetime import timedelta
+from typing import Any
+
+from acemq._aio import Closable
+from acemq.consuming.admission import Admission
+from acemq.consuming.consumer import Consumer
+from acemq.consuming.outcomes import Decision
+from acemq.consuming.processor import MessageProcessor
+from acemq.consuming.shutdown import DrainResult
+from acemq.consuming.subscriber import ConsumerState
+from acemq.errors import ClosedError, ConfigurationError
+from acemq.patterns.streams.processor import EntryProcessor
+from acemq.patterns.streams.state import StreamCounters
+from acemq.transport import Delivery, Sink, Subscription
+
+
+class _EveryEntry(Admission):
+    """Admits all entries. In a log, none expires and none has a count of deliveries."""
+
+    def rejection(self, delivery: Delivery) -> Decision | None:
+        return None
+
+
+class StreamConsumer(Consumer):
+    """The consumer of one reader, as its connection, health checks and operators know it."""
+
+    takes_max_deliveries = False
+    entries: EntryProcessor
+
+    def __init__(self, queue: str, *, entries: Callable[[MessageProcessor], EntryProcessor], **made: Any) -> None:
+        def make_processor(messages: MessageProcessor) -> EntryProcessor:
+            self.entries = entries(messages)
+            return self.entries
+
+        async def subscribe(sink: Sink, prefetch: int, options: Mapping[str, object]) -> Subscription:
+            return await self.entries.subscribe(sink, prefetch, options)
+
+        super().__init__(queue, processor=make_processor, subscribe=subscribe, admission=_EveryEntry, **made)
+
+    @property
+    def halted(self) -> str | None:
+        return None if self.entries.stop is None else str(self.entries.stop)
+
+    @property
+    def degraded_by(self) -> str | None:
+        return None if self.entries.saver is None else self.entries.saver.failure
+
+
+class StreamReader(Closable):
+    """Passes the entries of a stream to a handler, in order. `Stream.read` makes it; the end of its block closes it."""
+
+    def __init__(self, consumer: StreamConsumer) -> None:
+        self._consumer, self._entries = consumer, consumer.entries
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} of {self._consumer.queue!r}, last offset {self.last_offset}>"
+
+    @property
+    def counters(self) -> StreamCounters:
+        return self._entries.counters
+
+    @property
+    def last_offset(self) -> int | None:
+        """Offset of the newest entry that was handled or skipped. At the start it is the saved offset, if any."""
+        return self._entries.last_offset
+
+    @property
+    def stopped_at(self) -> int | None:
+        """Offset of the entry at which the reader has stopped. `None`: it reads."""
+        return None if self._entries.stop is None else self._entries.stop.offset
+
+    def resume(self, *, skip: bool = False) -> None:
+        """Continue at `stopped_at`, with all attempts. `skip`: continue behind that entry, and copy nothing.
+
+        Raises `ConfigurationError` if the reader has not stopped.
+        """
+        if self._consumer.state in (ConsumerState.DRAINING, ConsumerState.CLOSED):
+            raise ClosedError(f"the reader of stream {self._consumer.queue!r} is closed; read it again")
+        if not self._entries.resume(skip=skip):
+            raise ConfigurationError(f"the reader of stream {self._consumer.queue!r} has not stopped; see stopped_at")
+
+    async def drain(self, timeout: timedelta | None = None) -> DrainResult:
+        """Stop reading, wait up to `timeout` for the running handler, and save the offset. Idempotent."""
+        return await self._consumer.drain(timeout)
+
+    async def close(self, timeout: timedelta | None = None) -> DrainResult:
+        """The same as `drain()`."""
+        return await self.drain(timeout)

@@ -1,0 +1,49 @@
+"""State of a reader: its counters, and the entry at which it has stopped."""
+
+from __future__ import annotations
+
+import shlex
+from datetime import datetime
+from enum import Enum, auto
+
+import msgspec
+
+
+class StreamFailure(Enum):
+    """What a reader does when the last attempt at an entry has failed."""
+
+    STOP = auto()
+    """End the subscription until `resume`. Nothing is copied."""
+    SKIP = auto()
+    """Copy the entry to `{stream}.dlq`, and read on."""
+
+
+class StreamCounters(msgspec.Struct):
+    """What one reader has done."""
+
+    handled: int = 0
+    """Entries whose handler has succeeded."""
+    failed: int = 0
+    """Attempts that have failed."""
+    skipped: int = 0
+    """Entries that were dead-lettered, parked, or passed by `resume(skip=True)`."""
+
+
+class ReaderStop(msgspec.Struct, frozen=True):
+    """The entry at which a reader has stopped, and why."""
+
+    stream: str
+    offset: int
+    error: str
+    since: datetime
+
+    def __str__(self) -> str:
+        where = f"{shlex.quote(self.stream)} {self.offset}"
+        return (
+            f"{self.headline}: {self.error}. To continue with this entry: `acemq streams resume {where}`; "
+            f"to pass it: `acemq streams skip {where}`"
+        )
+
+    @property
+    def headline(self) -> str:
+        return f"the reader of stream {self.stream!r} has stopped at offset {self.offset}"

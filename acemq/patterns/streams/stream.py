@@ -1,0 +1,175 @@
+"""`Stream`: appends entries to a stream, and opens its readers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import timedelta
+from functools import partial
+from typing import Any, Generic, TypedDict, TypeVar, Unpack
+
+from acemq._aio import Opening
+from acemq._checks import check_count, check_option_names
+from acemq._inspection import implements
+from acemq.clock import check_duration
+from acemq.codec import AnyCodec, Payload, PayloadType
+from acemq.connection import Runtime
+from acemq.consuming.annotations import check_handler
+from acemq.consuming.options import ConsumeOptions
+from acemq.errors import CapabilityError, ConfigurationError, UnroutableError
+from acemq.message import Handler
+from acemq.patterns.streams.processor import EntryProcessor
+from acemq.patterns.streams.reader import StreamConsumer, StreamReader
+from acemq.patterns.streams.saver import OffsetSaver
+from acemq.patterns.streams.start import From
+from acemq.patterns.streams.state import StreamFailure
+from acemq.publishing.options import PublishOptions
+from acemq.publishing.producer import Receipt
+from acemq.retry import RetryPolicy
+from acemq.stores import OffsetStore
+from acemq.topology import check_name
+
+T = TypeVar("T")
+
+
+class ReadOptions(TypedDict, total=False):
+    """Options of a reader. All are optional."""
+
+    start: From
+    """Where it starts if no offset is saved. Default: `From.next()`."""
+    offsets: OffsetStore | None
+    """Store of its offset, so that it continues there after a restart. Default: none."""
+    save_every: int
+    """Entries after which it waits for the offset to be saved. It also saves after 5 s and at its end. Default: 100."""
+    attempts: int
+    """Calls of the handler for an entry that fails. Default: 1."""
+    delay: timedelta
+    """Wait between two attempts. Default: 1 s."""
+    on_failure: StreamFailure
+    """What follows the last attempt. Default: `StreamFailure.STOP`."""
+    prefetch: int
+    """Entries that are fetched ahead. Default: 100."""
+    handler_timeout: timedelta
+    """Time limit of the handler. It is then cancelled and fails with `HandlerTimeoutError`. Default: none."""
+    codec: AnyCodec
+    """Reads payloads. Default: the codec of the connection."""
+
+
+_OF_CONSUMERS = {
+    "retry": "a retry would append the entry again; use attempts= and delay=",
+    "idempotency": "a reader knows its entries by their offsets; use offsets=",
+    "concurrency": "a reader handles one entry at a time",
+    "group": "each reader gets every entry; to share work, use a queue",
+}
+"""Options that a reader does not have, and why."""
+
+
+class Stream(Generic[T]):
+    """A log of entries, which each reader reads from its own offset. Made by `AceMQ.stream`."""
+
+    def __init__(self, runtime: Runtime, name: str, payload: Payload[T]) -> None:
+        self.name = check_name("stream", name)
+        self._runtime, self._payload = runtime, payload
+        can = runtime.transport.capabilities
+        if not can.streams:
+            raise CapabilityError(can.transport, "streams", f"stream({name!r})", "Use RabbitMQ")
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.name!r}>"
+
+    async def publish(self, payload: T, **options: Unpack[PublishOptions]) -> Receipt:
+        """Append an entry. Returns and raises as `Connection.send` does."""
+        try:
+            return await self._runtime.producer.publish("", self.name, payload, _for_stream(options))
+        except UnroutableError as error:  # its advice would create a queue of this name
+            raise UnroutableError(
+                f"there is no stream {self.name!r}; declare it first, with Topology().stream({self.name!r})",
+                reason=error.reason,
+                routing_key=error.routing_key,
+                message_id=error.message_id,
+                code=error.code,
+            ) from error.__cause__
+
+    async def publish_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
+        """Append many entries, in order. Returns and raises as `Connection.send_many` does."""
+        return await self._runtime.producer.publish_many("", self.name, payloads, _for_stream(options))
+
+    def read(self, handler: Handler[T], **options: Unpack[ReadOptions]) -> Opening[StreamReader]:
+        """Call `handler` with each entry, one at a time and in order. Each reader gets every entry.
+
+        `Ack.reject()` and `Ack.park()` copy the entry to `{stream}.dlq` or `{stream}.parked`, and reading continues.
+        Opening declares these two queues. It raises `TopologyError` if the stream does not exist, and the error of
+        `offsets` if the saved offset cannot be loaded.
+        """
+        check_reader(handler, self._payload, options)
+        runtime, store = self._runtime, options.get("offsets")
+        policy = RetryPolicy.fixed(options.get("attempts", 1), options.get("delay", timedelta(seconds=1)))
+        consuming: ConsumeOptions = {
+            "concurrency": 1,
+            "prefetch": options.get("prefetch", 100),
+            "retry": policy.wait_in_broker_from(timedelta()),
+            "max_deliveries": None,
+            "exclusive": True,  # the consumer keeps the order; its subscription shuts out no other
+        }
+        if "handler_timeout" in options:
+            consuming["handler_timeout"] = options["handler_timeout"]
+        if "codec" in options:
+            consuming["codec"] = options["codec"]
+        saver = None
+        if store is not None and runtime.app_rules.may_keep_offsets:
+            saver = OffsetSaver(store, self.name, options.get("save_every", 100), runtime)
+        start, on_failure = options.get("start", From.next()), options.get("on_failure", StreamFailure.STOP)
+        entries = partial(EntryProcessor, runtime=runtime, start=start, on_failure=on_failure, saver=saver)
+        make = partial(StreamConsumer, entries=entries)
+
+        def consumer() -> Opening[StreamConsumer]:
+            return runtime.create_consumer(
+                make, self.name, self._payload, handler, consuming, in_place=True, may_postpone=True
+            )
+
+        async def open_reader() -> StreamReader:
+            readers = (
+                each for each in runtime.consumers if isinstance(each, StreamConsumer) and each.queue == self.name
+            )
+            check_own_offsets(self.name, store, (each.entries.saver.store for each in readers if each.entries.saver))
+            return StreamReader(await consumer())
+
+        consumer().drop()  # refuses bad options here
+        return Opening(f"reader of stream {self.name!r}", open_reader, lambda reader: reader.close())
+
+
+def check_reader(handler: Handler[Any], payload: Payload[Any], options: ReadOptions) -> None:
+    """Refuse the arguments of a reader that are wrong on any connection."""
+    check_handler(handler, payload.into if isinstance(payload, PayloadType) else payload)
+    for option in _OF_CONSUMERS.keys() & options.keys():
+        raise ConfigurationError(f"{option}= is not for a stream: {_OF_CONSUMERS[option]}")
+    given: dict[str, object] = dict(options)
+    check_option_names("read", given, ReadOptions.__annotations__)
+    for option in given.keys() & {"prefetch", "attempts", "save_every"}:
+        check_count(option, given[option])
+    check_duration("delay", given.get("delay", timedelta()), zero=True)
+    if not isinstance(start := given.get("start", From.next()), From):
+        raise ConfigurationError(f"start={start!r} must be a From, such as From.first() or From.offset(42)")
+    if not isinstance(on_failure := given.get("on_failure", StreamFailure.STOP), StreamFailure):
+        raise ConfigurationError(f"on_failure={on_failure!r} must be StreamFailure.STOP or StreamFailure.SKIP")
+    store = given.get("offsets")
+    if store is not None and (isinstance(store, type) or not implements(store, OffsetStore)):
+        raise ConfigurationError(f"offsets= must be a store such as DbOffsetStore(…), not {type(store).__name__}")
+
+
+def check_own_offsets(stream: str, store: OffsetStore | None, of_others: Iterable[OffsetStore | None]) -> None:
+    """Refuse a store that another reader of the stream has."""
+
+    def key_of(store: object) -> object:
+        return getattr(store, "reader_key", id(store))
+
+    if store is not None and key_of(store) in map(key_of, of_others):
+        raise ConfigurationError(
+            f"two readers of stream {stream!r} have the same offsets=, so a restart would skip entries of the "
+            "slower one; give each a store of its own, and each DbOffsetStore another name"
+        )
+
+
+def _for_stream(options: PublishOptions) -> PublishOptions:
+    for option in options.keys() & {"priority", "expires_in"}:
+        raise ConfigurationError(f"{option}= is not for a stream, which keeps each entry in its place; leave it out")
+    return options

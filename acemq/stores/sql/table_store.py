@@ -1,0 +1,47 @@
+"""Base class of the stores that have one table, which is defined alike for every database."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from sqlalchemy import MetaData, Table
+
+from acemq._sql.ddl import TableLocation, creating, script
+from acemq.stores.sql.source import EngineSource
+from acemq.stores.sql.store_engine import StoreEngine, check_identifier, store_metadata
+
+
+class TableStore:
+    """The engine and the table of a store."""
+
+    def __init__(self, source: EngineSource, name: str, define: Callable[[str, MetaData], Table], *, part: str) -> None:
+        """`define`: adds the table to a `MetaData`. `part`: the store's name in `acemq tables create --only`."""
+        self._source, self._define = source, define
+        self.name = check_identifier("table", name)
+        self._engine = StoreEngine(source.engine, part)
+        self._metadata = store_metadata(source.options["schema"])
+        self._table = define(name, self._metadata)
+        self.location = TableLocation(source.engine.url, self._metadata.schema, name, source.engine)
+
+    async def close(self) -> None:
+        """Close the connections of a store that was made from a URL. An engine stays the caller's."""
+        await self._source.close()
+
+    def create_table_sql(self, dialect: str | None = None) -> str:
+        """Return the SQL that creates the table and its indexes. `dialect`: postgresql, mysql, mariadb or sqlite.
+        Default: that of the engine."""
+        return script(creating([self._table], dialect or self._engine.dialect.name, if_not_exists=True))
+
+    def table(self, metadata: MetaData) -> Table:
+        """Return the table, for Alembic and for queries."""
+        return self._define(self.name, metadata)
+
+    async def create(self) -> None:
+        """Create the table if it is missing. Safe when many processes do it at once. Raises `TopologyError` if a table
+        of that name has other columns."""
+        await self._engine.create_tables(self._metadata, self._table.fullname)
+        await self.check()
+
+    async def check(self) -> None:
+        """Raise `TopologyError` if the table is missing or lacks columns."""
+        await self._engine.check_table(self._table)

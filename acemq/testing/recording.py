@@ -1,0 +1,152 @@
+"""What a `MessageHarness` records: published and handled messages, and failures."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any, Generic, TypeVar
+
+from acemq.consuming.any_consumer import AnyConsumer
+from acemq.consuming.consumer import Consumer
+from acemq.consuming.interceptors import ConsumeInterceptor
+from acemq.envelope import Envelope
+from acemq.message import Message, SettlementResult
+from acemq.publishing.draft import Draft
+from acemq.publishing.interceptors import PublishInterceptor
+from acemq.publishing.producer import Receipt
+
+T_co = TypeVar("T_co", covariant=True)
+
+
+@dataclass(frozen=True)
+class Sent(Generic[T_co]):
+    """Message that the program has published and the broker has confirmed."""
+
+    payload: T_co
+    envelope: Envelope
+    exchange: str
+    """Empty if it was sent to the queue `routing_key`."""
+    routing_key: str
+
+
+@dataclass(frozen=True)
+class Handling(Generic[T_co]):
+    """One attempt at a message, and its result."""
+
+    message: Message[T_co]
+    handled: SettlementResult
+
+
+class Log:
+    """Record of everything that one harness has seen."""
+
+    consumers: Iterable[AnyConsumer] = ()
+    """The open consumers."""
+
+    def __init__(self) -> None:
+        self.sent: list[Sent[Any]] = []
+        self.handled: list[Handling[Any]] = []
+        self.running: dict[Message[Any], None] = {}
+        self.failures: dict[str, BaseException | None] = {}
+        """Errors of tasks, by their description."""
+        self.handlers: dict[str, list[str]] = {}
+        """Names of handlers, by queue, as they were when a message arrived."""
+        self._in_threads: set[Message[Any]] = set()
+        """Messages of running plain functions that have not used up the patience."""
+        self._thread_ended = asyncio.Event()
+
+    def name(self, message: Message[Any]) -> str:
+        return f"handler {' or '.join(self.handlers[message.queue])} of {message.queue!r}"
+
+    def problems(self) -> list[str]:
+        never = [f"{self.name(each)} never ended; it was handling {each!r}" for each in self.running]
+        return [*self.failures, *never]
+
+    def took(self, message: Message[Any]) -> None:
+        self.running[message] = None
+        here = [each for each in self.consumers if isinstance(each, Consumer) and message.queue in each.queues]
+        self.handlers[message.queue] = list(dict.fromkeys(consumer.handler for consumer in here))
+        if not all(consumer._call.is_async for consumer in here):  # pyright: ignore[reportPrivateUsage]
+            self._in_threads.add(message)
+
+    async def wait_for_threads(self, patience: timedelta) -> bool:
+        """Wait in real time until a handler in a thread has ended. `False`: none runs."""
+        if not self._in_threads:
+            return False
+        self._thread_ended.clear()
+        try:
+            async with asyncio.timeout(patience.total_seconds()):
+                await self._thread_ended.wait()
+        except TimeoutError:
+            self._in_threads.clear()
+        return True
+
+    def ended(self, message: Message[Any], error: BaseException | None = None) -> None:
+        self.running.pop(message, None)
+        if message in self._in_threads:
+            self._in_threads.remove(message)
+            self._thread_ended.set()
+        # For the consumer it is a failed attempt. In a test it is more: `pytest.fail()` raises a BaseException.
+        if error is not None and not isinstance(error, (Exception, asyncio.CancelledError)):
+            self.failed(f"{self.name(message)} failed with {message!r}", error)
+
+    def failed(self, what: str, error: BaseException | None) -> None:
+        self.failures[f"{what}: {type(error).__name__}: {error}" if error else what] = error
+
+
+class PublishRecorder(PublishInterceptor):
+    def __init__(self, log: Log) -> None:
+        self._log = log
+
+    def after_publish(self, draft: Draft, receipt: Receipt, /) -> None:
+        self._log.sent.append(Sent(draft.payload, draft.envelope, draft.exchange, draft.routing_key))
+
+
+class HandlingRecorder(ConsumeInterceptor):
+    def __init__(self, log: Log) -> None:
+        self._log = log
+
+    def before_handle(self, message: Message[Any], /) -> None:
+        self._log.took(message)
+
+    def after_handle(self, message: Message[Any], decision: object, /) -> None:
+        self._log.ended(message)
+
+    def handle_failed(self, message: Message[Any], error: BaseException, /) -> None:
+        self._log.ended(message, error)
+
+    def when_settled(self, message: Message[Any], handled: SettlementResult, /) -> None:
+        self._log.ended(message)
+        self._log.handled.append(Handling(message, handled))
+
+
+class LoopErrors:
+    """Collects errors that the event loop reports while the block is open: failed tasks that nothing awaited."""
+
+    def __init__(self, log: Log) -> None:
+        self._log = log
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._before: Callable[[asyncio.AbstractEventLoop, dict[str, Any]], object] | None = None
+
+    def listen(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._before = self._loop.get_exception_handler()
+        self._loop.set_exception_handler(self._on_error)
+
+    def stop(self) -> None:
+        loop, self._loop = self._loop, None
+        if loop is not None and loop.get_exception_handler() == self._on_error:
+            loop.set_exception_handler(self._before)
+
+    def _on_error(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+        if self._loop is None:  # a harness opened later still calls this one as its predecessor
+            if self._before is None:
+                loop.default_exception_handler(context)
+            else:
+                self._before(loop, context)
+            return
+        task = context.get("task") or context.get("future")
+        name = f"task {task.get_name()!r} failed" if isinstance(task, asyncio.Task) else context.get("message", "")
+        self._log.failed(name, context.get("exception"))

@@ -1,0 +1,93 @@
+"""Moves the clock of a test from one instant to the next, and lets messages and jobs finish their work at each."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Sequence
+from datetime import datetime, timedelta
+
+from acemq._checks import check_kind
+from acemq.clock import MovableClock
+from acemq.jobs import JobHandle
+from acemq.jobs.limits import check_span
+from acemq.stores.job_values import JobRecord
+from acemq.testing import stepped_worker
+from acemq.testing.stepped_worker import SteppedWorker
+
+
+class Timeline:
+    """A clock, and the workers whose jobs run on it. Messages need only the timers of the clock."""
+
+    def __init__(self, clock: MovableClock, workers: Sequence[SteppedWorker]) -> None:
+        self._clock, self._workers = clock, workers
+        self._job_due: datetime | None = None
+
+    async def settle(self) -> None:
+        """Do all work of this instant. A job may publish a message, whose handler enqueues the next job."""
+        first = self._progress()
+        while True:
+            before = self._progress()
+            await self._clock.advance(timedelta())
+            due = [(await each.run_due(), each.clock) for each in self._workers]
+            if self._progress() == before:
+                self._job_due = min((at for at, clock in due if at and clock is self._clock), default=None)
+                return
+            if self._progress() - first > 2 * stepped_worker.MAX_RUNS_PER_INSTANT:
+                raise AssertionError("messages and jobs cause each other while the clock stands; give one a delay")
+
+    def ahead(self) -> timedelta | None:
+        """Return the time to the next instant at which something can happen, as of the last `settle`."""
+        spans = [] if self._job_due is None else [self._job_due - self._clock.now()]
+        if (timer := self._clock.next()) is not None and timer < stepped_worker.NEVER / 2:
+            # `next` adds a microsecond against rounding, which would add up along a chain of delays.
+            spans.append(max(timer - timedelta.resolution, timedelta.resolution))
+        return min(spans, default=None)
+
+    def has_job_until(self, end: datetime) -> bool:
+        """Whether a job runs, or is due by `end`, as of the last `settle`."""
+        return any(each.has_runs for each in self._workers) or (self._job_due is not None and self._job_due <= end)
+
+    async def advance(self, by: timedelta) -> None:
+        end = self._clock.now() + check_span("by", by, zero=True)
+        await self.settle()
+        while await self._step(end):
+            pass
+
+    async def finish(self, unfinished: Callable[[], Awaitable[Sequence[JobRecord]]], bound: timedelta) -> None:
+        """Advance until no job is `unfinished`. Raises `AssertionError` with those that are left after `bound`."""
+        end = self._clock.now() + check_span("bound", bound, zero=True)
+        await self.settle()
+        while left := await unfinished():
+            if not await self._step(end):
+                raise AssertionError(f"unfinished after bound={bound}: {'; '.join(map(describe, left))}")
+
+    async def run(self, handle: JobHandle, bound: timedelta) -> JobRecord:
+        """Advance until this job has ended, and return it."""
+
+        async def read() -> JobRecord:
+            if (job := await handle.get()) is None:
+                raise AssertionError(f"{handle!r} is not in the store of this harness; enqueue it within the block")
+            return job
+
+        async def unfinished() -> Sequence[JobRecord]:
+            return [] if (job := await read()).finished_at else [job]
+
+        check_kind("handle", handle, JobHandle)
+        await self.finish(unfinished, bound)
+        return await read()
+
+    async def _step(self, end: datetime) -> bool:
+        """Move to the next instant, and settle it. `False`: the clock is at `end` already."""
+        if (left := end - self._clock.now()) <= timedelta():
+            return False
+        await self._clock.advance(min(self.ahead() or left, left))
+        await self.settle()
+        return True
+
+    def _progress(self) -> int:
+        return sum(each.progress for each in self._workers)
+
+
+def describe(job: JobRecord) -> str:
+    until = f" until {job.until:%Y-%m-%d %H:%M:%S} UTC" if job.until else ""
+    error = f" ({job.last_error})" if job.last_error else ""
+    return f"job {job.id} of {job.task!r} is {job.view or job.state}{until}{error}"

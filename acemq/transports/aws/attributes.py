@@ -1,0 +1,62 @@
+"""Translates the options of a queue into attributes of SQS, and compares them with those of an existing queue."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from math import ceil
+
+from acemq.errors import CapabilityError, ConfigurationError
+from acemq.topology import Queue, Topology
+from acemq.transports.base.options import check_lease
+
+from .capabilities import OF_NEW_QUEUE
+from .limits import MAX_RETENTION_SECONDS
+from .policy import QueuePolicy
+
+_OF_FIFO_QUEUE = {"FifoQueue": "true", "DeduplicationScope": "messageGroup", "FifoThroughputLimit": "perMessageGroupId"}
+
+
+def check_queues(topology: Topology) -> None:
+    """Refuse the options that SQS lacks."""
+    OF_NEW_QUEUE.check(topology)
+    for queue in topology.queues:
+        if queue.lease is not None:
+            check_lease(f"lease of queue {queue.name!r}:", queue.lease)
+        if queue.auto_delete and not queue.exclusive:
+            option = f"auto_delete=True of queue {queue.name!r}"
+            raise CapabilityError("aws", "a count of consumers", option, "Use exclusive=True")
+        if "FifoQueue" in named_attributes(queue):
+            raise ConfigurationError(f"queue {queue.name!r} has the native attribute FifoQueue; write ordered=True")
+
+
+def named_attributes(queue: Queue) -> dict[str, str]:
+    """Return the attributes that the topology names. Only these are compared."""
+    named = {} if queue.lease is None else {"VisibilityTimeout": str(ceil(queue.lease.total_seconds()))}
+    for name, value in queue.native.get("aws", {}).items():
+        try:
+            named[name] = value if isinstance(value, str) else json.dumps(value)
+        except TypeError:
+            raise ConfigurationError(f"attribute {name} of queue {queue.name!r} must be text or fit JSON") from None
+    return named
+
+
+def attributes_of_new(queue: Queue) -> dict[str, str]:
+    retention = {"MessageRetentionPeriod": str(MAX_RETENTION_SECONDS)}
+    return {**retention, **(_OF_FIFO_QUEUE if queue.ordered else {}), **named_attributes(queue)}
+
+
+def found_attributes(queue: Queue, found: Mapping[str, str]) -> dict[str, str | None]:
+    """Return the present values of the named attributes. One that means the same is spelled as it was named."""
+    return {
+        name: wanted if _meaning(name, wanted) == _meaning(name, found.get(name, "")) else found.get(name)
+        for name, wanted in named_attributes(queue).items()
+    }
+
+
+def _meaning(name: str, text: str) -> object:
+    """SQS rewrites JSON, and a number in it may come back as text. acemq itself adds to the policy."""
+    try:
+        return QueuePolicy(text).foreign_statements if name == "Policy" else json.loads(text, parse_int=str)
+    except (ValueError, AttributeError):
+        return text

@@ -1,0 +1,139 @@
+"""Bindings: a subscription of the queue to the topic, its filter, and the queue's policy that admits the topic."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+from acemq.errors import TopologyError
+from acemq.topology import Binding
+from acemq.transport import ExchangeMissing
+
+from .directory import AwsDirectory, AwsTarget, all_of
+from .errors import CallRefused
+from .filters import EVERYTHING, Filter, includes, to_policy
+from .policy import QueuePolicy
+from .reconnector import AwsReconnector
+from .routes import list_subscriptions, read_filter
+
+READ_BACK_SECONDS = 1.0
+"""The calls have no condition. A writer that read before this one wrote gets this long to overwrite it."""
+MAX_WRITE_ROUNDS = 20
+
+
+class SnsSubscription(NamedTuple):
+    arn: str
+    clauses: Filter | None
+    """`None`: acemq has not written its filter."""
+
+
+class WantedSubscription(NamedTuple):
+    """All bindings of one queue to one exchange."""
+
+    exchange: str
+    queue: str
+    filters: dict[Binding, Filter]
+
+
+class AwsBindings:
+    def __init__(self, server: AwsReconnector, directory: AwsDirectory) -> None:
+        self._server, self._directory = server, directory
+
+    async def read(self, topic: AwsTarget, queues: Sequence[AwsTarget]) -> dict[str, SnsSubscription]:
+        """Return the subscriptions of these queues, by the queue's name."""
+        names = {queue.arn: queue.name for queue in queues}
+        listed = await list_subscriptions(self._server, topic.arn) if names else []
+        arns = {names[each["Endpoint"]]: each["SubscriptionArn"] for each in listed if each["Endpoint"] in names}
+        filters = await all_of([read_filter(self._server, arn) for arn in arns.values()])
+        return {name: SnsSubscription(arns[name], clauses) for name, clauses in zip(arns, filters, strict=True)}
+
+    async def create(self, wanted: Sequence[WantedSubscription]) -> None:
+        """Add the bindings to those that exist. Repeats until it reads back what it has written."""
+        for _ in range(MAX_WRITE_ROUNDS):
+            if not await self._write_missing(wanted):
+                return
+            await asyncio.sleep(READ_BACK_SECONDS * random.uniform(1, 1.5))
+        names = ", ".join(sorted({repr(each.queue) for each in wanted}))
+        raise TopologyError(f"another program keeps overwriting the bindings of {names}; stop it, and declare again")
+
+    async def delete_with_queue(self, url: str) -> None:
+        """Delete a queue, and first its subscriptions, which belong to their topics."""
+        answer = await self._server.ask("sqs", "GetQueueAttributes", QueueUrl=url, AttributeNames=["All"])
+        attributes = answer["Attributes"]
+        for topic in QueuePolicy(attributes.get("Policy", "")).topics:
+            with suppress(ExchangeMissing):
+                for each in await list_subscriptions(self._server, topic):
+                    if each["Endpoint"] == attributes["QueueArn"]:
+                        await self._server.ask("sns", "Unsubscribe", SubscriptionArn=each["SubscriptionArn"])
+        await self._server.ask("sqs", "DeleteQueue", QueueUrl=url)
+
+    async def _write_missing(self, wanted: Sequence[WantedSubscription]) -> bool:
+        """Return whether something was missing. Policies come first, or SNS would lose the first messages."""
+        topics = {name: await self._directory.read("exchange", name) for name in {each.exchange for each in wanted}}
+        sources: dict[str, list[AwsTarget]] = {}
+        for each in wanted:
+            sources.setdefault(each.queue, []).append(topics[each.exchange])
+        queues = {each.name: each for each in await all_of(self._directory.read("queue", name) for name in sources)}
+        has_written = any(await all_of(self._admit(queue, sources[name]) for name, queue in queues.items()))
+        for topic in topics.values():
+            of_topic = [each for each in wanted if each.exchange == topic.name]
+            present = await self.read(topic, [queues[each.queue] for each in of_topic])
+            writes = [self._subscribe(topic, queues[each.queue], each, present.get(each.queue)) for each in of_topic]
+            has_written |= any(await all_of(writes))
+        return has_written
+
+    async def _admit(self, queue: AwsTarget, topics: list[AwsTarget]) -> bool:
+        policy = policy_of(queue)
+        if not (missing := [topic.arn for topic in topics if not policy.allows(topic.arn)]):
+            return False
+        text = policy.with_topics(queue.arn, missing)
+        try:
+            await self._server.ask("sqs", "SetQueueAttributes", QueueUrl=queue.address, Attributes={"Policy": text})
+        except CallRefused as error:
+            raise TopologyError(
+                f"SQS refuses the policy of queue {queue.name!r}, which would have {len(text):,} bytes: {error}. If it "
+                "is too large, bind the queue to fewer exchanges, or admit them all by one statement with a wildcard"
+            ) from None
+        return True
+
+    async def _subscribe(
+        self, topic: AwsTarget, queue: AwsTarget, wanted: WantedSubscription, present: SnsSubscription | None
+    ) -> bool:
+        clauses = Filter().union(*wanted.filters.values())
+        try:
+            if present is None:
+                filtered = {} if clauses >= EVERYTHING else {"FilterPolicy": to_policy(clauses)}
+                await self._server.ask(
+                    "sns",
+                    "Subscribe",
+                    TopicArn=topic.arn,
+                    Protocol="sqs",
+                    Endpoint=queue.arn,
+                    Attributes={"RawMessageDelivery": "true", **filtered},
+                )
+            elif present.clauses is None or includes(present.clauses, clauses):
+                return False
+            else:
+                await self._server.ask(
+                    "sns",
+                    "SetSubscriptionAttributes",
+                    SubscriptionArn=present.arn,
+                    AttributeName="FilterPolicy",
+                    AttributeValue=to_policy(present.clauses | clauses),
+                )
+        except CallRefused as error:
+            if present is None and await self.read(topic, [queue]):
+                return True  # another program has subscribed it meanwhile, with another filter
+            keys = ", ".join(repr(binding.key) for binding in wanted.filters)
+            raise TopologyError(
+                f"SNS refuses the bindings of {queue.name!r} to {topic.name!r} on {keys}: {error}. If the filter is "
+                "too complex, bind fewer and wider patterns"
+            ) from None
+        return True
+
+
+def policy_of(queue: AwsTarget) -> QueuePolicy:
+    return QueuePolicy(queue.attributes.get("Policy", ""))

@@ -1,0 +1,135 @@
+"""Finds the queues and topics at AWS that names stand for, and remembers them."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Coroutine, Hashable, Iterable, Mapping
+from contextlib import suppress
+from typing import Any, TypeVar
+
+import msgspec
+
+from acemq.transport import AccessDenied, Capabilities, ExchangeMissing, Kind, QueueMissing
+
+from .capabilities import of_queue, of_topic
+from .names import FIFO_SUFFIX, name_at_aws, name_in
+from .reconnector import CALL_SECONDS, AwsReconnector
+
+T = TypeVar("T")
+
+MAX_KNOWN_TARGETS = 10_000
+
+
+class AwsTarget(msgspec.Struct, frozen=True, eq=False):
+    """A queue or topic, as it was when it was read."""
+
+    kind: Kind
+    name: str
+    address: str
+    """URL of the queue, or ARN of the topic."""
+    arn: str
+    is_fifo: bool
+    attributes: Mapping[str, str]
+    can: Capabilities
+
+
+class AwsDirectory:
+    def __init__(self, server: AwsReconnector) -> None:
+        self.known: dict[tuple[Kind, str], AwsTarget] = {}
+        self._server = server
+        self._account = server.options.account
+        self._shared: dict[Hashable, asyncio.Task[Any]] = {}
+
+    def name_at_aws(self, kind: Kind, name: str, *, is_fifo: bool) -> str:
+        return name_at_aws(kind, name, prefix=self._server.options.prefix, is_fifo=is_fifo)
+
+    async def find(self, kind: Kind, name: str, until: float) -> AwsTarget:
+        """Return what is known, or ask AWS. Raises `QueueMissing` or `ExchangeMissing`."""
+        if (known := self.known.get((kind, name))) is not None:
+            return known
+        return await self.share((kind, name), lambda: self._read(kind, name), until)
+
+    async def read(self, kind: Kind, name: str) -> AwsTarget:
+        """Ask AWS, even if the answer is known."""
+        return await self._server.retry(lambda: self._read(kind, name), self._server.time() + CALL_SECONDS)
+
+    async def read_if_present(self, kind: Kind, name: str) -> AwsTarget | None:
+        with suppress(QueueMissing, ExchangeMissing):
+            return await self.read(kind, name)
+        return None
+
+    async def share(self, key: Hashable, work: Callable[[], Coroutine[Any, Any, T]], until: float) -> T:
+        """Run a lookup once for all callers that need it now. Each of them has its own time limit."""
+
+        def join() -> Awaitable[T]:
+            if (task := self._shared.get(key)) is None:
+                task = self._shared[key] = self._server.track(work())
+                task.add_done_callback(lambda _: self._shared.pop(key))
+            return self._server.result_of(task)
+
+        return await self._server.retry(join, until)
+
+    def forget(self, target: AwsTarget) -> None:
+        self.known.pop((target.kind, target.name), None)
+
+    def missing(self, kind: Kind, name: str) -> QueueMissing | ExchangeMissing:
+        at_aws = self.name_at_aws(kind, name, is_fifo=False)
+        advice = "declare it first"
+        if (meant := name_in(name, self._server.options.prefix)) != name:
+            advice = f"write {meant!r}: acemq takes names without URL, ARN and {FIFO_SUFFIX}"
+        text = f"there is no {kind} {name!r} ({at_aws} in {self._server.region}); {advice}"
+        return QueueMissing(text) if kind == "queue" else ExchangeMissing(text)
+
+    async def _read(self, kind: Kind, name: str) -> AwsTarget:
+        if (known := self.known.get((kind, name))) is not None:
+            with suppress(QueueMissing, ExchangeMissing):
+                return await self._describe(kind, name, known.address)
+            self.forget(known)
+        denial = None
+        for is_fifo in (False, True):
+            try:
+                address = await self._address_of(kind, self.name_at_aws(kind, name, is_fifo=is_fifo))
+                return await self._describe(kind, name, address)
+            except (QueueMissing, ExchangeMissing):
+                pass
+            except AccessDenied as error:
+                # A policy may name only one of the two. A denial of the FIFO name alone thus says nothing.
+                if is_fifo and denial is None:
+                    break
+                denial = denial or error
+        raise denial or self.missing(kind, name)
+
+    async def _address_of(self, kind: Kind, at_aws: str) -> str:
+        server = self._server
+        if kind == "queue":
+            owner = {"QueueOwnerAWSAccountId": server.options.account} if server.options.account else {}
+            return str((await server.call("sqs", "GetQueueUrl", QueueName=at_aws, **owner))["QueueUrl"])
+        if self._account is None:  # botocore's model says that this call needs no right
+            self._account = (await server.call("sts", "GetCallerIdentity"))["Account"]
+        return f"arn:{server.partition}:sns:{server.region}:{self._account}:{at_aws}"
+
+    async def _describe(self, kind: Kind, name: str, address: str) -> AwsTarget:
+        is_fifo = address.endswith(FIFO_SUFFIX)
+        if kind == "queue":
+            answer = await self._server.call("sqs", "GetQueueAttributes", QueueUrl=address, AttributeNames=["All"])
+            attributes = answer["Attributes"]
+            arn, can = attributes["QueueArn"], of_queue(attributes, is_fifo=is_fifo)
+            self._account = self._account or arn.split(":")[4]
+        else:
+            attributes = (await self._server.call("sns", "GetTopicAttributes", TopicArn=address))["Attributes"]
+            arn, can = address, of_topic(attributes, is_fifo=is_fifo)
+        self.known.pop((kind, name), None)
+        if len(self.known) >= MAX_KNOWN_TARGETS:
+            del self.known[next(iter(self.known))]
+        self.known[kind, name] = target = AwsTarget(kind, name, address, arn, is_fifo, attributes, can)
+        return target
+
+
+async def all_of(work: Iterable[Coroutine[Any, Any, T]]) -> list[T]:
+    """Run the calls concurrently. If one fails, the others end first, so that none is left behind."""
+    results: list[T] = []
+    for result in await asyncio.gather(*work, return_exceptions=True):
+        if isinstance(result, BaseException):
+            raise result
+        results.append(result)
+    return results

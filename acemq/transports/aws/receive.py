@@ -1,0 +1,151 @@
+"""Long polls, and `pull`, which consists of them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from datetime import timedelta
+from functools import partial
+from math import ceil
+from typing import TYPE_CHECKING
+
+from acemq.errors import AcemqError, ClosedError
+from acemq.transport import Delivery, NotConnected, QueueMissing, TimedOut
+from acemq.transports.base.leases import LeaseHolder
+
+from .envelope import SYSTEM_ATTRIBUTES, read_message
+from .limits import DEFAULT_VISIBILITY_SECONDS, MAX_BATCH_ENTRIES
+from .reconnector import CALL_SECONDS
+from .settle import SqsLease
+
+if TYPE_CHECKING:
+    from .parts import AwsParts
+
+SHORTEST_POLL_SECONDS = 1
+"""A poll without a wait asks only some servers, and can miss messages (botocore's model of ReceiveMessage)."""
+
+
+class SqsReceiver:
+    """Receives from one queue for one holder of leases."""
+
+    def __init__(
+        self,
+        parts: AwsParts,
+        queue: str,
+        holder: LeaseHolder,
+        lease: timedelta | None,
+        give_up_successors: Callable[[SqsLease], Sequence[SqsLease]] = lambda _: (),
+    ) -> None:
+        self._parts, self._queue, self._holder, self._lease = parts, queue, holder, lease
+        self._give_up_successors = give_up_successors
+
+    async def receive(self, most: int, wait_seconds: int) -> dict[SqsLease, Delivery]:
+        """Make one long poll. SQS has no call that ends one, so a cancelled poll may hide messages for a lease."""
+        server, directory = self._parts.server, self._parts.directory
+        queue = await directory.find("queue", self._queue, server.time() + CALL_SECONDS)
+        length = self._lease or (queue.can.lease and queue.can.lease.default)
+        seconds = ceil(length.total_seconds()) if length else DEFAULT_VISIBILITY_SECONDS
+        try:
+            answer = await server.call(
+                "sqs",
+                "ReceiveMessage",
+                QueueUrl=queue.address,
+                MaxNumberOfMessages=min(most, MAX_BATCH_ENTRIES),
+                WaitTimeSeconds=wait_seconds,
+                VisibilityTimeout=seconds,
+                MessageAttributeNames=["All"],
+                MessageSystemAttributeNames=SYSTEM_ATTRIBUTES,
+            )
+        except QueueMissing:
+            directory.forget(queue)
+            raise directory.missing("queue", self._queue) from None
+        now = server.options.clock.monotonic()
+        received: dict[SqsLease, Delivery] = {}
+        for message in answer.get("Messages", ()):
+            lease = SqsLease(
+                holder=self._holder,
+                until=now + seconds,
+                queue=queue,
+                handle=message["ReceiptHandle"],
+                received_at=now,
+                group=message.get("Attributes", {}).get("MessageGroupId") if queue.is_fifo else None,
+                give_up_successors=self._give_up_successors,
+            )
+            received[lease] = read_message(message, self._queue, lease, lease.group)
+        return received
+
+
+class SqsPull:
+    """It polls in a task of its own, so that it can return the messages of a cancelled caller to their queue."""
+
+    def __init__(self, parts: AwsParts, queue: str, most: int, wait: timedelta, lease: timedelta | None) -> None:
+        self._parts, self._server, self._most = parts, parts.server, most
+        self._receiver = SqsReceiver(parts, queue, parts.pulled, lease)
+        self._until = parts.server.time() + wait.total_seconds()
+        self._now = parts.server.options.clock.monotonic
+        self._received: dict[SqsLease, Delivery] = {}
+        self._is_cancelled = False
+
+    async def run(self) -> list[Delivery]:
+        self._parts.pulled.prune(self._now())
+        polling = self._server.track(self._poll())
+        try:
+            await self._server.result_of(polling)
+            if self._parts.is_closing:
+                raise ClosedError("the transport is closed")
+        except BaseException:
+            self._is_cancelled = True
+            if polling.done():
+                self._requeue()
+            raise
+        self._parts.pulled.held.update(self._received)
+        return list(self._received.values())
+
+    def _requeue(self) -> None:
+        if self._server.is_connected:
+            self._parts.settler.requeue(self._received)
+        self._received = {}
+
+    @property
+    def _is_wanted(self) -> bool:
+        return not self._is_cancelled and not self._parts.is_closing
+
+    async def _poll(self) -> None:
+        await self._wait_for_first()
+        if self._received:
+            await self._collect_more()
+        if not self._is_wanted:
+            self._requeue()
+
+    async def _collect_more(self) -> None:
+        # A trickle of messages must not use up the lease of the first.
+        first = next(iter(self._received))
+        collect_until = first.received_at + (first.until - first.received_at) / 3 - SHORTEST_POLL_SECONDS
+        while self._is_wanted and (room := self._most - len(self._received)) and self._now() < collect_until:
+            try:
+                more = await self._receiver.receive(room, SHORTEST_POLL_SECONDS)
+            except AcemqError:
+                return  # the next pull meets the error again
+            if not more:
+                return
+            self._received |= more
+
+    async def _wait_for_first(self) -> None:
+        server = self._server
+        while self._is_wanted:
+            await server.wait_connected(self._until)
+            seconds = max(min(ceil(self._until - server.time()), server.options.wait_seconds), SHORTEST_POLL_SECONDS)
+            try:
+                self._received = await server.retry(partial(self._try, seconds), server.time() + seconds + CALL_SECONDS)
+            except TimedOut as error:
+                raise NotConnected(str(error), hosts=(server.name,)) from None
+            if self._received or (server.time() >= self._until and server.is_connected):
+                return
+
+    async def _try(self, seconds: int) -> dict[SqsLease, Delivery]:
+        """After a lost connection it returns nothing, so that the wait for the next one ends with that of the pull."""
+        try:
+            return await self._receiver.receive(self._most, seconds) if self._is_wanted else {}
+        except (NotConnected, TimedOut):
+            if self._server.is_connected:
+                raise
+            return {}

@@ -1,0 +1,179 @@
+"""Settles deliveries and renews their leases: deletes messages, and changes their visibility."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from datetime import timedelta
+from functools import cache
+from math import ceil
+from typing import Any
+
+from acemq.errors import ClosedError
+from acemq.transport import (
+    Delivery,
+    Published,
+    QueueMissing,
+    Renewal,
+    Settled,
+    Settlement,
+    TransportError,
+    Verb,
+)
+from acemq.transports.base.leases import DeliveryLease, report_stale
+
+from .batching import BatchCall, BatchEntry, Batchers
+from .directory import AwsTarget
+from .errors import CallRefused
+from .limits import MAX_VISIBILITY_SECONDS
+from .polls import OpenPolls
+from .reconnector import CALL_SECONDS, AwsReconnector
+
+MAX_TRIES = 3
+HOLD_MARGIN_SECONDS = 30
+"""Kept free of the 12 hours, which SQS counts from a moment before its answer until the arrival of the change."""
+
+_LOST = Renewal("lost")
+
+log = logging.getLogger("acemq.aws")
+
+
+class SqsLease(DeliveryLease):
+    queue: AwsTarget
+    handle: str
+    received_at: float
+    group: str | None
+    """`None` in a standard queue."""
+    give_up_successors: Callable[[SqsLease], Sequence[SqsLease]]
+    """Takes the later deliveries of its group from their consumer, which would otherwise handle them first."""
+
+    def is_live(self, now: float) -> bool:
+        return not self.is_released and now < self.until
+
+
+class AwsSettler:
+    def __init__(self, server: AwsReconnector, polls: OpenPolls) -> None:
+        self._server, self._polls, self._now = server, polls, server.options.clock.monotonic
+        self.settlements = Batchers(server)
+        self.renewals = Batchers(server)
+        """Apart, so that they never wait behind settlements."""
+
+    async def settle(self, batch: Sequence[Settlement]) -> list[Settled]:
+        results: list[Settled] = []
+        wanted: dict[int, SqsLease] = {}
+        changes: dict[SqsLease, int | None] = {}
+        now = self._now()
+        for item in batch:
+            # SQS accepts an old receipt handle without an error (DeleteMessage), so only the clock can tell.
+            if (lease := _live_lease(item.delivery, now)) is None:
+                results.append(report_stale(item, log))
+                continue
+            if item.verb is not Verb.REQUEUE or _can_requeue(item):
+                lease.is_released, wanted[len(results)] = True, lease
+                changes[lease] = ceil(item.delay.total_seconds()) if item.verb is Verb.REQUEUE else None
+            results.append(Settled.FAILED)
+        if changes:
+            for requeued in [lease for lease, seconds in changes.items() if seconds is not None and lease.group]:
+                changes.update(dict.fromkeys(requeued.give_up_successors(requeued), 0))
+            settled: dict[SqsLease, Settled] = {}
+            with suppress(ClosedError):
+                settled = await self._server.result_of(self._carry_out(changes))
+            for at, lease in wanted.items():
+                results[at] = settled.get(lease, Settled.FAILED)
+                if results[at] is Settled.STALE:
+                    report_stale(batch[at], log)
+        return results
+
+    def requeue(self, leases: Iterable[SqsLease]) -> asyncio.Task[dict[SqsLease, Settled]]:
+        """Make the messages visible again, in the background."""
+        changes: dict[SqsLease, int | None] = dict.fromkeys(leases, 0)
+        for lease in changes:
+            lease.is_released = True
+        return self._carry_out(changes)
+
+    def requeue_successors(self, lost: SqsLease) -> None:
+        """Keep the order of a group, one of whose deliveries is lost."""
+        if lost.group and (successors := lost.give_up_successors(lost)):
+            self.requeue(successors)
+
+    async def renew(self, batch: Sequence[Delivery], length: timedelta) -> list[Renewal]:
+        now, seconds = self._now(), ceil(length.total_seconds())
+        leases = [_live_lease(delivery, now) for delivery in batch]
+        entries = await self._send(self.renewals, {lease: seconds for lease in leases if lease is not None})
+        return [_LOST if lease is None else self._renewal(lease, entries[lease], now) for lease in leases]
+
+    def _renewal(self, lease: SqsLease, entry: BatchEntry, began: float) -> Renewal:
+        result = entry.outcome
+        if lease.is_released:
+            return _LOST
+        if self._is_gone(lease, entry):
+            self.requeue_successors(lease)
+            return _LOST
+        if result.outcome is not Published.ROUTED:
+            return Renewal("failed", error=result.error if isinstance(result.error, TransportError) else None)
+        lease.holder.extend(lease, began + entry.fields["VisibilityTimeout"])
+        return Renewal("renewed", lease.until)
+
+    def _carry_out(self, changes: dict[SqsLease, int | None]) -> asyncio.Task[dict[SqsLease, Settled]]:
+        """In a task of its own, as the holders must learn the results even if the caller is cancelled."""
+        return self._server.track(self._change(changes))
+
+    async def _change(self, changes: dict[SqsLease, int | None]) -> dict[SqsLease, Settled]:
+        results: dict[SqsLease, Settled] = {}
+        # Otherwise each poll of a stopped consumer would take the messages in turn, and SQS would count a delivery.
+        least = cache(self._polls.seconds_until_unwanted_end)
+        for lease, seconds in changes.items():
+            if seconds is not None:
+                changes[lease] = max(seconds, least(lease.queue.name))
+        for lease, entry in (await self._send(self.settlements, changes)).items():
+            if entry.outcome.outcome is Published.ROUTED:
+                results[lease] = Settled.DONE
+            elif self._is_gone(lease, entry) and not entry.open_tries:
+                results[lease] = Settled.STALE
+            else:
+                results[lease], lease.is_released = Settled.FAILED, False  # the caller may try again
+            lease.holder.release(lease)
+        return results
+
+    async def _send(self, batchers: Batchers, changes: dict[SqsLease, Any]) -> dict[SqsLease, BatchEntry]:
+        """`changes`: the seconds for which each message is to stay invisible. `None` deletes it."""
+        now, loop_time = self._now(), self._server.time()
+        entries: dict[SqsLease, BatchEntry] = {}
+        by_call: dict[tuple[str, str], list[BatchEntry]] = {}
+        for lease, seconds in changes.items():
+            deadline = loop_time + min(CALL_SECONDS, lease.until - now)
+            entries[lease] = entry = BatchEntry({"ReceiptHandle": lease.handle}, deadline)
+            if seconds is not None:
+                left = int(MAX_VISIBILITY_SECONDS - HOLD_MARGIN_SECONDS - (now - lease.received_at))
+                entry.fields["VisibilityTimeout"] = max(min(seconds, left), 0)
+            operation = "DeleteMessageBatch" if seconds is None else "ChangeMessageVisibilityBatch"
+            by_call.setdefault((operation, lease.queue.address), []).append(entry)
+        futures = [
+            future
+            for key, some in by_call.items()
+            for future in batchers.submit(BatchCall(*key, is_idempotent=True, max_tries=MAX_TRIES), some, CALL_SECONDS)
+        ]
+        for future in futures:
+            await future
+        return entries
+
+    def _is_gone(self, lease: SqsLease, entry: BatchEntry) -> bool:
+        """Whether a failed change shows that the message no longer belongs to this receipt handle."""
+        error = entry.outcome.error
+        is_entry_refused = isinstance(error, CallRefused) and error.code is None
+        return is_entry_refused or isinstance(error, QueueMissing) or (error is not None and lease.until <= self._now())
+
+
+def _live_lease(delivery: Delivery, now: float) -> SqsLease | None:
+    lease = delivery.receipt
+    return lease if isinstance(lease, SqsLease) and lease.is_live(now) else None
+
+
+def _can_requeue(item: Settlement) -> bool:
+    if item.headers is None and item.delay.total_seconds() <= MAX_VISIBILITY_SECONDS:
+        return True
+    wanted = "other headers" if item.headers is not None else f"a delay of {item.delay}"
+    log.error("SQS cannot requeue message %r of %r with %s", item.delivery.message_id, item.delivery.queue, wanted)
+    return False

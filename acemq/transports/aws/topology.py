@@ -1,0 +1,228 @@
+"""Compares a topology with the queues and topics at AWS, creates the missing ones, and deletes them."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import cast, get_args
+
+from msgspec.structs import replace
+
+from acemq.errors import CapabilityError, TopologyError
+from acemq.topology import Exchange, ExchangeKind, Finding, Queue, Topology, check_drift, lane_queues_of
+from acemq.transport import ApplyMode, ExchangeMissing, Kind, QueueMissing
+from acemq.transports.base.topology import as_created, binding_finding, check_bindings, compare
+
+from . import limits
+from .attributes import attributes_of_new, found_attributes, named_attributes
+from .bindings import AwsBindings, SnsSubscription, WantedSubscription, policy_of
+from .directory import AwsDirectory, AwsTarget, all_of
+from .errors import QUEUE_EXISTS, CallRefused
+from .filters import filter_for, includes
+from .private_queues import PrivateQueues
+from .reconnector import AwsReconnector
+from .routes import TopicRoutes
+
+KIND_TAG = "acemq:kind"
+CHANGED_FILTER_NOTE = "SNS can take 15 minutes to apply a changed filter"
+"""Source: SNS Developer Guide, "Amazon SNS subscription filter policies"."""
+_COUNTS = ("", "NotVisible", "Delayed")
+
+
+def counts_of(queue: AwsTarget) -> list[int]:
+    """Return the numbers of ready, unacknowledged and delayed messages."""
+    return [int(queue.attributes.get(f"ApproximateNumberOfMessages{which}", 0)) for which in _COUNTS]
+
+
+class AwsTopology:
+    def __init__(self, server: AwsReconnector, directory: AwsDirectory, routes: TopicRoutes) -> None:
+        self._server, self._directory, self._routes = server, directory, routes
+        self._bindings = AwsBindings(server, directory)
+        self.private = PrivateQueues(server, self._bindings)
+
+    async def apply(self, topology: Topology, mode: ApplyMode) -> list[Finding]:
+        queues = await self._read_all(
+            "queue", {*(each.name for each in topology.queues), *(each.queue for each in topology.bindings)}
+        )
+        topics = await self._read_all(
+            "exchange", {*(each.name for each in topology.exchanges), *(each.exchange for each in topology.bindings)}
+        )
+        check_bindings(topology, queues, topics)
+        kinds: dict[str, ExchangeKind] = {each.name: each.kind for each in topology.exchanges}
+        for name, topic in topics.items():
+            kinds[name] = await self._kind_of(topic)
+        wanted = _subscriptions_of(topology, kinds)
+        _check_order(topology, queues, topics)
+        present = {
+            name: await self._bindings.read(
+                topic, [queues[each.queue] for each in wanted if each.exchange == name and each.queue in queues]
+            )
+            for name, topic in topics.items()
+        }
+        findings: list[Finding] = []
+        for exchange in topology.exchanges:
+            findings += self._compare_exchange(exchange, topics.get(exchange.name), kinds.get(exchange.name))
+        for queue in topology.queues:
+            findings += self._compare_queue(queue, queues.get(queue.name))
+        incomplete: list[WantedSubscription] = []
+        for each in wanted:
+            subscription = present.get(each.exchange, {}).get(each.queue)
+            is_admitted = subscription is not None and policy_of(queues[each.queue]).allows(topics[each.exchange].arn)
+            findings += (of_bindings := list(_compare_bindings(each, subscription, is_admitted)))
+            if any(finding.verdict == "missing" for finding in of_bindings):
+                incomplete.append(each)
+        if mode is not ApplyMode.REPORT:
+            check_drift(findings, nor_missing=mode is ApplyMode.VERIFY)
+        if mode is not ApplyMode.CREATE:
+            return findings
+        await self._create(topology, queues, topics, incomplete)
+        return as_created(findings)
+
+    async def delete(self, kind: Kind, name: str, *, only_if_empty: bool) -> bool:
+        target = await self._directory.read_if_present(kind, name)
+        if target is None or (only_if_empty and kind == "queue" and any(counts_of(target))):
+            return False
+        with suppress(QueueMissing, ExchangeMissing):  # also after a try whose answer was lost
+            if kind == "queue":
+                await self._bindings.delete_with_queue(target.address)
+                self.private.urls.pop(name, None)
+            else:
+                await self._server.ask("sns", "DeleteTopic", TopicArn=target.arn)
+        self._directory.forget(target)
+        self._routes.forget()
+        return True
+
+    # Reading
+
+    async def _read_all(self, kind: Kind, names: set[str]) -> dict[str, AwsTarget]:
+        found = await all_of([self._directory.read_if_present(kind, name) for name in names])
+        return {target.name: target for target in found if target is not None}
+
+    async def _kind_of(self, topic: AwsTarget) -> ExchangeKind:
+        answer = await self._server.ask("sns", "ListTagsForResource", ResourceArn=topic.arn)
+        kind = next((tag["Value"] for tag in answer.get("Tags", ()) if tag["Key"] == KIND_TAG), None)
+        return cast("ExchangeKind", kind) if kind in get_args(ExchangeKind) else "topic"
+
+    def _compare_exchange(self, exchange: Exchange, topic: AwsTarget | None, kind: str | None) -> Iterator[Finding]:
+        return self._compare("exchange", exchange, topic, {"kind": exchange.kind}, {"kind": kind})
+
+    def _compare_queue(self, queue: Queue, found: AwsTarget | None) -> Iterator[Finding]:
+        present = {} if found is None else found_attributes(queue, found.attributes)
+        return self._compare("queue", queue, found, {**named_attributes(queue)}, {**present})
+
+    def _compare(
+        self,
+        kind: Kind,
+        described: Queue | Exchange,
+        target: AwsTarget | None,
+        wanted: dict[str, object],
+        found: dict[str, object],
+    ) -> Iterator[Finding]:
+        is_fifo = described.ordered if target is None else target.is_fifo
+        if described.ordered:  # a FIFO queue also serves a topology that asks for no order
+            wanted, found = {**wanted, "ordered": True}, {**found, "ordered": is_fifo}
+        at_aws = self._directory.name_at_aws(kind, described.name, is_fifo=is_fifo)
+        for finding in compare(kind, described.name, wanted, None if target is None else found):
+            yield finding if at_aws == described.name else replace(finding, note=f"at AWS: {at_aws}")
+
+    # Creating
+
+    async def _create(
+        self,
+        topology: Topology,
+        queues: dict[str, AwsTarget],
+        topics: dict[str, AwsTarget],
+        subscriptions: list[WantedSubscription],
+    ) -> None:
+        new_queues = [queue for queue in topology.queues if queue.name not in queues]
+        new_topics = [exchange for exchange in topology.exchanges if exchange.name not in topics]
+        # A consumer that found a queue without its high lane would never read the other lanes.
+        names = {queue.name for queue in new_queues}
+        last = [queue for queue in new_queues if lane_queues_of(queue.name)[-1] in names]
+        first = [queue for queue in new_queues if queue not in last]
+        await all_of([self._create_queues(first), *map(self._create_topic, new_topics)])
+        await self._create_queues(last)
+        made = await all_of([self._directory.read("queue", queue.name) for queue in new_queues])
+        # Another program may have been first, with other attributes.
+        check_drift([each for pair in zip(new_queues, made, strict=True) for each in self._compare_queue(*pair)])
+        await all_of([self._directory.read("exchange", exchange.name) for exchange in new_topics])
+        for queue in topology.queues:
+            if queue.exclusive and queue.name in queues:
+                await self.private.adopt(queues[queue.name])
+        if subscriptions:
+            try:
+                await self._bindings.create(subscriptions)
+            finally:
+                self._routes.forget()
+
+    async def _create_queues(self, queues: list[Queue]) -> None:
+        if queues:
+            await all_of([*map(self._create_queue, queues)])
+            await asyncio.sleep(limits.NEW_QUEUE_SECONDS)
+
+    async def _create_queue(self, queue: Queue) -> None:
+        try:
+            answer = await self._server.ask(
+                "sqs",
+                "CreateQueue",
+                QueueName=self._directory.name_at_aws("queue", queue.name, is_fifo=queue.ordered),
+                Attributes=attributes_of_new(queue),
+                **{"tags": self.private.tags()} if queue.exclusive else {},
+            )
+        except CallRefused as error:
+            if QUEUE_EXISTS not in error.codes:
+                raise TopologyError(f"queue {queue.name!r} cannot be created: {error}") from None
+        else:
+            if queue.exclusive:
+                self.private.add(queue.name, answer["QueueUrl"])
+
+    async def _create_topic(self, exchange: Exchange) -> None:
+        try:
+            await self._server.ask(
+                "sns",
+                "CreateTopic",
+                Name=self._directory.name_at_aws("exchange", exchange.name, is_fifo=exchange.ordered),
+                Tags=[{"Key": KIND_TAG, "Value": exchange.kind}],
+                **{"Attributes": {"FifoTopic": "true"}} if exchange.ordered else {},
+            )
+        except CallRefused as error:
+            raise TopologyError(f"exchange {exchange.name!r} cannot be created: {error}") from None
+
+
+def _subscriptions_of(topology: Topology, kinds: dict[str, ExchangeKind]) -> list[WantedSubscription]:
+    wanted: dict[tuple[str, str], WantedSubscription] = {}
+    for binding in topology.bindings:
+        pair = binding.exchange, binding.queue
+        subscription = wanted.setdefault(pair, WantedSubscription(*pair, {}))
+        subscription.filters[binding] = filter_for(binding, kinds[binding.exchange])
+    return list(wanted.values())
+
+
+def _check_order(topology: Topology, queues: dict[str, AwsTarget], topics: dict[str, AwsTarget]) -> None:
+    """Subscribe would answer "FIFO SQS Queues can not be subscribed to standard SNS topics", after other changes."""
+    fifo_queues = {each.name for each in topology.queues if each.ordered}
+    fifo_queues |= {name for name, each in queues.items() if each.is_fifo}
+    fifo_topics = {each.name for each in topology.exchanges if each.ordered}
+    fifo_topics |= {name for name, each in topics.items() if each.is_fifo}
+    for binding in topology.bindings:
+        if binding.queue in fifo_queues and binding.exchange not in fifo_topics:
+            option = f"the binding of the ordered queue {binding.queue!r}"
+            advice = "Declare the exchange with ordered=True"
+            raise CapabilityError(f"exchange {binding.exchange!r} on aws", "order", option, advice)
+
+
+def _compare_bindings(
+    wanted: WantedSubscription, present: SnsSubscription | None, is_admitted: bool
+) -> Iterator[Finding]:
+    for binding, clauses in wanted.filters.items():
+        missing = binding_finding(binding, is_present=False)
+        if present is None:
+            yield missing
+        elif present.clauses is None:
+            note = "its subscription has a filter that acemq cannot extend; remove that filter, or this binding"
+            yield replace(missing, verdict="drift", note=note)
+        elif not includes(present.clauses, clauses):
+            yield replace(missing, note=CHANGED_FILTER_NOTE)
+        else:
+            yield binding_finding(binding, is_present=is_admitted)

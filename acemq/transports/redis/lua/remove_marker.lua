@@ -1,0 +1,5 @@
+-- Removes the client's marker.
+
+call('HDEL', markers, client)
+call('ZREM', renewals, client)
+call('UNLINK', sign_of_life)

@@ -1,0 +1,6 @@
+from django.db import models
+
+
+class Order(models.Model):
+    number = models.CharField(primary_key=True, max_length=40)
+    shipped_at = models.DateTimeField(null=True)

@@ -1,0 +1,27 @@
+import os
+from pathlib import Path
+
+DEBUG = True
+SECRET_KEY = "only for this example"
+ROOT_URLCONF = "shop.views"
+TIME_ZONE = "Europe/Paris"
+
+INSTALLED_APPS = ["acemq.contrib.django", "shop"]
+TASKS = {
+    "default": {
+        "BACKEND": "acemq.contrib.django.TaskBackend",
+        "QUEUES": ["default", "mail"],
+    }
+}
+
+DATABASES = {
+    "default": {
+        "ENGINE": "django.db.backends.sqlite3",
+        "NAME": os.environ.get(
+            "SHOP_DATABASE", Path(__file__).parents[1] / "shop.db"
+        ),
+        "OPTIONS": {"transaction_mode": "IMMEDIATE"},
+        "CONN_MAX_AGE": 600,
+        "CONN_HEALTH_CHECKS": True,
+    }
+}

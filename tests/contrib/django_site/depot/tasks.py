@@ -1,0 +1,96 @@
+import os
+import threading
+import time
+from contextlib import suppress
+from datetime import timedelta
+
+from django.db import IntegrityError
+from django.utils import timezone
+
+from acemq import Ack, RetryPolicy
+from acemq.contrib.django import get_jobs, schedule, task_options
+from acemq.jobs import JobContext
+from depot.api import task
+from depot.models import Parcel
+
+MINUTE = timedelta(minutes=1)
+
+
+class Damaged(Exception): ...
+
+
+@task
+def pack(label):
+    Parcel.objects.create(label=label)
+
+
+@task
+async def pack_async(label):
+    return (await Parcel.objects.acreate(label=label)).label
+
+
+@task
+def echo(*args, **kwargs):
+    return [args, kwargs]
+
+
+@task
+def fail(how):
+    raise {"own": Damaged, "builtin": ValueError, "exit": SystemExit}[how]("100 % broken")
+
+
+@task
+def give(what):
+    return {"set": {1}, "large": "x" * 70_000, "numbered": {1: 2}}[what]
+
+
+@task(takes_context=True, queue_name="mail", priority=3)
+@task_options(retry=RetryPolicy.fixed(3, MINUTE), name="depot.flaky", aliases=["depot.shaky"])
+def flaky(context, failures):
+    if context.attempt <= failures:
+        raise Damaged(f"attempt {context.attempt}")
+    result = context.task_result
+    return [result.id, result.status, result.task.priority, result.args, result.worker_ids[-1]]
+
+
+@task
+def look_around():
+    return [threading.get_ident(), Parcel.objects.count(), timezone.now().isoformat()]
+
+
+@task
+@task_options(atomic=True)
+def book(how):
+    parcel = Parcel.objects.create(label=how)
+    pack.enqueue(f"after {how}")
+    if how == "raises":
+        raise Damaged
+    if how == "catches":
+        with suppress(IntegrityError):
+            Parcel.objects.create(id=parcel.id)
+    return Ack.reject("no") if how == "rejects" else how
+
+
+@task
+@task_options(process=True, timeout=timedelta(seconds=2))
+def pack_apart(label, seconds=0):
+    time.sleep(seconds)
+    Parcel.objects.create(label=label)
+    return os.getpid()
+
+
+@task(backend="at_once")
+def elsewhere():
+    return "ran"
+
+
+@get_jobs().task("depot.count")
+def count(job: JobContext, label: str) -> None:
+    job.step_sync("pack", pack.func, f"{label} at attempt {job.attempt}")
+
+
+def no_task():
+    Parcel.objects.create(label="no task")
+
+
+schedule("new-year", "0 0 1 1 *", pack, args=["new year"])

@@ -1,0 +1,103 @@
+"""The backend for `django.tasks`, in a project whose processes are real ones. Before Django 6 it has the backport."""
+
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.jobs.databases import DATABASES, execute, new_database
+
+ROOT = Path(__file__).parents[2]
+SITE = Path(__file__).parent / "django_site"
+SERVERS = ("postgresql", "mariadb")
+KEPT = ("without", "killed")
+
+
+def manage(url, *words, code=0, **options):
+    """Run `manage.py` with these options of the backend, and return its output."""
+    environment = {**os.environ, "PYTHONPATH": str(ROOT), "DEPOT_URL": url, "DEPOT_OPTIONS": json.dumps(options)}
+    done = subprocess.run(
+        [sys.executable, "manage.py", *words], cwd=SITE, env=environment, text=True, timeout=120, check=False,
+        stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+    )  # fmt: skip
+    assert done.returncode == code, done.stdout
+    return done.stdout
+
+
+def shell(url, program, **options):
+    return manage(url, "shell", "-v0", "-c", f"from depot.tasks import *\n{program}", **options)
+
+
+def labels(url):
+    return sorted(execute(url, "SELECT label FROM depot_parcel"))
+
+
+@pytest.mark.parametrize("database", ["sqlite", *(pytest.param(each, marks=pytest.mark.slow) for each in SERVERS)])
+def test_the_backend_and_the_harness_pass_the_tests_of_the_project(database, request):
+    output = manage(new_database(request, database), "test", "--noinput")
+    written = len(re.findall(r"\btest_\w+(?=\(self| =)", (SITE / "depot" / "tests.py").read_text()))
+    assert f"Ran {written} tests" in output
+
+
+@pytest.mark.parametrize("database", DATABASES)
+def test_a_job_exists_exactly_when_its_row_does_and_a_worker_runs_it(database, request):
+    url = new_database(request, database)
+    output = shell(url, "from depot.transactions import main; main()", code=-signal.SIGKILL)
+    assert output.count("lacks the tables for jobs; add 'acemq.contrib.django' to INSTALLED_APPS, and run `man") == 2
+    assert labels(url) == sorted(KEPT)
+
+    manage(url, "acemq_worker", "--until-idle", "--concurrency", "3")
+    ran = [f"{label}: {kind}" for label in KEPT for kind in ("plain", "locked", "own at attempt 1")]
+    assert labels(url) == sorted([*KEPT, *ran, "atomic", "after atomic"])
+    assert execute(url, "SELECT name FROM acemq_job_schedules") == ["new-year"]
+
+
+@pytest.mark.slow
+def test_the_commands_have_the_options_and_the_errors_of_acemq(tmp_path):
+    url = f"sqlite:///{tmp_path}/depot.db"
+    of_acemq = subprocess.check_output([sys.executable, "-m", "acemq", "jobs", "work", "--help"], cwd=ROOT, text=True)
+    assert set(re.findall(r"--[a-z-]+", of_acemq)) <= set(re.findall(r"--[a-z-]+", manage(url, "acemq_worker", "-h")))
+    assert "run `manage.py migrate`" in manage(url, "acemq_worker", code=1)
+    assert "TASKS has no entry 'other'" in manage(url, "acemq_worker", "--backend", "other", code=2)
+    assert "DATABASES has no alias 'jobs'" in manage(url, "acemq_worker", "--skip-checks", code=2, database="jobs")
+
+    assert "Created the tables" in manage(url, "migrate", "--run-syncdb")
+    execute(url, "DROP TABLE acemq_job_steps")
+    assert "Created the tables" in manage(url, "migrate")
+    shell(url, "pack.enqueue('default'); pack.using(queue_name='mail').enqueue('mail'); echo.enqueue()")
+    for table in ("acemq_jobs", "acemq_job_subqueues"):
+        execute(url, f"UPDATE {table} SET task = 'depot.tasks.no_task' WHERE task = 'depot.tasks.echo'")
+    manage(url, "acemq_worker", "mail", "--until-idle", "--processes", "2")
+    assert labels(url) == ["mail"]
+    assert "depot.tasks.no_task" in manage(url, "acemq_worker", "--until-idle")
+    assert labels(url) == ["default", "mail"]
+    assert "depot.tasks.no_task" in manage(url, "acemq", "jobs", "ls", "--wide")
+
+
+@pytest.mark.slow
+def test_the_jobs_can_be_in_redis(tmp_path, redis_url):
+    url = f"sqlite:///{tmp_path}/depot.db"
+    options = {"store": redis_url}
+    manage(url, "migrate", "--run-syncdb", **options)
+    job = shell(url, "print(pack_async.enqueue('redis').id)", **options).strip()
+    manage(url, "acemq_worker", "--until-idle", **options)
+    assert shell(url, f"print(pack_async.get_result({job!r}).return_value)", **options) == "redis\n"
+    assert execute(url, "SELECT name FROM sqlite_master WHERE name LIKE 'acemq%'") == []
+
+
+@pytest.mark.slow
+def test_a_task_runs_in_a_child_process_that_its_time_limit_kills(postgres_url):
+    manage(postgres_url, "migrate", "--run-syncdb")
+    ids = shell(postgres_url, "print(pack_apart.enqueue('quick').id, pack_apart.enqueue('slow', 100).id)").split()
+    output = manage(postgres_url, "acemq_worker", "--until-idle")
+    program = f"quick, slow = map(pack_apart.get_result, {ids})\n"
+    program += "print(quick.return_value, quick.worker_ids[0].split(':')[1], slow.errors[0].exception_class.__name__)"
+    child, worker, error = shell(postgres_url, program).split()
+    assert (labels(postgres_url), error) == (["quick"], "HandlerTimeoutError")
+    assert child != worker
+    assert "state=SUCCESSFUL" in output

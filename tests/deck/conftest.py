@@ -1,0 +1,42 @@
+from datetime import timedelta
+
+import pytest
+
+from acemq.ops import control
+from tests.deck.shop import Shop, Visitor
+
+
+@pytest.fixture
+def one_process(monkeypatch):
+    """The Deck waits for answers until its time is over. With one process, a test can end at that one's answer."""
+    ask = control._ask
+
+    async def until_answered(mq, request, kind, answers, wait, is_enough):
+        def has_ended():
+            return any(getattr(each, "outcome", "") != "begun" for each in answers.values())
+
+        await ask(mq, request, kind, answers, timedelta(seconds=30), has_ended)
+
+    monkeypatch.setattr(control, "_ask", until_answered)
+
+
+@pytest.fixture
+def url(name):
+    return f"memory://{name[-24:].strip('-')}"
+
+
+@pytest.fixture
+async def calm_shop(tmp_path, url, one_process):
+    async with Shop(tmp_path, url).running() as shop:
+        yield shop
+
+
+@pytest.fixture
+async def shop(calm_shop):
+    await calm_shop.get_into_trouble()
+    return calm_shop
+
+
+@pytest.fixture
+def amy(calm_shop):
+    return Visitor(calm_shop.deck())

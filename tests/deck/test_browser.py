@@ -1,0 +1,170 @@
+"""The Deck in Chromium: accessibility, the keyboard, and what the script adds."""
+
+import asyncio
+import os
+import shutil
+import socket
+from datetime import timedelta
+
+import pytest
+import uvicorn
+from axe_playwright_python.async_playwright import Axe
+from playwright.async_api import async_playwright, expect
+
+from acemq.deck import Operator
+from acemq.deck.acts import bulk
+from acemq.jobs import Place
+from acemq.ops import bulk_jobs
+from tests.waiting import until
+
+PATIENT_MS = 60_000
+FIND_PROBLEMS = """async () => [
+    ...(await axe.run({resultTypes: ["violations"], rules: {"target-size": {enabled: true}}})).violations
+        .map((each) => `${each.id}: ${each.nodes[0].html}`),
+    ...(document.documentElement.scrollWidth > innerWidth ? ["it scrolls sideways"] : []),
+]"""
+SHOW_IN_PLACE = """async ([address, script]) => {
+    const page = new DOMParser().parseFromString(await (await fetch(address)).text(), "text/html");
+    history.replaceState(null, "", address);
+    document.title = page.title;
+    document.body.replaceWith(page.body);
+    await import(script);
+}"""
+"""Unlike a navigation this keeps axe, which takes longer to load and compile than to run."""
+NO_REFRESH = """{
+    const fetchNow = fetch;
+    fetch = (to, how) => how?.headers?.["Acemq-Refresh"] ? new Promise(() => {}) : fetchNow(to, how);
+}"""
+LOOKS = [(1440, "light"), (360, "dark"), (1440, "dark"), (360, "light")]
+
+pytestmark = pytest.mark.timeout(600)
+
+
+@pytest.fixture(scope="module")
+def chromium():
+    if (path := shutil.which("chromium")) is None:
+        if os.environ.get("ACEMQ_REQUIRE_SERVICES") == "1":
+            pytest.fail("chromium is not on PATH", pytrace=False)
+        pytest.skip("chromium is not on PATH")
+    return path
+
+
+@pytest.fixture
+async def browser(chromium):
+    expect.set_options(timeout=PATIENT_MS)
+    async with async_playwright() as playwright:
+        quiet = ["--disable-background-networking", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
+        frugal = ["--disable-gpu", "--disable-software-rasterizer", "--disable-smooth-scrolling"]
+        yield (launched := await playwright.chromium.launch(executable_path=chromium, args=[*quiet, *frugal]))
+        await launched.close()
+
+
+@pytest.fixture
+async def site(shop):
+    deck = shop.deck(authorize=lambda _: Operator("amy", "purge"))
+    server = uvicorn.Server(uvicorn.Config(deck, log_config=None, ws="none", lifespan="on"))
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        serving = asyncio.create_task(server.serve([listener]))
+        await until(lambda: server.started)
+        yield f"http://127.0.0.1:{listener.getsockname()[1]}/"
+        server.should_exit = True
+        await serving
+
+
+async def new_page(browser, **options):
+    page = await browser.new_page(**options)
+    page.set_default_timeout(PATIENT_MS)
+    return page
+
+
+async def problems_of(browser, site, shop, looks_of, *, in_place=False):
+    views = [
+        *("", "dead", "dead?source=orders.dlq", "dead?reason=fatal", "dead/orders.dlq/m-0", "queues/jobs/reports"),
+        *("queues/ordered/ledger", "jobs?since=x", "jobs?place=dead", f"jobs/{shop.dead[0]}", "schedules", "outbox"),
+        *("schedules/hourly", "outbox/o-0", "workers", "audit", "explain/m-0", "acts/requeue-jobs?all=1"),
+        *("acts/enqueue", "nowhere"),
+    ]
+    page, found, script = await new_page(browser), [], Axe().axe_script
+    page.on("request", lambda request: request.url.startswith(site) or found.append(request.url))
+    page.on("pageerror", lambda error: found.append(str(error)))
+    page.on("console", lambda line: "Content Security Policy" in line.text and found.append(line.text))
+    await page.add_init_script(NO_REFRESH)
+    for number, address in enumerate(views):
+        if number and in_place:
+            await page.evaluate(SHOW_IN_PLACE, [site + address, f"{site}static/deck.js?{number}"])
+        else:
+            await page.goto(site + address)
+            await page.evaluate(script)
+        for width, theme in looks_of(number):
+            await page.set_viewport_size({"width": width, "height": 900})
+            await page.emulate_media(color_scheme=theme)
+            found += [f"/{address}, {width}, {theme}: {each}" for each in await page.evaluate(FIND_PROBLEMS)]
+    await page.close()
+    return found
+
+
+async def purge_a_fault_by_keyboard_without_script(browser, site, shop):
+    page = await new_page(browser, java_script_enabled=False)
+
+    async def tab_to(control):
+        for _ in range(40):
+            await page.keyboard.press("Tab")
+            if await control.and_(page.locator(":focus")).count():
+                return
+        raise AssertionError(f"the keyboard does not reach {control}")
+
+    await page.goto(site)
+    for link in ("Skip to the content", "Review the jobs", "Purge them instead"):
+        await tab_to(page.get_by_role("link", name=link))
+        async with page.expect_navigation():
+            await page.keyboard.press("Enter")
+    await tab_to(page.get_by_label("Type purge 3 to confirm"))
+    await page.keyboard.type("purge 3\n")
+    await expect(page.get_by_role("status")).to_contain_text("3 purged")
+    assert (await shop.jobs.read.count(Place.DEAD)).value == 0
+    await page.close()
+
+
+async def see_what_the_script_adds(browser, site, shop):
+    page = await new_page(browser, timezone_id="Asia/Kolkata")
+    await page.clock.install()
+    await page.goto(f"{site}jobs?place=dead")
+    live = page.locator(".live")
+    await expect(live).to_contain_text("+05:30")
+
+    async def after_refreshes(text, where=live):
+        await page.clock.fast_forward(5_000)
+        await expect(where).to_contain_text(text)
+
+    await shop.kill_jobs(3)
+    await after_refreshes("3 dead", page.locator("#count"))
+    await page.get_by_role("checkbox").first.check()
+    await shop.kill_jobs(1)
+    await after_refreshes("4 dead", page.locator("#count"))
+    await expect(page.get_by_role("checkbox")).to_have_count(3)
+
+    await page.context.set_offline(True)
+    await after_refreshes("not live since")
+    await page.context.set_offline(False)
+    await page.get_by_role("button", name="Stop").click()
+    await expect(live).to_contain_text("stopped at")
+
+    await page.get_by_role("link", name="Purge all").click()
+    await page.get_by_label("Type purge 4 to confirm").fill("purge 4")
+    await page.keyboard.press("Enter")
+    await expect(page.get_by_role("heading", name="4 purged", exact=True)).to_be_visible()
+    assert [each.affected for each in await shop.audit()][:2] == [2, 2]  # the script has pressed "Continue"
+
+
+async def test_in_one_browser(browser, site, shop, monkeypatch):
+    """Each view in one of the four looks. The slow test has them all."""
+    monkeypatch.setattr(bulk, "SLICE", timedelta.resolution)
+    assert await problems_of(browser, site, shop, lambda number: [LOOKS[number % len(LOOKS)]], in_place=True) == []
+    await purge_a_fault_by_keyboard_without_script(browser, site, shop)
+    monkeypatch.setattr(bulk_jobs, "JOBS_PER_TRANSACTION", 2)
+    await see_what_the_script_adds(browser, site, shop)
+
+
+@pytest.mark.slow
+async def test_axe_finds_nothing_in_both_themes_at_both_widths(browser, site, shop):
+    assert await problems_of(browser, site, shop, lambda _: LOOKS) == []

@@ -1,0 +1,5 @@
+"""The soak: all patterns together in real processes, while servers, connections and workers are killed.
+
+`program` is what the workers run. It writes the history, which `checker` reads. `runner` starts `servers` and workers,
+and carries out `kills`. `results` has the figures of a run, and adds up those of several.
+"""

@@ -1,0 +1,18 @@
+"""Asks glibc how much memory is in use. The size of a process also counts what was freed and not returned."""
+
+import ctypes
+
+_FIELDS = ("arena", "ordblks", "smblks", "hblks", "hblkhd", "usmblks", "fsmblks", "uordblks", "fordblks", "keepcost")
+
+
+class _Info(ctypes.Structure):
+    _fields_ = tuple((name, ctypes.c_size_t) for name in _FIELDS)
+
+
+def megabytes_in_use():
+    """0 with another C library."""
+    if (ask := getattr(ctypes.CDLL(None), "mallinfo2", None)) is None:
+        return 0
+    ask.restype = _Info
+    info = ask()
+    return (info.uordblks + info.hblkhd) / 2**20

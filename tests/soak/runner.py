@@ -1,0 +1,224 @@
+"""One run of the soak: starts the workers, kills, and waits until all work has ended."""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import os
+import signal
+import time
+from collections import Counter, defaultdict
+from contextlib import AsyncExitStack
+from datetime import UTC, datetime
+from pathlib import Path
+
+from benches.running import cpu_count, current_commit
+from tests.crash.process import Worker
+from tests.crash.recording import Recorder
+from tests.proxy import WAYS, Proxy
+from tests.services import RIPE
+from tests.services.server import LOOPBACK
+from tests.soak.checker import FLOWS, MESSAGE_FLOWS, Checker
+from tests.soak.kills import SURVIVOR, draw_kills
+from tests.soak.program import SHARES, WORKERS, Plan, hold_file
+from tests.soak.results import Growth, Result
+from tests.soak.servers import title_of
+
+LOOK_SECONDS = 0.5
+PROGRESS_SECONDS = 60
+MAX_BACKLOG_SECONDS = 60
+"""Senders pause while a flow has the work of so many seconds open. This bounds the queues and the checker."""
+PATIENCE_SECONDS = 60
+"""After the last kill, work counts as lost when none has ended for this long."""
+MAX_START_SECONDS = 300
+MAX_SERVER_STARTS = 30
+MMAP_THRESHOLD = 131072
+"""As docs/operations/deployment.md advises. With glibc's default, the gaps in the heap would hide a small leak."""
+
+
+class Soak:
+    def __init__(self, servers, folder, *, seed, seconds, rate, kills_per_minute):
+        self._servers, self._folder, self._seed, self._seconds, self._rate = servers, folder, seed, seconds, rate
+        self._plan = draw_kills(seed, seconds, kills_per_minute)
+        self._record = str(folder / "history")
+        self._history, self._checker = Recorder(self._record), Checker()
+        self._workers, self._names, self._proxies = {}, {}, {}
+        self._starts = itertools.count()
+        self._busy = defaultdict(asyncio.Lock)
+        """A victim suffers one kill at a time."""
+        self._kills, self._megabytes, self._files = Counter(), [], []
+        self._is_sending = False
+
+    async def run(self):
+        titles = title_of(self._servers.broker), title_of(self._servers.database)
+        commit = current_commit()
+        await self._servers.create_tables()
+        async with AsyncExitStack() as stack:
+            for number, server in itertools.product(range(WORKERS), ("broker", "database")):
+                proxy = Proxy(LOOPBACK, getattr(self._servers, server).port)
+                self._proxies[number, server] = await stack.enter_async_context(proxy)
+            stack.callback(lambda: [worker.bury() for worker in self._workers.values()])
+            self._look()
+            async with asyncio.TaskGroup() as tasks:
+                watching = tasks.create_task(self._watch())
+                await asyncio.gather(*map(self._start, range(WORKERS)))
+                await asyncio.sleep(RIPE)
+                await self._send_and_kill()
+                await self._await_the_rest()
+                watching.cancel()
+        self._look()
+        self._checker.finish()
+        return self._result(*titles, commit)
+
+    async def _send_and_kill(self):
+        first_second, self._is_sending = int(time.time()), True
+        async with asyncio.TaskGroup() as kills:
+            for kill in self._plan:
+                kills.create_task(self._carry_out(kill))
+            await asyncio.sleep(self._seconds)
+            self._is_sending = False
+        self._history.note("due", f"{first_second}/{int(time.time())}")
+
+    async def _await_the_rest(self):
+        fewest, since = None, time.monotonic()
+        while time.monotonic() - since < PATIENCE_SECONDS:
+            await asyncio.sleep(2 * LOOK_SECONDS)
+            self._look()
+            if not (left := len(self._checker.unfinished())):
+                return
+            if fewest is None or left < fewest:
+                fewest, since = left, time.monotonic()
+
+    # Watching
+
+    async def _watch(self):
+        reported = time.monotonic()
+        while True:
+            await asyncio.sleep(LOOK_SECONDS)
+            self._look()
+            for number, worker in self._workers.items():
+                if not worker.is_running and not self._busy[number].locked() and self._names[number]:
+                    self._checker.violate("workers that crashed", f"{self._names[number]}: {worker.last_words()}")
+                    self._names[number] = None
+            if self._is_sending:
+                self._measure()
+            if time.monotonic() - reported >= PROGRESS_SECONDS:
+                reported = time.monotonic()
+                self._print_progress()
+
+    def _look(self):
+        self._checker.read(self._history.take_new())
+        for flow in FLOWS:
+            is_full = self._checker.backlog(flow) > MAX_BACKLOG_SECONDS * self._rate * SHARES[flow]
+            if is_full or not self._is_sending:
+                hold_file(self._record, flow).touch()
+            else:
+                hold_file(self._record, flow).unlink(missing_ok=True)
+
+    def _measure(self):
+        if (survivor := self._workers[SURVIVOR]).is_running:
+            process = Path(f"/proc/{survivor.pid}")
+            pages = int((process / "statm").read_text().split()[1])
+            self._megabytes.append(pages * os.sysconf("SC_PAGE_SIZE") / 2**20)
+            self._files.append(len(os.listdir(process / "fd")))
+
+    def _print_progress(self):
+        checker = self._checker
+        accepted = sum(checker.counts[flow]["accepted"] for flow in MESSAGE_FLOWS)
+        backlogs = ", ".join(f"{flow} {checker.backlog(flow):,}" for flow in FLOWS)
+        violations = f"{checker.violations.total():,} violations"
+        print(f"{self._kills.total():,} kills, {accepted:,} messages, {violations}; open: {backlogs}", flush=True)
+
+    # Killing
+
+    async def _carry_out(self, kill):
+        await asyncio.sleep(kill.at)
+        victim, act = {
+            "worker killed": (kill.worker, self._kill_worker),
+            "worker frozen": (kill.worker, self._freeze_worker),
+            "broker killed": ("broker", self._kill_server),
+            "database killed": ("database", self._kill_server),
+            "connections cut": ((kill.worker, kill.server), self._cut),
+            "connections silent": ((kill.worker, kill.server), self._silence),
+        }[kill.kind]
+        async with self._busy[victim]:
+            if not self._is_sending or (victim in self._workers and not self._workers[victim].is_running):
+                return
+            self._kills[kill.kind] += 1
+            label = f"{datetime.now():%T} {kill.kind} {victim}".replace(" ", "_")  # the time of the workers' logs
+            self._history.note("fault:begins", label)
+            await act(victim, kill.seconds)
+            self._history.note("fault:ends", label)
+
+    async def _kill_worker(self, number, seconds):
+        self._workers[number].bury()
+        self._history.note("killed", self._names[number])
+        await asyncio.sleep(seconds)
+        await self._start(number)
+
+    async def _freeze_worker(self, number, seconds):
+        os.kill(self._workers[number].pid, signal.SIGSTOP)
+        await asyncio.sleep(seconds)
+        os.kill(self._workers[number].pid, signal.SIGCONT)
+
+    async def _kill_server(self, name, seconds):
+        server = getattr(self._servers, name)
+        await asyncio.to_thread(server.kill)
+        await asyncio.sleep(seconds)
+        for _ in range(MAX_SERVER_STARTS - 1):
+            try:
+                return await asyncio.to_thread(server.start)
+            except RuntimeError:  # PostgreSQL refuses to start while a child of the killed server is left
+                await asyncio.sleep(1)
+        return await asyncio.to_thread(server.start)
+
+    async def _cut(self, way, seconds):
+        proxy = self._proxies[way]
+        proxy.refuse()
+        proxy.cut()
+        await asyncio.sleep(seconds)
+        proxy.refuse(False)
+
+    async def _silence(self, way, seconds):
+        """Hold back all bytes, and deliver them late: a call that has timed out can still take effect."""
+        proxy = self._proxies[way]
+        for each in WAYS:
+            proxy.swallow(each)
+        await asyncio.sleep(seconds)
+        proxy.release()
+
+    async def _start(self, number):
+        name = f"w{number}.{next(self._starts)}"
+        urls = self._servers.urls(self._proxies[number, "broker"].port, self._proxies[number, "database"].port)
+        plan = Plan(name=name, record=self._record, rate=self._rate / WORKERS, seed=self._seed, **urls)
+        log = self._folder / f"worker-{number}.log"
+        worker = Worker("tests.soak.program", plan, log, MALLOC_MMAP_THRESHOLD_=str(MMAP_THRESHOLD))
+        self._checker.ready.discard(worker.pid)  # the system reuses ids
+        self._workers[number], self._names[number] = worker, name
+        began = time.monotonic()
+        while worker.pid not in self._checker.ready:
+            if not worker.is_running or time.monotonic() - began > MAX_START_SECONDS:
+                raise RuntimeError(f"worker {name} did not start:\n{worker.last_words()}")
+            await asyncio.sleep(LOOK_SECONDS)
+
+    def _result(self, broker, database, commit):
+        checker = self._checker
+        return Result(
+            broker=broker,
+            database=database,
+            seed=self._seed,
+            date=datetime.now(UTC).date().isoformat(),
+            commit=commit,
+            cpus=cpu_count(),
+            seconds=self._seconds,
+            kills=dict(self._kills),
+            counts={flow: dict(counts) for flow, counts in checker.counts.items()},
+            violations=dict(checker.violations),
+            examples=dict(checker.examples),
+            late_writes=checker.late_writes,
+            longest_wait_seconds=round(checker.longest_wait_seconds, 1),
+            megabytes=Growth.of(self._megabytes),
+            mmap_threshold=MMAP_THRESHOLD,
+            files=Growth.of(self._files),
+            megabytes_on_disk=self._servers.megabytes_on_disk(),
+        )
