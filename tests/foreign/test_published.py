@@ -226,8 +226,8 @@ async def test_a_header_keeps_its_amqp_type_also_through_a_retry_and_a_dead_lett
 
     await mq.send(queue, 1, headers=headers)
     async with mq.consume(queue, int, fail, retry=RetryPolicy.fixed(2, timedelta())) as consumer:
-        await until(lambda: consumer.counters.dead_lettered == 1)
-        assert consumer.counters.retried == 1
+        # A copy may be handled before its confirm arrives, which is when its retry counts.
+        await until(lambda: (consumer.counters.retried, consumer.counters.dead_lettered) == (1, 1))
     check_types(wire.take(f"{queue}.dlq"))
 
 
