@@ -35,7 +35,7 @@ class LogThread:
         self._name = name
         self._calls: SimpleQueue[Callable[[], object] | None] = SimpleQueue()
         self._dropped = 0
-        self._thread: threading.Thread | None = None
+        self.thread: threading.Thread | None = None
 
     def serve(self) -> None:
         """Pass on what the current thread logs and reports, until `end`."""
@@ -48,7 +48,7 @@ class LogThread:
                 logger.filters.insert(0, _pass_on)
 
     def submit(self, call: Callable[[], object]) -> None:
-        if self._thread is None:
+        if self.thread is None:
             # Python does not wait for it at the end of the program.
             thread = threading.Thread(target=self._work, name=self._name, daemon=True)
             try:
@@ -56,7 +56,7 @@ class LogThread:
             except RuntimeError:  # the program ends, and starts no more threads
                 call()
                 return
-            self._thread = thread
+            self.thread = thread
         if self._calls.qsize() < MAX_WAITING_LINES:
             self._calls.put(partial(copy_context().run, call))
         else:
@@ -79,8 +79,8 @@ class LogThread:
 
     def join(self, within: float) -> None:
         """Return when the thread has ended, or after `within` seconds. A call from the thread itself does not wait."""
-        if self._thread is not None and threading.current_thread() is not self._thread:
-            self._thread.join(within)
+        if self.thread is not None and threading.current_thread() is not self.thread:
+            self.thread.join(within)
 
 
 def _pass_on(record: logging.LogRecord) -> bool:

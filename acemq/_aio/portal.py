@@ -25,6 +25,7 @@ _BETWEEN_RUNS_CHECKS, _BETWEEN_RUNS_SECONDS = 50, 0.01
 """`asyncio.run` stops its loop between the steps of its end. On a busy machine that takes a while."""
 _STOP_SECONDS = 5.0
 """Longest wait for the remaining tasks of a loop that stops."""
+_STOP_CHECKS = 2_000
 _GREENLETS_TEXT = (
     "gevent or eventlet has replaced this program's threads, and an event loop needs a real one; run the program with "
     "threads, such as `gunicorn -k gthread`"
@@ -251,3 +252,11 @@ class LoopThread:
         if self._thread is not None:
             self._thread.join(_STOP_SECONDS)
             self._log.join(_STOP_SECONDS)
+
+    async def ended(self) -> None:
+        """Like `join`, for a coroutine. It polls, because a program that ends may start no more threads."""
+        for _ in range(_STOP_CHECKS):
+            alive = [each for each in (self._thread, self._log.thread) if each is not None and each.is_alive()]
+            if not alive or threading.current_thread() in alive:
+                return
+            await asyncio.sleep(2 * _STOP_SECONDS / _STOP_CHECKS)

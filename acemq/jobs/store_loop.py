@@ -100,7 +100,9 @@ class StoreLoop:
             if stay is not None:
                 await self._end(stay)
         finally:
-            self._stop_background()
+            thread = self._stop_background()
+        if thread is not None:
+            await thread.ended()
 
     async def call(
         self, work: Callable[[], Awaitable[T]], *, can_repeat: bool, hold: bool = False, is_patient: bool = False

@@ -3,6 +3,7 @@
 import asyncio
 import gc
 import logging
+import time
 import types
 import weakref
 
@@ -74,7 +75,11 @@ async def test_deaths_that_the_store_decides_are_reported_once(bench, told):
 
 @pytest.mark.parametrize("kind", ["sqlite", "redis"])
 def test_deaths_are_reported_after_the_store_has_moved_to_another_event_loop(request, kind, told):
-    jobs = Jobs(job_store(new_database(request, kind)), on_diagnostic=told.append)
+    def tell_slowly(diagnostic):
+        time.sleep(0.1)  # the close waits for it, also in the log thread of the background loop
+        told.append(diagnostic)
+
+    jobs = Jobs(job_store(new_database(request, kind)), on_diagnostic=tell_slowly)
     task = jobs.task("t")(lambda: None)
 
     async def cancel_one():
@@ -84,7 +89,6 @@ def test_deaths_are_reported_after_the_store_has_moved_to_another_event_loop(req
 
     ids = [asyncio.run(cancel_one()) for _ in range(4)]
     asyncio.run(jobs.close())
-    asyncio.run(until(lambda: len(deaths(told)) >= len(ids)))  # the background loop reports through its log thread
     assert [each.message_id for each in deaths(told)] == ids
 
 
