@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from contextlib import AsyncExitStack
 from datetime import timedelta
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -341,6 +342,39 @@ async def test_a_fetch_that_was_under_way_does_not_pass_a_message_that_is_requeu
     await sink.has(3)
     await subscribed.close()
     assert sink.bodies() == [b"0", b"0", b"1"]
+
+
+@pytest.mark.parametrize("is_exclusive", [False, True])
+@pytest.mark.parametrize("can_undo", [True, False])
+async def test_a_fetch_that_was_under_way_delivers_nothing_in_a_pause(mq, monkeypatch, is_exclusive, can_undo):
+    transport, operations, sink = runtime_of(mq).transport, operations_of(mq), Recorder()
+    fetch, may_fetch, taken = operations.fetch, asyncio.Event(), []
+
+    async def fetch_late(*arguments, **options):
+        taken.append(None)
+        await may_fetch.wait()
+        result = await fetch(*arguments, **options)
+        taken.extend(result.rows)
+        return result
+
+    async def is_ready_again():
+        return (await mq.depth("q")).ready == 1
+
+    monkeypatch.setattr(operations, "fetch", fetch_late)
+    if not can_undo:
+        monkeypatch.setattr(operations, "undo_fetch", AsyncMock(return_value=False))
+    subscribed = await transport.subscribe("q", sink, prefetch=2, exclusive=is_exclusive, options={})
+    await until(lambda: taken)
+    subscribed.pause()
+    await mq.send("q", 0)
+    may_fetch.set()
+    await until(lambda: any(taken))
+    assert not sink.got
+    await until_async(is_ready_again)
+    subscribed.resume()
+    await sink.has(1)
+    await subscribed.close()
+    assert [each.deliveries for each in sink.got] == [1 if can_undo else 2]
 
 
 @pytest.mark.parametrize("moment", ["is still running", "arrives after the next fetch"])

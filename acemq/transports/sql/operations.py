@@ -591,9 +591,21 @@ class SqlOperations:
             taken.next_due_seconds = LOCKED_RETRY_SECONDS if seen is None else taken.next_due_seconds
         return taken
 
+    async def undo_fetch(self, queue_id: int, fetch_id: str, seqs: list[int]) -> bool:
+        """Requeue messages that no consumer has seen, and take back their count. Returns whether it had an answer."""
+
+        def work(connection: Any) -> None:
+            connection.execute(self.statements["undo_fetch"], {"seqs": seqs, "fetch_id": fetch_id, "now": self.now()})
+
+        try:
+            await self.reconnector.run(with_idle_limit(work), within=ANSWER_TIMEOUT_SECONDS, autocommit=True)
+        except TransportError:
+            return False
+        self._on_requeued({queue_id})
+        return True
+
     async def give_back(self, handles: Iterable[DeliveryHandle]) -> None:
-        """Requeue deliveries as if they had not been fetched. If that fails, they are available again when their lease
-        ends."""
+        """Requeue deliveries. If that fails, they are available again when their lease ends."""
         commands: list[SettleCommand] = []
         for handle in handles:
             if not handle.is_released:

@@ -47,7 +47,8 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
         self._unanswered_fetch_id: str | None = None
         """Id of a fetch that has had no answer. The next fetch uses it again."""
         self._is_fetch_outdated = False
-        """Deliveries may have returned to the exclusive queue since the current fetch was first sent."""
+        """Deliveries may have returned to the exclusive queue since the current fetch was first sent. Its messages must
+        not pass them."""
         self._expects_messages = False
         """The last fetch has found messages, so the next may, too."""
 
@@ -65,7 +66,7 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
 
     async def _close(self) -> None:
         await self.stop()
-        held = list(self.held)
+        held = [*self.held, *self._lapsed]
         self.discard()
         await self._operations.give_back(held)
         await self.leave_queue()
@@ -216,13 +217,11 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
             self._last_contact = self._clock.monotonic()
             if taken.rows:
                 fetched = to_deliveries(taken.rows, self.queue, queue_id, fetch_id, self, began + self.lease)
-                if self._is_stopped or queue_id != self.queue_id:
-                    await self._operations.give_back(fetched)
-                elif self._is_fetch_outdated:  # these messages must not pass those that have returned
+                if not (self._is_stopped or self._is_paused or self._is_fetch_outdated) and queue_id == self.queue_id:
+                    self._deliver(fetched)
+                elif not await self._operations.undo_fetch(queue_id, fetch_id, [each.seq for each in fetched]):
                     self._lapsed += fetched
                     self.wake_up.set()
-                else:
-                    self._deliver(fetched)
             if taken.lost_exclusivity:
                 self._become_standby()
                 return None

@@ -124,6 +124,10 @@ WHERE seq IN :seqs
 UPDATE {t}message SET state = CASE WHEN :delay > 0 THEN 2 ELSE 0 END, visible_at = {now} + :delay, holder = NULL,
 headers = :headers, properties = :properties WHERE seq = :seq
 
+-- undo_fetch
+UPDATE {t}message SET state = 0, token = token - 1, visible_at = {now}, holder = NULL
+WHERE seq IN :seqs AND holder = :fetch_id
+
 -- extend_leases
 UPDATE {t}message SET visible_at = {now} + :lease WHERE seq IN :seqs
 

@@ -50,6 +50,10 @@ WHERE m.seq IN :seqs AND (m.seq, m.holder) IN :pairs AND m.state = 1
 UPDATE {t}message FORCE INDEX (PRIMARY)
 SET state = CASE WHEN :delay > 0 THEN 2 ELSE 0 END, visible_at = {now} + :delay, holder = NULL WHERE seq IN :seqs
 
+-- undo_fetch
+UPDATE {t}message FORCE INDEX (PRIMARY) SET state = 0, token = token - 1, visible_at = {now}, holder = NULL
+WHERE seq IN :seqs AND holder = :fetch_id
+
 -- extend_leases
 UPDATE {t}message FORCE INDEX (PRIMARY) SET visible_at = {now} + :lease WHERE seq IN :seqs
 

@@ -93,6 +93,10 @@ WITH command AS (
   WHERE command.delay IS NOT NULL AND m.seq = command.seq AND m.holder = command.fetch_id AND m.state + 0 = 1 RETURNING m.seq)
 SELECT seq FROM removed UNION ALL SELECT seq FROM returned
 
+-- undo_fetch
+UPDATE {t}message SET state = 0, token = token - 1, visible_at = {now}, holder = NULL
+WHERE seq = ANY (CAST(:seqs AS bigint[])) AND holder = :fetch_id
+
 -- renew
 UPDATE {t}message AS m SET visible_at = {now} + :lease
 FROM unnest(CAST(:seqs AS bigint[]), CAST(:fetch_ids AS text[])) AS command (seq, fetch_id)
