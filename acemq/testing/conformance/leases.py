@@ -42,13 +42,14 @@ class LeaseScenarios(Hooks):
     async def test_c079_not_renewed(self, workbench: Workbench) -> None:
         queue, other, lease = await workbench.queue(), await workbench.open(), short(workbench)
         await workbench.send(queue, b"x")
+        asked_at = workbench.now()  # the lease begins between now and the arrival of the delivery
         first, subscription = await workbench.consume(queue, prefetch=1, lease=lease)
         await workbench.wait_for(first, 1)
         subscription.pause()
         second, _ = await workbench.consume(queue, prefetch=1, via=other)
         await workbench.wait_for(second, 1, within=lease + workbench.late)
-        took = second.times[0] - first.times[0]
-        assert lease.total_seconds() * 0.999 <= took <= (lease + workbench.late).total_seconds()
+        assert second.times[0] - asked_at >= lease.total_seconds() * 0.999
+        assert second.times[0] - first.times[0] <= (lease + workbench.late).total_seconds()
         await workbench.quiet_period()
         assert {by for _, by in first.losses} <= {LostBy.LEASE}
         assert await workbench.accept(first.deliveries) == [STALE]
@@ -117,15 +118,17 @@ class LeaseScenarios(Hooks):
     async def test_c085_begins_with_the_message(self, workbench: Workbench) -> None:
         queue, other, lease = await workbench.queue(), await workbench.open(), short(workbench)
 
+        sent_at: list[float] = []
+
         async def send_later() -> None:
             await workbench.sleep(2 * lease)
+            sent_at.append(workbench.now())
             await workbench.send(queue, b"x", via=other)
 
         workbench.run_soon(send_later())
         (held,) = await workbench.transport.pull(queue, most=1, wait=3 * lease + workbench.late, lease=lease)
-        began = workbench.now()
         (again,) = await workbench.transport.pull(queue, most=1, wait=lease + workbench.late, lease=lease)
-        assert workbench.now() - began >= lease.total_seconds() * 0.99
+        assert workbench.now() - sent_at[0] >= lease.total_seconds() * 0.99
         assert again.message_id == held.message_id
 
     @scenario("C-086", "25 renewed at once, one of them lost", "lease")
