@@ -290,7 +290,7 @@ async def test_a_handler_over_its_time_is_cancelled_and_its_message_retried(mq: 
     ) as consumer:
         await mq.send_many(queue, [0, 1, 2])
         await until(lambda: consumer.counters.dead_lettered == 1 and consumer.counters.acked == 2)
-        assert consumer.counters.retried == 1
+        await until(lambda: consumer.counters.retried == 1)  # its copy may be quicker than the confirm
     letter = await mq.pull(f"{queue}.dlq", int)
     assert letter is not None
     assert letter.failure is not None

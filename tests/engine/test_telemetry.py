@@ -299,7 +299,8 @@ async def test_a_span_says_how_it_really_ended(spans: InMemorySpanExporter, mq: 
     ) as consumer:
         await mq.send(queue, 1)
         await until(lambda: consumer.counters.dead_lettered == 1)
-    first, last = [span for span in spans.get_finished_spans() if span.name.endswith("process")]
+    processing = [span for span in spans.get_finished_spans() if span.name.endswith("process")]
+    first, last = sorted(processing, key=lambda span: span.start_time)  # the first ends with the confirm of its copy
     assert (first.attributes or {})["messaging.acemq.outcome"] == "retried"
     assert first.status.status_code is StatusCode.UNSET
     (event,) = first.events
