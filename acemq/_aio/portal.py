@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import threading
+import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from contextlib import suppress
@@ -25,7 +26,7 @@ _BETWEEN_RUNS_CHECKS, _BETWEEN_RUNS_SECONDS = 50, 0.01
 """`asyncio.run` stops its loop between the steps of its end. On a busy machine that takes a while."""
 _STOP_SECONDS = 5.0
 """Longest wait for the remaining tasks of a loop that stops."""
-_STOP_CHECKS = 2_000
+_STOP_CHECK_SECONDS = 0.005
 _GREENLETS_TEXT = (
     "gevent or eventlet has replaced this program's threads, and an event loop needs a real one; run the program with "
     "threads, such as `gunicorn -k gthread`"
@@ -255,8 +256,11 @@ class LoopThread:
 
     async def ended(self) -> None:
         """Like `join`, for a coroutine. It polls, because a program that ends may start no more threads."""
-        for _ in range(_STOP_CHECKS):
-            alive = [each for each in (self._thread, self._log.thread) if each is not None and each.is_alive()]
-            if not alive or threading.current_thread() in alive:
-                return
-            await asyncio.sleep(2 * _STOP_SECONDS / _STOP_CHECKS)
+
+        def is_alive(thread: threading.Thread | None) -> bool:
+            return thread is not None and thread.is_alive()
+
+        if threading.current_thread() not in (self._thread, self._log.thread):
+            deadline = time.monotonic() + 2 * _STOP_SECONDS
+            while (is_alive(self._thread) or is_alive(self._log.thread)) and time.monotonic() < deadline:
+                await asyncio.sleep(_STOP_CHECK_SECONDS)
