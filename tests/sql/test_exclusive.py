@@ -377,6 +377,22 @@ async def test_a_fetch_that_was_under_way_delivers_nothing_in_a_pause(mq, monkey
     assert [each.deliveries for each in sink.got] == [1 if can_undo else 2]
 
 
+async def test_a_late_undo_of_a_fetch_does_not_touch_the_messages_that_a_takeover_has_returned(mq):
+    """While it locked them, the new consumer would fetch later ones."""
+    transport, operations = runtime_of(mq).transport, operations_of(mq)
+    await mq.send("q", 0)
+    (unseen,) = await transport.pull("q", most=1, wait=timedelta(seconds=10))
+    handle, sink = unseen.receipt, Recorder()
+    await operations.reconnector.run_now(
+        lambda connection: connection.execute(operations.statements["return_held"], {"queue": handle.queue_id})
+    )
+    assert await operations.undo_fetch(handle.queue_id, handle.fetch_id, [handle.seq])
+    subscribed = await transport.subscribe("q", sink, prefetch=1, exclusive=True, options={})
+    await sink.has(1)
+    await subscribed.close()
+    assert sink.got[0].deliveries == 2
+
+
 @pytest.mark.parametrize("moment", ["is still running", "arrives after the next fetch"])
 async def test_a_fetch_without_an_answer_does_not_change_the_order(proxied, monkeypatch, moment):
     sink, ghosts = Recorder(), []

@@ -54,6 +54,8 @@ log = logging.getLogger("acemq.sql")
 
 ANSWER_TIMEOUT_SECONDS = 10.0
 """Time limit of operations that get none from their caller."""
+UNDO_TIMEOUT_SECONDS = 2.0
+"""How long a stop waits for the undo of a fetch. After that, its messages are requeued with their count."""
 _MICROSECONDS_PER_SECOND = 1_000_000
 SETTLE_AGAIN_SECONDS = 0.2
 LISTENER_RESTART_SECONDS = 0.2
@@ -183,7 +185,7 @@ class SqlOperations:
             async with asyncio.timeout_at(until):
                 await asyncio.gather(*(subscription.stop() for subscription in self.subscriptions))
                 await self.publishing.wait_idle()
-        held = [*self.pulled.held, *(each for subscription in self.subscriptions for each in subscription.held)]
+        held = [*self.pulled.held, *(each for subscription in self.subscriptions for each in subscription.leases)]
         if self.reconnector.is_connected:
             with suppress(TimeoutError, TransportError):
                 async with asyncio.timeout_at(max(until, self.loop.time() + 0.5)):
@@ -598,8 +600,9 @@ class SqlOperations:
             connection.execute(self.statements["undo_fetch"], {"seqs": seqs, "fetch_id": fetch_id, "now": self.now()})
 
         try:
-            await self.reconnector.run(with_idle_limit(work), within=ANSWER_TIMEOUT_SECONDS, autocommit=True)
-        except TransportError:
+            async with asyncio.timeout(UNDO_TIMEOUT_SECONDS):
+                await self.reconnector.run_now(with_idle_limit(work), autocommit=True)
+        except (AcemqError, TimeoutError):
             return False
         self._on_requeued({queue_id})
         return True

@@ -66,12 +66,17 @@ class Subscription(LeasedSubscription[DeliveryHandle]):
 
     async def _close(self) -> None:
         await self.stop()
-        held = [*self.held, *self._lapsed]
+        held = self.leases
         self.discard()
         await self._operations.give_back(held)
         await self.leave_queue()
 
     # Calls of the transport
+
+    @property
+    def leases(self) -> list[DeliveryHandle]:
+        """The deliveries that the database may still keep for this subscription."""
+        return [*self.held, *self._lapsed]
 
     async def leave_queue(self) -> None:
         """Give up an exclusive queue, so that a standby consumer can take over."""

@@ -125,8 +125,9 @@ UPDATE {t}message SET state = CASE WHEN :delay > 0 THEN 2 ELSE 0 END, visible_at
 headers = :headers, properties = :properties WHERE seq = :seq
 
 -- undo_fetch
+-- After a takeover, a ready row still has its holder. The new consumer would skip it while it is locked here.
 UPDATE {t}message SET state = 0, token = token - 1, visible_at = {now}, holder = NULL
-WHERE seq IN :seqs AND holder = :fetch_id
+WHERE seq IN :seqs AND holder = :fetch_id AND state + 0 = 1
 
 -- extend_leases
 UPDATE {t}message SET visible_at = {now} + :lease WHERE seq IN :seqs

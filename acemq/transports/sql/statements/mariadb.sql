@@ -52,7 +52,7 @@ SET state = CASE WHEN :delay > 0 THEN 2 ELSE 0 END, visible_at = {now} + :delay,
 
 -- undo_fetch
 UPDATE {t}message FORCE INDEX (PRIMARY) SET state = 0, token = token - 1, visible_at = {now}, holder = NULL
-WHERE seq IN :seqs AND holder = :fetch_id
+WHERE seq IN :seqs AND holder = :fetch_id AND state = 1
 
 -- extend_leases
 UPDATE {t}message FORCE INDEX (PRIMARY) SET visible_at = {now} + :lease WHERE seq IN :seqs

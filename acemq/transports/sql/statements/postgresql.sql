@@ -95,7 +95,7 @@ SELECT seq FROM removed UNION ALL SELECT seq FROM returned
 
 -- undo_fetch
 UPDATE {t}message SET state = 0, token = token - 1, visible_at = {now}, holder = NULL
-WHERE seq = ANY (CAST(:seqs AS bigint[])) AND holder = :fetch_id
+WHERE seq = ANY (CAST(:seqs AS bigint[])) AND holder = :fetch_id AND state + 0 = 1
 
 -- renew
 UPDATE {t}message AS m SET visible_at = {now} + :lease
