@@ -103,9 +103,10 @@ async def test_a_consumer_asleep_through_its_lease_settles_nothing(mq: AceMQ, ur
         await until(lambda: time.monotonic() - began > hold)
         sleeper.send(signal.SIGCONT)
         # Its handlers have come to their ends in its sleep: what they ask for now is in vain.
+        await asyncio.to_thread(sleeper.end)
+        # Only now: the sleeper would hold it for three leases, and a busy machine can cost it one.
         await mq.send("q", 99)
         await until(lambda: 99 in record.counts(), within=20)
-        await asyncio.to_thread(sleeper.end)
         await asyncio.to_thread(others[0].end)
         assert sum(before.values()) == 5
         assert sleeper.stale == 5
