@@ -39,6 +39,12 @@ def looks_often(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
+def overlooks_blocks(monkeypatch: pytest.MonkeyPatch) -> None:
+    """With such frequent checks, a tenth of a second without a processor would count as a blocked loop."""
+    monkeypatch.setattr(blocked_loop, "CHECKS_UNTIL_BLOCKED", 1_000)
+
+
+@pytest.fixture
 def said(caplog: pytest.LogCaptureFixture) -> Callable[[str], list[str]]:
     """Lines of the log about a diagnostic."""
     return lambda name: [line for line in caplog.messages if line.startswith(name)]
@@ -106,6 +112,7 @@ def for_a_payload(mq: AceMQ, queue: str) -> Opening[Consumer]:
         (for_a_payload, "their payloads"),
     ],
 )
+@pytest.mark.usefixtures("overlooks_blocks")
 async def test_a_consumer_that_stands_still_names_what_it_waits_for_and_no_other_is_named(
     name: str, diagnostics: list[Diagnostic], consume: Consume, reason: str
 ) -> None:
@@ -152,6 +159,7 @@ async def test_a_link_lost_by_a_blocked_event_loop_is_not_blamed_on_the_broker(
     ("cause", "reason"),
     [("claim", "another consumer has its idempotency claim"), ("failure", "tried again in its place: no such account")],
 )
+@pytest.mark.usefixtures("overlooks_blocks")
 async def test_a_partition_that_waits_without_a_halt_names_its_message(name, said, cause, reason):
     store, handled = acemq.MemoryIdempotencyStore(), []
     claim = await store.claim("ledger:e-1" if cause == "claim" else "other", lease=HOUR)
