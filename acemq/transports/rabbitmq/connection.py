@@ -372,10 +372,12 @@ async def call_aiormq(answer: Awaitable[T]) -> T:
     try:
         try:
             return await answer
-        except Exception:
+        except Exception as error:
             # If a channel fails while its caller is cancelled, aiormq raises that error instead of the cancellation.
             if _cancellations() > cancellations:
                 raise asyncio.CancelledError from None
+            if type(error) is Exception:  # its error for calls that the orderly close of their connection ends
+                raise NotConnected("the connection was closed before the broker answered") from None
             raise
     except asyncio.CancelledError:
         if _cancellations():

@@ -137,6 +137,14 @@ async def test_a_cancelled_error_that_is_not_ours_is_a_lost_link() -> None:
         await call_aiormq(fail())
 
 
+async def test_a_call_that_the_orderly_close_of_its_connection_ends_is_a_lost_link() -> None:
+    calls = aiormq.base.FutureStore(asyncio.get_running_loop())
+    call = calls.create_future()
+    await calls.reject_all(None)  # as when its reader ends with the broker's answer to a close
+    with pytest.raises(NotConnected):
+        await call_aiormq(call)
+
+
 async def test_our_own_cancellation_goes_through() -> None:
     task = asyncio.create_task(call_aiormq(asyncio.sleep(60)))
     await asyncio.sleep(0)
