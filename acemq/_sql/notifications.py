@@ -10,7 +10,7 @@ from typing import Any, TypeAlias, cast
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
-from acemq._aio import end_task, own_lookups, shielded
+from acemq._aio import end_task, mark_as_read, own_lookups, run_to_end
 
 from .driver_connection import is_closed, terminate
 
@@ -37,8 +37,9 @@ class PostgresListener:
     ) -> None:
         """`on_lost` is called when a connection that has listened ends, but not by `stop`."""
         self._engine, self._channel, self._notify, self._on_lost = engine, channel, notify, on_lost
-        self._source: AsyncConnection | None = None
         self._task: asyncio.Task[None] | None = None
+        self._start_ended = asyncio.Event()
+        """Set when the latest task listens, or has ended."""
         self.connection: Any = None
         """The driver's connection while it listens."""
 
@@ -47,40 +48,23 @@ class PostgresListener:
         return self.connection is not None and not is_closed(self.connection)
 
     async def start(self) -> None:
-        """Return once it listens. Raises the driver's error if that is impossible."""
-        if self.is_connected:
-            return
-        await self.stop()
-        try:
-            async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
-                with own_lookups():
-                    self._source = await self._engine().execution_options(isolation_level="AUTOCOMMIT").connect()
-                pooled = await self._source.get_raw_connection()
-                self.connection = cast("Any", pooled.driver_connection)
-                pooled.detach()  # so that a pool of one still has one
-                if hasattr(self.connection, "add_listener"):  # of asyncpg
-                    await self.connection.add_listener(self._channel, self._on_notification)
-                else:
-                    await self.connection.execute(f'LISTEN "{self._channel}"')
-        except BaseException:
+        """Return once it listens, or is stopped. Raises the driver's error. Concurrent calls share one connection."""
+        if self._start_ended.is_set() and not self.is_connected:
             await self.stop()
-            raise
-        self._task = asyncio.create_task(self._receive(self.connection), name="acemq listens to PostgreSQL")
-        self._notify(None)
+        if self._task is None:
+            self._start_ended = ended = asyncio.Event()
+            self._task = asyncio.create_task(self._run(ended), name="acemq listens to PostgreSQL")
+            self._task.add_done_callback(mark_as_read)
+            self._task.add_done_callback(lambda _: ended.set())
+        task = self._task
+        await self._start_ended.wait()
+        if task.done() and not task.cancelled():
+            task.result()
 
     async def stop(self) -> None:
-        connection, self.connection = self.connection, None
-        source, self._source = self._source, None
-        task, self._task = self._task, None
-        try:
-            if task is not None:
-                await end_task(task)
-        finally:
-            if connection is not None:
-                terminate(connection)
-            if source is not None:
-                with suppress(Exception):
-                    await shielded(source.close(), expected=Exception)
+        task, self._task, self.connection = self._task, None, None
+        if task is not None:
+            await end_task(task)
 
     async def listen(self) -> None:
         """Listen until cancelled. Raises `ConnectionError` when the connection is lost."""
@@ -108,6 +92,37 @@ class PostgresListener:
                 await self.stop()
             await asyncio.sleep(pause * random.uniform(0.5, 1))
 
+    async def _run(self, start_ended: asyncio.Event) -> None:
+        """Own one connection, from its beginning until it is lost or this task is cancelled."""
+        source: AsyncConnection | None = None
+        connection: Any = None
+        try:
+            async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
+                with own_lookups():
+                    source = await self._engine().execution_options(isolation_level="AUTOCOMMIT").connect()
+                pooled = await source.get_raw_connection()
+                connection = cast("Any", pooled.driver_connection)
+                pooled.detach()  # so that a pool of one still has one
+                if hasattr(connection, "add_listener"):  # of asyncpg
+                    await connection.add_listener(self._channel, self._on_notification)
+                else:
+                    await connection.execute(f'LISTEN "{self._channel}"')
+            if self._task is not asyncio.current_task():  # the driver has dropped the cancellation of `stop`
+                return
+            self.connection = connection
+            start_ended.set()
+            self._notify(None)
+            await self._receive(connection)
+            if connection is self.connection:
+                self.connection = None
+                self._on_lost()
+        finally:
+            if connection is not None:
+                terminate(connection)
+            if source is not None:
+                with suppress(Exception):
+                    await run_to_end(source.close())
+
     async def _receive(self, connection: Any) -> None:
         """Return when the connection is lost."""
         with suppress(Exception):
@@ -118,10 +133,6 @@ class PostgresListener:
                     async for notification in connection.notifies(timeout=PROBE_SECONDS):
                         self._notify(notification.payload)
                     await connection.execute("SELECT 1")
-        terminate(connection)
-        if connection is self.connection:
-            self.connection = None
-            self._on_lost()
 
     async def _watch_asyncpg(self, connection: Any) -> None:
         ended = asyncio.Event()

@@ -201,3 +201,38 @@ async def test_connections_are_replaced_with_the_password_that_is_valid_now(mari
         mariadb.execute(f"ALTER USER {account} IDENTIFIED BY 'second'")
         await asyncio.gather(*(mq.pull("q", int) for _ in range(10)))  # more than the pool has opened so far
         assert mq.state.generation == 1
+
+
+def listening_tasks():
+    return [task for task in asyncio.all_tasks() if task.get_name() == "acemq listens to PostgreSQL"]
+
+
+async def test_two_starts_of_the_listener_at_once_leave_nothing_after_the_close(postgres_url):
+    """A reconnect may meet the restart of a lost listener."""
+    async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
+        notifier = operations_of(mq)._notifier
+        await notifier.stop()
+        await asyncio.gather(notifier.start(), notifier.start())
+        assert notifier.is_connected
+        assert len(listening_tasks()) == 1
+    assert not listening_tasks()
+
+
+async def test_a_listener_that_starts_during_the_close_ends_with_it(postgres_url):
+    async def start_late():
+        await until(lambda: not notifier.is_connected)
+        await notifier.start()
+
+    async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
+        notifier = operations_of(mq)._notifier
+        operations_of(mq).reconnector.track(start_late())
+    assert not listening_tasks()
+
+
+async def test_a_stop_of_the_listener_ends_its_start_without_a_warning(postgres_url, caplog):
+    async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
+        notifier = operations_of(mq)._notifier
+        await notifier.stop()
+        await asyncio.gather(notifier.start(), notifier.stop())
+        assert not listening_tasks()
+    assert "LISTEN" not in caplog.text

@@ -199,20 +199,21 @@ class SqlOperations:
         for subscription in tuple(self.subscriptions):
             subscription.discard()
         self._debounce.stop()
-        await self._notifier.stop()
-        self._wake_all()  # waiting pulls
-        await self.reconnector.close(max(until - self.loop.time(), 0.2))
-        self._close_coalescers()
+        await self._disconnect(max(until - self.loop.time(), 0.2))
 
     async def abandon(self) -> None:
         """Clean up after an `open` that has failed or was cancelled."""
         if self._cleanup_task is not None:
             self._cleanup_task.cancel()
-        await self._notifier.stop()
-        await self.reconnector.close(0)
-        self._close_coalescers()
+        await self._disconnect(0)
 
-    def _close_coalescers(self) -> None:
+    async def _disconnect(self, within: float) -> None:
+        await self._notifier.stop()
+        self._wake_all()  # waiting pulls
+        try:
+            await self.reconnector.close(within)
+        finally:
+            await self._notifier.stop()  # unfinished work may have started it again
         self.publishing.close()
         self.settling.close()
 
