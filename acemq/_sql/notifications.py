@@ -38,6 +38,8 @@ class PostgresListener:
         """`on_lost` is called when a connection that has listened ends, but not by `stop`."""
         self._engine, self._channel, self._notify, self._on_lost = engine, channel, notify, on_lost
         self._task: asyncio.Task[None] | None = None
+        self._unfinished: list[asyncio.Task[None]] = []
+        """Also earlier tasks, which may need another cancellation."""
         self._start_ended = asyncio.Event()
         """Set when the latest task listens, or has ended."""
         self.connection: Any = None
@@ -49,11 +51,14 @@ class PostgresListener:
 
     async def start(self) -> None:
         """Return once it listens, or is stopped. Raises the driver's error. Concurrent calls share one connection."""
-        if self._start_ended.is_set() and not self.is_connected:
-            await self.stop()
+        if self._task is not None and self._start_ended.is_set() and not self.is_connected:
+            self._task.cancel()
+            self._task = self.connection = None
         if self._task is None:
             self._start_ended = ended = asyncio.Event()
             self._task = asyncio.create_task(self._run(ended), name="acemq listens to PostgreSQL")
+            self._unfinished.append(self._task)
+            self._task.add_done_callback(self._unfinished.remove)
             self._task.add_done_callback(mark_as_read)
             self._task.add_done_callback(lambda _: ended.set())
         task = self._task
@@ -62,8 +67,8 @@ class PostgresListener:
             task.result()
 
     async def stop(self) -> None:
-        task, self._task, self.connection = self._task, None, None
-        if task is not None:
+        self._task = self.connection = None
+        for task in self._unfinished[::-1]:
             await end_task(task)
 
     async def listen(self) -> None:
@@ -110,8 +115,8 @@ class PostgresListener:
             if self._task is not asyncio.current_task():  # the driver has dropped the cancellation of `stop`
                 return
             self.connection = connection
-            start_ended.set()
             self._notify(None)
+            start_ended.set()
             await self._receive(connection)
             if connection is self.connection:
                 self.connection = None
@@ -121,7 +126,7 @@ class PostgresListener:
                 terminate(connection)
             if source is not None:
                 with suppress(Exception):
-                    await run_to_end(source.close())
+                    await run_to_end(source.invalidate())  # a close would try to reset the connection
 
     async def _receive(self, connection: Any) -> None:
         """Return when the connection is lost."""

@@ -236,3 +236,15 @@ async def test_a_stop_of_the_listener_ends_its_start_without_a_warning(postgres_
         await asyncio.gather(notifier.start(), notifier.stop())
         assert not listening_tasks()
     assert "LISTEN" not in caplog.text
+
+
+@pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
+async def test_each_stop_of_the_listener_returns_after_its_end_and_logs_nothing(postgres_url, driver, caplog):
+    async with acemq.connect(f"{DRIVERS[driver]}{postgres_url.partition(':')[2]}?create_schema=true") as mq:
+        notifier = operations_of(mq)._notifier
+        first = asyncio.create_task(notifier.stop())
+        await asyncio.sleep(0)
+        await notifier.stop()
+        assert not listening_tasks()
+        await first
+    assert not caplog.text

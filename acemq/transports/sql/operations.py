@@ -262,6 +262,7 @@ class SqlOperations:
         await asyncio.sleep(LISTENER_RESTART_SECONDS)
         if self.reconnector.is_connected:
             await self._probe()
+        if self.reconnector.is_connected:
             await self._notifier.start()
             self._has_lost_listener = not self._notifier.is_connected
 
