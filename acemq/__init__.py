@@ -7,11 +7,12 @@ import sys
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from acemq import _released
-from acemq._aio import Opening
-from acemq.ack import Ack
-from acemq.clock import Clock, MovableClock, SystemClock
-from acemq.codec import (
+from acemq._drivers import django as _django
+from acemq._util import released as _released
+from acemq._util.aio import Opening
+from acemq.core.ack import Ack
+from acemq.core.clock import Clock, MovableClock, SystemClock
+from acemq.core.codec import (
     AnyCodec,
     AsyncCodec,
     BytesCodec,
@@ -30,21 +31,35 @@ from acemq.codec import (
     TextCodec,
     one_of,
 )
-from acemq.connection import Connection
-from acemq.connection.health import Health, HealthPart
-from acemq.connection.options import ConnectOptions
-from acemq.connection.stats import QueueStats
-from acemq.consuming.batching import Batch, BatchHandler
-from acemq.consuming.consumer import Consumer
-from acemq.consuming.group import ConsumerGroup
-from acemq.consuming.interceptors import ConsumeInterceptor
-from acemq.consuming.message_stream import MessageStream
-from acemq.consuming.options import ConsumeOptions
-from acemq.consuming.outcomes import ConsumerCounters
-from acemq.consuming.pulling import PulledMessage
-from acemq.consuming.shutdown import DrainResult
-from acemq.consuming.subscriber import ConsumerState
-from acemq.envelope import Envelope
+from acemq.core.connection import Connection
+from acemq.core.connection.health import Health, HealthPart
+from acemq.core.connection.options import ConnectOptions
+from acemq.core.connection.stats import QueueStats
+from acemq.core.consuming.batching import Batch, BatchHandler
+from acemq.core.consuming.consumer import Consumer
+from acemq.core.consuming.group import ConsumerGroup
+from acemq.core.consuming.interceptors import ConsumeInterceptor
+from acemq.core.consuming.message_stream import MessageStream
+from acemq.core.consuming.options import ConsumeOptions
+from acemq.core.consuming.outcomes import ConsumerCounters
+from acemq.core.consuming.pulling import PulledMessage
+from acemq.core.consuming.shutdown import DrainResult
+from acemq.core.consuming.subscriber import ConsumerState
+from acemq.core.envelope import Envelope
+from acemq.core.headers import HeaderValue
+from acemq.core.message import FailureInfo, Handler, Message, SettlementResult, current_message
+from acemq.core.publishing.draft import Draft
+from acemq.core.publishing.gate import WhenBlocked
+from acemq.core.publishing.interceptors import PublishInterceptor
+from acemq.core.publishing.options import PublishOptions
+from acemq.core.publishing.producer import Receipt
+from acemq.core.publishing.publisher import Publisher
+from acemq.core.retry import Backoff, RetryPolicy
+from acemq.core.routes import Itinerary, ItineraryStop, Route, RoutingSlip
+from acemq.core.security import Credentials, CredentialsSource, Tls
+from acemq.core.telemetry import Diagnostic, LogContext, use_fast_metrics
+from acemq.core.topology import Declaration, Finding, Plan, QueueOptions, Topology, TopologyMode
+from acemq.core.transport import ApplyMode, Capabilities, Depth
 from acemq.errors import (
     AcemqError,
     AuthenticationError,
@@ -106,8 +121,6 @@ from acemq.errors import (
     UnroutableError,
     WrongDatabaseError,
 )
-from acemq.headers import HeaderValue
-from acemq.message import FailureInfo, Handler, Message, SettlementResult, current_message
 from acemq.mq import AceMQ, connect
 from acemq.patterns.ordered.builder import Ordered
 from acemq.patterns.ordered.consumer import OrderedConsumer
@@ -121,15 +134,6 @@ from acemq.patterns.request_reply import RequestCounters, RequestHandler, Reques
 from acemq.patterns.saga import Saga, SagaResult, SagaStep
 from acemq.patterns.scheduler import Scheduled, ScheduleOptions, Scheduler, SchedulerCounters
 from acemq.patterns.unit_of_work import UnitOfWork
-from acemq.publishing.draft import Draft
-from acemq.publishing.gate import WhenBlocked
-from acemq.publishing.interceptors import PublishInterceptor
-from acemq.publishing.options import PublishOptions
-from acemq.publishing.producer import Receipt
-from acemq.publishing.publisher import Publisher
-from acemq.retry import Backoff, RetryPolicy
-from acemq.routes import Itinerary, ItineraryStop, Route, RoutingSlip
-from acemq.security import Credentials, CredentialsSource, Tls
 from acemq.stores import (
     Idempotency,
     IdempotencyClaim,
@@ -143,9 +147,6 @@ from acemq.stores import (
     envelope_id,
     queue_and_id,
 )
-from acemq.telemetry import Diagnostic, LogContext, use_fast_metrics
-from acemq.topology import Declaration, Finding, Plan, QueueOptions, Topology, TopologyMode
-from acemq.transport import ApplyMode, Capabilities, Depth
 
 if TYPE_CHECKING:
     from acemq import blocking
@@ -162,8 +163,8 @@ if TYPE_CHECKING:
         BlockingPulledMessage,
         BlockingReplay,
     )
-    from acemq.codec.avro import AvroCodec, FixedAvroCodec, RegisteredAvroCodec
-    from acemq.codec.schemas import Schema, SchemaRegistry
+    from acemq.core.codec.avro import AvroCodec, FixedAvroCodec, RegisteredAvroCodec
+    from acemq.core.codec.schemas import Schema, SchemaRegistry
     from acemq.jobs import (
         Acted,
         Actor,
@@ -224,27 +225,17 @@ if TYPE_CHECKING:
         WorkerRecord,
         current_job,
     )
+    from acemq.jobs.stores.memory import MemoryJobStore
+    from acemq.jobs.stores.redis import RedisJobStore
+    from acemq.jobs.stores.sql import DbJobStore
     from acemq.patterns.bus.bus import Bus, BusConsumers
     from acemq.patterns.bus.class_routes import Routes
     from acemq.patterns.bus.handlers import Deliveries
     from acemq.patterns.streams import From, ReadOptions, Stream, StreamCounters, StreamFailure, StreamReader
-    from acemq.stores.memory import (
-        MemoryIdempotencyStore,
-        MemoryJobStore,
-        MemoryOffsetStore,
-        MemoryOutboxStore,
-        MemorySchemaRegistry,
-    )
-    from acemq.stores.redis import RedisIdempotencyStore, RedisJobStore, RedisPayloadStore
+    from acemq.stores.memory import MemoryIdempotencyStore, MemoryOffsetStore, MemoryOutboxStore, MemorySchemaRegistry
+    from acemq.stores.redis import RedisIdempotencyStore, RedisPayloadStore
     from acemq.stores.s3 import S3PayloadStore
-    from acemq.stores.sql import (
-        DbIdempotencyStore,
-        DbJobStore,
-        DbOffsetStore,
-        DbOutboxStore,
-        DbSchemaRegistry,
-        with_savepoints,
-    )
+    from acemq.stores.sql import DbIdempotencyStore, DbOffsetStore, DbOutboxStore, DbSchemaRegistry, with_savepoints
 
 __version__ = "0.2.0"
 
@@ -545,24 +536,24 @@ _LOADED_LATER = {
     "Bus": "acemq.patterns.bus.bus",
     "BusConsumers": "acemq.patterns.bus.bus",
     "DbIdempotencyStore": "acemq.stores.sql",
-    "DbJobStore": "acemq.stores.sql",
+    "DbJobStore": "acemq.jobs.stores.sql",
     "DbOffsetStore": "acemq.stores.sql",
     "DbOutboxStore": "acemq.stores.sql",
     "DbSchemaRegistry": "acemq.stores.sql",
     "Deliveries": "acemq.patterns.bus.handlers",
     "MemoryIdempotencyStore": "acemq.stores.memory",
-    "MemoryJobStore": "acemq.stores.memory",
+    "MemoryJobStore": "acemq.jobs.stores.memory",
     "MemoryOffsetStore": "acemq.stores.memory",
     "MemoryOutboxStore": "acemq.stores.memory",
     "MemorySchemaRegistry": "acemq.stores.memory",
     "RedisIdempotencyStore": "acemq.stores.redis",
-    "RedisJobStore": "acemq.stores.redis",
+    "RedisJobStore": "acemq.jobs.stores.redis",
     "RedisPayloadStore": "acemq.stores.redis",
     "Routes": "acemq.patterns.bus.class_routes",
     "S3PayloadStore": "acemq.stores.s3",
     "with_savepoints": "acemq.stores.sql",
-    **dict.fromkeys(("AvroCodec", "FixedAvroCodec", "RegisteredAvroCodec"), "acemq.codec.avro"),
-    **dict.fromkeys(("Schema", "SchemaRegistry"), "acemq.codec.schemas"),
+    **dict.fromkeys(("AvroCodec", "FixedAvroCodec", "RegisteredAvroCodec"), "acemq.core.codec.avro"),
+    **dict.fromkeys(("Schema", "SchemaRegistry"), "acemq.core.codec.schemas"),
     **dict.fromkeys(
         ("From", "ReadOptions", "Stream", "StreamCounters", "StreamFailure", "StreamReader"), "acemq.patterns.streams"
     ),
@@ -632,6 +623,7 @@ _LOADED_LATER = {
 }
 """Module of each name that is loaded at its first use: not every program needs it, and some need an extra."""
 
+_django.install()
 _released.add_names()
 _ALL = sorted((*__all__, *_released.NAMES))
 if not TYPE_CHECKING:  # type checkers would give released names the type `Any`
@@ -641,7 +633,7 @@ if not TYPE_CHECKING:  # type checkers would give released names the type `Any`
 def _usable_names() -> list[str]:
     """`from acemq import *` must work without redis-py, and with an old one."""
     try:
-        import_module("acemq._redis")
+        import_module("acemq._drivers.redis")
     except MissingExtraError:
         return [name for name in _ALL if not name.startswith("Redis")]
     return _ALL
@@ -652,8 +644,8 @@ def __getattr__(name: str) -> Any:
         return _usable_names()
     if name in _released.NAMES:
         return getattr(sys.modules[__name__], _released.NAMES[name])
-    if name == "blocking":
-        return import_module("acemq.blocking")
+    if name in ("blocking", "connection", "topology", "transport"):
+        return import_module(f"acemq.{name}")
     module = _LOADED_LATER.get(name)
     if module is None:
         raise AttributeError(f"module 'acemq' has no attribute {name!r}")

@@ -14,36 +14,36 @@ from datetime import datetime, timedelta
 from types import TracebackType
 from typing import Generic, Self, TypeVar, Unpack
 
-from acemq import _released
-from acemq._aio import LoopThread, Portal
-from acemq.ack import Ack
-from acemq.clock import Clock
-from acemq.codec import AsyncCodec, Codec, Payload
-from acemq.connection import opening, runtime_of
-from acemq.connection.health import Health
-from acemq.connection.options import ConnectOptions
-from acemq.connection.stats import QueueStats
-from acemq.consuming.consumer import Consumer
-from acemq.consuming.interceptors import ConsumeInterceptor
-from acemq.consuming.options import ConsumeOptions
-from acemq.consuming.outcomes import ConsumerCounters
-from acemq.consuming.pulling import PulledMessage
-from acemq.consuming.shutdown import DrainResult
-from acemq.consuming.subscriber import ConsumerState
+from acemq._util import released
+from acemq._util.aio import LoopThread, Portal
+from acemq.core.ack import Ack
+from acemq.core.clock import Clock
+from acemq.core.codec import AsyncCodec, Codec, Payload
+from acemq.core.connection import opening, runtime_of
+from acemq.core.connection.health import Health
+from acemq.core.connection.options import ConnectOptions
+from acemq.core.connection.stats import QueueStats
+from acemq.core.consuming.consumer import Consumer
+from acemq.core.consuming.interceptors import ConsumeInterceptor
+from acemq.core.consuming.options import ConsumeOptions
+from acemq.core.consuming.outcomes import ConsumerCounters
+from acemq.core.consuming.pulling import PulledMessage
+from acemq.core.consuming.shutdown import DrainResult
+from acemq.core.consuming.subscriber import ConsumerState
+from acemq.core.message import Message, is_in_handler
+from acemq.core.publishing.draft import Draft
+from acemq.core.publishing.interceptors import PublishInterceptor
+from acemq.core.publishing.options import PublishOptions
+from acemq.core.publishing.producer import Receipt
+from acemq.core.topology import Plan, Topology
+from acemq.core.transport import ApplyMode, Capabilities, Depth, Kind, TransportState
 from acemq.errors import ClosedError, LoopError
-from acemq.message import Message, is_in_handler
 from acemq.mq import AceMQ
 from acemq.patterns.bus.bus import Bus, BusConsumers
 from acemq.patterns.bus.class_routes import Routes
 from acemq.patterns.bus.handlers import Deliveries
 from acemq.patterns.replay import MAX_HELD_MESSAGES, MessageFilter, Replay, ReplayResult
 from acemq.patterns.request_reply import TIMEOUT, RequestOptions
-from acemq.publishing.draft import Draft
-from acemq.publishing.interceptors import PublishInterceptor
-from acemq.publishing.options import PublishOptions
-from acemq.publishing.producer import Receipt
-from acemq.topology import Plan, Topology
-from acemq.transport import ApplyMode, Capabilities, Depth, Kind, TransportState
 
 Crossing = Portal
 """Released name."""
@@ -478,4 +478,4 @@ class BlockingReplay:
         return self._mq.run(lambda _: work())
 
 
-_released.add_names_to(__name__)
+released.add_names_to(__name__)

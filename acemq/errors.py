@@ -72,7 +72,7 @@ from signal import Signals
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from acemq.topology import Plan
+    from acemq.core.topology import Plan
 
 __all__ = [
     "AcemqError",

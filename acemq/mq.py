@@ -7,14 +7,18 @@ from datetime import timedelta
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeVar, Unpack
 
-from acemq._aio import Opening, Portal
-from acemq.codec import Payload
-from acemq.connection import Connection, opening
-from acemq.connection.options import ConnectOptions
-from acemq.consuming.consumer import Consumer
-from acemq.consuming.options import ConsumeOptions
-from acemq.envelope import Envelope
-from acemq.message import Handler, Message
+from acemq._util.aio import Opening, Portal
+from acemq.core.codec import Payload
+from acemq.core.connection import Connection, opening
+from acemq.core.connection.options import ConnectOptions
+from acemq.core.consuming.consumer import Consumer
+from acemq.core.consuming.options import ConsumeOptions
+from acemq.core.envelope import Envelope
+from acemq.core.message import Handler, Message
+from acemq.core.publishing.options import PublishOptions
+from acemq.core.publishing.producer import Receipt
+from acemq.core.routes import Itinerary, RoutingSlip
+from acemq.core.topology import check_name
 from acemq.patterns import request_reply, routing_slip
 from acemq.patterns.ordered.builder import Ordered
 from acemq.patterns.outbox import Outbox
@@ -23,22 +27,18 @@ from acemq.patterns.replay import Replay
 from acemq.patterns.request_reply import RequestCounters, Requester, RequestHandler, RequestOptions, Responder
 from acemq.patterns.scheduler import Scheduler
 from acemq.patterns.unit_of_work import Once, UnitHandler
-from acemq.publishing.options import PublishOptions
-from acemq.publishing.producer import Receipt
-from acemq.routes import Itinerary, RoutingSlip
 from acemq.stores import RETENTION, OutboxStore, queue_and_id
-from acemq.topology import check_name
 
 if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 
     from acemq.blocking import BlockingMQ
     from acemq.jobs.jobs import Jobs, JobsOptions
+    from acemq.jobs.stores import JobStore
     from acemq.patterns.bus.bus import Bus
     from acemq.patterns.bus.class_routes import Routes
     from acemq.patterns.bus.subscriptions import Subscriptions
     from acemq.patterns.streams import Stream
-    from acemq.stores.jobs import JobStore
     from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 
 T = TypeVar("T")
@@ -55,7 +55,7 @@ class AceMQ(Connection):
 
     async def _listen_to_operators(self) -> None:
         if self._runtime.control != "off":
-            from acemq.control.listener import Listener  # which most connections do not need
+            from acemq.patterns.control.listener import Listener  # which most connections do not need
 
             await Listener(self._runtime).start()
 
@@ -127,7 +127,7 @@ class AceMQ(Connection):
         Default store: the database or memory of the connection. Other transports need `store=`.
         """
         from acemq.jobs.jobs import Jobs  # which most programs do not need
-        from acemq.stores.registry import job_store_of
+        from acemq.jobs.stores.registry import job_store_of
 
         store = job_store_of(self._runtime.transport, self._runtime.clock) if store is None else store
         return Jobs.of(self._runtime, store, **options)

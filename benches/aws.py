@@ -39,7 +39,7 @@ def measures(*, quick: bool = False) -> Sequence[Measure]:
 
 
 def _run(job: str, count: int) -> Figures:
-    from tests.aws.stub import Stub  # it needs the extra `aws`
+    from tests.transports.aws.stub import Stub  # it needs the extra `aws`
 
     with Stub(validates=False) as stub:
         stub.latency, stub.sqs.longest_poll = LATENCY_SECONDS, 1

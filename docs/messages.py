@@ -10,9 +10,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 import acemq
-from acemq import errors, telemetry
-from acemq import transport as port
-from acemq._redis import errors as redis_errors
+from acemq import errors
+from acemq._drivers.redis import errors as redis_errors
+from acemq.core import telemetry
+from acemq.core import transport as port
 from acemq.transports.aws import errors as aws_errors
 from acemq.transports.rabbitmq.frames import MalformedFrameError
 

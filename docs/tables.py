@@ -15,16 +15,18 @@ from typing import Any
 
 from typer.main import get_command
 
-from acemq import _released, errors, telemetry, topology
-from acemq._sql.address import ACEMQ_OPTIONS
+from acemq import errors
+from acemq._drivers.sql.address import ACEMQ_OPTIONS
+from acemq._util import released as _released
 from acemq.cli.commands import app as cli
 from acemq.cli.exit_codes import ExitCode
-from acemq.connection.options import ConnectOptions
-from acemq.consuming.options import ConsumeOptions
-from acemq.consuming.outcomes import OUTCOMES, Outcome
+from acemq.core import telemetry, topology
+from acemq.core.connection.options import ConnectOptions
+from acemq.core.consuming.options import ConsumeOptions
+from acemq.core.consuming.outcomes import OUTCOMES, Outcome
+from acemq.core.publishing.options import PublishOptions
 from acemq.jobs import WorkerOptions
 from acemq.ops.filters import FIELDS, HEADER
-from acemq.publishing.options import PublishOptions
 from acemq.testing.conformance import guarantees as proved
 from acemq.testing.conformance.report import counts
 from acemq.transports.aws import options as aws

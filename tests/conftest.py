@@ -17,8 +17,9 @@ from typing import Protocol, TypeVar
 from zipfile import ZipFile
 
 import pytest
+from hypothesis import HealthCheck, settings
 
-from acemq.telemetry import Diagnostic
+from acemq.core.telemetry import Diagnostic
 from tests import secret
 from tests.foreign.client import Foreign
 from tests.pooler import pooler_of
@@ -37,6 +38,7 @@ from tests.services import (
 
 pytest_plugins = [
     "acemq.testing.conformance.plugin",  # where acemq is installed, pytest finds it by itself
+    "tests.connections",
     "tests.versions.plugin",
     "tests.wire.counting",
 ]
@@ -45,9 +47,12 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     # Run in the background of a shell; the programs that tests start and interrupt would ignore it as well.
     signal.signal(signal.SIGINT, signal.default_int_handler)
 
+settings.register_profile("acemq", deadline=None, suppress_health_check=[HealthCheck.too_slow], derandomize=True)
+settings.load_profile("acemq")
+
 S = TypeVar("S", bound=Server)
 
-RELEASES = ("fcf3eb7", "f29e087")
+RELEASES = ("fcf3eb7", "f29e087", "d8ddb2f")
 """The released commits, oldest first. `git archive --format=zip COMMIT acemq` made `released/COMMIT.zip`."""
 
 NO_SYNC_POSTGRESQL = {"fsync": "off"}

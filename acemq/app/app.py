@@ -10,26 +10,26 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, TypeVar, Unpack
 
-from acemq._aio import Opening
-from acemq._checks import check_option_names
-from acemq._inspection import signature_of
-from acemq.ack import Ack
+from acemq._util.aio import Opening
+from acemq._util.checks import check_option_names
+from acemq._util.inspection import signature_of
 from acemq.app.parts import HandlerPart, Input, RelayOptions, RelayPart
 from acemq.app.patterns import AppOrdered, AppPipeline
 from acemq.app.program import JobWork, Program
-from acemq.codec import Payload, PayloadType
-from acemq.connection.options import ConnectOptions, check_connect
-from acemq.consuming.annotations import check_handler
-from acemq.consuming.batching import Batch
-from acemq.consuming.options import ConsumeOptions, normalized
-from acemq.consuming.shutdown import DrainResult
+from acemq.core.ack import Ack
+from acemq.core.codec import Payload, PayloadType
+from acemq.core.connection.options import ConnectOptions, check_connect
+from acemq.core.consuming.annotations import check_handler
+from acemq.core.consuming.batching import Batch
+from acemq.core.consuming.options import ConsumeOptions, normalized
+from acemq.core.consuming.shutdown import DrainResult
+from acemq.core.message import Message, callable_name
+from acemq.core.topology import Topology, check_key, check_name
+from acemq.core.transport import ApplyMode
 from acemq.errors import ConfigurationError, LoopError
-from acemq.message import Message, callable_name
 from acemq.mq import AceMQ
 from acemq.patterns.bus.subscriptions import group_queue, group_topology
 from acemq.stores import OutboxStore
-from acemq.topology import Topology, check_key, check_name
-from acemq.transport import ApplyMode
 
 if TYPE_CHECKING:
     from acemq.app.bus import AppBus

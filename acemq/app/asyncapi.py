@@ -9,14 +9,14 @@ from typing import Any, get_args
 
 import msgspec
 
-from acemq._urls import read_scheme, without_secrets
+from acemq._util.urls import read_scheme, without_secrets
 from acemq.app.parts import Input
 from acemq.app.program import Program
-from acemq.codec import OCTET_STREAM, Codecs, PayloadType
+from acemq.core.codec import OCTET_STREAM, Codecs, PayloadType
+from acemq.core.headers import REPLY_TO, TYPE
+from acemq.core.message import callable_name
+from acemq.core.topology import Exchange, Queue
 from acemq.errors import ConfigurationError
-from acemq.headers import REPLY_TO, TYPE
-from acemq.message import callable_name
-from acemq.topology import Exchange, Queue
 
 Document = dict[str, Any]
 

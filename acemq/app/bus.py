@@ -5,20 +5,20 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar, Unpack
 
-from acemq._aio import Opening
-from acemq.ack import Ack
+from acemq._util.aio import Opening
 from acemq.app.parts import Input
 from acemq.app.patterns import PatternPart
-from acemq.consuming.options import ConsumeOptions
-from acemq.message import Message
+from acemq.core.ack import Ack
+from acemq.core.consuming.options import ConsumeOptions
+from acemq.core.message import Message
+from acemq.core.publishing.options import PublishOptions
+from acemq.core.publishing.producer import Receipt
+from acemq.core.topology import Topology
 from acemq.mq import AceMQ
 from acemq.patterns.bus.bus import Bus, on_connection_of, queues_of_bus
 from acemq.patterns.bus.class_routes import CommandRoute, EventRoute
 from acemq.patterns.bus.handlers import Deliveries
 from acemq.patterns.bus.subscriptions import group_queue
-from acemq.publishing.options import PublishOptions
-from acemq.publishing.producer import Receipt
-from acemq.topology import Topology
 
 if TYPE_CHECKING:
     from acemq.app.program import Program

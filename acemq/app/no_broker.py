@@ -6,7 +6,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from acemq.connection.health import Health
+from acemq.core.connection.health import Health
 from acemq.errors import ConfigurationError
 from acemq.mq import AceMQ
 

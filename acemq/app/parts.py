@@ -9,12 +9,12 @@ from typing import Any, Protocol, TypedDict
 
 import msgspec
 
-from acemq._aio import Opening
-from acemq.codec import AnyCodec, Payload
-from acemq.consuming.shutdown import Stage
+from acemq._util.aio import Opening
+from acemq.core.codec import AnyCodec, Payload
+from acemq.core.consuming.shutdown import Stage
+from acemq.core.topology import Topology
 from acemq.mq import AceMQ
 from acemq.stores import OffsetStore, OutboxStore
-from acemq.topology import Topology
 
 
 class Input(msgspec.Struct, frozen=True, eq=False):

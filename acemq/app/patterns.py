@@ -11,22 +11,22 @@ from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar, Unpack, cast
 
 from msgspec.structs import replace
 
-from acemq._aio import Opening
-from acemq.ack import Ack
+from acemq._util.aio import Opening
 from acemq.app.parts import Input, Part
-from acemq.clock import check_duration
-from acemq.connection import runtime_of
+from acemq.core.ack import Ack
+from acemq.core.clock import check_duration
+from acemq.core.connection import runtime_of
+from acemq.core.message import Message, callable_name
+from acemq.core.publishing.options import PublishOptions
+from acemq.core.publishing.producer import Receipt
+from acemq.core.topology import Topology
 from acemq.errors import AuthenticationError, ConfigurationError, ConnectionFailedError, PublishRefusedError
-from acemq.message import Message, callable_name
 from acemq.mq import AceMQ
 from acemq.patterns.ordered.builder import Ordered
 from acemq.patterns.ordered.partition import PartitionFailure
 from acemq.patterns.ordered.queue import HOLD, OrderedQueue
 from acemq.patterns.pipeline import Pipeline, RunningPipeline, SlipForm, StepOptions
-from acemq.publishing.options import PublishOptions
-from acemq.publishing.producer import Receipt
 from acemq.stores import Idempotency, IdempotencyStore
-from acemq.topology import Topology
 
 if TYPE_CHECKING:
     from acemq.app.program import Program

@@ -13,19 +13,18 @@ from typing import TYPE_CHECKING, Any, TypeAlias, cast
 
 import msgspec
 
-from acemq._aio import Opening
-from acemq.app.control import control_of
+from acemq._util.aio import Opening
 from acemq.app.no_broker import NO_BROKER_URL
 from acemq.app.parts import HandlerPart, Input, Part, RelayPart
 from acemq.app.supervisor import Run
-from acemq.connection import runtime_of
-from acemq.connection.options import CLOSE_TIMEOUT, ConnectOptions
-from acemq.consuming.shutdown import DrainResult
+from acemq.core.connection import runtime_of
+from acemq.core.connection.options import CLOSE_TIMEOUT, ConnectOptions, Control, check_control
+from acemq.core.consuming.shutdown import DrainResult
+from acemq.core.topology import Topology, TopologyMode, merge_latest, union
+from acemq.core.transport import ApplyMode
 from acemq.errors import CapabilityError, ClosedError, ConfigurationError
 from acemq.mq import AceMQ
 from acemq.stores import OutboxStore
-from acemq.topology import Topology, merge_latest, union
-from acemq.transport import ApplyMode
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs, Worker, WorkerOptions
@@ -37,6 +36,7 @@ log = logging.getLogger("acemq")
 
 URL_VARIABLE = "ACEMQ_URL"
 _LONGEST_DRAIN = timedelta(days=365)
+CONTROL_VARIABLE = "ACEMQ_CONTROL"
 
 
 class JobWork(msgspec.Struct, frozen=True):
@@ -231,3 +231,12 @@ def _place(function: Any) -> str:
     code = getattr(function, "__code__", None)
     where = f" ({code.co_filename}:{code.co_firstlineno})" if code is not None else ""
     return f"{getattr(function, '__module__', '?')}.{getattr(function, '__qualname__', function)}{where}"
+
+
+def control_of(options: ConnectOptions, transport: str, *, consumes: bool) -> Control:
+    """The variable overrides the program, so that an operator needs a restart and no new build."""
+    if text := os.environ.get(CONTROL_VARIABLE):
+        return check_control(CONTROL_VARIABLE, text)
+    # On AWS, each process would cost a queue.
+    is_default = consumes and options.get("topology") is not TopologyMode.NONE and transport != "aws"
+    return options.get("control", "resume" if is_default else "off")

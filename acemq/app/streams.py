@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, Generic, TypeVar, Unpack
 
-from acemq.ack import Ack
 from acemq.app.parts import HandlerPart, Input
-from acemq.codec import Payload
-from acemq.message import Message, callable_name
+from acemq.core.ack import Ack
+from acemq.core.codec import Payload
+from acemq.core.message import Message, callable_name
+from acemq.core.publishing.options import PublishOptions
+from acemq.core.publishing.producer import Receipt
+from acemq.core.topology import Topology, check_name
 from acemq.patterns.streams.stream import ReadOptions, check_own_offsets, check_reader
-from acemq.publishing.options import PublishOptions
-from acemq.publishing.producer import Receipt
-from acemq.topology import Topology, check_name
 
 if TYPE_CHECKING:
     from acemq.app.program import Program

@@ -10,19 +10,20 @@ from contextlib import asynccontextmanager, contextmanager
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, cast
 
-from acemq._aio import Deadline, is_cancelled, wait_until_done
-from acemq._reasons import reason_text
-from acemq._urls import without_secrets
+from acemq._util.aio import Deadline, is_cancelled, wait_until_done
+from acemq._util.urls import without_secrets
 from acemq.app.no_broker import NoBroker
 from acemq.app.parts import Started
-from acemq.connection import opening, runtime_of
-from acemq.connection.job_workers import drain_workers
-from acemq.consuming.any_consumer import AnyConsumer
-from acemq.consuming.shutdown import DrainResult, Stage
+from acemq.core.connection import opening, runtime_of
+from acemq.core.connection.workers import drain_workers
+from acemq.core.consuming.any_consumer import AnyConsumer
+from acemq.core.consuming.shutdown import DrainResult, Stage
+from acemq.core.message import callable_name
+from acemq.core.reasons import reason_text
+from acemq.core.telemetry import own_traceback
+from acemq.core.topology.names import ordered_queue_of
 from acemq.errors import AcemqError, ConfigurationError
-from acemq.message import callable_name
 from acemq.mq import AceMQ
-from acemq.telemetry import own_traceback
 
 if TYPE_CHECKING:
     from acemq.app.program import Program
@@ -168,7 +169,7 @@ class Run:
             self.fail(error, "it could not start:")
 
     async def _start(self) -> None:
-        rules = self._runtime.app_rules
+        rules = self._runtime.scope_rules
         await opening(self._connection)
         self.is_open, rules.consumes = True, self._consume
         self._runtime.on_close(self._connection_closes)
@@ -182,7 +183,8 @@ class Run:
             await step()
         self._started.set_result(None)
         private = [each.source for each in self._program.handlers if each.is_private]
-        sources = ", ".join([*rules.end_start(), *private])
+        asked = dict.fromkeys(rules.end_start())  # an ordered queue stands for its partitions
+        sources = ", ".join([*(each for each in asked if ordered_queue_of(each) not in asked), *private])
         log.info(
             "%s has started%s", self._program.name, f" and consumes {sources}" if sources and self._consume else ""
         )
@@ -202,7 +204,7 @@ class Run:
             running.task.add_done_callback(self._service_ended(running))
 
     async def _start_parts(self) -> None:
-        with self._runtime.app_rules.in_force():
+        with self._runtime.scope_rules.in_force():
             for part in self._program.parts:  # all of them first: a handler or a relay may send to a later one
                 await part.declare(self.mq)
             for part in self._program.parts if self._consume else ():
@@ -262,7 +264,7 @@ class Run:
         self.stop()  # if the program has closed it, nothing is left to run
 
     async def _stop(self) -> DrainResult:
-        self.is_stopping, self._runtime.app_rules.waits = True, False
+        self.is_stopping, self._runtime.scope_rules.waits = True, False
         self.within(self._runtime.time_left())
         if not self.is_open:
             if self.failure is None:

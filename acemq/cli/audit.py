@@ -9,14 +9,14 @@ from typing import Annotated
 
 import typer
 
-from acemq._urls import without_secrets
+from acemq._util.urls import without_secrets
 from acemq.cli.jobs.access import PREFIX, By, Prefix, Schema, job_store_named, operator
-from acemq.cli.settings import jobs_url, named_jobs_url
+from acemq.cli.settings import find_job_store
 from acemq.errors import AcemqError, ConfigurationError, SchemaMissingError
 from acemq.jobs import Jobs
 from acemq.jobs.jobs import opened_store
+from acemq.jobs.stores.registry import backend_of
 from acemq.ops.audit import RECORD_SECONDS, log
-from acemq.stores.registry import backend_of
 
 AuditUrl = Annotated[
     str | None,
@@ -42,21 +42,19 @@ class Auditor:
 
         A wrong `--jobs` raises `ConfigurationError`. A wrong setting only causes a warning: it must not stop a repair.
         """
-        jobs = self._named_jobs(database)
-        if jobs is None:
+        found = None
+        with suppress(ConfigurationError):  # pyproject.toml cannot be read
+            found = find_job_store(jobs=self._url, database=database)
+        if found is None or (jobs := self._jobs_at(found.url)) is None:
             yield None
             return
-        is_named = self._url or named_jobs_url() or self._prefix != PREFIX
+        is_named = found.is_for_jobs or self._prefix != PREFIX
         try:
             yield jobs if is_named or await _may_have_tables(jobs) else None
         finally:
             await jobs.close()
 
-    def _named_jobs(self, database: str | None) -> Jobs | None:
-        try:
-            url = jobs_url(self._url or named_jobs_url() or database)
-        except ConfigurationError:
-            return None
+    def _jobs_at(self, url: str) -> Jobs | None:
         try:
             schema = self._schema if backend_of(url) == "sql" else None  # then it is that of the outbox
             return Jobs(job_store_named(url, self._prefix, schema))

@@ -9,7 +9,7 @@ from typing import Annotated, Any
 
 import typer
 
-from acemq._urls import without_secrets
+from acemq._util.urls import without_secrets
 from acemq.cli.exit_codes import ExitCode, NotConfirmed, confirm
 from acemq.cli.logs import printable
 from acemq.cli.output import Output, counted, progress_bar

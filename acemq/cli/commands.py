@@ -10,7 +10,7 @@ from typing import Annotated
 import typer
 
 from acemq import __version__
-from acemq._urls import without_secrets
+from acemq._util.urls import without_secrets
 from acemq.cli import asyncapi, deck, overview, purging
 from acemq.cli.audit import Auditor
 from acemq.cli.brokers import BrokerAccess, Where
@@ -27,6 +27,8 @@ from acemq.cli.schedules import schedules
 from acemq.cli.settings import broker_url, find_topology, require_topology
 from acemq.cli.streams import streams
 from acemq.cli.tables import tables
+from acemq.core.topology import Declaration, Plan, Topology
+from acemq.core.transport import SchemaMissing
 from acemq.errors import AcemqError, ConnectionFailedError, ReplayError
 from acemq.ops import dead_letters, queues, replays
 from acemq.ops import doctor as doctors
@@ -36,8 +38,6 @@ from acemq.ops.facts import format_body, message_facts
 from acemq.ops.replays import ReplayRequest
 from acemq.patterns.replay import ReplayResult, ReplayStopReason, name_counts, name_targets
 from acemq.patterns.replay.definition import DEAD_LETTER_SUFFIXES
-from acemq.topology import Declaration, Plan, Topology
-from acemq.transport import SchemaMissing
 
 app = typer.Typer(
     name="acemq",

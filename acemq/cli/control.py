@@ -18,12 +18,12 @@ from acemq.cli.exit_codes import ExitCode, PartlyDone, confirm
 from acemq.cli.logs import printable
 from acemq.cli.options import Yes, duration
 from acemq.cli.output import Output
-from acemq.control.messages import HaltStatus, plain
 from acemq.errors import ConfigurationError, ConnectionFailedError
 from acemq.jobs import Jobs
 from acemq.mq import AceMQ
 from acemq.ops import control
 from acemq.ops.control import ANSWER_WAIT, NO_ANSWER_TEXT, ControlResult, Processes
+from acemq.patterns.control.messages import HaltStatus, plain
 from acemq.patterns.ordered.partition import resume_command, skip_command
 
 consumers = typer.Typer(

@@ -66,7 +66,7 @@ class OutboxAccess:
     async def _run(self, work: Callable[[DbOutboxStore], Awaitable[T]]) -> T:
         store, source = outbox_at(database_url(self.database), self.table, self._schema, self.max_attempts)
         self.table = store.name
-        from acemq._sql.address import endpoint_of
+        from acemq._drivers.sql.address import endpoint_of
 
         try:
             with reaching(endpoint_of(source.engine.url), self._seconds):
@@ -91,7 +91,7 @@ def outbox_at(url: str, table: str, schema: str | None, max_attempts: int) -> tu
 
 def is_default_database(store: DbOutboxStore) -> bool:
     """Whether a command finds this outbox without `--database`, and so needs no password in its arguments."""
-    from acemq._sql.address import endpoint_of
+    from acemq._drivers.sql.address import endpoint_of
 
     own = store.location
     try:

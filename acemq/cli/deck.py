@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 import typer
 from msgspec.structs import replace
 
-from acemq._aio import run_to_end
+from acemq._util.aio import run_to_end
 from acemq.cli.command import command
 from acemq.cli.jobs.access import By, operator
 from acemq.cli.logs import TEXT_FORMAT, PrintableFormatter

@@ -15,7 +15,7 @@ from typing import Protocol
 
 import typer
 
-from acemq._urls import without_secrets
+from acemq._util.urls import without_secrets
 from acemq.cli.logs import PrintableFormatter, printable
 from acemq.errors import (
     AcemqError,

@@ -8,8 +8,8 @@ import sys
 from datetime import UTC, datetime
 from enum import StrEnum
 
-from acemq.telemetry import Diagnostic, one_line
-from acemq.telemetry.logs import current_log_fields
+from acemq.core.telemetry import Diagnostic, one_line
+from acemq.core.telemetry.logs import current_log_fields
 
 log = logging.getLogger("acemq")
 

@@ -18,9 +18,9 @@ from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, T
 from rich.text import Text
 
 from acemq.cli.logs import printable
-from acemq.headers import as_json
+from acemq.core.headers import as_json
+from acemq.core.telemetry import one_line
 from acemq.ops.wording import counted as counted
-from acemq.telemetry import one_line
 
 MAX_TABLE_WIDTH = 100
 """Largest width of a table in characters, also on a wider terminal."""

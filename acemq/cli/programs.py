@@ -8,9 +8,9 @@ import traceback
 from importlib import import_module
 from typing import TYPE_CHECKING, Literal, TypeVar
 
-from acemq._urls import without_secrets
+from acemq._util.urls import without_secrets
+from acemq.core.telemetry import own_traceback, text_of
 from acemq.errors import ConfigurationError
-from acemq.telemetry import own_traceback, text_of
 
 if TYPE_CHECKING:
     from acemq.app.program import Program

@@ -6,12 +6,12 @@ import os
 import sys
 from importlib import import_module
 from pathlib import Path
-from typing import cast
+from typing import NamedTuple, cast
 
-from acemq._urls import without_secrets
+from acemq._util.urls import without_secrets
+from acemq.core.topology import Topology
+from acemq.core.transport_registry import is_database
 from acemq.errors import ConfigurationError
-from acemq.topology import Topology
-from acemq.transports.registry import is_database
 
 URL_VARIABLE, TOPOLOGY_VARIABLE = "ACEMQ_URL", "ACEMQ_TOPOLOGY"
 DATABASE_VARIABLE, JOBS_VARIABLE = "ACEMQ_DATABASE_URL", "ACEMQ_JOBS_URL"
@@ -21,7 +21,7 @@ def named_broker_url() -> str | None:
     return os.environ.get(URL_VARIABLE) or _project_setting("url")
 
 
-def named_jobs_url() -> str | None:
+def _named_jobs_url() -> str | None:
     return os.environ.get(JOBS_VARIABLE) or _project_setting("jobs")
 
 
@@ -57,15 +57,36 @@ def database_url(option: str | None, flags: str = "--database") -> str:
     return url
 
 
+class JobStoreUrl(NamedTuple):
+    url: str
+    is_option: bool
+    """False: it is a setting, which the next command finds by itself."""
+    is_for_jobs: bool
+    """False: it is the URL of the database, which need not have tables for jobs."""
+
+
+def find_job_store(*, jobs: str | None, database: str | None = None) -> JobStoreUrl | None:
+    """Return the job store of a command. Each argument is an option of that command.
+
+    The commands for jobs and tables have only one store, so they pass their `--database` as `jobs`. In the others, it
+    names the outbox, and yields to the setting for jobs.
+    """
+    if url := jobs or _named_jobs_url():
+        return JobStoreUrl(url, is_option=bool(jobs), is_for_jobs=True)
+    if url := database or named_database_url():
+        return JobStoreUrl(url, is_option=bool(database), is_for_jobs=False)
+    return None
+
+
 def jobs_url(option: str | None) -> str:
     """Return the URL of the job store. Default: the database. Raises `ConfigurationError` if neither is given."""
-    url = option or named_jobs_url() or named_database_url()
-    if not url:
+    found = find_job_store(jobs=option)
+    if found is None:
         raise ConfigurationError(
             f"no job store is named; give --jobs or --app, set {JOBS_VARIABLE}, or write jobs under [tool.acemq] in "
             "pyproject.toml"
         )
-    return url
+    return found.url
 
 
 def find_topology(option: str | None) -> Topology | None:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 
 import typer
 
-from acemq._inspection import implements
+from acemq._util.inspection import implements
 from acemq.app.no_broker import NO_BROKER_URL
 from acemq.cli import settings
 from acemq.cli.databases import Ceiling, DatabaseUrl, Table, is_default_database, outbox_at
@@ -22,11 +22,11 @@ from acemq.cli.output import Output
 from acemq.cli.programs import load_app_or_jobs, name_beside
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
+from acemq.jobs.stores.registry import backend_of
 from acemq.mq import AceMQ, connect
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.sources import SOURCE_LIMIT, SourceName, Sources
 from acemq.stores import MAX_ATTEMPTS, OutboxKeeper
-from acemq.stores.registry import backend_of
 
 if TYPE_CHECKING:
     from acemq.app.program import Program
@@ -173,17 +173,15 @@ class SourcesAccess:
         return connection
 
     def _jobs(self, of_program: list[Jobs], closing: AsyncExitStack) -> Jobs | None:
-        given, schema = self._jobs_url or self._database, self._schema
         if of_program and not self._jobs_url:
             jobs = self._first(of_program, "job store", "--jobs")
             self._options["job store"] = {"--app": self._app}
-        elif url := given or settings.named_jobs_url() or settings.named_database_url():
-            if not self._jobs_url and (setting := settings.named_jobs_url()):
-                url, given = setting, None
-            elif not self._jobs_url and self._prefix == PREFIX:
+        elif found := settings.find_job_store(jobs=self._jobs_url, database=self._database):
+            if not found.is_for_jobs and self._prefix == PREFIX:
                 self._if_present.add("job store")
-            schema = schema if backend_of(url) == "sql" else None  # then it is that of the outbox
-            jobs = Jobs(job_store_named(url, self._prefix, schema))
+            schema = self._schema if backend_of(found.url) == "sql" else None  # then it is that of the outbox
+            jobs = Jobs(job_store_named(found.url, self._prefix, schema))
+            given = found.url if found.is_option else None
             prefix = None if self._prefix == PREFIX else self._prefix
             self._options["job store"] = {"--jobs": given, "--prefix": prefix, "--schema": schema}
         else:

@@ -18,10 +18,10 @@ from acemq.cli.exit_codes import ExitCode
 from acemq.cli.options import TEN_SECONDS, Json, Timeout, Wide
 from acemq.cli.output import Output
 from acemq.cli.programs import ImportFailed, load_object
-from acemq.cli.settings import database_url, named_broker_url, named_jobs_url
+from acemq.cli.settings import database_url, find_job_store, named_broker_url
 from acemq.errors import ConfigurationError
+from acemq.jobs.stores.registry import needing_sql
 from acemq.ops.databases import check_database_url
-from acemq.stores.registry import needing_sql
 
 if TYPE_CHECKING:
     from acemq.ops.tables import Part, TablesReport
@@ -66,7 +66,8 @@ class TablesAccess:
             from acemq.ops.tables import parts_among, parts_at
         names = [each.name for each in PartName if each in self._only or not self._only]
         if self._app is None:
-            given = self._database or (named_jobs_url() if names == ["jobs"] else None)
+            job_store = find_job_store(jobs=self._database) if names == ["jobs"] else None
+            given = job_store.url if job_store else self._database
             check_database_url(url := database_url(given, "--database or --app"), may_be_new=True)
             return parts_at(url, [name for name in names if self._only or name not in _ON_REQUEST])
         if self._database is not None:

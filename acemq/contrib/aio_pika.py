@@ -8,13 +8,13 @@ from typing import Any, Unpack, cast
 import aiormq
 from aio_pika.abc import AbstractConnection
 
-from acemq._aio import Opening
-from acemq.clock import SYSTEM
-from acemq.connection import opening
-from acemq.connection.options import ConnectOptions
+from acemq._util.aio import Opening
+from acemq.core.clock import SYSTEM
+from acemq.core.connection import opening
+from acemq.core.connection.options import ConnectOptions
+from acemq.core.transport import Transport
 from acemq.errors import ConfigurationError
 from acemq.mq import AceMQ
-from acemq.transport import Transport
 from acemq.transports.rabbitmq.address import HEARTBEAT, BrokerAddress, Host
 from acemq.transports.rabbitmq.borrowed import BorrowedTransport
 

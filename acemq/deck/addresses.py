@@ -9,7 +9,7 @@ from urllib.parse import quote, urlencode
 
 from starlette.requests import Request
 
-from acemq.stores.job_values import Cursor
+from acemq.jobs.values import Cursor
 
 _AWKWARD = re.compile(r"[%/\\\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]|\A\.(?=\.?\Z)")
 

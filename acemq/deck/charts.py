@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 
 import msgspec
 
-from acemq.stores.job_values import Point
+from acemq.jobs.values import Point
 
 MINUTE = timedelta(minutes=1)
 MINUTES_SHOWN = 60

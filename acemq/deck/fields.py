@@ -15,9 +15,9 @@ from starlette.exceptions import HTTPException
 from acemq.deck.formats import cut
 from acemq.errors import ConfigurationError, EncodeError
 from acemq.jobs.admin.readers import check_filter
+from acemq.jobs.values import Cursor, JobFilter
+from acemq.jobs.values.job import DeadReason, JobState
 from acemq.ops.sources import reason_of
-from acemq.stores.job_values import Cursor, JobFilter
-from acemq.stores.job_values.job import DeadReason, JobState
 
 E = TypeVar("E", bound=StrEnum)
 

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from acemq.jobs import Jobs
 from acemq.jobs.jobs import opened_store
+from acemq.jobs.values import WorkerRecord
 from acemq.ops.attention.entries import Entry, Findings
 from acemq.ops.attention.jobs import RECENT, live_workers
 from acemq.ops.attention.overview import Overview, read_overview
@@ -22,7 +23,6 @@ from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
 from acemq.ops.control import Processes
 from acemq.ops.jobs import QueueReport, list_queues
 from acemq.ops.sources import SOURCE_LIMIT, SourceName, Sources, read_each
-from acemq.stores.job_values import WorkerRecord
 
 SHARED_SECONDS = 5.0
 SCHEDULES_KEPT_SECONDS = 60.0

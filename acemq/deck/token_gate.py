@@ -13,7 +13,7 @@ from starlette.requests import ClientDisconnect, Request
 from starlette.responses import Response
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from acemq.clock import SYSTEM, Clock, sleep
+from acemq.core.clock import SYSTEM, Clock, sleep
 from acemq.deck.access import Operator, log, read_form, read_query
 from acemq.deck.addresses import path_of
 from acemq.deck.responses import STATIC_FILES, redirect, render

@@ -20,10 +20,10 @@ from acemq.deck.next_steps import section_of, step_of
 from acemq.deck.readings import COUNTS_KEPT_SECONDS, SharedReadings, Snapshot
 from acemq.deck.responses import redirect, render
 from acemq.jobs import Jobs
+from acemq.jobs.values import Actor
 from acemq.mq import AceMQ
 from acemq.ops.sources import SourceName, Sources
 from acemq.stores import OutboxKeeper
-from acemq.stores.job_values import Actor
 
 T = TypeVar("T")
 

@@ -1,6 +1,5 @@
 """Durable jobs: functions that a store remembers until they have succeeded or are dead with a reason."""
 
-from acemq.cron import Cron
 from acemq.jobs.admin.dead_jobs import DeadJobs
 from acemq.jobs.admin.history import JobEvent
 from acemq.jobs.admin.queues import Breakers, Queues
@@ -8,6 +7,7 @@ from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
 from acemq.jobs.admin.schedules import Schedules
 from acemq.jobs.blocking import BlockingJobs
 from acemq.jobs.context import CancelReason, JobContext, Middleware, current_job
+from acemq.jobs.cron import Cron
 from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.jobs import Jobs
 from acemq.jobs.lag import Lag
@@ -16,10 +16,7 @@ from acemq.jobs.saga_log import SagaProgress
 from acemq.jobs.sagas import SagaOptions
 from acemq.jobs.snooze import JobSnooze
 from acemq.jobs.task import Call, ConfiguredTask, JobIdempotency, Register, Task
-from acemq.jobs.worker.failures import Failure
-from acemq.jobs.worker.options import WorkerOptions
-from acemq.jobs.worker.worker import Worker, WorkerDrainResult
-from acemq.stores.job_values import (
+from acemq.jobs.values import (
     Acted,
     Actor,
     AttemptRecord,
@@ -45,7 +42,10 @@ from acemq.stores.job_values import (
     Until,
     WorkerRecord,
 )
-from acemq.stores.job_values.schedules import Misfire, Occurrence, Overlap, ScheduledCall, ScheduleRecord, Scope
+from acemq.jobs.values.schedules import Misfire, Occurrence, Overlap, ScheduledCall, ScheduleRecord, Scope
+from acemq.jobs.worker.failures import Failure
+from acemq.jobs.worker.options import WorkerOptions
+from acemq.jobs.worker.worker import Worker, WorkerDrainResult
 
 __all__ = [
     "Acted",

@@ -11,8 +11,9 @@ from typing import Any
 
 import msgspec
 
-from acemq._inspection import signature_of
-from acemq.codec import Codecs, Reader
+from acemq._util.inspection import signature_of
+from acemq.core.codec import Codecs, Reader
+from acemq.core.message import callable_name
 from acemq.errors import (
     ConfigurationError,
     DecodeError,
@@ -23,7 +24,6 @@ from acemq.errors import (
 )
 from acemq.jobs.context import JobContext
 from acemq.jobs.round_trip import are_equal, find_garbling
-from acemq.message import callable_name
 
 _FITTING_CACHE_SIZE = 64
 _BASE64 = ";base64"

@@ -6,14 +6,14 @@ from collections.abc import Awaitable, Callable, Iterable
 from datetime import timedelta
 from typing import ParamSpec, Self, TypeVar, overload
 
-from acemq._aio import Portal
-from acemq._checks import check_kind
+from acemq._util.aio import Portal
+from acemq._util.checks import check_kind
 from acemq.errors import ConfigurationError
 from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.jobs import Jobs
 from acemq.jobs.limits import check_batch
 from acemq.jobs.task import Call, ConfiguredTask
-from acemq.stores.job_values import CancelResult, JobRecord
+from acemq.jobs.values import CancelResult, JobRecord
 
 P = ParamSpec("P")
 T = TypeVar("T")

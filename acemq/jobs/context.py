@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING, Any, ParamSpec, Protocol, TypeVar, cast, overl
 
 from msgspec import UNSET
 
-from acemq._checks import check_kind
-from acemq._inspection import is_async
+from acemq._util.checks import check_kind
+from acemq._util.inspection import is_async
+from acemq.core.telemetry.logs import RUNNING_JOB
 from acemq.errors import ConfigurationError, FatalError, JobRefusedError, JobStoppedError
 from acemq.jobs.ids import new_job_id
 from acemq.jobs.limits import NOTE_LIMIT, check_text, cut
-from acemq.stores.job_values import STEP_NAME_LIMIT, FencedId, FetchedJob, Progress
-from acemq.telemetry.logs import RUNNING_JOB
+from acemq.jobs.values import STEP_NAME_LIMIT, FencedId, FetchedJob, Progress
 
 if TYPE_CHECKING:
     from sqlalchemy import Connection

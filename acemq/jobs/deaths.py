@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Container
 
+from acemq.core.telemetry import JOB_DEAD, Diagnostic, Reporter
+from acemq.core.telemetry.diagnostics import Level
+from acemq.jobs.stores.deaths import Death
 from acemq.jobs.telemetry import JobTelemetry
-from acemq.stores.job_values import DeadReason
-from acemq.stores.jobs.deaths import Death
-from acemq.telemetry import JOB_DEAD, Diagnostic, Reporter
-from acemq.telemetry.diagnostics import Level
+from acemq.jobs.values import DeadReason
 
 
 def error_line(error_type: str | None, text: str | None) -> str:

@@ -7,14 +7,15 @@ import copy
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from datetime import timedelta
+from graphlib import CycleError, TopologicalSorter
 from itertools import count
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypeVar, cast
 
 from msgspec.structs import replace
 
-from acemq._inspection import implements
-from acemq.clock import check_duration
+from acemq._util.inspection import implements
+from acemq.core.clock import check_duration
 from acemq.errors import (
     CapabilityError,
     ConfigurationError,
@@ -24,20 +25,19 @@ from acemq.errors import (
     UnknownTaskError,
 )
 from acemq.jobs.deaths import error_line
-from acemq.jobs.graphs import jobs_of_graph
 from acemq.jobs.headers import check_headers, has_expiry
 from acemq.jobs.ids import new_job_ids
 from acemq.jobs.limits import check_batch, check_id
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.store_calls import try_again
+from acemq.jobs.stores import JobStateReader, JobStore, TransactionalJobWriter
 from acemq.jobs.task import Call
-from acemq.stores.job_values import CancelResult, Inserted, JobRecord, JobState, NewJob
-from acemq.stores.jobs import JobStateReader, JobStore, TransactionalJobWriter
+from acemq.jobs.values import CancelResult, Inserted, JobRecord, JobState, NewJob
 
 if TYPE_CHECKING:
     import typing_extensions
 
-    from acemq._sql.joining import AsyncTransaction, SyncTransaction
+    from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
     R_co = typing_extensions.TypeVar("R_co", covariant=True, default=Any)  # `typing` has defaults from Python 3.13
 else:
@@ -50,6 +50,7 @@ HeaderSource: TypeAlias = Callable[[], Mapping[str, str | None]]
 _ENDED = (JobState.SUCCEEDED, JobState.DEAD)
 _POLL_SECONDS = (0.02, 1.0)
 """First and longest pause between two reads of a job for which a caller waits."""
+MAX_DEPENDENCIES_PER_BATCH = 100_000
 
 
 class JobHandle(Generic[R_co]):
@@ -245,3 +246,44 @@ def check_capabilities(job: NewJob, store: JobStore) -> None:
 
 def _size_of(headers: Mapping[str, str]) -> int:
     return sum(len(name) + len(value.encode()) for name, value in headers.items())
+
+
+def jobs_of_graph(calls: Sequence[Call], headers: Mapping[str, str]) -> list[NewJob]:
+    """Return a job for each call. Sorted by id, each job comes after its dependencies, as a store needs it."""
+    if (count := sum(len(call.options.after) for call in calls)) > MAX_DEPENDENCIES_PER_BATCH:
+        rule = (
+            f"are too many; one batch has at most {MAX_DEPENDENCIES_PER_BATCH:,}. Put one job between two wide stages"
+        )
+        raise JobRefusedError("dependencies", count, rule)
+    ids = dict(zip(_in_order(calls), new_job_ids(len(calls)), strict=True))
+    return [
+        replace(
+            call.job(ids[position], headers),
+            after=tuple(ids[each] if isinstance(each, int) else each for each in call.options.after),
+            after_end=call.options.after_end and bool(call.options.after),
+        )
+        for position, call in enumerate(calls)
+    ]
+
+
+def _in_order(calls: Sequence[Call]) -> Sequence[int]:
+    before = [[each for each in call.options.after if isinstance(each, int)] for call in calls]
+    if all(each < position for position, named in enumerate(before) for each in named):
+        return range(len(calls))
+    latest: dict[object, int] = {}
+    for position, (call, named) in enumerate(zip(calls, before, strict=True)):
+        if len(calls) == 1:
+            raise JobRefusedError("after", named[0], "is a position, which needs other calls in enqueue_many()")
+        if named and max(named) >= len(calls):
+            rule = f"is no position in this batch; name one from 0 to {len(calls) - 1}"
+            raise JobRefusedError(f"call {position}: after", max(named), rule)
+        # Calls with one lock or dedupe key keep their order.
+        for key in filter(None, (call.options.lock, call.options.dedupe and (call.task, call.options.dedupe.key))):
+            if key in latest:
+                named.append(latest[key])
+            latest[key] = position
+    try:
+        return list(TopologicalSorter(dict(enumerate(before))).static_order())
+    except CycleError as error:
+        rule = "wait for each other in a circle, by after= or by the order of a lock or dedupe key; remove one wait"
+        raise JobRefusedError("calls", error.args[1][::-1], rule) from None

@@ -9,10 +9,10 @@ from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
 from typing import cast
 
+from acemq.core.telemetry.logs import CORRELATION
 from acemq.errors import ConfigurationError, JobRefusedError
 from acemq.jobs.limits import LONGEST_DELAY, check_job_name
-from acemq.stores.jobs.rules import storable
-from acemq.telemetry.logs import CORRELATION
+from acemq.jobs.stores.rules import storable
 
 MAX_HEADERS, MAX_HEADER_CHARACTERS = 32, 1_024
 

@@ -6,17 +6,17 @@ import asyncio
 from collections.abc import Collection
 from datetime import datetime, timedelta
 
-from acemq._urls import without_secrets
-from acemq.connection.health import PROBE_LIMIT, Health, HealthPart, Status
+from acemq._util.urls import without_secrets
+from acemq.core.connection import PROBE_LIMIT, Health, HealthPart, Status
 from acemq.errors import StoreError
 from acemq.jobs.lag import lag_of
 from acemq.jobs.limits import DEFAULT_LAG
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.schedules.planning import OVERDUE_AFTER, cron_of
+from acemq.jobs.values import BreakerState, QueueView
+from acemq.jobs.values.schedules import ScheduleRecord
 from acemq.jobs.worker.worker import Worker
-from acemq.stores.job_values import BreakerState, QueueView
-from acemq.stores.job_values.schedules import ScheduleRecord
 
 _ORDER: tuple[Status, ...] = ("up", "degraded", "down")
 _MAX_NAMED_SCHEDULES = 5

@@ -14,16 +14,17 @@ from typing import Any, Self, TypedDict, TypeVar, Unpack, cast
 
 from msgspec import UNSET, UnsetType
 
-from acemq._aio import Opening
-from acemq._aio.forks import after_fork
-from acemq._aio.portal import call_in
-from acemq._checks import check_count, check_kind, check_option_kinds, check_option_names
-from acemq._inspection import check_plain_function
-from acemq.clock import SYSTEM, Clock
-from acemq.codec import AnyCodec, Codecs
-from acemq.connection.app_rules import may_run_jobs
-from acemq.connection.health import Health, HealthPart
-from acemq.connection.runtime import Runtime
+from acemq._util.aio import Opening
+from acemq._util.aio.forks import after_fork
+from acemq._util.aio.portal import call_in
+from acemq._util.checks import check_count, check_kind, check_option_kinds, check_option_names
+from acemq._util.inspection import check_plain_function
+from acemq.core.clock import SYSTEM, Clock
+from acemq.core.codec import AnyCodec, Codecs
+from acemq.core.connection import Health, HealthPart, Runtime, may_fetch_work
+from acemq.core.message import callable_name
+from acemq.core.retry import RetryPolicy, check_retry
+from acemq.core.telemetry import Diagnostic, Reporter
 from acemq.errors import AcemqError, ClosedError, ConfigurationError, LoopError, TaskDefinitionError
 from acemq.jobs.admin.dead_jobs import DeadJobs
 from acemq.jobs.admin.queues import Breakers, Queues, with_arguments
@@ -57,16 +58,11 @@ from acemq.jobs.records import readable
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.sagas import SagaHandler, SagaOptions
 from acemq.jobs.schedules.declaring import DeclaredSchedules
+from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.half_done import SAGA_PREFIX
+from acemq.jobs.stores.registry import job_store_at
 from acemq.jobs.task import Call, JobIdempotency, Register, Task, TaskOptions
-from acemq.jobs.worker.failures import Failure
-from acemq.jobs.worker.options import WorkerOptions, WorkerSettings
-from acemq.jobs.worker.program_end import drain_at_program_end
-from acemq.jobs.worker.until_signal import check_kill_after, run_until_signal
-from acemq.jobs.worker.worker import Worker, WorkerDrainResult
-from acemq.message import callable_name
-from acemq.retry import RetryPolicy, check_retry
-from acemq.saga import Saga
-from acemq.stores.job_values import (
+from acemq.jobs.values import (
     Actor,
     Breaker,
     CancelResult,
@@ -77,11 +73,13 @@ from acemq.stores.job_values import (
     Retention,
     task_rate_key,
 )
-from acemq.stores.job_values.schedules import NODE_TIMEOUT, Misfire, Overlap, ScheduleRecord, Scope
-from acemq.stores.jobs import JobStore
-from acemq.stores.jobs.half_done import SAGA_PREFIX
-from acemq.stores.registry import job_store_at
-from acemq.telemetry import Diagnostic, Reporter
+from acemq.jobs.values.schedules import NODE_TIMEOUT, Misfire, Overlap, ScheduleRecord, Scope
+from acemq.jobs.worker.failures import Failure
+from acemq.jobs.worker.options import WorkerOptions, WorkerSettings
+from acemq.jobs.worker.program_end import drain_at_program_end
+from acemq.jobs.worker.until_signal import check_kill_after, run_until_signal
+from acemq.jobs.worker.worker import Worker, WorkerDrainResult
+from acemq.patterns.saga import Saga
 
 log = logging.getLogger("acemq")
 
@@ -394,7 +392,7 @@ class Jobs:
             retention=self.retention,
             on_end=self._worker_ended,
         )
-        if may_run_jobs():
+        if may_fetch_work():
             await worker.open()
         else:
             worker.stand_by()

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 
 import msgspec
 
-from acemq.stores.job_values import QueueView
+from acemq.jobs.values import QueueView
 
 LATE_AFTER = timedelta(seconds=60)
 """Lag from which the commands ask for attention."""

@@ -11,13 +11,13 @@ from typing import TypeVar, cast
 
 import msgspec
 
-from acemq._checks import check_count, check_kind
-from acemq._inspection import signature_of
-from acemq.clock import check_duration
+from acemq._util.checks import check_count, check_kind
+from acemq._util.inspection import signature_of
+from acemq.core.clock import check_duration
+from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, JobRefusedError
-from acemq.retry import RetryPolicy
-from acemq.stores.job_values import Actor, Breaker, Rate, Retention
-from acemq.stores.jobs.rules import storable
+from acemq.jobs.stores.rules import storable
+from acemq.jobs.values import Actor, Breaker, Rate, Retention
 
 E = TypeVar("E", bound=StrEnum)
 T = TypeVar("T")

@@ -11,7 +11,7 @@ import msgspec
 from acemq.errors import ConfigurationError, DecodeError, EncodeError, UnknownTaskError
 from acemq.jobs.headers import REDACT_HEADER
 from acemq.jobs.task import Task
-from acemq.stores.job_values import JobRecord
+from acemq.jobs.values import JobRecord
 
 REDACTED = "•••"
 

@@ -13,14 +13,14 @@ from uuid import UUID
 
 import msgspec
 
-from acemq._inspection import is_union, return_annotation, without_alias
-from acemq.ack import Ack
-from acemq.codec import Codecs, Reader
+from acemq._util.inspection import is_union, return_annotation, without_alias
+from acemq.core.ack import Ack
+from acemq.core.codec import Codecs, Reader
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
 from acemq.jobs.arguments import from_stored, to_stored
 from acemq.jobs.round_trip import are_equal, find_garbling
 from acemq.jobs.snooze import JobSnooze
-from acemq.stores.job_values import MAX_RESULT_BYTES, EncodedResult
+from acemq.jobs.values import MAX_RESULT_BYTES, EncodedResult
 
 _READER_CACHE_SIZE = 512
 _STANDARD_TYPES = {kind.__name__: kind for kind in (UUID, datetime, date, time, timedelta, Decimal, bytes)}

@@ -12,7 +12,7 @@ from typing import Any
 
 import msgspec
 
-from acemq.codec.foreign_classes import is_pydantic
+from acemq.core.codec.foreign_classes import is_pydantic
 
 _BYTES = (bytes, bytearray, memoryview)
 _COLLECTIONS = (list, tuple, set, frozenset)

@@ -11,21 +11,21 @@ from functools import partial
 from typing import Any, cast
 from weakref import WeakSet
 
-from acemq._aio.forks import after_fork
-from acemq.clock import Clock, sleep
-from acemq.codec import Codecs
+from acemq._util.aio.forks import after_fork
+from acemq.core.clock import Clock, sleep
+from acemq.core.codec import Codecs
+from acemq.core.telemetry import Reporter
 from acemq.errors import StoreUnavailableError
 from acemq.jobs.deaths import DeathReports
 from acemq.jobs.limits import JobLimits, actor_of, check_id, check_note
 from acemq.jobs.records import readable
 from acemq.jobs.saga_log import has_begun, is_saga
 from acemq.jobs.store_loop import StoreLoop
+from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.deaths import deaths_of
 from acemq.jobs.task import Task
 from acemq.jobs.telemetry import JobTelemetry
-from acemq.stores.job_values import Actor, CancelResult, JobRecord, JobStoreCapabilities, RateLimit, Requeue
-from acemq.stores.jobs import JobStore
-from acemq.stores.jobs.deaths import deaths_of
-from acemq.telemetry import Reporter
+from acemq.jobs.values import Actor, CancelResult, JobRecord, JobStoreCapabilities, RateLimit, Requeue
 
 _IN_LOOP_OF_CALLER = frozenset({"insert_in", "finish_in"})
 """These calls use only the connection of their caller."""

@@ -12,7 +12,7 @@ from typing import Literal, NamedTuple, TypeAlias, cast, get_args
 import msgspec
 
 from acemq.jobs.headers import SAGA_HEADER
-from acemq.stores.job_values import AttemptRecord, DeadReason, JobRecord, JobState
+from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState
 
 SAGA_STEP_NAME_LIMIT = 90
 """The rest of the name of a recorded step is for the other facts of an entry."""

@@ -8,19 +8,19 @@ from typing import Any, TypedDict
 
 from msgspec.structs import replace
 
+from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, HandlerTypeError, TaskDefinitionError
 from acemq.jobs.context import JobContext, run_of
 from acemq.jobs.limits import JOB_RETRY, LONGEST_DELAY, check_function, check_text
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.saga_log import SAGA_STEP_NAME_LIMIT
 from acemq.jobs.task import JobIdempotency, Task
+from acemq.jobs.values import Breaker, Rate
 from acemq.jobs.worker.failures import Failure
 from acemq.jobs.worker.job_run import JobRun
 from acemq.jobs.worker.saga_run import SagaJobRun, SagaPlan
 from acemq.jobs.worker.step_codec import StepCodec
-from acemq.retry import RetryPolicy
-from acemq.saga import Saga, StepDefinition, steps_of
-from acemq.stores.job_values import Breaker, Rate
+from acemq.patterns.saga import Saga, StepDefinition, steps_of
 
 MAX_SAGA_STEPS = 300
 """A step has up to three entries in the log, and a job has at most 1,000 recorded steps."""

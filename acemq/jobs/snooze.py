@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from acemq.ack import Ack, Verdict
+from acemq.core.ack import Ack, Verdict
 from acemq.jobs.limits import check_span
 
 

@@ -7,9 +7,9 @@ import random
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
-from acemq.clock import Clock, InterruptibleSleep, sleep
+from acemq.core.clock import Clock, InterruptibleSleep, sleep
+from acemq.core.telemetry import JOB_STORE_UNAVAILABLE, Diagnostic, Reporter
 from acemq.errors import StoreError, StoreUnavailableError
-from acemq.telemetry import JOB_STORE_UNAVAILABLE, Diagnostic, Reporter
 
 log = logging.getLogger("acemq")
 

@@ -15,12 +15,12 @@ from functools import partial
 from typing import TypeVar
 from weakref import WeakSet, WeakValueDictionary, ref
 
-from acemq._aio import LoopThread, OwnLoop, shielded
-from acemq._aio.forks import after_fork, never_finalize
-from acemq._aio.portal import LoopEndedError, call_in, has_stopped
-from acemq._inspection import implements
+from acemq._util.aio import LoopThread, OwnLoop, shielded
+from acemq._util.aio.forks import after_fork, never_finalize
+from acemq._util.aio.portal import LoopEndedError, call_in, has_stopped
+from acemq._util.inspection import implements
 from acemq.errors import LoopError, StoreUnavailableError
-from acemq.stores.jobs import JobStore, RenewableJobStore
+from acemq.jobs.stores import JobStore, RenewableJobStore
 
 T = TypeVar("T")
 

@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol
 import msgspec
 from msgspec.structs import replace
 
-from acemq._checks import check_kind
-from acemq._inspection import check_plain_function, is_async, signature_of
+from acemq._util.checks import check_kind
+from acemq._util.inspection import check_plain_function, is_async, signature_of
+from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError, JobRefusedError, TaskDefinitionError
 from acemq.jobs.arguments import Arguments
 from acemq.jobs.context import DirectCall, JobContext
@@ -35,11 +36,10 @@ from acemq.jobs.limits import (
 )
 from acemq.jobs.results import ResultCodec, result_type
 from acemq.jobs.tracking import TrackingHandler, tracked_job_id, tracking_handler
-from acemq.retry import RetryPolicy
-from acemq.stores.job_values import Breaker, Dedupe, KeptResult, NewJob, RateLimit
+from acemq.jobs.values import Breaker, Dedupe, KeptResult, NewJob, RateLimit
 
 if TYPE_CHECKING:
-    from acemq._sql.joining import AsyncTransaction, SyncTransaction
+    from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
     from acemq.jobs.enqueueing import Enqueuer, JobHandle
 
 P = ParamSpec("P")

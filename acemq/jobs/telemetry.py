@@ -13,14 +13,14 @@ from opentelemetry.context import Context
 from opentelemetry.metrics import MeterProvider, Observation
 from opentelemetry.trace import Link, Span, SpanKind
 
+from acemq.core.message import current_message
+from acemq.core.telemetry.instruments import LONG_DURATION_BUCKETS, LimitedNames, operation
+from acemq.core.telemetry.logs import CORRELATION
+from acemq.core.telemetry.meter import SERIES_CACHE_SIZE, BufferedMeter, Instrument, Record
+from acemq.core.telemetry.per_provider import PerProvider
+from acemq.core.telemetry.spans import SCOPE, headers_of, is_sdk, span_context_in, within_span
 from acemq.jobs.context import CURRENT_JOB
-from acemq.message import current_message
-from acemq.stores.job_values import FetchedJob
-from acemq.telemetry.instruments import LONG_DURATION_BUCKETS, LimitedNames, operation
-from acemq.telemetry.logs import CORRELATION
-from acemq.telemetry.meter import SERIES_CACHE_SIZE, BufferedMeter, Instrument, Record
-from acemq.telemetry.per_provider import PerProvider
-from acemq.telemetry.spans import SCOPE, headers_of, is_sdk, span_context_in, within_span
+from acemq.jobs.values import FetchedJob
 
 MAX_QUEUES, MAX_TASKS = 100, 500
 """Names in the tags of metrics. Further ones count as `other`."""

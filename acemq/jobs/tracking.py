@@ -6,12 +6,12 @@ import uuid
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from acemq.ack import Ack
+from acemq.core.ack import Ack
+from acemq.core.message import Message
+from acemq.core.telemetry import one_line
 from acemq.errors import EncodeError, JobRefusedError, StoreError, TaskDefinitionError
 from acemq.jobs.limits import CREATED_BY_LIMIT, cut
 from acemq.jobs.store_calls import Outages
-from acemq.message import Message
-from acemq.telemetry import one_line
 
 if TYPE_CHECKING:
     from acemq.jobs.enqueueing import Enqueuer

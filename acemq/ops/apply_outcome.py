@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import msgspec
 
-from acemq.topology import Finding, Plan
+from acemq.core.topology import Finding, Plan
 
 MAX_NAMES = 10
 """Largest number of names in a sentence."""

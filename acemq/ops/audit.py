@@ -6,12 +6,12 @@ import asyncio
 import logging
 from typing import TYPE_CHECKING
 
-from acemq._aio import run_to_end
-from acemq._inspection import implements
-from acemq._urls import without_secrets
-from acemq.stores.job_values import Acted, Actor
-from acemq.stores.jobs import ActRecorder
-from acemq.telemetry import one_line, text_of
+from acemq._util.aio import run_to_end
+from acemq._util.inspection import implements
+from acemq._util.urls import without_secrets
+from acemq.core.telemetry import one_line, text_of
+from acemq.jobs.stores import ActRecorder
+from acemq.jobs.values import Acted, Actor
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs

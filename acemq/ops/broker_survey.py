@@ -8,12 +8,12 @@ from datetime import datetime, timedelta
 
 import msgspec
 
-from acemq.connection import Connection, runtime_of
+from acemq.core.connection import Connection, runtime_of
+from acemq.core.transport import TransportError
 from acemq.errors import AcemqError, AuthenticationError, ConfigurationError, ConnectionFailedError
 from acemq.ops.control import ANSWER_WAIT, Processes, read_processes
 from acemq.ops.queues import MAX_QUEUES, consumed_queues
 from acemq.ops.sources import Sources, reason_of
-from acemq.transport import TransportError
 
 _LOCKED = 405
 """RabbitMQ's code for a queue that is private to another connection."""

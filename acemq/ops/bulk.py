@@ -12,10 +12,10 @@ from typing import Generic, TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from acemq._aio import run_to_end
-from acemq._checks import check_range
+from acemq._util.aio import run_to_end
+from acemq._util.checks import check_range
 from acemq.errors import ConfigurationError
-from acemq.stores.job_values import Acted, Cursor
+from acemq.jobs.values import Acted, Cursor
 
 T = TypeVar("T")
 

@@ -19,11 +19,11 @@ from acemq.jobs.admin.readers import ALL, check_filter
 from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.limits import check_ids, check_span
 from acemq.jobs.records import readable
+from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.half_done import HALF_DONE_FAULT
+from acemq.jobs.values import Cursor, Requeue
 from acemq.ops.bulk import MAX_EXAMPLES, MAX_ITEMS, UNLIMITED, BulkResult, BulkScope, Pace, Preview, Tally
 from acemq.ops.jobs import list_jobs
-from acemq.stores.job_values import Cursor, Requeue
-from acemq.stores.jobs import JobStore
-from acemq.stores.jobs.half_done import HALF_DONE_FAULT
 
 JobVerb: TypeAlias = Literal["cancel", "requeue", "purge"]
 

@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Literal
 
 import msgspec
 
-from acemq.connection import runtime_of
+from acemq.core.connection import runtime_of
+from acemq.core.message import Message
 from acemq.errors import ConfigurationError, ConnectionFailedError, ReplayError
-from acemq.message import Message
+from acemq.jobs.values import Acted, Actor
 from acemq.mq import AceMQ
 from acemq.ops import filters
 from acemq.ops.audit import audit_act
@@ -20,7 +21,6 @@ from acemq.ops.dead_letters import DeadLetter, dead_letter_of
 from acemq.ops.queues import explain_missing_queue
 from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, Replay, ReplayResult, ReplayStopReason, target_of
 from acemq.patterns.replay.run import ReplayRun
-from acemq.stores.job_values import Acted, Actor
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs

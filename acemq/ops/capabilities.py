@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import timedelta
 
-from acemq.transport import FOREVER, Capabilities
+from acemq.core.transport import FOREVER, Capabilities
 
 CAPABILITY_ROWS: dict[str, Callable[[Capabilities], object]] = {
     "messages survive a restart of the broker": lambda can: can.durable,

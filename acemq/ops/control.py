@@ -16,19 +16,19 @@ from typing import TYPE_CHECKING, TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from acemq._aio import run_to_end
-from acemq._checks import check_range
-from acemq.clock import check_duration
-from acemq.connection import Connection, runtime_of
-from acemq.control import messages
-from acemq.control.messages import Act, ActAnswer, HaltStatus, Outcome, Process, ProcessStatus, Request, plain
+from acemq._util.aio import run_to_end
+from acemq._util.checks import check_range
+from acemq.core.clock import check_duration
+from acemq.core.connection import Connection, runtime_of
+from acemq.core.publishing.public_errors import publish_error
+from acemq.core.topology import check_name
+from acemq.core.transport import ApplyMode, Delivery, Published, Settlement, Transport, Verb
 from acemq.errors import AcemqError
+from acemq.jobs.values import Acted, Actor
 from acemq.ops.audit import audit_act
-from acemq.publishing.public_errors import publish_error
+from acemq.patterns.control import messages
+from acemq.patterns.control.messages import Act, ActAnswer, HaltStatus, Outcome, Process, ProcessStatus, Request, plain
 from acemq.stores import check_offset
-from acemq.stores.job_values import Acted, Actor
-from acemq.topology import check_name
-from acemq.transport import ApplyMode, Delivery, Published, Settlement, Transport, Verb
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs

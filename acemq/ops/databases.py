@@ -6,12 +6,12 @@ from collections.abc import Generator
 from contextlib import contextmanager
 from pathlib import Path
 
-from acemq._urls import read_scheme, without_secrets
+from acemq._util.urls import read_scheme, without_secrets
+from acemq.core.security import redact_user
+from acemq.core.transport import TransportError
+from acemq.core.transport_registry import TRANSPORTS, is_database
 from acemq.errors import ConfigurationError, ConnectionFailedError, StoreUnavailableError
-from acemq.security import redact_user
-from acemq.stores.registry import needing_sql
-from acemq.transport import TransportError
-from acemq.transports.registry import TRANSPORTS, is_database
+from acemq.jobs.stores.registry import needing_sql
 
 _KNOWN_SCHEMES = "postgresql://, mariadb://, mysql:// or sqlite:///"
 
@@ -24,7 +24,7 @@ def check_database_url(url: str, *, may_be_new: bool = False) -> None:
         found = f", and not {scheme}://…, which is a broker" if is_broker else ""
         raise ConfigurationError(f"--database must be the URL of a database{found}. Write {_KNOWN_SCHEMES}")
     with needing_sql("A store in a database"):
-        from acemq._sql.address import parse
+        from acemq._drivers.sql.address import parse
 
     file = parse(url, lenient=True)[0]
     if file.path and not may_be_new and not Path(file.path).is_file():  # opening it would create an empty database
@@ -38,7 +38,7 @@ def reaching(endpoint: str, seconds: float) -> Generator[None]:
     """Raise `ConnectionFailedError` if the database does not answer within its time limit, or refuses the work."""
     from sqlalchemy.exc import DBAPIError
 
-    from acemq._sql.errors import advice_for
+    from acemq._drivers.sql.errors import advice_for
 
     try:
         yield

@@ -7,14 +7,14 @@ from datetime import datetime, timedelta
 
 import msgspec
 
-from acemq._checks import check_range
-from acemq.connection import Connection, runtime_of
+from acemq._util.checks import check_range
+from acemq.core.connection import Connection, runtime_of
+from acemq.core.headers import HeaderValue
+from acemq.core.message import Message
+from acemq.core.transport import Settlement, Verb
 from acemq.errors import ConfigurationError
-from acemq.headers import HeaderValue
-from acemq.message import Message
 from acemq.ops.queues import explain_missing_queue
 from acemq.patterns.replay import replay_count
-from acemq.transport import Settlement, Verb
 
 MAX_MESSAGES = 1_000
 """Largest number of messages or records that one call reads or changes."""

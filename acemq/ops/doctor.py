@@ -11,9 +11,14 @@ from urllib.parse import urlsplit
 
 import msgspec
 
-from acemq._urls import read_query, without_secrets
-from acemq.connection import runtime_of
-from acemq.connection.health import Status
+from acemq._util.urls import read_query, without_secrets
+from acemq.core.connection import runtime_of
+from acemq.core.connection.health import Status
+from acemq.core.security import is_loopback
+from acemq.core.security.url_settings import split_tls
+from acemq.core.topology import Finding, Topology
+from acemq.core.transport import Capabilities, SchemaMissing, ServerTooOld
+from acemq.core.transport_registry import TRANSPORTS
 from acemq.errors import (
     AcemqError,
     AuthenticationError,
@@ -26,11 +31,6 @@ from acemq.mq import AceMQ, connect
 from acemq.ops.capabilities import CAPABILITY_ROWS, format_capability
 from acemq.ops.queues import list_queues
 from acemq.ops.worker_health import HealthEndpoint
-from acemq.security import is_loopback
-from acemq.security.url_settings import split_tls
-from acemq.topology import Finding, Topology
-from acemq.transport import Capabilities, SchemaMissing, ServerTooOld
-from acemq.transports.registry import TRANSPORTS
 
 Verdict = Literal["ok", "look", "wrong"]
 

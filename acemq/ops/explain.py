@@ -11,24 +11,24 @@ from functools import partial
 
 import msgspec
 
-from acemq import headers as h
-from acemq._inspection import implements
-from acemq.connection import Connection
-from acemq.control.messages import plain
+from acemq._util.inspection import implements
+from acemq.core import headers as h
+from acemq.core.connection import Connection
+from acemq.core.topology import dead_letter_queue_of, parked_queue_of
 from acemq.errors import ConfigurationError, JobRefusedError
 from acemq.jobs import JobRecord, Jobs, JobState
 from acemq.jobs.jobs import opened_store, tasks_of
+from acemq.jobs.stores.rules import ATTEMPTS_KEPT, storable
 from acemq.jobs.tracking import tracked_job_id
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.broker_survey import BrokerSurvey, survey_broker
 from acemq.ops.dead_letters import MAX_MESSAGES, DeadLetter, peek
 from acemq.ops.sources import SOURCE_LIMIT, SourceName, Sources, SourceStatus, read_each
 from acemq.ops.wording import counted
+from acemq.patterns.control.messages import plain
 from acemq.patterns.replay.copies import replayed_at
 from acemq.stores import OutboxFinding, OutboxKeeper, OutboxRecord
-from acemq.stores.jobs.rules import ATTEMPTS_KEPT, storable
 from acemq.stores.outbox import describe_target
-from acemq.topology import dead_letter_queue_of, parked_queue_of
 
 MAX_ID_CHARACTERS = 1_000
 NO_RECORD_TEXT = "A message that waits in a queue, is being handled or was handled leaves no record."

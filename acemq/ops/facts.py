@@ -8,7 +8,7 @@ import msgspec
 
 from acemq.jobs.deaths import error_line
 from acemq.jobs.headers import expiry_of, is_reserved, timeout_of
-from acemq.stores.job_values import JobRecord, JobState, JobView
+from acemq.jobs.values import JobRecord, JobState, JobView
 
 if TYPE_CHECKING:
     from acemq.ops.dead_letters import DeadLetter

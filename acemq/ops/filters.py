@@ -6,9 +6,9 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 
+from acemq.core.headers import Headers
+from acemq.core.message import FailureInfo, Message
 from acemq.errors import ConfigurationError
-from acemq.headers import Headers
-from acemq.message import FailureInfo, Message
 from acemq.patterns.replay import replay_count
 from acemq.patterns.replay.copies import has_moved_since
 

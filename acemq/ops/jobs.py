@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 import msgspec
 
-from acemq._inspection import implements
-from acemq.codec import JsonCodec
+from acemq._util.inspection import implements
+from acemq.core.codec import JsonCodec
 from acemq.errors import ConfigurationError, EncodeError, UnknownQueueError
 from acemq.jobs import (
     Acted,
@@ -32,8 +32,8 @@ from acemq.jobs.admin.dead_jobs import newest_jobs
 from acemq.jobs.jobs import tasks_of
 from acemq.jobs.lag import Lag, lag_of
 from acemq.jobs.limits import check_span
+from acemq.jobs.stores import AddressedJobStore, JobStore
 from acemq.ops.audit import audit_act
-from acemq.stores.jobs import AddressedJobStore, JobStore
 
 MAX_SEARCHED_JOBS = 1_000
 """Of each kind: active, succeeded and dead."""

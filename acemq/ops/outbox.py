@@ -13,16 +13,16 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from acemq import headers as h
-from acemq._inspection import implements
+from acemq._util.inspection import implements
+from acemq.core import headers as h
+from acemq.core.headers import HeaderValue
 from acemq.errors import ConfigurationError
-from acemq.headers import HeaderValue
+from acemq.jobs.values import Acted, Actor
 from acemq.ops.audit import audit_act
 from acemq.ops.bulk import MAX_EXAMPLES, UNLIMITED, BulkResult, BulkScope, Pace, Preview, Tally
 from acemq.ops.dead_letters import MAX_MESSAGES, check_limit
 from acemq.patterns.relay import OLD_RECORD_AGE
 from acemq.stores import OutboxDiagnosing, OutboxKeeper, OutboxRecord
-from acemq.stores.job_values import Acted, Actor
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs

@@ -8,12 +8,12 @@ from contextlib import asynccontextmanager
 
 import msgspec
 
-from acemq.connection import Connection
+from acemq.core.connection import Connection
+from acemq.core.topology import Topology, check_name
+from acemq.core.topology.names import MAX_NAME_BYTES
+from acemq.core.transport import Depth
 from acemq.errors import ConfigurationError, TopologyError
 from acemq.patterns.replay import DEAD_LETTER_SUFFIXES
-from acemq.topology import Topology, check_name
-from acemq.topology.names import MAX_NAME_BYTES
-from acemq.transport import Depth
 
 MAX_QUEUES = 200
 """Largest number of queues in one call."""

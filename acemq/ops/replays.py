@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from acemq._checks import check_range
+from acemq._util.checks import check_range
 from acemq.errors import ConfigurationError, TopologyError
+from acemq.jobs.values import Acted, Actor
 from acemq.mq import AceMQ
 from acemq.ops import dead_letters, filters
 from acemq.ops.audit import audit_act
 from acemq.ops.queues import explain_missing_queue
 from acemq.patterns.replay import MAX_BATCH_SIZE, Replay, ReplayResult, target_of
-from acemq.stores.job_values import Acted, Actor
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs

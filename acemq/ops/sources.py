@@ -9,17 +9,17 @@ from typing import TYPE_CHECKING, Generic, Literal, TypeAlias, TypeVar
 
 import msgspec
 
-from acemq._urls import without_secrets
-from acemq.clock import check_duration
+from acemq._util.urls import without_secrets
+from acemq.core.clock import check_duration
+from acemq.core.security import redact_user
+from acemq.core.telemetry import text_of
 from acemq.errors import SchemaMissingError, TopologyError
-from acemq.security import redact_user
-from acemq.telemetry import text_of
 
 if TYPE_CHECKING:
+    from acemq.core.topology import Topology
     from acemq.jobs import Jobs
     from acemq.mq import AceMQ
     from acemq.stores import OutboxKeeper
-    from acemq.topology import Topology
 
 T = TypeVar("T")
 

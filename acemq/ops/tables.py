@@ -10,18 +10,19 @@ from typing import Any, Literal, Protocol, TypeAlias, cast
 
 import msgspec
 
-from acemq._sql.address import endpoint_of
-from acemq._sql.database import drop_idle
-from acemq._sql.ddl import TableLocation, creating_schema, script
+from acemq._drivers.sql.address import endpoint_of
+from acemq._drivers.sql.database import drop_idle
+from acemq._drivers.sql.ddl import TableLocation, creating_schema, script
 from acemq.app import App, program_of
-from acemq.connection import runtime_of
+from acemq.core.connection import runtime_of
+from acemq.core.transport import SchemaMissing
+from acemq.core.transport_registry import is_database, transport_for
 from acemq.errors import SchemaMissingError, TopologyError
 from acemq.jobs import Jobs
+from acemq.jobs.stores.sql import DbJobStore
 from acemq.mq import AceMQ
 from acemq.ops.databases import reaching
-from acemq.stores.sql import DbIdempotencyStore, DbJobStore, DbOffsetStore, DbOutboxStore, DbSchemaRegistry
-from acemq.transport import SchemaMissing
-from acemq.transports.registry import is_database, transport_for
+from acemq.stores.sql import DbIdempotencyStore, DbOffsetStore, DbOutboxStore, DbSchemaRegistry
 
 _STORES: dict[str, type[Any]] = {
     "jobs": DbJobStore,

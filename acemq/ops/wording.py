@@ -1,6 +1,6 @@
 """Parts of the sentences that operators read."""
 
-from acemq._urls import without_secrets
+from acemq._util.urls import without_secrets
 
 MAX_QUOTED_CHARACTERS = 200
 

@@ -5,22 +5,21 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import TYPE_CHECKING, Unpack
 
-from acemq._aio import Opening
-from acemq._checks import check_range
-from acemq._inspection import implements
-from acemq.clock import check_duration
-from acemq.codec import Codecs
-from acemq.connection import Connection, Runtime, runtime_of
+from acemq._util.aio import Opening
+from acemq._util.checks import check_range
+from acemq._util.inspection import implements
+from acemq.core.clock import check_duration
+from acemq.core.codec import Codecs
+from acemq.core.connection import Connection, Runtime, runtime_of
+from acemq.core.publishing import Draft, PublishOptions
+from acemq.core.topology import check_key
+from acemq.core.transport import Outgoing
 from acemq.errors import ConfigurationError
 from acemq.patterns.relay import OutboxPublisher, OutboxRelay, RelaySweep
-from acemq.publishing.draft import Draft
-from acemq.publishing.options import PublishOptions
 from acemq.stores import OutboxRecord, OutboxStore, OutboxWriter
-from acemq.topology import check_key
-from acemq.transport import Outgoing
 
 if TYPE_CHECKING:
-    from acemq._sql.joining import AsyncTransaction, SyncTransaction
+    from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
 MAX_BATCH_SIZE = 1_000
 _UNSUPPORTED_OPTIONS = (

@@ -16,17 +16,17 @@ import msgspec
 from msgspec.structs import replace
 from opentelemetry.trace import Span
 
-from acemq import headers as h
-from acemq._aio import Closable, Pauses, TaskSet, mark_as_read, shielded
-from acemq._aio.deadline import Deadline
-from acemq._inspection import implements
-from acemq.clock import sleep
-from acemq.connection import Connection, Runtime, runtime_of
-from acemq.connection.health import HealthPart
-from acemq.consuming.settler import is_transient
-from acemq.consuming.shutdown import DrainResult, ShutdownOnce
+from acemq._util.aio import Closable, Pauses, TaskSet, mark_as_read, shielded
+from acemq._util.aio.deadline import Deadline
+from acemq._util.inspection import implements
+from acemq.core import headers as h
+from acemq.core.clock import sleep
+from acemq.core.connection import Connection, HealthPart, Runtime, runtime_of
+from acemq.core.consuming import DrainResult, ShutdownOnce, is_transient
+from acemq.core.publishing import publish_error
+from acemq.core.telemetry import OUTBOX_FAILED, OUTBOX_RETIRED, OUTBOX_RETRYING, Diagnostic
+from acemq.core.transport import MessageRefused, Outgoing, Phase, Published, PublishResult
 from acemq.errors import AcemqError, PublishRefusedError
-from acemq.publishing.public_errors import publish_error
 from acemq.stores import (
     OutboxBatch,
     OutboxDiagnosing,
@@ -38,8 +38,6 @@ from acemq.stores import (
     OutboxStore,
 )
 from acemq.stores.outbox import describe_target
-from acemq.telemetry import OUTBOX_FAILED, OUTBOX_RETIRED, OUTBOX_RETRYING, Diagnostic
-from acemq.transport import MessageRefused, Outgoing, Phase, Published, PublishResult
 
 log = logging.getLogger("acemq")
 
@@ -113,7 +111,7 @@ class OutboxPublisher:
     async def sweep(self, most: int) -> RelaySweep:
         """Make passes until one publishes nothing, since each has one record of a key. No record is tried twice."""
         total, seen = RelaySweep(), set[str]()
-        if not self._runtime.app_rules.may_publish_from(self._store):
+        if not self._runtime.scope_rules.may_use(OutboxStore, self._store):
             return total
         while (room := most - len(seen)) > 0:
             # A store without backoff offers the failed records again.
@@ -320,8 +318,8 @@ class OutboxRelay(Closable):
     async def start(self) -> Self:
         store = self._store
         self._runtime.check_usable()
-        rules = self._runtime.app_rules
-        if not (rules.may_consume(self.name) and rules.may_publish_from(store)):
+        rules = self._runtime.scope_rules
+        if not (rules.may_consume(self.name) and rules.may_use(OutboxStore, store)):
             self.state = RelayState.CLOSED
             return self
         if implements(store, OutboxKeeper):

@@ -15,22 +15,23 @@ from typing import Any, TypeAlias, TypedDict, TypeVar, cast
 
 import msgspec
 
-from acemq import headers as h
-from acemq._aio import Opening, mark_as_read, shielded
-from acemq._checks import check_option_names
-from acemq._reasons import reason_text
-from acemq.ack import Ack
-from acemq.clock import check_duration, sleep
-from acemq.codec import OCTET_STREAM, AnyCodec, Codecs, Payload, PayloadType, Reader, media_type
-from acemq.connection import Runtime
-from acemq.consuming.annotations import check_handler
-from acemq.consuming.consumer import Consumer
-from acemq.consuming.handler import HandlerCall
-from acemq.consuming.options import ConsumeOptions
-from acemq.consuming.outcomes import Decision
-from acemq.consuming.shutdown import Stage
-from acemq.consuming.subscriber import ConsumerState
-from acemq.envelope import new_id, to_millis, write
+from acemq._util.aio import Opening, mark_as_read, shielded
+from acemq._util.checks import check_option_names
+from acemq.core import headers as h
+from acemq.core.ack import Ack
+from acemq.core.clock import check_duration, sleep
+from acemq.core.codec import OCTET_STREAM, AnyCodec, Codecs, Payload, PayloadType, Reader, media_type
+from acemq.core.connection import Runtime
+from acemq.core.consuming import ConsumeOptions, Consumer, ConsumerState, Decision, HandlerCall, Stage, check_handler
+from acemq.core.envelope import new_id, to_millis, write
+from acemq.core.headers import HeaderValue
+from acemq.core.message import Message, current_message
+from acemq.core.publishing import AllowedTargets, PublishOptions, is_too_large, translate_errors
+from acemq.core.reasons import reason_text
+from acemq.core.retry import RetryPolicy
+from acemq.core.telemetry import REPLY_UNDELIVERED, Diagnostic, end_span, within_span
+from acemq.core.topology import Queue, Topology, check_key
+from acemq.core.transport import AmqpProperties, ApplyMode, Outgoing, Phase, Published, PublishResult, TransportError
 from acemq.errors import (
     AcemqError,
     CapabilityError,
@@ -45,16 +46,6 @@ from acemq.errors import (
     ResponderError,
     RouteError,
 )
-from acemq.headers import HeaderValue
-from acemq.message import Message, current_message
-from acemq.publishing.copies import is_too_large
-from acemq.publishing.options import PublishOptions
-from acemq.publishing.public_errors import translate_errors
-from acemq.publishing.targets import AllowedTargets
-from acemq.retry import RetryPolicy
-from acemq.telemetry import REPLY_UNDELIVERED, Diagnostic, end_span, within_span
-from acemq.topology import Queue, Topology, check_key
-from acemq.transport import AmqpProperties, ApplyMode, Outgoing, Phase, Published, PublishResult, TransportError
 
 T = TypeVar("T")
 R = TypeVar("R")

@@ -8,17 +8,16 @@ from __future__ import annotations
 import json
 import uuid
 
-from acemq import headers as h
-from acemq.connection import Runtime
-from acemq.envelope import Envelope
-from acemq.message import current_message
-from acemq.publishing.options import PublishOptions, with_envelope
-from acemq.publishing.producer import Receipt
-from acemq.routes import Itinerary as Itinerary
-from acemq.routes import ItineraryStop as ItineraryStop
-from acemq.routes import Route as Route
-from acemq.routes import RoutingSlip as RoutingSlip
-from acemq.routes import Slip, address_of, addresses_of, in_next_lap, readable_slip
+from acemq.core import headers as h
+from acemq.core.connection import Runtime
+from acemq.core.envelope import Envelope
+from acemq.core.message import current_message
+from acemq.core.publishing import PublishOptions, Receipt, with_envelope
+from acemq.core.routes import Itinerary as Itinerary
+from acemq.core.routes import ItineraryStop as ItineraryStop
+from acemq.core.routes import Route as Route
+from acemq.core.routes import RoutingSlip as RoutingSlip
+from acemq.core.routes import Slip, address_of, addresses_of, in_next_lap, readable_slip
 
 _HOP_IDS = uuid.UUID("6f1c3b0e-5a0d-4c47-9d1e-8b7a2f64c9d3")
 """Namespace of the ids of hops. With another one, two versions would give one hop two ids."""

@@ -1,5 +1,321 @@
-"""Sagas among the patterns. Their code is one layer lower, because jobs run them too."""
+"""Sagas: steps that change several systems, and are undone if a later one fails."""
 
-from acemq.saga import Saga, SagaResult, SagaStep
+from __future__ import annotations
 
-__all__ = ["Saga", "SagaResult", "SagaStep"]
+import asyncio
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import AbstractContextManager, nullcontext, suppress
+from datetime import timedelta
+from typing import Any, Generic, Literal, TypeVar
+
+import msgspec
+from msgspec.structs import replace
+from opentelemetry.trace import Span
+
+from acemq._util.aio import run_to_end, shield_from_anyio
+from acemq._util.checks import check_range
+from acemq._util.inspection import is_async, without_alias
+from acemq.core.clock import SYSTEM, Clock, check_duration, sleep
+from acemq.core.connection import Connection, Runtime, runtime_of
+from acemq.core.consuming import resolve_annotations
+from acemq.core.message import callable_name
+from acemq.core.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnostic, Reporter, SagaSpans, fail_span
+from acemq.errors import ConfigurationError
+
+S = TypeVar("S")
+R = TypeVar("R")
+
+
+class StepDefinition(msgspec.Struct, frozen=True, kw_only=True):
+    name: str
+    do: Callable[[Any], Awaitable[Any]]
+    timeout: timedelta | None = None
+    undo: Callable[[Any, Any], Awaitable[object]] | None = None
+    attempts: int = 1
+    delay: timedelta = timedelta(seconds=1)
+    undo_timeout: timedelta | None = None
+
+
+class SagaResult(msgspec.Struct, frozen=True, kw_only=True):
+    """Result of a run. A failed step raises no exception."""
+
+    saga: str
+    succeeded: bool
+    failed_step: str | None = None
+    error: BaseException | None = None
+    completed: tuple[str, ...] = ()
+    """Steps that have succeeded."""
+    undone: tuple[str, ...] = ()
+    """Steps that were undone, in that order."""
+    unresolved: tuple[str, ...] = ()
+    """Steps whose undo function failed. An operator must act."""
+    unresolved_errors: Mapping[str, BaseException] = msgspec.field(default_factory=dict[str, BaseException])
+    cancelled: bool = False
+    """Whether `stop` was set."""
+
+    @property
+    def has_unresolved(self) -> bool:
+        return bool(self.unresolved)
+
+
+class Saga(Generic[S]):
+    """Definition of a saga. Each method returns a new one. It can be defined at import, and run many times at once."""
+
+    def __init__(self, name: str, subject: type[S]) -> None:
+        self.name, self.subject = _check_name("saga", name), subject
+        self._steps: tuple[StepDefinition, ...] = ()
+        self._runtime: Runtime | None = None
+
+    def step(self, name: str, do: Callable[[S], Awaitable[R]], *, timeout: timedelta | None = None) -> SagaStep[S, R]:
+        """Add a step. Its undo function gets what `do` returns."""
+        _check_name("step", name)
+        if any(step.name == name for step in self._steps):
+            raise ConfigurationError(f"saga {self.name!r} has a step {name!r} already")
+        _check_async("step", name, do)
+        if timeout is not None:
+            check_duration("timeout", timeout)
+        return self._with(
+            SagaStep(self.name, self.subject), (*self._steps, StepDefinition(name=name, do=do, timeout=timeout))
+        )
+
+    def reporting_to(self, connection: Connection) -> Saga[S]:
+        """Return a saga that reports its diagnostics and spans like this connection."""
+        made = self._with(Saga(self.name, self.subject), self._steps)
+        made._runtime = runtime_of(connection)
+        return made
+
+    async def run(self, subject: S, *, stop: asyncio.Event | None = None) -> SagaResult:
+        """Run the steps in this process. If one fails, undo those before it, the last first.
+
+        Setting `stop` cancels the running step, and the result says so. If the task is cancelled, the steps are still
+        undone before this raises `CancelledError`.
+        """
+        return await _SagaRun(self.name, steps_of(self), self._runtime, subject, stop).run()
+
+    def _with(self, made: _Made, steps: tuple[StepDefinition, ...]) -> _Made:
+        made._steps, made._runtime = steps, self._runtime
+        return made
+
+
+class SagaStep(Saga[S], Generic[S, R]):
+    """A saga whose last step can still get an undo function."""
+
+    def undo(
+        self,
+        call: Callable[[S, R], Awaitable[object]],
+        *,
+        attempts: int = 1,
+        delay: timedelta = timedelta(seconds=1),
+        timeout: timedelta | None = None,
+    ) -> Saga[S]:
+        """Set how to undo the last step. `call` gets the subject and the step's result, up to `attempts` times."""
+        *before, last = self._steps
+        if last.undo is not None:
+            raise ConfigurationError(
+                f"step {last.name!r} of saga {self.name!r} is undone by {callable_name(last.undo)!r} already"
+            )
+        _check_async("undo of step", last.name, call)
+        check_range("attempts", attempts, 1)
+        check_duration("delay", delay, zero=True)
+        if timeout is not None:
+            check_duration("timeout", timeout)
+        undone = replace(last, undo=call, attempts=attempts, delay=delay, undo_timeout=timeout)
+        # A `SagaStep` again, so that a second undo, which type checkers refuse, is refused here by name.
+        return self._with(SagaStep[S, R](self.name, self.subject), (*before, undone))
+
+
+_Made = TypeVar("_Made", bound=Saga[Any])
+
+
+def steps_of(saga: Saga[Any]) -> tuple[StepDefinition, ...]:
+    """Return the steps of a saga that is to run. Refuses one without steps."""
+    if not (steps := saga._steps):  # pyright: ignore[reportPrivateUsage]
+        raise ConfigurationError(f"saga {saga.name!r} has no steps; add one with .step(name, function)")
+    return steps
+
+
+def _check_name(what: str, name: str) -> str:
+    if not isinstance(name, str) or not name.strip():  # pyright: ignore[reportUnnecessaryIsInstance]
+        raise ConfigurationError(f"{what} name {name!r} must be text that is not blank")
+    return name
+
+
+def _check_async(what: str, name: str, call: Any) -> None:
+    if not callable(call):
+        raise ConfigurationError(f"{what} {name!r}: {call!r} is not a function")
+    gives = without_alias(resolve_annotations(call).get("return", Any))
+    # A function without annotations may return an awaitable. That shows when it runs.
+    if not is_async(call) and gives is not Any and not hasattr(gives, "__await__"):
+        raise ConfigurationError(f"{what} {name!r}: {callable_name(call)!r} must be `async def`")
+
+
+class _SagaRun:
+    """One run of a saga for one subject."""
+
+    def __init__(
+        self,
+        name: str,
+        steps: tuple[StepDefinition, ...],
+        runtime: Runtime | None,
+        subject: Any,
+        stop: asyncio.Event | None,
+    ) -> None:
+        self._name, self._steps, self._subject, self._stop = name, steps, subject, stop
+        self._clock: Clock = runtime.clock if runtime else SYSTEM
+        self._report = runtime.report if runtime else Reporter()
+        self._spans = SagaSpans.of(runtime.telemetry if runtime else None)
+        self._done: list[tuple[StepDefinition, Any]] = []
+        self._failed: str | None = None
+        self._error: BaseException | None = None
+        self._stopped = False
+        self._undone: list[str] = []
+        self._unresolved: dict[str, BaseException] = {}
+
+    async def run(self) -> SagaResult:
+        with self._span("saga", self._name) as span:
+            ending = await self._run_steps()
+            succeeded = self._failed is None and not self._stopped and ending is None
+            if not succeeded:
+                try:
+                    await run_to_end(self._compensate())
+                except asyncio.CancelledError as cancelled:
+                    ending = cancelled
+                if span is not None:
+                    fail_span(span, None if self._error is None else self._report.shown(self._error))
+        if ending is not None:
+            raise ending
+        return SagaResult(
+            saga=self._name,
+            succeeded=succeeded,
+            failed_step=self._failed,
+            error=self._error,
+            completed=tuple([step.name for step, _ in self._done]),
+            undone=tuple(self._undone),
+            unresolved=tuple(self._unresolved),
+            unresolved_errors=self._unresolved,
+            cancelled=self._stopped,
+        )
+
+    # The steps
+
+    async def _run_steps(self) -> BaseException | None:
+        """Run the steps. Return a cancellation of this task, or an exit, to raise after the steps are undone."""
+        task = asyncio.current_task()
+        assert task is not None
+        before = task.cancelling()
+        for step in self._steps:
+            if self._stop is not None and self._stop.is_set():
+                self._stopped = True
+                return None
+            try:
+                with self._span("step", step.name):
+                    given = await self._do(step)
+            except asyncio.CancelledError as cancelled:
+                self._failed, self._error = step.name, cancelled
+                if task.cancelling() > before:
+                    return cancelled
+                self._stopped = self._stop is not None and self._stop.is_set()
+                return None
+            except Exception as error:
+                self._failed, self._error = step.name, error
+                return None
+            except GeneratorExit:
+                raise
+            except BaseException as error:
+                self._failed, self._error = step.name, error
+                return error
+            self._done.append((step, given))
+            if task.cancelling() > before:
+                # The step has ignored the cancellation and succeeded, so it is undone with the others.
+                return asyncio.CancelledError()
+        return None
+
+    def _do(self, step: StepDefinition) -> Awaitable[Any]:
+        doing = step.do(self._subject)
+        if self._stop is not None:
+            doing = _until_stopped(self._stop, doing)
+        return doing if step.timeout is None else _with_timeout(step.timeout, doing)
+
+    # Undoing the steps
+
+    async def _compensate(self) -> None:
+        failure = None if self._error is None else self._report.shown(self._error)
+        why = f"failed at {self._failed!r}: {failure!r}" if self._failed is not None else "was told to stop"
+        self._report_about(
+            SAGA_COMPENSATING,
+            "warning",
+            f"saga {self._name!r} {why}; undoing {len(self._done)} steps before it, where they can be",
+            failure,
+        )
+        for step, given in reversed(self._done):
+            if step.undo is None:
+                continue
+            error = await self._undo(step, step.undo, given)
+            if error is None:
+                self._undone.append(step.name)
+                continue
+            self._unresolved[step.name] = error
+            failure = self._report.shown(error)
+            tries = f"{step.attempts} attempts" if step.attempts > 1 else "1 attempt"
+            where = f"step {step.name!r} of saga {self._name!r}"
+            text = f"{where} is not undone after {tries}: {failure!r}; undo it by hand"
+            self._report_about(SAGA_UNRESOLVED, "error", text, failure)
+
+    async def _undo(
+        self, step: StepDefinition, undo: Callable[[Any, Any], Awaitable[object]], given: Any
+    ) -> BaseException | None:
+        """Undo a step. Return the error if that fails. A cancellation in here is a failure like any other."""
+        for attempt in range(1, step.attempts + 1):
+            try:
+                if attempt > 1:
+                    await sleep(self._clock, step.delay.total_seconds())
+                with self._span("undo", step.name):
+                    undoing = undo(self._subject, given)
+                    await (undoing if step.undo_timeout is None else _with_timeout(step.undo_timeout, undoing))
+            except GeneratorExit:
+                raise
+            except BaseException as error:
+                if attempt == step.attempts:
+                    return error
+            else:
+                return None
+        return None
+
+    def _report_about(
+        self, name: str, level: Literal["warning", "error"], text: str, error: BaseException | None
+    ) -> None:
+        self._report(Diagnostic(name, level, text, failure=error))
+
+    def _span(self, what: str, name: str) -> AbstractContextManager[Span | None]:
+        return _NO_SPAN if self._spans is None else self._spans.span(what, name, self._report)
+
+
+async def _until_stopped(stop: asyncio.Event, doing: Awaitable[Any]) -> Any:
+    """Run a step, and cancel it when `stop` is set or this task is cancelled. If it still returns, use its result."""
+
+    async def end() -> tuple[Any, BaseException | None]:
+        try:
+            return await doing, None
+        except (SystemExit, KeyboardInterrupt) as ending:
+            return None, ending  # raised in this task, it would end the event loop before any step is undone
+
+    running, stopping = asyncio.ensure_future(end()), asyncio.ensure_future(stop.wait())
+    with suppress(asyncio.CancelledError):  # the task counts it, and the caller checks that after the step
+        await asyncio.wait((running, stopping), return_when=asyncio.FIRST_COMPLETED)
+    stopping.cancel()
+    while not running.done():
+        running.cancel()
+        with suppress(asyncio.CancelledError), shield_from_anyio():
+            await asyncio.wait((running,))
+    given, ending = running.result()
+    if ending is not None:
+        raise ending
+    return given
+
+
+async def _with_timeout(limit: timedelta, doing: Awaitable[Any]) -> Any:
+    async with asyncio.timeout(limit.total_seconds()):
+        return await doing
+
+
+_NO_SPAN: AbstractContextManager[None] = nullcontext()

@@ -10,26 +10,21 @@ from typing import TypedDict, Unpack, cast
 import msgspec
 from msgspec.structs import replace
 
-from acemq._aio import Closable, Opening
-from acemq._checks import check_option_names
-from acemq.ack import Ack
-from acemq.clock import check_duration
-from acemq.codec import AnyCodec
-from acemq.connection import Connection, runtime_of
-from acemq.consuming.consumer import Consumer
-from acemq.consuming.internal import INTERNAL_RETRY_DELAY
-from acemq.consuming.shutdown import DrainResult
-from acemq.envelope import Envelope, to_millis
+from acemq._util.aio import Closable, Opening
+from acemq._util.checks import check_option_names
+from acemq.core.ack import Ack
+from acemq.core.clock import check_duration
+from acemq.core.codec import AnyCodec
+from acemq.core.connection import Connection, runtime_of
+from acemq.core.consuming import INTERNAL_RETRY_DELAY, Consumer, DrainResult
+from acemq.core.envelope import Envelope, to_millis
+from acemq.core.headers import HeaderValue
+from acemq.core.message import Message
+from acemq.core.publishing import DelayedTarget, DelayMethod, PublishOptions, delay_queues, delays
+from acemq.core.telemetry import MOVE_FAILED, SCHEDULE_FOREIGN, Diagnostic
+from acemq.core.topology import SCHEDULE_QUEUE
+from acemq.core.transport import FOREVER, Outgoing, Published, PublishResult
 from acemq.errors import CapabilityError, ClosedError, ConfigurationError, RouteError
-from acemq.headers import HeaderValue
-from acemq.message import Message
-from acemq.publishing import delay_queues, delays
-from acemq.publishing.delay_queues import DelayedTarget
-from acemq.publishing.delays import DelayMethod
-from acemq.publishing.options import PublishOptions
-from acemq.telemetry import MOVE_FAILED, SCHEDULE_FOREIGN, Diagnostic
-from acemq.topology import SCHEDULE_QUEUE
-from acemq.transport import FOREVER, Outgoing, Published, PublishResult
 
 CONTROL_QUEUE_PREFETCH = 50
 """Prefetch and concurrency for the control queue (fixtures/wire/CONTRACT.md section 6)."""

@@ -6,17 +6,17 @@ from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, Unpack, runtime_checkable
 
-from acemq._inspection import check_plain_function, implements, is_async, signature_of
-from acemq._reasons import flatten_errors
-from acemq.ack import DUPLICATE, Ack, Verdict
-from acemq.clock import check_duration
-from acemq.consuming.annotations import resolve_annotations
+from acemq._util.inspection import check_plain_function, implements, is_async, signature_of
+from acemq.core.ack import DUPLICATE, Ack, Verdict
+from acemq.core.clock import check_duration
+from acemq.core.consuming import resolve_annotations
+from acemq.core.message import Message, callable_name
+from acemq.core.publishing import PublishOptions
+from acemq.core.reasons import flatten_errors
+from acemq.core.telemetry import text_of
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError
-from acemq.message import Message, callable_name
 from acemq.patterns.outbox import BoundOutbox, Outbox
-from acemq.publishing.options import PublishOptions
 from acemq.stores import PUT_BACK_AFTER, IdempotencyClaim, OutboxRecord, check_claim_key
-from acemq.telemetry import text_of
 
 if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
@@ -132,7 +132,7 @@ class Once(Generic[T]):
             try:
                 return await self._run(message, key)
             except Exception as error:
-                from acemq._sql.errors import is_rolled_back
+                from acemq._drivers.sql.errors import is_rolled_back
 
                 if not any(is_rolled_back(each) for each in flatten_errors(error)):
                     raise
@@ -143,7 +143,7 @@ class Once(Generic[T]):
             try:
                 claim = await self._inbox.claim_within(key, session, retention=self._retention)
             except Exception as error:
-                from acemq._sql.errors import is_lock_timeout
+                from acemq._drivers.sql.errors import is_lock_timeout
 
                 if is_lock_timeout(error):  # the transaction that was rolled back had only the claim
                     return Ack.in_progress(PUT_BACK_AFTER)
@@ -157,7 +157,7 @@ class Once(Generic[T]):
                     return await self._work(message, session, claim.token)
 
     async def _work(self, message: Message[T], session: AsyncSession, token: int) -> Ack | None:
-        from acemq._sql.caught_errors import refuse_commit_after_rollback
+        from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
 
         await session.run_sync(lambda own: refuse_commit_after_rollback(own.connection()))
         transaction = session.sync_session.get_transaction()

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 
-from acemq._aio import OwnLoop
-from acemq.clock import SYSTEM
+from acemq._util.aio import OwnLoop
+from acemq.core.clock import SYSTEM
+from acemq.core.transport import Phase, TimedOut, TransportState
 from acemq.errors import ClosedError
 from acemq.polling.subscription import DeliverySource, log
-from acemq.transport import Phase, TimedOut, TransportState
 from acemq.transports.base.life_cycle import LifeCycle
 
 

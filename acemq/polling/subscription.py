@@ -8,9 +8,9 @@ from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from typing import Protocol
 
-from acemq._reasons import failure_text
-from acemq.clock import SYSTEM
-from acemq.transport import Delivery, Sink, SubscriptionPhase
+from acemq.core.clock import SYSTEM
+from acemq.core.reasons import failure_text
+from acemq.core.transport import Delivery, Sink, SubscriptionPhase
 from acemq.transports.base.subscription import PolledSubscription
 
 log = logging.getLogger("acemq.polling")

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from acemq.topology import Finding, Topology
-from acemq.transport import ExchangeMissing, Kind, Outgoing
+from acemq.core.topology import Finding, Topology
+from acemq.core.transport import ExchangeMissing, Kind, Outgoing
 from acemq.transports.base.topology import binding_finding, check_bindings, compare
 
 

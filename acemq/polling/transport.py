@@ -10,15 +10,11 @@ from datetime import timedelta
 from typing import Any, NoReturn, TypeVar
 from weakref import WeakSet
 
-from acemq._aio import Pauses, TaskSet, shielded
-from acemq._reasons import failure_text
-from acemq.clock import SYSTEM
-from acemq.errors import AcemqError, CapabilityError
-from acemq.polling.life_cycle import PollingLifeCycle
-from acemq.polling.subscription import MAX_RETRY_SECONDS, PollingSubscription
-from acemq.polling.topology import contains, find_differences, missing_parts, target_queues, unchanged
-from acemq.topology import Finding, Topology, check_drift, without
-from acemq.transport import (
+from acemq._util.aio import Pauses, TaskSet, shielded
+from acemq.core.clock import SYSTEM
+from acemq.core.reasons import failure_text
+from acemq.core.topology import Finding, Topology, check_drift, without
+from acemq.core.transport import (
     ROUTED,
     ApplyMode,
     Capabilities,
@@ -40,6 +36,10 @@ from acemq.transport import (
     Unroutable,
     Verb,
 )
+from acemq.errors import AcemqError, CapabilityError
+from acemq.polling.life_cycle import PollingLifeCycle
+from acemq.polling.subscription import MAX_RETRY_SECONDS, PollingSubscription
+from acemq.polling.topology import contains, find_differences, missing_parts, target_queues, unchanged
 from acemq.transports.base.topology import as_created, with_dead_letter_queues
 
 T = TypeVar("T")

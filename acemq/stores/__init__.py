@@ -4,22 +4,22 @@ Each port is a small Protocol that an application can implement itself. A relay 
 Every other ability of a store is a Protocol of its own, and is used if the store has it.
 """
 
-from acemq.stores.idempotency import CLAIM_LEASE as CLAIM_LEASE
-from acemq.stores.idempotency import PUT_BACK_AFTER as PUT_BACK_AFTER
-from acemq.stores.idempotency import RETENTION as RETENTION
-from acemq.stores.idempotency import ClaimKey as ClaimKey
-from acemq.stores.idempotency import Fingerprint as Fingerprint
-from acemq.stores.idempotency import Idempotency as Idempotency
-from acemq.stores.idempotency import IdempotencyClaim as IdempotencyClaim
-from acemq.stores.idempotency import IdempotencyStore as IdempotencyStore
-from acemq.stores.idempotency import StepKey as StepKey
-from acemq.stores.idempotency import body_fingerprint as body_fingerprint
-from acemq.stores.idempotency import check_claim_key as check_claim_key
-from acemq.stores.idempotency import claim_in as claim_in
-from acemq.stores.idempotency import claim_key as claim_key
-from acemq.stores.idempotency import envelope_id as envelope_id
-from acemq.stores.idempotency import hashed_key as hashed_key
-from acemq.stores.idempotency import queue_and_id as queue_and_id
+from acemq.core.idempotency import CLAIM_LEASE as CLAIM_LEASE
+from acemq.core.idempotency import PUT_BACK_AFTER as PUT_BACK_AFTER
+from acemq.core.idempotency import RETENTION as RETENTION
+from acemq.core.idempotency import ClaimKey as ClaimKey
+from acemq.core.idempotency import Fingerprint as Fingerprint
+from acemq.core.idempotency import Idempotency as Idempotency
+from acemq.core.idempotency import IdempotencyClaim as IdempotencyClaim
+from acemq.core.idempotency import IdempotencyStore as IdempotencyStore
+from acemq.core.idempotency import StepKey as StepKey
+from acemq.core.idempotency import body_fingerprint as body_fingerprint
+from acemq.core.idempotency import check_claim_key as check_claim_key
+from acemq.core.idempotency import claim_in as claim_in
+from acemq.core.idempotency import claim_key as claim_key
+from acemq.core.idempotency import envelope_id as envelope_id
+from acemq.core.idempotency import hashed_key as hashed_key
+from acemq.core.idempotency import queue_and_id as queue_and_id
 from acemq.stores.offsets import OffsetStore as OffsetStore
 from acemq.stores.offsets import check_offset as check_offset
 from acemq.stores.outbox import ERROR_LIMIT as ERROR_LIMIT

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Protocol, runtime_checkable
 
-from acemq._checks import check_count
+from acemq._util.checks import check_count
 
 
 @runtime_checkable

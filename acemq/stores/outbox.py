@@ -8,13 +8,13 @@ from typing import Any, Protocol, runtime_checkable
 
 import msgspec
 
-from acemq import headers as h
-from acemq._checks import check_range
-from acemq.codec import Codec, Codecs
-from acemq.envelope import Envelope, from_millis, to_millis
+from acemq._util.checks import check_range
+from acemq.core import headers as h
+from acemq.core.codec import Codec, Codecs
+from acemq.core.envelope import Envelope, from_millis, to_millis
+from acemq.core.headers import Headers, HeaderValue
+from acemq.core.topology import check_key, check_name
 from acemq.errors import ConfigurationError
-from acemq.headers import Headers, HeaderValue
-from acemq.topology import check_key, check_name
 
 MAX_ATTEMPTS = 10
 """Failures after which a record is retired (fixtures/wire/CONTRACT.md section 8)."""

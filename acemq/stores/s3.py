@@ -7,9 +7,9 @@ import re
 from functools import partial
 from typing import Any, Self
 
-from acemq._aio import shielded
-from acemq.codec.claim_check import PAYLOAD_KEY
-from acemq.envelope import new_id
+from acemq._util.aio import shielded
+from acemq.core.codec.claim_check import PAYLOAD_KEY
+from acemq.core.envelope import new_id
 from acemq.errors import ConfigurationError, PayloadStoreError
 
 _BUCKET = re.compile(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]")
@@ -29,7 +29,7 @@ class S3PayloadStore:
         self, bucket: str, *, prefix: str = "acemq/", region: str | None = None, endpoint: str | None = None
     ) -> None:
         """`region`: default: that of the environment. `endpoint`: URL of a server in place of AWS."""
-        from acemq._aws import AwsSession, check_endpoint, check_region
+        from acemq._drivers.aws import AwsSession, check_endpoint, check_region
 
         if not isinstance(bucket, str) or not _BUCKET.fullmatch(bucket):  # pyright: ignore[reportUnnecessaryIsInstance]
             raise ConfigurationError("bucket must be the name of a bucket, such as 'shop-payloads', and not a URL")

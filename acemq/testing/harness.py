@@ -12,33 +12,33 @@ from math import ceil
 from types import TracebackType, UnionType
 from typing import Any, Self, TypeVar, Unpack, cast, get_origin, is_typeddict
 
-from acemq import headers as h
-from acemq._checks import check_kind
-from acemq._inspection import implements
+from acemq._util.checks import check_kind
+from acemq._util.inspection import implements
 from acemq.app import App, Program, Run, program_of
-from acemq.clock import MovableClock, check_duration
-from acemq.codec import BytesCodec, Codecs, Payload, Reader
-from acemq.connection import opening, runtime_of
-from acemq.connection.options import ConnectOptions
-from acemq.envelope import Envelope, EnvelopeChanges
+from acemq.core import headers as h
+from acemq.core.clock import MovableClock, check_duration
+from acemq.core.codec import BytesCodec, Codecs, Payload, Reader
+from acemq.core.connection import opening, runtime_of
+from acemq.core.connection.options import ConnectOptions
+from acemq.core.envelope import Envelope, EnvelopeChanges
+from acemq.core.headers import Headers
+from acemq.core.message import Message
+from acemq.core.topology import dead_letter_queue_of, parked_queue_of
+from acemq.core.transport import ApplyMode, Delivery, Transport
+from acemq.core.transport_registry import transport_for
 from acemq.errors import ClosedError, ConfigurationError, EncodeError, TopologyError
-from acemq.headers import Headers
 from acemq.jobs import ConfiguredTask, JobHandle, Jobs
 from acemq.jobs.limits import check_span
-from acemq.message import Message
+from acemq.jobs.values import JobRecord
 from acemq.mq import AceMQ
 from acemq.patterns.streams.reader import StreamConsumer
-from acemq.stores import OutboxStore
-from acemq.stores.job_values import JobRecord
+from acemq.stores import OffsetStore, OutboxStore
 from acemq.testing.isolated_jobs import IsolatedJobs
 from acemq.testing.outboxes import may_relay, relays_of, wait_for_relays
 from acemq.testing.recording import Handling, HandlingRecorder, Log, LoopErrors, PublishRecorder, Sent
 from acemq.testing.streams import WithStreams, without_streams
 from acemq.testing.timeline import Timeline
-from acemq.topology import dead_letter_queue_of, parked_queue_of
-from acemq.transport import ApplyMode, Delivery, Transport
 from acemq.transports.memory import MemoryBroker, Profile, StoredMessage
-from acemq.transports.registry import transport_for
 
 __all__ = ["Handling", "MessageHarness", "Sent", "message"]
 
@@ -110,8 +110,10 @@ class MessageHarness:
         has_streams = any(queue.type == "stream" for topology, _ in declared for queue in topology.queues)
         self.mq: AceMQ = _HarnessMQ(self.broker, options, streams=has_streams or profile.native == "rabbitmq")
         self._runtime = runtime_of(self.mq)
-        self._runtime.app_rules.keeps_offsets = False
-        self._runtime.app_rules.may_relay = partial(may_relay, outboxes)
+        self._runtime.scope_rules.store_checks = {
+            OffsetStore: lambda _: False,  # the streams of a test are not those that the stores know
+            OutboxStore: partial(may_relay, outboxes),
+        }
         self._log.consumers = self._runtime.consumers
         self._errors = LoopErrors(self._log)
         self._was_entered = False
@@ -134,7 +136,7 @@ class MessageHarness:
             for jobs in self._jobs.worked:
                 jobs.add_health_to(self._runtime)
             failed = partial(self._log.failed, "the worker for jobs has failed")
-            with self._runtime.app_rules.in_force():
+            with self._runtime.scope_rules.in_force():
                 await stack.enter_async_context(self._jobs.working(self._runtime.time_left(), failed))
             self._exit = stack.pop_all()
         self._errors.listen()

@@ -8,15 +8,15 @@ from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from datetime import timedelta
 from typing import Any
 
-from acemq._checks import check_kind
+from acemq._util.checks import check_kind
 from acemq.app import Program
-from acemq.clock import MovableClock
+from acemq.core.clock import MovableClock
 from acemq.errors import ConfigurationError
 from acemq.jobs import ConfiguredTask, Jobs
 from acemq.jobs.runtime import JobRuntime, StoreUse, visiting_runtimes
+from acemq.jobs.values import JobRecord
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.ops.jobs import address_of
-from acemq.stores.job_values import JobRecord
 from acemq.testing.jobs_harness import check_no_worker, dead_jobs, jobs_of_task, unfinished_jobs, worker_on
 from acemq.testing.stand_in_store import StandInStore
 from acemq.testing.stepped_worker import SteppedWorker

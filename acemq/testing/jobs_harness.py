@@ -8,17 +8,17 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Self
 from weakref import WeakSet
 
-from acemq._checks import check_kind
-from acemq.clock import MovableClock
+from acemq._util.checks import check_kind
+from acemq.core.clock import MovableClock
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.jobs import ConfiguredTask, JobHandle, Jobs
 from acemq.jobs.admin.readers import JobReader
 from acemq.jobs.limits import check_span
 from acemq.jobs.records import readable
 from acemq.jobs.runtime import JobRuntime
-from acemq.stores.job_values import JobFilter, JobRecord, Place
-from acemq.stores.jobs import JobStore
-from acemq.stores.jobs.rules import PAGE_LIMIT
+from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.values import JobFilter, JobRecord, Place
 from acemq.testing.stepped_worker import HarnessStore, SteppedWorker
 from acemq.testing.timeline import Timeline
 

@@ -10,13 +10,13 @@ from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from acemq.connection import Runtime
+from acemq.core.connection import Runtime
 from acemq.patterns.relay import OutboxRelay
 from acemq.stores import OutboxStore
 from acemq.stores.memory.outbox import MemoryOutboxStore
 
 if TYPE_CHECKING:
-    from acemq._sql.ddl import TableLocation
+    from acemq._drivers.sql.ddl import TableLocation
 
 log = logging.getLogger("acemq")
 

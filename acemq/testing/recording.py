@@ -8,14 +8,14 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, Generic, TypeVar
 
-from acemq.consuming.any_consumer import AnyConsumer
-from acemq.consuming.consumer import Consumer
-from acemq.consuming.interceptors import ConsumeInterceptor
-from acemq.envelope import Envelope
-from acemq.message import Message, SettlementResult
-from acemq.publishing.draft import Draft
-from acemq.publishing.interceptors import PublishInterceptor
-from acemq.publishing.producer import Receipt
+from acemq.core.consuming.any_consumer import AnyConsumer
+from acemq.core.consuming.consumer import Consumer
+from acemq.core.consuming.interceptors import ConsumeInterceptor
+from acemq.core.envelope import Envelope
+from acemq.core.message import Message, SettlementResult
+from acemq.core.publishing.draft import Draft
+from acemq.core.publishing.interceptors import PublishInterceptor
+from acemq.core.publishing.producer import Receipt
 
 T_co = TypeVar("T_co", covariant=True)
 

@@ -8,18 +8,18 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from acemq.clock import MovableClock
+from acemq.core.clock import MovableClock
 from acemq.errors import CapabilityError
 from acemq.jobs.store_loop import StoreLoop
-from acemq.stores.job_values import Inserted, NewJob, Succeed
-from acemq.stores.jobs.rules import check_new_jobs
+from acemq.jobs.stores.rules import check_new_jobs
+from acemq.jobs.values import Inserted, NewJob, Succeed
 from acemq.testing.stepped_worker import HarnessStore
 
 if TYPE_CHECKING:
     from sqlalchemy import Connection
 
-    from acemq._sql.commits import Committer
-    from acemq._sql.joining import AsyncTransaction, CallerTransactions, SyncTransaction
+    from acemq._drivers.sql.commits import Committer
+    from acemq._drivers.sql.joining import AsyncTransaction, CallerTransactions, SyncTransaction
     from acemq.testing.staged_writes import StagedWrites
 
 _ADVICE = "Give these jobs a test database: JobsHarness(jobs, clock=h.clock, store=DbJobStore(engine, clock=h.clock))"
@@ -34,7 +34,7 @@ class StandInStore(HarnessStore):
 
     @cached_property
     def _transactions(self) -> CallerTransactions:
-        from acemq._sql.joining import CallerTransactions  # SQLAlchemy is optional
+        from acemq._drivers.sql.joining import CallerTransactions  # SQLAlchemy is optional
 
         return CallerTransactions()
 

@@ -13,12 +13,12 @@ from msgspec.structs import replace
 from acemq.jobs.context import CancelReason, Middleware
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
+from acemq.jobs.stores.memory import MemoryJobStore
+from acemq.jobs.values import FencedId, Fetched, JobRecord, WorkerRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.threads import HandlerThreads
 from acemq.jobs.worker.worker import worker_parts
-from acemq.stores.job_values import FencedId, Fetched, JobRecord, WorkerRecord
-from acemq.stores.memory import MemoryJobStore
 
 MAX_RUNS_PER_INSTANT = 100_000
 NEVER = timedelta(days=3_650)

@@ -9,12 +9,11 @@ from typing import Any, cast
 
 from msgspec.structs import replace
 
-from acemq._aio import TaskSet
-from acemq.clock import Clock
-from acemq.errors import ConfigurationError
-from acemq.headers import STREAM_OFFSET
-from acemq.topology import Queue, Topology
-from acemq.transport import (
+from acemq._util.aio import TaskSet
+from acemq.core.clock import Clock
+from acemq.core.headers import STREAM_OFFSET
+from acemq.core.topology import Queue, Topology
+from acemq.core.transport import (
     ApplyMode,
     Capabilities,
     Delivery,
@@ -31,6 +30,7 @@ from acemq.transport import (
     Transport,
     Verb,
 )
+from acemq.errors import ConfigurationError
 
 
 def without_streams(topology: Topology) -> Topology:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import datetime, timedelta
 
-from acemq._checks import check_kind
-from acemq.clock import MovableClock
+from acemq._util.checks import check_kind
+from acemq.core.clock import MovableClock
 from acemq.jobs import JobHandle
 from acemq.jobs.limits import check_span
-from acemq.stores.job_values import JobRecord
+from acemq.jobs.values import JobRecord
 from acemq.testing import stepped_worker
 from acemq.testing.stepped_worker import SteppedWorker
 

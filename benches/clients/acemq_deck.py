@@ -15,7 +15,7 @@ import psutil
 from acemq import Jobs
 from acemq.deck.visit import REFRESH_HEADER
 from acemq.jobs import DeadReason, JobFilter
-from acemq.stores.registry import backend_of, job_store_at
+from acemq.jobs.stores.registry import backend_of, job_store_at
 from benches.clients.acemq_operating import fill
 from benches.deck import VIEWS
 from benches.running import Figures, Meter, Task, serve

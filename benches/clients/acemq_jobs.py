@@ -13,7 +13,7 @@ from typing import Any
 
 from acemq import DbJobStore, Saga
 from acemq.jobs import JobContext, Jobs
-from acemq.stores.job_values import JobFetchRequest, Start, Succeed
+from acemq.jobs.values import JobFetchRequest, Start, Succeed
 from benches.order import Order, new_order, now
 from benches.running import Arrivals, Figures, Meter, Task, pump, serve
 

@@ -8,7 +8,7 @@ from datetime import timedelta
 
 import acemq
 from acemq import Message, RetryPolicy, Topology
-from acemq.topology import RETRY_EXCHANGE, classic_retry_queue_of
+from acemq.core.topology import RETRY_EXCHANGE, classic_retry_queue_of
 from benches.order import Order, orders
 from benches.running import Figures, RunFailed, Task, serve
 

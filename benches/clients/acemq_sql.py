@@ -15,11 +15,11 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 import acemq
 from acemq import AceMQ, Message, Topology
-from acemq.connection import runtime_of
-from acemq.transport import Settlement, Verb
+from acemq.core.connection import runtime_of
+from acemq.core.transport import Settlement, Verb
 from benches.order import Order, new_order, orders
 from benches.running import Figures, Meter, Task, percentiles, pump, rss_mb, serve
-from tests.sql.bulk_rows import analyze, fill
+from tests.transports.sql.bulk_rows import analyze, fill
 
 _ASYNC = {"sqlite": "sqlite+aiosqlite", "postgresql": "postgresql+asyncpg", "mariadb": "mariadb+asyncmy"}
 

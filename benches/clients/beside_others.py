@@ -14,8 +14,8 @@ import acemq
 from acemq import AceMQ, DbOutboxStore, OutboxRecord, Topology
 from benches.order import new_order, orders
 from benches.running import Figures, Task, serve
-from tests.sql.bulk_rows import analyze, fill, numbers
-from tests.sql.engines import engine_for
+from tests.transports.sql.bulk_rows import analyze, fill, numbers
+from tests.transports.sql.engines import engine_for
 
 WAITING = 1_000
 """Number of messages in the measured queue."""

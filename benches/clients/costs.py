@@ -10,15 +10,15 @@ import msgspec
 
 import acemq
 from acemq import Message
-from acemq.clock import SYSTEM
-from acemq.envelope import new_id
-from acemq.transport import Delivery, LostBy, Outgoing, Published, Settlement, SubscriptionState, Transport, Verb
+from acemq.core.clock import SYSTEM
+from acemq.core.envelope import new_id
+from acemq.core.transport import Delivery, LostBy, Outgoing, Published, Settlement, SubscriptionState, Transport, Verb
+from acemq.core.transport_registry import transport_for
 from acemq.transports.rabbitmq.address import parse
 from acemq.transports.rabbitmq.authentication import Authenticator
 from acemq.transports.rabbitmq.connection import connect
 from acemq.transports.rabbitmq.frames import PublishFrames
 from acemq.transports.rabbitmq.protocol import CloseReason
-from acemq.transports.registry import transport_for
 from benches.clients.watching import watch
 from benches.order import Order, new_order, orders
 from benches.running import Figures, Meter, Task, pump, serve

@@ -8,8 +8,8 @@ from typing import Any
 
 from pamqp import decode, encode
 
-from acemq import headers as h
-from acemq.envelope import new_id
+from acemq.core import headers as h
+from acemq.core.envelope import new_id
 from acemq.transports.rabbitmq import field_table
 from benches.running import Figures, Task, serve
 

@@ -11,7 +11,7 @@ from statistics import median
 
 import acemq
 from acemq import AceMQ, EncryptedCodec, JsonCodec, Keyring, Message, Saga, Topology
-from acemq.topology import SCHEDULE_QUEUE, SCHEDULER_TOPOLOGY
+from acemq.core.topology import SCHEDULE_QUEUE, SCHEDULER_TOPOLOGY
 from benches import filling
 from benches.order import new_order
 from benches.running import Figures, Meter, Task, pump, rss_mb, serve

@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 from redis.asyncio import Redis
 
-from acemq.topology import Queue
+from acemq.core.topology import Queue
 from acemq.transports.redis import scripts
 from acemq.transports.redis.keys import RedisQueue
 from benches.clients.acemq_redis import fill

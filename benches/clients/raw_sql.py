@@ -18,8 +18,8 @@ from sqlalchemy import make_url
 
 import acemq
 from acemq import Topology
-from acemq._sql.dialects import DIALECTS
-from acemq._sql.statements import Statements, TableNames
+from acemq._drivers.sql.dialects import DIALECTS
+from acemq._drivers.sql.statements import Statements, TableNames
 from benches.order import Order, new_order, orders
 from benches.running import Figures, Meter, Task, pump, pump_blocking, serve
 

@@ -18,7 +18,7 @@ from tests.waiting import until_async
 STALLED = """
 import asyncio
 from acemq import App, ConsumeInterceptor, Topology
-from acemq.consuming import stalls
+from acemq.core.consuming import stalls
 
 stalls.CHECKS_UNTIL_STALLED = 1
 

@@ -15,8 +15,8 @@ import acemq
 from acemq import App, DbOutboxStore, MemoryJobStore, MemoryOutboxStore, OutboxRecord, Routes, Topology
 from acemq.app import program_of
 from acemq.app.asyncapi import describe
-from acemq.clock import MovableClock
-from acemq.connection import runtime_of
+from acemq.core.clock import MovableClock
+from acemq.core.connection import runtime_of
 from acemq.errors import ClosedError, ConfigurationError, HandlerTypeError, PartitionCountError, PublishRefusedError
 from acemq.jobs import Jobs
 from acemq.testing import MessageHarness

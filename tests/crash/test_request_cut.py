@@ -10,7 +10,7 @@ import pytest
 
 import acemq
 from acemq import AceMQ, AcemqError, ClosedError, Message
-from acemq.transport import Phase
+from acemq.core.transport import Phase
 from tests.crash.process import Workers
 from tests.crash.worker import Job
 from tests.proxy import Proxy

@@ -12,7 +12,7 @@ import pytest
 
 import acemq
 from acemq import AceMQ
-from acemq.topology import SCHEDULER_TOPOLOGY
+from acemq.core.topology import SCHEDULER_TOPOLOGY
 from tests.crash.process import Workers
 from tests.crash.worker import Job
 from tests.foreign.client import Foreign

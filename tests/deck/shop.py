@@ -12,7 +12,7 @@ import httpx
 from acemq import Envelope, FatalError, MemoryJobStore, MemoryOutboxStore, MovableClock, OutboxRecord, Topology
 from acemq.deck import Deck, Operator
 from acemq.jobs import JobFilter, Jobs, Misfire, Place
-from tests.control.ledger import Ledger
+from tests.patterns.control.ledger import Ledger
 from tests.waiting import until, until_async
 
 OWN_PAGE = {"Sec-Fetch-Site": "same-origin"}

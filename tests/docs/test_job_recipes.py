@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from acemq import Jobs, MovableClock
-from acemq.stores.job_values import JobFetchRequest, Start
+from acemq.jobs.values import JobFetchRequest, Start
 from tests.jobs.databases import async_engine, execute, job_store
 from tests.waiting import until_async
 

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from acemq import AceMQ, Ack, Itinerary, Message, RetryPolicy, Route, RoutingSlip
-from acemq.headers import HeaderValue
+from acemq.core.headers import HeaderValue
 from tests.foreign.client import Field, Foreign, Wire
 from tests.waiting import until
 

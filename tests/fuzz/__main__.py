@@ -19,12 +19,19 @@ from typing import Any
 
 TARGETS = {
     "amqp": ("transports/rabbitmq/*",),
-    "avro": ("codec/avro/*",),
-    "control": ("control/*",),
-    "cron": ("cron/*",),
-    "cursors": ("deck/fields", "deck/addresses", "deck/access", "jobs/admin/readers", "stores/job_values/*"),
-    "sqs": ("transports/aws/envelope", "transports/aws/filters", "headers"),
-    "urls": ("_urls", "**/address", "**/registry", "transports/*/options", "security/url_settings", "_sql/*_driver*"),
+    "avro": ("core/codec/avro/*",),
+    "control": ("patterns/control/*",),
+    "cron": ("jobs/cron/*",),
+    "cursors": ("deck/fields", "deck/addresses", "deck/access", "jobs/admin/readers", "jobs/values/*"),
+    "sqs": ("transports/aws/envelope", "transports/aws/filters", "core/headers"),
+    "urls": (
+        "_util/urls",
+        "**/address",
+        "**/*registry",
+        "transports/*/options",
+        "core/security/url_settings",
+        "_drivers/sql/*_driver*",
+    ),
 }
 """Each target, and the modules of acemq whose branches guide it."""
 FOLDER = Path("build/fuzz")

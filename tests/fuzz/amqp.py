@@ -1,7 +1,7 @@
 """What the AMQP protocol receives. `received.py` has the properties.
 
 The bytes of a finding, as `read` understands them, become an example of
-tests/unit/transports/rabbitmq/test_malformed.py.
+tests/transports/rabbitmq/unit/test_malformed.py.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from pamqp import commands
 
 from acemq.transports.rabbitmq import frames
 from tests.fuzz import received
-from tests.unit.transports.rabbitmq.fake_socket import content, marshal
+from tests.transports.rabbitmq.unit.fake_socket import content, marshal
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 METHODS = sorted(

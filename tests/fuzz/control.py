@@ -11,13 +11,13 @@ from tempfile import TemporaryDirectory
 import msgspec
 
 from acemq import ApplyMode
-from acemq.connection import runtime_of
-from acemq.control import messages
-from acemq.control.listener import Listener
-from acemq.control.messages import ActAnswer, Addressed, ProcessStatus, Request
-from acemq.control.status import status_of
-from tests.control.ledger import PARTITION, Ledger
+from acemq.core.connection import runtime_of
+from acemq.patterns.control import messages
+from acemq.patterns.control.listener import Listener
+from acemq.patterns.control.messages import ActAnswer, Addressed, ProcessStatus, Request
+from acemq.patterns.control.status import status_of
 from tests.fuzz.inputs import on_own_loop
+from tests.patterns.control.ledger import PARTITION, Ledger
 
 _HALT = {"target": "ledger", "partition": PARTITION, "message_id": "m-1"}
 _REQUESTS = [

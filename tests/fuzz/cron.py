@@ -13,8 +13,8 @@ from random import Random
 from zoneinfo import available_timezones
 
 from acemq import ScheduleError
-from acemq.cron import Cron
-from acemq.cron.parsing import parse
+from acemq.jobs.cron import Cron
+from acemq.jobs.cron.parsing import parse
 from tests.fuzz.inputs import joined, texts
 
 SECOND, DAY = timedelta(seconds=1), timedelta(days=1)

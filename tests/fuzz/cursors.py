@@ -20,7 +20,7 @@ from acemq.deck.access import read_query
 from acemq.deck.addresses import address
 from acemq.deck.fields import FormFields
 from acemq.jobs import Jobs, Place
-from acemq.stores.sql import DbJobStore
+from acemq.jobs.stores.sql import DbJobStore
 from tests.deck.shop import Visitor, by_header
 from tests.fuzz.inputs import on_own_loop
 

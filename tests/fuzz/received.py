@@ -10,14 +10,14 @@ from typing import Any, NamedTuple, cast
 import pamqp.frame
 from pamqp import commands
 
-from acemq.clock import SYSTEM
-from acemq.transport import Delivery, LostBy, Outgoing, Published, Settlement, Verb
+from acemq.core.clock import SYSTEM
+from acemq.core.transport import Delivery, LostBy, Outgoing, Published, Settlement, Verb
 from acemq.transports.rabbitmq.confirms import PendingBatch
 from acemq.transports.rabbitmq.delivery_channel import ConsumerChannel, GetChannel
 from acemq.transports.rabbitmq.protocol import AmqpProtocol, CloseReason
 from acemq.transports.rabbitmq.publisher import _PublishChannel
 from acemq.transports.rabbitmq.unacked import DeliveryHandle, settle
-from tests.unit.transports.rabbitmq.fake_socket import FakeSocket
+from tests.transports.rabbitmq.unit.fake_socket import FakeSocket
 
 PUBLISHES, CONSUMES, PULLS = 1, 2, 3
 """The channels in use; all others are aiormq's."""

@@ -7,7 +7,7 @@ Reading a message of any sender never raises, and its copy for a retry reads the
 import json
 from contextlib import nullcontext, suppress
 
-from acemq.transport import MessageRefused, Outgoing
+from acemq.core.transport import MessageRefused, Outgoing
 from acemq.transports.aws.envelope import ENVELOPE, read_message, write_message
 from acemq.transports.aws.limits import ILLEGAL_CHARACTER
 from acemq.transports.base.leases import DeliveryLease

@@ -11,16 +11,16 @@ from random import Random
 from urllib.parse import quote
 
 from acemq import ConfigurationError, RedisIdempotencyStore, RedisJobStore
-from acemq._redis import address as redis_address
-from acemq._sql import address as sql_address
-from acemq._urls import read_scheme, without_secrets
-from acemq.security.url_settings import TLS_KEYS
-from acemq.stores.registry import backend_of
+from acemq._drivers.redis import address as redis_address
+from acemq._drivers.sql import address as sql_address
+from acemq._util.urls import read_scheme, without_secrets
+from acemq.core.security.url_settings import TLS_KEYS
+from acemq.core.transport_registry import transport_for
+from acemq.jobs.stores.registry import backend_of
 from acemq.stores.sql import DbOutboxStore
 from acemq.stores.sql.source import EngineSource
 from acemq.transports import aws, memory, rabbitmq, redis, sql  # noqa: F401 (the runner instruments at import)
 from acemq.transports.rabbitmq import address as amqp_address
-from acemq.transports.registry import transport_for
 from tests.fuzz.inputs import joined, texts
 
 SECRET = "zq7xj"

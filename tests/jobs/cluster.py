@@ -13,7 +13,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 import sqlalchemy as sa
 
-from acemq.clock import SystemClock
+from acemq.core.clock import SystemClock
 from acemq.jobs import Jobs
 from tests.crash.process import Workers
 from tests.jobs.databases import changed, job_store, sync_engine

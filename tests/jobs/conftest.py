@@ -10,7 +10,7 @@ import pytest
 
 from acemq import Diagnostic
 from acemq.jobs import Jobs
-from acemq.stores.memory import MemoryJobStore
+from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.testing.conformance import JobStoreConformance
 from acemq.testing.conformance.jobs.bench import Bench
 from tests.jobs.cluster import BUG, SERVERS, Cluster

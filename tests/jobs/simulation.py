@@ -6,7 +6,7 @@ from collections import Counter
 from datetime import timedelta
 
 from acemq import Jobs, MemoryJobStore, MovableClock, StoreUnavailableError
-from acemq.clock import sleep
+from acemq.core.clock import sleep
 
 
 class Link:

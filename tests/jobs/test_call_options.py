@@ -26,7 +26,7 @@ from acemq import (
     ScheduleConflictError,
     Until,
 )
-from acemq.stores.job_values import NewJob
+from acemq.jobs.values import NewJob
 from acemq.testing import JobsHarness
 from tests.jobs.cluster import on
 from tests.jobs.databases import DATABASES, job_store, sync_engine

@@ -23,7 +23,7 @@ from acemq import (
     connect,
     with_savepoints,
 )
-from acemq.stores.job_values import GiveBack, Snooze
+from acemq.jobs.values import GiveBack, Snooze
 from acemq.testing.conformance import JobStoreConformance
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, OPERATOR, SECOND, Bench, retry
 from tests.jobs.databases import job_store, new_database

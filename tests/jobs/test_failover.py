@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from acemq.stores.job_values import Place, Succeed
+from acemq.jobs.values import Place, Succeed
 from acemq.testing.conformance.jobs.bench import OPERATOR
 from tests.jobs.databases import DATABASES, new_database
 from tests.waiting import until_async

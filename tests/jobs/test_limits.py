@@ -27,7 +27,7 @@ from acemq import (
     TaskDefinitionError,
     Until,
 )
-from acemq.stores.job_values import Actor, Cursor
+from acemq.jobs.values import Actor, Cursor
 from tests.jobs.databases import DATABASES, async_engine, new_database, sync_engine
 
 TICK, ZERO, SECOND, TEN_YEARS = timedelta.resolution, timedelta(), timedelta(seconds=1), timedelta(days=3_653)

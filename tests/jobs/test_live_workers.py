@@ -16,7 +16,7 @@ import acemq
 from acemq import DbJobStore, RetryPolicy
 from acemq.errors import StoreUnavailableError
 from acemq.jobs import JobContext, Jobs
-from acemq.stores.memory import MemoryJobStore
+from acemq.jobs.stores.memory import MemoryJobStore
 from tests.jobs.cluster import AheadClock
 from tests.jobs.databases import async_engine, changed, execute, job_store, new_database, sync_engine
 from tests.jobs.program import times
@@ -189,7 +189,7 @@ async def test_one_silent_connection_ends_the_idle_ones(url, monkeypatch):
             async with engine.connect(), engine.connect(), engine.connect():
                 accepted = proxy.accepted
             proxy.swallow("to_client")
-            monkeypatch.setattr("acemq.stores.sql.jobs.database.CALL_SECONDS", 0.2)
+            monkeypatch.setattr("acemq.jobs.stores.sql.database.CALL_SECONDS", 0.2)
             with pytest.raises(StoreUnavailableError):
                 await jobs.store.now()
             monkeypatch.undo()

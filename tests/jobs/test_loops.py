@@ -175,7 +175,7 @@ def test_an_enqueue_that_comes_while_the_loop_of_the_store_ends_is_made_again():
 
 
 async def test_a_call_raises_if_the_loop_of_the_store_is_blocked_and_is_not_made_later(monkeypatch):
-    monkeypatch.setattr("acemq._aio.portal._LOOP_CHECK_SECONDS", 0.001)
+    monkeypatch.setattr("acemq._util.aio.portal._LOOP_CHECK_SECONDS", 0.001)
     jobs, take = jobs_and_task(MemoryJobStore())
     async with jobs, jobs.work("other"):
         with ThreadPoolExecutor(1) as thread, pytest.raises(LoopError, match="is blocked"):

@@ -10,7 +10,7 @@ import sqlalchemy as sa
 
 from acemq import DbJobStore, JobContext, Jobs, MemoryJobStore, RetryPolicy
 from acemq.jobs import Breaker
-from acemq.stores.job_values import JobFilter, Place
+from acemq.jobs.values import JobFilter, Place
 from tests.jobs.databases import async_engine
 from tests.waiting import until, until_async
 

@@ -18,9 +18,9 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 
 from acemq import ChildDiedError, Jobs, MemoryJobStore, RetryPolicy, TaskDefinitionError
-from acemq.clock import MovableClock
+from acemq.core.clock import MovableClock
+from acemq.core.telemetry import LogContext
 from acemq.jobs.worker.children import hooks, pool
-from acemq.telemetry import LogContext
 from acemq.testing import JobsHarness
 from tests.jobs import child_tasks
 from tests.waiting import until, until_async

@@ -7,7 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from acemq import ConfigurationError, JobContext, Rate, Retention, UnknownQueueError
-from acemq.stores.job_values import RateLimit, task_rate_key
+from acemq.jobs.values import RateLimit, task_rate_key
 from acemq.testing.conformance.jobs.bench import OPERATOR
 from tests.jobs.cluster import end_of, on
 from tests.jobs.databases import async_engine

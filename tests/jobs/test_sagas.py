@@ -23,7 +23,7 @@ from acemq import (
     TaskDefinitionError,
     current_job,
 )
-from acemq.stores.job_values import JobFetchRequest, Requeue, Start
+from acemq.jobs.values import JobFetchRequest, Requeue, Start
 from acemq.testing import JobsHarness
 from tests.jobs.cluster import AheadClock, end_of
 from tests.jobs.databases import async_engine, job_store, new_database

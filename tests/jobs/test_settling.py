@@ -2,8 +2,8 @@
 
 from acemq.errors import StoreUnavailableError
 from acemq.jobs import Jobs
-from acemq.stores.job_values import JobState
-from acemq.stores.memory import MemoryJobStore
+from acemq.jobs.stores.memory import MemoryJobStore
+from acemq.jobs.values import JobState
 
 
 class Refusing(MemoryJobStore):

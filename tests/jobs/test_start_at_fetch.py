@@ -7,7 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from acemq import Jobs, MovableClock
-from acemq.stores.job_values import Dedupe, StartPermit, TaskLimits, Until
+from acemq.jobs.values import Dedupe, StartPermit, TaskLimits, Until
 from acemq.testing.conformance.jobs.bench import DAY, HEARTBEAT_TIMEOUT, OPERATOR, SECOND
 from tests.jobs.cluster import end_of, on, state_of
 from tests.jobs.databases import async_engine, execute, job_store

@@ -11,7 +11,7 @@ import pytest
 from acemq import ConfigurationError, EncodeError, Failure, FatalError, MsgpackCodec, RetryPolicy
 from acemq.errors import CapabilityError, JobRefusedError, StoreUnavailableError, TaskDefinitionError
 from acemq.jobs import Breaker, Dedupe, JobContext, JobIdempotency, JobLimits, Jobs, JobState, Until, current_job
-from acemq.stores.memory import MemoryJobStore
+from acemq.jobs.stores.memory import MemoryJobStore
 
 LIMIT = timedelta(seconds=10)
 

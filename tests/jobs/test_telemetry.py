@@ -10,8 +10,8 @@ from pathlib import Path
 from opentelemetry.trace import SpanKind, StatusCode, get_current_span
 
 from acemq import Breaker, Dedupe, JobContext, JobIdempotency, RetryPolicy, Until, current_job
-from tests.engine import test_telemetry
-from tests.engine.test_telemetry import named, points
+from tests.core.telemetry import test_telemetry
+from tests.core.telemetry.test_telemetry import named, points
 from tests.waiting import until
 
 reader, spans = test_telemetry.reader, test_telemetry.spans

@@ -11,7 +11,7 @@ import pytest
 import acemq
 from acemq import ConfigurationError, JobContext, JobLimits, Jobs, Message, Place, RetryPolicy, Topology
 from acemq.jobs import CancelResult
-from acemq.stores.memory import MemoryJobStore
+from acemq.jobs.stores.memory import MemoryJobStore
 from tests.jobs.databases import job_store, new_database
 from tests.jobs.program import times
 from tests.waiting import until, until_async

@@ -10,10 +10,10 @@ from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
 from acemq import DbJobStore, RetryPolicy
-from acemq.clock import MovableClock
+from acemq.core.clock import MovableClock
 from acemq.errors import ConfigurationError, LeaseLostError, WrongDatabaseError
 from acemq.jobs import JobContext, Jobs
-from acemq.stores.job_values import JobState
+from acemq.jobs.values import JobState
 from tests.jobs.databases import DATABASES, async_engine, changed, execute, new_database, sync_engine
 from tests.proxy import Proxy
 from tests.waiting import until, until_async

@@ -12,7 +12,7 @@ import pytest
 from acemq import Ack, ConfigurationError, RetryPolicy
 from acemq.errors import ThrottledError
 from acemq.jobs import CancelReason, Failure, JobContext, JobIdempotency, JobState, current_job
-from acemq.stores.job_values import JobFilter, Place
+from acemq.jobs.values import JobFilter, Place
 from tests.waiting import until
 
 LIMIT = timedelta(seconds=10)

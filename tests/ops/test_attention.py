@@ -8,14 +8,14 @@ import pytest
 
 import acemq
 from acemq import DbOutboxStore, Envelope, FatalError, HealthPart, MemoryOutboxStore, OutboxRecord, Scope, Topology
-from acemq.connection import runtime_of
+from acemq.core.connection import runtime_of
+from acemq.jobs.values import Heartbeat, WorkerRecord
 from acemq.ops.attention import jobs as job_entries
 from acemq.ops.attention.health import unhealthy_entries
 from acemq.ops.attention.overview import read_overview
 from acemq.ops.control import read_processes
 from acemq.ops.explain import explain
 from acemq.ops.sources import Sources
-from acemq.stores.job_values import Heartbeat, WorkerRecord
 from tests.jobs.databases import DATABASES, new_database, sync_engine
 from tests.jobs.schedules.conftest import fleet as fleet
 from tests.jobs.schedules.fleet import HOUR, MINUTE, SECOND, on

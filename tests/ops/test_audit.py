@@ -8,9 +8,9 @@ import pytest
 from acemq.cli.audit import Auditor
 from acemq.errors import ConfigurationError
 from acemq.jobs import Acted, Actor, Jobs
+from acemq.jobs.stores.memory import MemoryJobStore
+from acemq.jobs.stores.registry import job_store_at
 from acemq.ops.audit import audit_act
-from acemq.stores.memory import MemoryJobStore
-from acemq.stores.registry import job_store_at
 
 AMY = Actor(by="amy", via="cli")
 REPLAYED = Acted(affected=40, skipped={"filter": 2, "gone": 1}, sample=tuple(f"m-{each}" for each in range(12)))

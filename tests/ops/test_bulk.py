@@ -9,14 +9,14 @@ import pytest
 
 import acemq
 from acemq import ConfigurationError, ConnectionFailedError, Jobs, Message, Place, Topology
-from acemq.clock import SYSTEM
+from acemq.core.clock import SYSTEM
 from acemq.jobs import Actor, JobFilter
+from acemq.jobs.stores.memory import MemoryJobStore
+from acemq.jobs.values import Requeue
 from acemq.ops import bulk_jobs, bulk_messages, filters, replays
 from acemq.ops.bulk import BulkScope, Pace
 from acemq.ops.bulk_jobs import JobSelection
 from acemq.ops.bulk_messages import MessageSelection
-from acemq.stores.job_values import Requeue
-from acemq.stores.memory import MemoryJobStore
 from tests.jobs.databases import job_store, new_database
 from tests.jobs.simulation import Link
 from tests.proxy import Proxy

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from acemq import ConfigurationError, Envelope, MemoryOutboxStore, OutboxRecord
-from acemq.clock import MovableClock
+from acemq.core.clock import MovableClock
 from acemq.jobs import Actor
 from acemq.ops import outbox
 from acemq.ops.bulk import BulkResult, Pace

@@ -16,7 +16,7 @@ import acemq
 from acemq import ClaimCheckCodec, DbIdempotencyStore, DbOutboxStore, FilePayloadStore, JsonCodec
 from tests.conftest import RELEASES
 from tests.jobs.databases import new_database
-from tests.sql.engines import engine_for
+from tests.transports.sql.engines import engine_for
 from tests.waiting import until, until_async
 
 STORED = Path(__file__).parent / "stored"

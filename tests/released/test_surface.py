@@ -13,7 +13,8 @@ from pathlib import Path
 import pytest
 
 import acemq
-from acemq import Ack, Topology, _released
+from acemq import Ack, Topology
+from acemq._util import released as _released
 from tests.released import surface
 from tests.waiting import until
 

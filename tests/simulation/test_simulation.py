@@ -9,12 +9,12 @@ from dataclasses import replace
 import pytest
 
 from acemq import RoutingSlip
-from acemq.consuming.idempotency import IdempotencyGuard
-from acemq.consuming.outcomes import Case
-from acemq.consuming.poison import PoisonDetector
+from acemq.core.consuming.idempotency import IdempotencyGuard
+from acemq.core.consuming.outcomes import Case
+from acemq.core.consuming.poison import PoisonDetector
+from acemq.core.publishing.producer import Producer
+from acemq.core.transport import ROUTED
 from acemq.patterns.ordered import processor
-from acemq.publishing.producer import Producer
-from acemq.transport import ROUTED
 from tests.simulation import checker
 from tests.simulation.drawing import draw
 from tests.simulation.memory import run

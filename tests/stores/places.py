@@ -25,9 +25,9 @@ from acemq import (
     RedisIdempotencyStore,
     with_savepoints,
 )
-from acemq._redis import LuaScript
-from acemq.clock import MovableClock
-from acemq.envelope import from_millis, to_millis
+from acemq._drivers.redis import LuaScript
+from acemq.core.clock import MovableClock
+from acemq.core.envelope import from_millis, to_millis
 from acemq.stores.redis import idempotency as redis_idempotency
 from acemq.stores.sql import store_engine
 from tests.services import MariaDB, RedisServer

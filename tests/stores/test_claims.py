@@ -18,9 +18,9 @@ from acemq import (
     MemoryIdempotencyStore,
     TopologyError,
 )
-from acemq.clock import MovableClock
+from acemq.core.clock import MovableClock
+from acemq.core.idempotency import claim_key
 from acemq.stores import ClaimKey, Fingerprint
-from acemq.stores.idempotency import claim_key
 from acemq.stores.sql import idempotency
 from tests.services import MariaDB
 from tests.stores.places import DATABASES, Place, Sql, movable_place

@@ -11,11 +11,11 @@ import pytest
 from sqlalchemy import MetaData, create_engine, text
 
 from acemq import ConfigurationError, DbIdempotencyStore, DbOutboxStore
-from acemq._sql import install_lock
+from acemq._drivers.sql import install_lock
 from tests.services import MariaDB
-from tests.sql.test_alembic import differences
 from tests.stores.places import Sql, engine_for
 from tests.stores.test_relay import record
+from tests.transports.sql.test_alembic import differences
 
 ROOT = Path(__file__).parents[2]
 

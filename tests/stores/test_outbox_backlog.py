@@ -9,9 +9,9 @@ from msgspec.structs import replace
 from sqlalchemy import event
 
 from acemq import DbOutboxStore
-from tests.sql.bulk_rows import analyze_idle, numbers, rows_read
 from tests.stores.places import Place, engine_for
 from tests.stores.test_relay import EACH, POSTGRES, log, record
+from tests.transports.sql.bulk_rows import analyze_idle, numbers, rows_read
 from tests.waiting import until
 
 __all__ = ["log"]

@@ -19,7 +19,7 @@ from acemq import (
     RetryPolicy,
     Topology,
 )
-from acemq.transport import Blocked, TransportError
+from acemq.core.transport import Blocked, TransportError
 from tests.proxy import Proxy
 from tests.waiting import until, until_async
 

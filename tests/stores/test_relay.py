@@ -19,13 +19,13 @@ from sqlalchemy import event
 
 import acemq
 from acemq import AceMQ, DbOutboxStore, Diagnostic, Envelope, OutboxRecord, Topology
-from acemq.connection import runtime_of
+from acemq.core.connection import runtime_of
 from acemq.patterns.relay import OutboxPublisher, OutboxRelay, RelayState
 from acemq.stores import OutboxBatch
 from acemq.transports.memory import MemoryBroker
 from tests.services import MariaDB
-from tests.sql.engines import explain_on
 from tests.stores.places import DATABASES, Place, Sql, engine_for, place_at, url_for
+from tests.transports.sql.engines import explain_on
 from tests.waiting import until, until_async
 
 QUICK = timedelta(milliseconds=50)

@@ -8,9 +8,9 @@ from alembic.operations import Operations
 from sqlalchemy.dialects import mysql
 
 from acemq import DbJobStore, DbOutboxStore
-from acemq.stores.sql.jobs.ddl import job_tables_sql
+from acemq.jobs.stores.sql.ddl import job_tables_sql
 from acemq.transports.sql import schema
-from tests.sql.engines import engine_for
+from tests.transports.sql.engines import engine_for
 
 EXPECTED = {
     "acemq_jobs": ["fillfactor=70", "autovacuum_vacuum_scale_factor=0.02"],

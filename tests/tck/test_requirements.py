@@ -9,14 +9,14 @@ import pytest
 import acemq
 import acemq.blocking
 from acemq import App, RetryPolicy, Topology
-from acemq import headers as h
-from acemq.connection import runtime_of
+from acemq.core import headers as h
+from acemq.core.connection import runtime_of
+from acemq.core.transport import Outgoing
 from acemq.testing import MessageHarness
-from acemq.transport import Outgoing
 from acemq.transports.memory import MemoryBroker, Profile
-from tests.engine.test_copies import put
-from tests.engine.test_telemetry import points
-from tests.engine.test_telemetry import reader as reader
+from tests.core.consuming.test_copies import put
+from tests.core.telemetry.test_telemetry import points
+from tests.core.telemetry.test_telemetry import reader as reader
 
 MINUTE = timedelta(minutes=1)
 

@@ -17,7 +17,7 @@ from acemq.jobs import (
     Until,
     Worker,
 )
-from acemq.stores.jobs import JobStore
+from acemq.jobs.stores import JobStore
 from tests.typing.accepts import Order, charge, refund
 
 

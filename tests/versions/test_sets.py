@@ -21,13 +21,13 @@ def test_a_set_names_only_tests_that_exist(beginning):
 @pytest.mark.parametrize(
     ("test", "needs_server", "passed_in", "is_left_out"),
     [
-        ("tests/engine/test_retry.py::test[rabbitmq]", True, "newest", True),
-        ("tests/engine/test_retry.py::test[rabbitmq]", True, "", False),
+        ("tests/core/consuming/test_retry.py::test[rabbitmq]", True, "newest", True),
+        ("tests/core/consuming/test_retry.py::test[rabbitmq]", True, "", False),
         ("tests/stores/test_once.py::test[mariadb]", True, "newest", False),
-        ("tests/jobs/test_sql_conformance.py::TestPostgresql::test", True, "newest", False),
-        ("tests/conformance/test_rabbitmq.py::TestQuorum::test", True, "newest", False),
-        ("tests/conformance/test_rabbitmq.py::TestQuorum::test", True, "newest oldest", True),
-        ("tests/conformance/test_memory.py::test", False, "newest", True),
+        ("tests/jobs/stores/sql/test_conformance.py::TestPostgresql::test", True, "newest", False),
+        ("tests/transports/rabbitmq/test_conformance.py::TestQuorum::test", True, "newest", False),
+        ("tests/transports/rabbitmq/test_conformance.py::TestQuorum::test", True, "newest oldest", True),
+        ("tests/transports/memory/test_conformance.py::test", False, "newest", True),
         (f"{VERSION_CHECKS}::test[python-3.11]", False, "oldest", False),
     ],
 )

@@ -11,12 +11,12 @@ from typing import Any, Literal, TypeAlias
 from pamqp import frame, header
 
 import acemq
-from acemq.clock import MovableClock
-from acemq.connection import runtime_of
-from acemq.envelope import new_id
-from acemq.headers import HeaderValue
-from acemq.topology import Declaration, Topology
-from acemq.transport import ApplyMode, Delivery, Outgoing, Settlement
+from acemq.core.clock import MovableClock
+from acemq.core.connection import runtime_of
+from acemq.core.envelope import new_id
+from acemq.core.headers import HeaderValue
+from acemq.core.topology import Declaration, Topology
+from acemq.core.transport import ApplyMode, Delivery, Outgoing, Settlement
 from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.rabbitmq.frames import PublishFrames
 

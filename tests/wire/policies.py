@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Any
 
-from acemq.retry import RetryPolicy
+from acemq.core.retry import RetryPolicy
 
 
 def millis(value: float) -> timedelta:

@@ -11,10 +11,10 @@ from typing import Any
 import pytest
 
 from acemq import DbIdempotencyStore, Envelope, Idempotency, IdempotencyClaim, Message, RetryPolicy
-from acemq import headers as h
+from acemq.core import headers as h
+from acemq.core.transport import Outgoing, Settlement, Verb
 from acemq.patterns.pipeline.course import Course
 from acemq.patterns.pipeline.running import idempotency_of_step
-from acemq.transport import Outgoing, Settlement, Verb
 from tests.stores.places import DATABASES, Place, movable_place
 from tests.wire.broker import arrived, bench
 from tests.wire.suite import Suite, Values

@@ -11,15 +11,21 @@ import pytest
 from msgspec import structs
 from msgspec.structs import replace
 
-from acemq import ack, clock, headers, retry, routes, telemetry
-from acemq import envelope as envelopes
-from acemq import message as messages
-from acemq.codec import claim_check, encryption
-from acemq.codec.avro import codecs as avro
-from acemq.connection import topology as declaring
-from acemq.consuming import outcomes, processor, settler
-from acemq.consuming.outcomes import OUTCOMES, Case
-from acemq.envelope import Envelope
+from acemq.core import ack, clock, headers, retry, routes, telemetry
+from acemq.core import envelope as envelopes
+from acemq.core import message as messages
+from acemq.core.codec import claim_check, encryption
+from acemq.core.codec.avro import codecs as avro
+from acemq.core.connection import topology as declaring
+from acemq.core.consuming import outcomes, processor, settler
+from acemq.core.consuming.outcomes import OUTCOMES, Case
+from acemq.core.envelope import Envelope
+from acemq.core.publishing import delay_queues
+from acemq.core.publishing import encoding as publishing
+from acemq.core.retry import RetryPolicy
+from acemq.core.routes import Itinerary, RoutingSlip
+from acemq.core.topology import Queue, names, objects, retry_topology
+from acemq.core.transport import Settlement, Verb
 from acemq.errors import PayloadStoreError, RouteError
 from acemq.patterns import request_reply, scheduler
 from acemq.patterns.ordered import keys as partition
@@ -27,12 +33,6 @@ from acemq.patterns.pipeline.course import Course
 from acemq.patterns.replay import copies as replay_copies
 from acemq.patterns.replay import definition as replay
 from acemq.patterns.replay.run import ReplayRun
-from acemq.publishing import delay_queues
-from acemq.publishing import encoding as publishing
-from acemq.retry import RetryPolicy
-from acemq.routes import Itinerary, RoutingSlip
-from acemq.topology import Queue, names, objects, retry_topology
-from acemq.transport import Settlement, Verb
 from tests.wire.suite import Suite
 from tests.wire.test_claim_check import CLAIM_CHECK
 from tests.wire.test_encrypted import ENCRYPTED

@@ -19,13 +19,13 @@ import pytest
 from msgspec.structs import replace
 
 from acemq import DbOutboxStore, Envelope, OutboxRecord, Topology
-from acemq.clock import MovableClock
-from acemq.connection import runtime_of
-from acemq.envelope import from_millis, to_millis, write
+from acemq.core.clock import MovableClock
+from acemq.core.connection import runtime_of
+from acemq.core.envelope import from_millis, to_millis, write
+from acemq.core.telemetry import Telemetry
+from acemq.core.transport import NotConnected, Published, PublishResult, TransportError, Unroutable
 from acemq.patterns.outbox import Outbox
 from acemq.stores import RELAY_LEASE
-from acemq.telemetry import Telemetry
-from acemq.transport import NotConnected, Published, PublishResult, TransportError, Unroutable
 from acemq.transports.memory.faults import raises
 from tests.stores.places import DATABASES, Place, Sql, place_at, url_for
 from tests.wire.broker import Bench, bench, on_the_wire

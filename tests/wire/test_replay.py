@@ -6,10 +6,10 @@ import asyncio
 from datetime import datetime
 from typing import Any
 
+from acemq.core.transport import NotConnected, Outgoing, Verb
 from acemq.errors import ConfigurationError, ReplayError
 from acemq.patterns.replay import Replay, copies
 from acemq.patterns.replay import definition as r
-from acemq.transport import NotConnected, Outgoing, Verb
 from acemq.transports.memory import raises
 from tests.wire.broker import Bench, arrived, bench, on_the_wire
 from tests.wire.suite import Suite, Values

@@ -15,13 +15,13 @@ from unittest.mock import patch
 import pytest
 
 import acemq
-from acemq import headers as h
-from acemq.connection import runtime_of
+from acemq.core import headers as h
+from acemq.core.connection import runtime_of
+from acemq.core.message import Message
+from acemq.core.topology import Topology, dead_letter_queue_of
+from acemq.core.transport import Outgoing, Unroutable, Verb
 from acemq.errors import RequestTimeoutError, ResponderError
-from acemq.message import Message
 from acemq.patterns import request_reply as rr
-from acemq.topology import Topology, dead_letter_queue_of
-from acemq.transport import Outgoing, Unroutable, Verb
 from acemq.transports.memory import raises
 from tests.wire.broker import Bench, arrived, bench, declared, on_the_wire
 from tests.wire.suite import Suite, Values

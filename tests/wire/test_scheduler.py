@@ -8,13 +8,13 @@ from typing import Any
 from unittest.mock import patch
 
 import acemq
-from acemq import topology as t
-from acemq.connection import runtime_of
-from acemq.envelope import from_millis, to_millis
-from acemq.publishing import delay_queues as delay_queues
-from acemq.publishing.delay_queues import DelayedTarget
-from acemq.topology import SCHEDULE_QUEUE, SCHEDULER_TOPOLOGY, Topology
-from acemq.transport import ApplyMode, Outgoing, Unroutable, Verb
+from acemq.core import topology as t
+from acemq.core.connection import runtime_of
+from acemq.core.envelope import from_millis, to_millis
+from acemq.core.publishing import delay_queues as delay_queues
+from acemq.core.publishing.delay_queues import DelayedTarget
+from acemq.core.topology import SCHEDULE_QUEUE, SCHEDULER_TOPOLOGY, Topology
+from acemq.core.transport import ApplyMode, Outgoing, Unroutable, Verb
 from acemq.transports.memory import raises
 from tests.wire.broker import Bench, bench, declared, on_the_wire
 from tests.wire.policies import millis

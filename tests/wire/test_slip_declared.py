@@ -5,15 +5,15 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any, cast
 
-from acemq import headers as h
-from acemq.envelope import Envelope, EnvelopeFields, from_millis
+from acemq.core import headers as h
+from acemq.core.envelope import Envelope, EnvelopeFields, from_millis
+from acemq.core.headers import HeaderValue
+from acemq.core.message import Message
+from acemq.core.routes import RoutingSlip
+from acemq.core.transport import Outgoing
 from acemq.errors import PublishError
-from acemq.headers import HeaderValue
-from acemq.message import Message
 from acemq.patterns import pipeline as p
 from acemq.patterns.pipeline.course import Course
-from acemq.routes import RoutingSlip
-from acemq.transport import Outgoing
 from tests.wire.broker import Bench, arrived, bench
 from tests.wire.suite import Suite, Values
 

@@ -6,12 +6,12 @@ import json
 from contextlib import suppress
 from datetime import datetime
 
-from acemq import headers as h
-from acemq.envelope import Envelope
+from acemq.core import headers as h
+from acemq.core.envelope import Envelope
+from acemq.core.message import Message
+from acemq.core.routes import Itinerary, ItineraryStop, Route, RoutingSlip, address_of
 from acemq.errors import PublishError
-from acemq.message import Message
 from acemq.patterns.pipeline import SlipForm
-from acemq.routes import Itinerary, ItineraryStop, Route, RoutingSlip, address_of
 from tests.wire.broker import arrived, bench
 from tests.wire.suite import Suite, Values
 

@@ -20,16 +20,17 @@ from opentelemetry.sdk.trace import ReadableSpan, TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 
-from acemq import ConsumeOptions, Idempotency, IdempotencyClaim, MemoryIdempotencyStore, errors, telemetry
-from acemq import topology as t
-from acemq.ack import Ack
-from acemq.clock import MovableClock
-from acemq.consuming.interceptors import ConsumeInterceptor
-from acemq.consuming.outcomes import OUTCOMES, ConsumerCounters
-from acemq.message import Message
+from acemq import ConsumeOptions, Idempotency, IdempotencyClaim, MemoryIdempotencyStore, errors
+from acemq.core import telemetry
+from acemq.core import topology as t
+from acemq.core.ack import Ack
+from acemq.core.clock import MovableClock
+from acemq.core.consuming.interceptors import ConsumeInterceptor
+from acemq.core.consuming.outcomes import OUTCOMES, ConsumerCounters
+from acemq.core.message import Message
+from acemq.core.retry import RetryPolicy
+from acemq.core.topology import SCHEDULE_QUEUE
 from acemq.patterns.saga import Saga
-from acemq.retry import RetryPolicy
-from acemq.topology import SCHEDULE_QUEUE
 from tests.stores.places import Place
 from tests.wire.broker import Bench, bench
 from tests.wire.suite import Suite, Values

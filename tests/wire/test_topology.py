@@ -5,15 +5,15 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Any, cast
 
-from acemq import topology as t
-from acemq.ack import Ack
-from acemq.connection import runtime_of
+from acemq.core import topology as t
+from acemq.core.ack import Ack
+from acemq.core.connection import runtime_of
+from acemq.core.message import Message
+from acemq.core.topology import Queue, QueueOptions, QueueType, Topology
+from acemq.core.transport import ApplyMode
 from acemq.errors import DriftError
-from acemq.message import Message
 from acemq.mq import AceMQ
 from acemq.patterns.ordered import keys as partition
-from acemq.topology import Queue, QueueOptions, QueueType, Topology
-from acemq.transport import ApplyMode
 from tests.wire.broker import bench, declared
 from tests.wire.policies import millis, policy_of
 from tests.wire.suite import Suite, Values

@@ -24,10 +24,10 @@ from acemq.errors import (
 )
 from acemq.jobs import Jobs
 from acemq.jobs.limits import actor_of
+from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.registry import backend_of, job_store_at
+from acemq.jobs.values import Actor
 from acemq.ops.databases import check_database_url
-from acemq.stores.job_values import Actor
-from acemq.stores.jobs import JobStore
-from acemq.stores.registry import backend_of, job_store_at
 
 T = TypeVar("T")
 

@@ -22,11 +22,11 @@ from acemq.jobs import Jobs
 from acemq.jobs.admin.dead_jobs import SLOWEST_PER_SECOND, check_requeue
 from acemq.jobs.admin.readers import ALL
 from acemq.jobs.deaths import error_line
+from acemq.jobs.values import Acted, CancelResult, JobFilter
 from acemq.ops import bulk_jobs
 from acemq.ops import jobs as ops
 from acemq.ops.bulk import BulkResult, BulkScope, Pace
 from acemq.ops.bulk_jobs import JobSelection, JobVerb
-from acemq.stores.job_values import Acted, CancelResult, JobFilter
 
 commands = typer.Typer()
 

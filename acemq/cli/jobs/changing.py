@@ -12,8 +12,8 @@ from acemq.cli.command import command
 from acemq.cli.jobs.access import By, JobId, StoreAccess, operator
 from acemq.cli.options import duration
 from acemq.errors import ConfigurationError, ConnectionFailedError, UnknownTaskError
+from acemq.jobs.values import JobState
 from acemq.ops import jobs as ops
-from acemq.stores.job_values import JobState
 
 commands = typer.Typer()
 

@@ -11,7 +11,7 @@ from acemq.cli.command import command
 from acemq.cli.jobs.access import By, Limit, StoreAccess, operator
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
-from acemq.stores.job_values import WorkerRecord
+from acemq.jobs.values import WorkerRecord
 
 commands = typer.Typer()
 

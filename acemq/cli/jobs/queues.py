@@ -15,8 +15,8 @@ from acemq.cli.options import duration
 from acemq.cli.output import counted, format_value
 from acemq.errors import ConfigurationError
 from acemq.jobs.lag import LATE_AFTER
+from acemq.jobs.values import Count, Rate
 from acemq.ops import jobs as ops
-from acemq.stores.job_values import Count, Rate
 
 commands = typer.Typer()
 

@@ -10,9 +10,9 @@ from acemq.cli.command import command
 from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, operator
 from acemq.errors import ConfigurationError
 from acemq.jobs.deaths import error_line
+from acemq.jobs.values import DeadReason, JobFilter, Place
 from acemq.ops import jobs as ops
 from acemq.ops.facts import job_facts, state_of
-from acemq.stores.job_values import DeadReason, JobFilter, Place
 
 commands = typer.Typer()
 

@@ -11,8 +11,8 @@ from acemq.cli.exit_codes import report_errors
 from acemq.cli.jobs.access import PREFIX, Prefix, Schema, StoreAccess
 from acemq.cli.output import Output
 from acemq.jobs import Jobs
+from acemq.jobs.stores.registry import needing_sql
 from acemq.ops.jobs import address_of
-from acemq.stores.registry import needing_sql
 
 commands = typer.Typer()
 
@@ -25,7 +25,7 @@ def print_schema(
 ) -> None:
     """Print the SQL that creates the tables of a job store. `acemq tables sql` covers all tables."""
     with report_errors(Output(as_json=False)), needing_sql():
-        from acemq.stores.sql.jobs.ddl import job_tables_sql
+        from acemq.jobs.stores.sql.ddl import job_tables_sql
 
         print(job_tables_sql(database, prefix=prefix, schema=schema), end="")
 

@@ -19,8 +19,8 @@ from acemq.cli.logs import LogFormat, set_up_logging
 from acemq.cli.programs import ImportFailed, load_object
 from acemq.cli.run.lifetime import Lifetime
 from acemq.cli.run.probes import Probes
+from acemq.core.telemetry import own_traceback
 from acemq.errors import AcemqError, ConfigurationError
-from acemq.telemetry import own_traceback
 
 if TYPE_CHECKING:
     from acemq.cli.run.limits import LimitWatch

@@ -5,19 +5,20 @@ from __future__ import annotations
 import asyncio
 import signal
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Coroutine
+from contextvars import Context
 from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from acemq._aio import Deadline
-from acemq._aio.signals import HURRIED_LIMIT, StopSignals
+from acemq._util.aio import Deadline
+from acemq._util.aio.signals import HURRIED_LIMIT, StopSignals
 from acemq.app import Run
 from acemq.cli.exit_codes import ExitCode, exit_code_of
 from acemq.cli.run.forced_end import ForcedEnd
-from acemq.cli.run.handler_tasks import HandlerTasks
 from acemq.cli.run.parent import FINISHED, NOT_READY, READY, STOPPING, TURNED, Parent
 from acemq.cli.run.probes import RunProbes
+from acemq.core.message import CURRENT
 from acemq.errors import AcemqError, ConnectionFailedError, StoreUnavailableError
 
 if TYPE_CHECKING:
@@ -112,3 +113,27 @@ class Lifetime:
     def _tell_parent(self, what: str) -> None:
         if self._parent is not None:
             self._parent.tell(what)
+
+
+class HandlerTasks:
+    """Tasks that inherit a handler's context. It keeps them, as an event loop does not, so that none disappears."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._tasks: set[asyncio.Future[Any]] = set()
+        self._make: Any = loop.get_task_factory() or _make_task
+        loop.set_task_factory(self._create)
+
+    def running(self) -> Collection[asyncio.Task[Any]]:
+        return [task for task in self._tasks if isinstance(task, asyncio.Task)]
+
+    def _create(self, loop: asyncio.AbstractEventLoop, work: Any, /, **options: Any) -> asyncio.Future[Any]:
+        task: asyncio.Future[Any] = self._make(loop, work, **options)
+        context: Context | None = options.get("context")
+        if (CURRENT.get() if context is None else context.get(CURRENT)) is not None:
+            self._tasks.add(task)
+            task.add_done_callback(self._tasks.discard)
+        return task
+
+
+def _make_task(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, Any], **options: Any) -> asyncio.Task[Any]:
+    return asyncio.Task(work, loop=loop, **options)

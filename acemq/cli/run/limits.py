@@ -7,10 +7,10 @@ import logging
 import time
 from collections.abc import Callable
 
-from acemq._aio.memory import resident_bytes, size_text
+from acemq._util.aio.memory import resident_bytes, size_text
 from acemq.app import Run
-from acemq.consuming.consumer import Consumer
-from acemq.consuming.shutdown import Stage
+from acemq.core.consuming.consumer import Consumer
+from acemq.core.consuming.shutdown import Stage
 from acemq.jobs import Worker
 
 log = logging.getLogger("acemq")

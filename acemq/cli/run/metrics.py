@@ -8,8 +8,8 @@ from typing import Any
 
 from opentelemetry import metrics
 
+from acemq.core.telemetry import is_sdk, use_fast_metrics
 from acemq.errors import MissingExtraError
-from acemq.telemetry import is_sdk, use_fast_metrics
 
 log = logging.getLogger("acemq")
 

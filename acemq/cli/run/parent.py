@@ -9,7 +9,7 @@ import threading
 from concurrent.futures import Future
 from contextlib import suppress
 
-from acemq._aio.signals import StopSignals
+from acemq._util.aio.signals import StopSignals
 from acemq.cli.run.probes import RunProbes
 
 READY, STOPPING, FINISHED, TURNED, HEALTH, STOP = "ready", "stopping", "finished", "turned", "health", "stop"

@@ -8,7 +8,7 @@ from collections.abc import Callable, Coroutine, Mapping
 from datetime import timedelta
 from typing import Any, Protocol, TypeAlias
 
-from acemq._aio.signals import StopSignals
+from acemq._util.aio.signals import StopSignals
 from acemq.app import Run
 
 STANDSTILL_SECONDS = 30.0

@@ -8,8 +8,8 @@ import signal
 import time
 from contextlib import suppress
 
-from acemq._aio import Pauses
-from acemq._aio.signals import StopSignals
+from acemq._util.aio import Pauses
+from acemq._util.aio.signals import StopSignals
 from acemq.cli.exit_codes import ExitCode
 from acemq.cli.run.child import NOT_STARTED, Child
 from acemq.cli.run.parent import DUE, FINISHED, READY, STOPPING, TURNED

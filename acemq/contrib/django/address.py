@@ -8,7 +8,7 @@ from typing import Any, cast
 
 import sqlalchemy as sa
 
-from acemq._sql.asyncmy_driver import URL_OPTIONS
+from acemq._drivers.sql.asyncmy_driver import URL_OPTIONS
 from acemq.errors import ConfigurationError
 
 _NOT_FOR_LIBPQ = frozenset({

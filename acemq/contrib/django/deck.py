@@ -20,9 +20,9 @@ from django.http import Http404, HttpRequest, HttpResponse
 from django.urls import URLPattern, path
 from django.views.decorators.csrf import csrf_exempt
 
-from acemq._aio import LoopThread, Portal
-from acemq._aio.forks import after_fork
-from acemq._inspection import is_async
+from acemq._util.aio import LoopThread, Portal
+from acemq._util.aio.forks import after_fork
+from acemq._util.inspection import is_async
 from acemq.contrib.django.messages import connection, named_url
 from acemq.contrib.django.project import projects
 from acemq.deck import Deck, Operator
@@ -33,10 +33,10 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.types import Message, Scope
 
+    from acemq.core.topology import Topology
     from acemq.jobs import Jobs
     from acemq.mq import AceMQ
     from acemq.stores import OutboxKeeper
-    from acemq.topology import Topology
 
 log = logging.getLogger("acemq.deck")
 

@@ -12,16 +12,16 @@ import msgspec
 from django.apps import apps
 from django.utils import timezone
 
-from acemq._checks import check_kind
-from acemq._inspection import is_async, signature_of
+from acemq._util.checks import check_kind
+from acemq._util.inspection import is_async, signature_of
 from acemq.contrib.django.task_calls import AsyncTaskCall, TaskCall, as_json
 from acemq.contrib.django.task_copies import call_options_of
 from acemq.contrib.django.tasks_api import InvalidTask, Task
+from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, JobRefusedError
 from acemq.jobs import ConfiguredTask
 from acemq.jobs import Task as JobTask
 from acemq.jobs.limits import LONGEST_DELAY
-from acemq.retry import RetryPolicy
 
 if TYPE_CHECKING:
     from acemq.contrib.django.project import Project

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any, TypedDict, TypeVar, Unpack, cast
 
 from django.conf import settings
 
-from acemq._checks import check_option_names
+from acemq._util.checks import check_option_names
 from acemq.contrib.django.project import aliases, project_of
+from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError
 from acemq.jobs import Breaker, Dedupe, Failure, Misfire, Overlap, Rate, Scope
-from acemq.retry import RetryPolicy
 
 if TYPE_CHECKING:
     from acemq.contrib.django.tasks_api import Task

@@ -7,8 +7,8 @@ from datetime import datetime
 
 import msgspec
 
-from acemq.stores.job_values import AttemptRecord, JobRecord, TaskResult
-from acemq.stores.jobs import JobStore
+from acemq.jobs.stores import JobStore
+from acemq.jobs.values import AttemptRecord, JobRecord, TaskResult
 
 
 class History(msgspec.Struct, frozen=True):

@@ -11,21 +11,21 @@ from django.db import DatabaseError, connections, transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
 from sqlalchemy.exc import DBAPIError
 
-from acemq._sql.borrowed_connection import borrow, is_driver_connection
-from acemq._sql.dialects import ErrorKind
-from acemq.clock import Clock
+from acemq._drivers.sql.borrowed_connection import borrow, is_driver_connection
+from acemq._drivers.sql.dialects import ErrorKind
 from acemq.contrib.django.history import History
+from acemq.core.clock import Clock
 from acemq.errors import ConfigurationError, SchemaMissingError
-from acemq.stores.job_values import Inserted, JobState, NewJob, Succeed
-from acemq.stores.jobs.rules import check_new_jobs
-from acemq.stores.sql.jobs import followups, inserting, reading, schema, settling
-from acemq.stores.sql.jobs.errors import kind_of
-from acemq.stores.sql.jobs.notifications import channel_of
-from acemq.stores.sql.jobs.results import read_results
-from acemq.stores.sql.jobs.rows import PENDING, to_microseconds, to_time
-from acemq.stores.sql.jobs.single_insert import SingleInsert
-from acemq.stores.sql.jobs.tables import shared_tables
-from acemq.stores.sql.jobs.transaction import JobTransaction
+from acemq.jobs.stores.rules import check_new_jobs
+from acemq.jobs.stores.sql import followups, inserting, reading, schema, settling
+from acemq.jobs.stores.sql.errors import kind_of
+from acemq.jobs.stores.sql.notifications import channel_of
+from acemq.jobs.stores.sql.results import read_results
+from acemq.jobs.stores.sql.rows import PENDING, to_microseconds, to_time
+from acemq.jobs.stores.sql.single_insert import SingleInsert
+from acemq.jobs.stores.sql.tables import shared_tables
+from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.values import Inserted, JobState, NewJob, Succeed
 
 _VENDORS = ("postgresql", "mysql", "sqlite")
 

@@ -16,17 +16,17 @@ from typing import TYPE_CHECKING, Any, Unpack, cast
 from django.conf import settings
 from django.db import DEFAULT_DB_ALIAS, IntegrityError, connections, transaction
 
-from acemq._checks import check_option_names
-from acemq._urls import read_scheme
+from acemq._util.checks import check_option_names
+from acemq._util.urls import read_scheme
 from acemq.app.program import URL_VARIABLE, connection_to
 from acemq.blocking import BlockingMQ
-from acemq.codec import Codecs
-from acemq.codec.formats import as_bytes
-from acemq.connection.options import ConnectOptions, check_connect
+from acemq.core.codec import Codecs
+from acemq.core.codec.formats import as_bytes
+from acemq.core.connection.options import ConnectOptions, check_connect
+from acemq.core.publishing.draft import build_draft
+from acemq.core.publishing.encoding import check_destination, check_envelope, check_values
+from acemq.core.publishing.options import PUBLISH_OPTIONS, PublishOptions
 from acemq.errors import ConfigurationError
-from acemq.publishing.draft import build_draft
-from acemq.publishing.encoding import check_destination, check_envelope, check_values
-from acemq.publishing.options import PUBLISH_OPTIONS, PublishOptions
 from acemq.stores import OutboxRecord
 
 if TYPE_CHECKING:

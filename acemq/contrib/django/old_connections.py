@@ -8,8 +8,8 @@ from typing import Any, ParamSpec, TypeVar, cast
 
 from asgiref.sync import sync_to_async
 
-from acemq._aio.django_connections import close_old_connections
-from acemq._inspection import is_async
+from acemq._drivers.django import close_old_connections
+from acemq._util.inspection import is_async
 
 P = ParamSpec("P")
 R = TypeVar("R")

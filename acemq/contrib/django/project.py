@@ -11,7 +11,7 @@ from django.conf import settings
 from django.db import DEFAULT_DB_ALIAS
 from django.utils.module_loading import autodiscover_modules, import_string
 
-from acemq._checks import check_kind
+from acemq._util.checks import check_kind
 from acemq.contrib.django.history import History, read_history
 from acemq.contrib.django.store import DjangoJobStore
 from acemq.errors import ConfigurationError
@@ -21,7 +21,7 @@ from acemq.jobs.limits import check_list
 
 if TYPE_CHECKING:
     from acemq.contrib.django.declared_tasks import DeclaredTasks
-    from acemq.stores.jobs import JobStore
+    from acemq.jobs.stores import JobStore
 
 P = ParamSpec("P")
 T = TypeVar("T")

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any, cast
 
 from django.db import connections
 
-from acemq._inspection import implements
-from acemq.clock import Clock
+from acemq._util.inspection import implements
+from acemq.core.clock import Clock
 from acemq.errors import ConfigurationError, SchemaMissingError
-from acemq.stores.job_values import Inserted, JobStoreCapabilities, NewJob, Succeed
-from acemq.stores.jobs import AddressedJobStore, JobStore, RenewableJobStore, TransactionalJobWriter
-from acemq.stores.registry import job_store_at, needing_sql
+from acemq.jobs.stores import AddressedJobStore, JobStore, RenewableJobStore, TransactionalJobWriter
+from acemq.jobs.stores.registry import job_store_at, needing_sql
+from acemq.jobs.values import Inserted, JobStoreCapabilities, NewJob, Succeed
 
 if TYPE_CHECKING:
     from acemq.contrib.django.job_database import DjangoJobDatabase
@@ -120,8 +120,8 @@ class DjangoJobStore:
     @contextmanager
     def on_connection_of_test(self, clock: Clock) -> Generator[None]:
         """Within the block, make all calls on this thread's connection, and by this clock."""
-        from acemq._sql.borrowed_connection import engine_on
-        from acemq.stores.sql import DbJobStore
+        from acemq._drivers.sql.borrowed_connection import engine_on
+        from acemq.jobs.stores.sql import DbJobStore
 
         if self._of_test is not None:
             raise ConfigurationError("a TaskHarness is open already; use one at a time")

@@ -13,15 +13,15 @@ from django.conf import settings
 from django.db import transaction
 from django.utils.module_loading import import_string
 
-from acemq.ack import Ack
 from acemq.contrib.django.store import JobAtomic
 from acemq.contrib.django.task_results import ended, running_result
 from acemq.contrib.django.tasks_api import Task, TaskContext, TaskResult, normalize_json, task_finished, task_started
+from acemq.core.ack import Ack
 from acemq.errors import FatalError
 from acemq.jobs import JobContext
 from acemq.jobs import Task as JobTask
+from acemq.jobs.values import FencedId
 from acemq.jobs.worker.failures import decide
-from acemq.stores.job_values import FencedId
 
 _NO_RESULT = Ack.accept()
 """Stands for `None`, which needs no row: a job without a result ends in one statement."""

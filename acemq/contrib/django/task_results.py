@@ -14,12 +14,12 @@ from django.conf import settings
 from django.utils import timezone
 
 from acemq import errors
-from acemq.ack import Ack
 from acemq.contrib.django.history import History
 from acemq.contrib.django.task_copies import as_stored
 from acemq.contrib.django.tasks_api import Task, TaskError, TaskResult, TaskResultStatus
+from acemq.core.ack import Ack
 from acemq.jobs import JobContext
-from acemq.stores.job_values import Bury, JobOutcome, JobState, Retry, Succeed
+from acemq.jobs.values import Bury, JobOutcome, JobState, Retry, Succeed
 
 _STATUSES = {
     JobState.RUNNING: TaskResultStatus.RUNNING,

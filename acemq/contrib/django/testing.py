@@ -14,20 +14,20 @@ from asgiref.sync import async_to_sync, sync_to_async
 from django.conf import settings
 from django.utils import timezone
 
-from acemq._aio.threads import call_for_future
-from acemq.clock import MovableClock
+from acemq._util.aio.threads import call_for_future
 from acemq.contrib.django.project import DEFAULT_BACKEND, aliases, project_of
+from acemq.core.clock import MovableClock
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.jobs import ConfiguredTask, JobFilter, JobRecord, Place
+from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.worker.threads import HandlerThreads
-from acemq.stores.jobs.rules import PAGE_LIMIT
 from acemq.testing.jobs_harness import unfinished_jobs, worker_on
 from acemq.testing.stepped_worker import NEVER
 from acemq.testing.timeline import Timeline
 
 if TYPE_CHECKING:
     from acemq.contrib.django.tasks_api import Task, TaskResult
-    from acemq.stores.jobs import JobStore
+    from acemq.jobs.stores import JobStore
 
 T = TypeVar("T")
 

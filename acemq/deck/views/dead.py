@@ -9,15 +9,15 @@ from contextlib import nullcontext
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
+from acemq.core.topology import dead_letter_queue_of, parked_queue_of
 from acemq.deck.fields import FILTER_FIELDS
 from acemq.deck.visit import PAGE_ROWS, Visit
+from acemq.jobs.values import Fault, Place
 from acemq.ops import dead_letters
 from acemq.ops.bulk_messages import MessageSelection
 from acemq.ops.dead_letters import DeadLetter, MessageFault, faults_of
 from acemq.ops.facts import format_body, message_facts
 from acemq.ops.sources import SOURCE_LIMIT, SourceName, extra_seconds_of, read_each
-from acemq.stores.job_values import Fault, Place
-from acemq.topology import dead_letter_queue_of, parked_queue_of
 
 MESSAGES_FETCHED = 200
 JOBS_GROUPED = 5_000

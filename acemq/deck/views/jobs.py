@@ -8,9 +8,9 @@ from acemq.deck.fields import FILTER_FIELDS, WrongField
 from acemq.deck.problems import trouble_of
 from acemq.deck.visit import PAGE_ROWS, Visit
 from acemq.jobs.jobs import opened_store, tasks_of
+from acemq.jobs.values import DeadReason, JobState, Place
 from acemq.ops import jobs as ops
 from acemq.ops.facts import job_facts
-from acemq.stores.job_values import DeadReason, JobState, Place
 
 _PLACES = {JobState.DEAD: Place.DEAD, JobState.SUCCEEDED: Place.ARCHIVE}
 

@@ -12,9 +12,9 @@ from starlette.responses import Response
 from acemq.deck.readings import Snapshot
 from acemq.deck.visit import Visit
 from acemq.jobs.jobs import opened_store
+from acemq.jobs.values import BreakerState, WorkerRecord
 from acemq.ops.attention.jobs import live_workers
 from acemq.ops.sources import SOURCE_LIMIT, read_each
-from acemq.stores.job_values import BreakerState, WorkerRecord
 
 
 class _StoreWorkers(NamedTuple):

@@ -8,14 +8,16 @@ from datetime import datetime, timedelta
 
 from msgspec.structs import replace
 
-from acemq._checks import check_count, check_kind
+from acemq._util.checks import check_count, check_kind
 from acemq.errors import ConfigurationError
 from acemq.jobs.admin.queues import with_arguments
 from acemq.jobs.admin.readers import ALL, EXACT_COUNT, PAGE_SIZE, JobReader, check_filter
 from acemq.jobs.limits import actor_of, check_due, check_id, check_ids, check_job_name, check_note, check_priority
 from acemq.jobs.records import readable
 from acemq.jobs.runtime import JobRuntime
-from acemq.stores.job_values import (
+from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.values import (
     Acted,
     Actor,
     Cursor,
@@ -28,8 +30,6 @@ from acemq.stores.job_values import (
     Place,
     Requeue,
 )
-from acemq.stores.jobs import JobStore
-from acemq.stores.jobs.rules import PAGE_LIMIT
 
 JOBS_PER_TRANSACTION = 100
 SLOWEST_PER_SECOND = 0.001

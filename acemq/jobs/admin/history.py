@@ -7,7 +7,7 @@ from datetime import datetime
 
 import msgspec
 
-from acemq.stores.job_values import AttemptRecord, AuditRecord, JobRecord, JobState
+from acemq.jobs.values import AttemptRecord, AuditRecord, JobRecord, JobState
 
 
 class JobEvent(msgspec.Struct, frozen=True):

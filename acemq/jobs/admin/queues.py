@@ -7,12 +7,12 @@ from datetime import timedelta
 
 import msgspec
 
-from acemq._checks import check_count
+from acemq._util.checks import check_count
 from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError
 from acemq.jobs.limits import actor_of, check_job_name, check_note, check_rate
 from acemq.jobs.records import encode_edit
 from acemq.jobs.runtime import JobRuntime
-from acemq.stores.job_values import Actor, BreakerState, JobEdit, QueueView, Rate, Retention
+from acemq.jobs.values import Actor, BreakerState, JobEdit, QueueView, Rate, Retention
 
 
 class Queues:

@@ -6,8 +6,8 @@ from datetime import datetime, timedelta
 
 import msgspec
 
-from acemq._checks import check_count
-from acemq.clock import check_duration
+from acemq._util.checks import check_count
+from acemq.core.clock import check_duration
 from acemq.errors import ConfigurationError, UnknownQueueError
 from acemq.jobs.admin.history import JobEvent, history_of
 from acemq.jobs.lag import Lag, lag_of
@@ -15,7 +15,8 @@ from acemq.jobs.limits import NAME_LIMIT, actor_of, check_choice, check_id, chec
 from acemq.jobs.records import readable, revealed
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.saga_log import SagaProgress, is_saga, progress_of
-from acemq.stores.job_values import (
+from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.values import (
     Actor,
     AttemptRecord,
     AuditRecord,
@@ -30,7 +31,6 @@ from acemq.stores.job_values import (
     Point,
     WorkerRecord,
 )
-from acemq.stores.jobs.rules import PAGE_LIMIT
 
 ALL = JobFilter()
 PAGE_SIZE = 50

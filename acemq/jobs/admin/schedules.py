@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
-from acemq._checks import check_count, check_kind
+from acemq._util.checks import check_count, check_kind
 from acemq.errors import (
     ConfigurationError,
     NodeIdRequiredError,
@@ -24,10 +24,10 @@ from acemq.jobs.schedules.declaring import DeclaredSchedules, change_of, check_c
 from acemq.jobs.schedules.past_runs import check_past_due, make_up, pass_made_up
 from acemq.jobs.schedules.planning import check_readable, cron_of, plan_manual_run
 from acemq.jobs.store_calls import try_again
+from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.task import Call
-from acemq.stores.job_values import Actor, Cursor, Page
-from acemq.stores.job_values.schedules import Misfire, NewOccurrence, Occurrence, Overlap, ScheduleRecord, Scope
-from acemq.stores.jobs.rules import PAGE_LIMIT
+from acemq.jobs.values import Actor, Cursor, Page
+from acemq.jobs.values.schedules import Misfire, NewOccurrence, Occurrence, Overlap, ScheduleRecord, Scope
 
 
 class Schedules:

@@ -11,9 +11,8 @@ from weakref import WeakSet
 import msgspec
 from msgspec.structs import replace
 
-from acemq._checks import check_count, check_kind
-from acemq.clock import InterruptibleSleep
-from acemq.cron import Cron
+from acemq._util.checks import check_count, check_kind
+from acemq.core.clock import InterruptibleSleep
 from acemq.errors import (
     ConfigurationError,
     DecodeError,
@@ -22,14 +21,15 @@ from acemq.errors import (
     ScheduleError,
     StoreError,
 )
+from acemq.jobs.cron import Cron
 from acemq.jobs.enqueueing import check_capabilities
 from acemq.jobs.headers import REDACT_HEADER
 from acemq.jobs.limits import check_all, check_choice, check_job_name, check_span
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.planning import cron_of
+from acemq.jobs.stores.rules import PAGE_LIMIT, check_new_jobs
 from acemq.jobs.task import Call
-from acemq.stores.job_values.schedules import Misfire, Overlap, ScheduleChange, ScheduledCall, ScheduleRecord, Scope
-from acemq.stores.jobs.rules import PAGE_LIMIT, check_new_jobs
+from acemq.jobs.values.schedules import Misfire, Overlap, ScheduleChange, ScheduledCall, ScheduleRecord, Scope
 
 log = logging.getLogger("acemq")
 

@@ -13,10 +13,10 @@ from msgspec.structs import replace
 
 from acemq.errors import ConfigurationError, ScheduleBusyError
 from acemq.jobs.schedules.planning import cron_of, occurrence_id
-from acemq.stores.job_values import Cursor
-from acemq.stores.job_values.schedules import NewOccurrence, Occurrence, ScheduleRecord, Tick
-from acemq.stores.jobs import JobStore
-from acemq.stores.jobs.rules import PAGE_LIMIT
+from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.values import Cursor
+from acemq.jobs.values.schedules import NewOccurrence, Occurrence, ScheduleRecord, Tick
 
 _MICROSECOND = timedelta.resolution
 _EARLIEST = datetime(1970, 1, 1, tzinfo=UTC)

@@ -8,11 +8,11 @@ from itertools import islice
 
 from msgspec.structs import asdict, replace
 
-from acemq.cron import Cron
 from acemq.errors import ScheduleError
+from acemq.jobs.cron import Cron
 from acemq.jobs.ids import new_job_id
-from acemq.stores.job_values import NewJob
-from acemq.stores.job_values.schedules import Misfire, NewOccurrence, Occurrence, Overlap, ScheduleRecord, Scope, Tick
+from acemq.jobs.values import NewJob
+from acemq.jobs.values.schedules import Misfire, NewOccurrence, Occurrence, Overlap, ScheduleRecord, Scope, Tick
 
 MAX_JOBS_PER_TICK = 100
 MAX_TICK_INTERVAL = timedelta(days=1)

@@ -7,10 +7,10 @@ from collections import Counter
 from collections.abc import Callable
 from typing import TypeAlias
 
-from acemq.clock import Clock, sleep
+from acemq.core.clock import Clock, sleep
 from acemq.errors import StoreError
-from acemq.jobs.worker.reporter import JobReporter
-from acemq.stores.job_values import (
+from acemq.jobs.stores import JobStore
+from acemq.jobs.values import (
     Breaker,
     BreakerReport,
     BreakerState,
@@ -20,7 +20,7 @@ from acemq.stores.job_values import (
     JobOutcome,
     Retry,
 )
-from acemq.stores.jobs import JobStore
+from acemq.jobs.worker.reporter import JobReporter
 
 REPORT_SECONDS = 1.0
 _OF_A_DEPENDENCY = (DeadReason.TRANSIENT, DeadReason.THROTTLED, DeadReason.TIMEOUT)

@@ -11,10 +11,10 @@ from typing import Any
 from acemq.jobs.context import Middleware
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.store_calls import Outages
+from acemq.jobs.values import WorkerRecord
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.threads import HandlerThreads
-from acemq.stores.job_values import WorkerRecord
 
 
 class WorkerContext:

@@ -11,14 +11,16 @@ from typing import ClassVar, Literal
 
 import msgspec
 
-from acemq._reasons import contains_error, flatten_errors, reason_text
-from acemq.ack import Ack, Verdict
-from acemq.clock import check_duration
+from acemq.core.ack import Ack, Verdict
+from acemq.core.clock import check_duration
+from acemq.core.reasons import contains_error, flatten_errors, reason_text
+from acemq.core.telemetry import own_traceback, text_of
+from acemq.core.telemetry.logs import is_foreign, traceback_text
 from acemq.errors import ChildDiedError, ConfigurationError, HandlerTimeoutError, UnreadableResultError
 from acemq.jobs.context import CancelReason
 from acemq.jobs.limits import ERROR_LIMIT, LONGEST_DELAY, TRACEBACK_LIMIT, cut
 from acemq.jobs.task import Task
-from acemq.stores.job_values import (
+from acemq.jobs.values import (
     Bury,
     DeadReason,
     FailureText,
@@ -29,8 +31,6 @@ from acemq.stores.job_values import (
     Snooze,
     Succeed,
 )
-from acemq.telemetry import own_traceback, text_of
-from acemq.telemetry.logs import is_foreign, traceback_text
 
 log = logging.getLogger("acemq")
 

@@ -10,18 +10,18 @@ from datetime import datetime, timedelta
 from itertools import compress
 from typing import Any, TypeAlias, cast
 
-from acemq.clock import sleep
+from acemq.core.clock import sleep
+from acemq.core.transport import NotConnected
 from acemq.errors import StoreError, StoreUnavailableError
 from acemq.jobs.ids import new_job_id
 from acemq.jobs.store_calls import try_again
+from acemq.jobs.stores import StartingFetches
+from acemq.jobs.values import Fetched, FetchedJob, JobFetchRequest, Start, WorkerRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.heartbeats import Heartbeats
 from acemq.jobs.worker.job_run import JobRun
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.jobs.worker.runs import Runs
-from acemq.stores.job_values import Fetched, FetchedJob, JobFetchRequest, Start, WorkerRecord
-from acemq.stores.jobs import StartingFetches
-from acemq.transport import NotConnected
 
 log = logging.getLogger("acemq")
 

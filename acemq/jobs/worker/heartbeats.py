@@ -7,14 +7,14 @@ from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from math import inf
 
-from acemq.clock import sleep
+from acemq.core.clock import sleep
 from acemq.errors import StoreError
 from acemq.jobs.context import CancelReason
+from acemq.jobs.values import Heartbeat, StartPermit, TaskLimits
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.jobs.worker.runs import Runs
 from acemq.jobs.worker.standby import Standby
-from acemq.stores.job_values import Heartbeat, StartPermit, TaskLimits
 
 WATCH_SECONDS = 1.0
 PROGRESS_SECONDS = 1.0

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import logging
-from collections.abc import Awaitable, Callable, Generator, Mapping
+from collections.abc import Awaitable, Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import Context
 from datetime import datetime, timedelta
@@ -16,24 +16,23 @@ from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, cast
 
 from msgspec import UNSET
 
-from acemq._aio import shield_from_anyio, shielded, start_eagerly
-from acemq._aio.django_connections import as_async_request
-from acemq.ack import Ack
-from acemq.clock import Timer, sleep
+from acemq._util.aio import shield_from_anyio, shielded, start_eagerly
+from acemq._util.aio.run_scope import run_scope
+from acemq.core.ack import Ack
+from acemq.core.clock import Timer, sleep
+from acemq.core.telemetry import within_span
 from acemq.errors import CapabilityError, FatalError, LeaseLostError, StoreError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, JobContext
 from acemq.jobs.limits import KEY_LIMIT
+from acemq.jobs.results import ResultCodec
+from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.saga_log import has_begun
 from acemq.jobs.store_calls import try_again
+from acemq.jobs.stores import TransactionalJobWriter
+from acemq.jobs.stores.port import AliasClaims
+from acemq.jobs.stores.rules import storable
 from acemq.jobs.task import JobIdempotency, Task
-from acemq.jobs.worker.children.child import NotStartedError
-from acemq.jobs.worker.children.context import refuse_finish_in, refuse_steps
-from acemq.jobs.worker.children.pool import ChildPool
-from acemq.jobs.worker.context import WorkerContext
-from acemq.jobs.worker.dependency_results import DependencyResults
-from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned
-from acemq.jobs.worker.steps import RecordedSteps
-from acemq.stores.job_values import (
+from acemq.jobs.values import (
     Bury,
     CompletedKey,
     FetchedJob,
@@ -43,11 +42,14 @@ from acemq.stores.job_values import (
     Progress,
     Snooze,
     Succeed,
+    TaskResult,
 )
-from acemq.stores.jobs import TransactionalJobWriter
-from acemq.stores.jobs.port import AliasClaims
-from acemq.stores.jobs.rules import storable
-from acemq.telemetry import within_span
+from acemq.jobs.worker.children.child import NotStartedError
+from acemq.jobs.worker.children.context import refuse_finish_in, refuse_steps
+from acemq.jobs.worker.children.pool import ChildPool
+from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned
+from acemq.jobs.worker.steps import RecordedSteps
 
 if TYPE_CHECKING:
     from opentelemetry.trace import Span
@@ -180,7 +182,7 @@ class JobRun:
             if self.job.after and not await self._read_results():
                 result: object = Snooze(job=self.job.job, delay=BUSY_DELAY)
             else:
-                with as_async_request:
+                with run_scope.on_loop:
                     result = await (self._call_wrapped(context) if is_wrapped else self._call(context))
         except BaseException as error:
             if not self._worker.loop.is_closed():  # or the garbage collector ends a handler that was left behind
@@ -413,3 +415,29 @@ def _storable_key(key: object) -> str:
     if len(key) <= KEY_LIMIT and storable(key) == key:
         return key
     return f"sha256:{sha256(key.encode(errors='surrogatepass')).hexdigest()}"
+
+
+class DependencyResults(Mapping[str, Any]):
+    """Decodes a result when it is read, so that one that does not decode fails only a handler that needs it."""
+
+    def __init__(self, after: Sequence[str], kept: Mapping[str, TaskResult], runtime: JobRuntime) -> None:
+        self._kept, self._runtime = {job_id: kept[job_id] for job_id in after if job_id in kept}, runtime
+
+    def __getitem__(self, job_id: str) -> Any:
+        if job_id not in self._kept:
+            raise KeyError(
+                f"job {job_id} has no result here: it must be in after=, succeed, and keep_result long enough"
+            )
+        kept = self._kept[job_id]
+        task = self._runtime.tasks.get(kept.task)
+        codec = (task and task.result_codec) or ResultCodec(Any, self._runtime.codecs)
+        return codec.decode(kept.value, f"the result of job {job_id}")
+
+    def __contains__(self, job_id: object) -> bool:
+        return job_id in self._kept
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._kept)
+
+    def __len__(self) -> int:
+        return len(self._kept)

@@ -7,15 +7,15 @@ import random
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
 
-from acemq.clock import sleep
+from acemq.core.clock import sleep
 from acemq.errors import StoreError
 from acemq.jobs.lag import lag_of
 from acemq.jobs.saga_log import is_saga
+from acemq.jobs.stores.half_done import HALF_DONE_FAULT
+from acemq.jobs.values import Actor, DeadReason, JobFilter, Place, Requeue, Retention
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.heartbeats import JITTER, Heartbeats
 from acemq.jobs.worker.reporter import JobReporter
-from acemq.stores.job_values import Actor, DeadReason, JobFilter, Place, Requeue, Retention
-from acemq.stores.jobs.half_done import HALF_DONE_FAULT
 
 log = logging.getLogger("acemq")
 

@@ -8,7 +8,7 @@ from typing import Literal, TypedDict
 
 import msgspec
 
-from acemq._checks import check_count, check_kind
+from acemq._util.checks import check_count, check_kind
 from acemq.errors import ConfigurationError
 from acemq.jobs.limits import check_all, check_span
 

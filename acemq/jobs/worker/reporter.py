@@ -9,12 +9,15 @@ from types import FrameType
 
 import msgspec
 
-from acemq import telemetry as names
-from acemq.clock import utc_timestamp
+from acemq.core import telemetry as names
+from acemq.core.clock import utc_timestamp
+from acemq.core.telemetry import Diagnostic
+from acemq.core.telemetry.diagnostics import Level
+from acemq.core.telemetry.spans import end_span, fail_span
 from acemq.jobs.deaths import error_line
 from acemq.jobs.runtime import JobRuntime
-from acemq.jobs.worker.job_run import JobRun
-from acemq.stores.job_values import (
+from acemq.jobs.stores.deaths import Death
+from acemq.jobs.values import (
     BreakerState,
     Bury,
     FailureText,
@@ -25,11 +28,8 @@ from acemq.stores.job_values import (
     Snooze,
     Succeed,
 )
-from acemq.stores.job_values.schedules import Occurrence, ScheduledCall, ScheduleRecord
-from acemq.stores.jobs.deaths import Death
-from acemq.telemetry import Diagnostic
-from acemq.telemetry.diagnostics import Level
-from acemq.telemetry.spans import end_span, fail_span
+from acemq.jobs.values.schedules import Occurrence, ScheduledCall, ScheduleRecord
+from acemq.jobs.worker.job_run import JobRun
 
 _IDS_PER_LINE = 20
 _MAX_FRAMES = 30

@@ -13,18 +13,13 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from acemq.clock import sleep
+from acemq.core.clock import sleep
 from acemq.errors import StoreError
 from acemq.jobs.context import CancelReason
 from acemq.jobs.headers import expiry_of, timeout_of
 from acemq.jobs.limits import LONGEST_DELAY
-from acemq.jobs.worker.breakers import BreakerReports, counts_as_failure
-from acemq.jobs.worker.context import WorkerContext
-from acemq.jobs.worker.failures import Abandoned, decide, describe, timeout_error
-from acemq.jobs.worker.job_run import JobRun, OnEnd
-from acemq.jobs.worker.reporter import JobReporter
-from acemq.jobs.worker.settler import Ended, JobSettler
-from acemq.stores.job_values import (
+from acemq.jobs.stores.deaths import deaths_of
+from acemq.jobs.values import (
     Bury,
     DeadReason,
     FencedId,
@@ -36,7 +31,12 @@ from acemq.stores.job_values import (
     Snooze,
     Succeed,
 )
-from acemq.stores.jobs.deaths import deaths_of
+from acemq.jobs.worker.breakers import BreakerReports, counts_as_failure
+from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.failures import Abandoned, decide, describe, timeout_error
+from acemq.jobs.worker.job_run import JobRun, OnEnd
+from acemq.jobs.worker.reporter import JobReporter
+from acemq.jobs.worker.settler import Ended, JobSettler
 
 log = logging.getLogger("acemq")
 

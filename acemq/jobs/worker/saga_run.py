@@ -17,7 +17,9 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
-from acemq.clock import Clock
+from acemq.core.clock import Clock
+from acemq.core.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnostic, SagaSpans
+from acemq.core.telemetry.diagnostics import Level
 from acemq.errors import HandlerTimeoutError, JobStoppedError, UnreadableResultError
 from acemq.jobs.context import within_step
 from acemq.jobs.deaths import error_line
@@ -25,16 +27,14 @@ from acemq.jobs.headers import timeout_of
 from acemq.jobs.limits import ERROR_LIMIT, cut
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.saga_log import LogEntry, SagaStepState, has_begun, log_of
+from acemq.jobs.stores.half_done import HALF_DONE_FAULT
+from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.task import Task
+from acemq.jobs.values import AttemptRecord, Bury, DeadReason, EncodedResult, FailureText, Retry
 from acemq.jobs.worker.failures import decide, describe
 from acemq.jobs.worker.job_run import JobRun
 from acemq.jobs.worker.step_codec import StepCodec
-from acemq.saga import StepDefinition
-from acemq.stores.job_values import AttemptRecord, Bury, DeadReason, EncodedResult, FailureText, Retry
-from acemq.stores.jobs.half_done import HALF_DONE_FAULT
-from acemq.stores.jobs.rules import PAGE_LIMIT
-from acemq.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnostic, SagaSpans
-from acemq.telemetry.diagnostics import Level
+from acemq.patterns.saga import StepDefinition
 
 SPARE_RUNS = 5
 """Runs of a step beyond its attempts. Only a run that has ended without the step's outcome leads to one."""

@@ -11,9 +11,9 @@ import msgspec
 
 from acemq.errors import JobRefusedError, StoreError, StoreUnavailableError
 from acemq.jobs.store_calls import Outage
+from acemq.jobs.stores import JobStore
+from acemq.jobs.values import Bury, JobOutcome, JobState, Succeed
 from acemq.jobs.worker.job_run import JobRun
-from acemq.stores.job_values import Bury, JobOutcome, JobState, Succeed
-from acemq.stores.jobs import JobStore
 
 MAX_JOBS_PER_SETTLEMENT = 200
 _REFUSED_SECONDS = 2.0

@@ -14,11 +14,11 @@ from contextlib import contextmanager, suppress
 from datetime import timedelta
 from math import inf
 
-from acemq.clock import SystemClock
+from acemq.core.clock import SystemClock
+from acemq.jobs.stores import StandbyHeartbeats
+from acemq.jobs.values import FencedId, Heartbeat
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.runs import Runs
-from acemq.stores.job_values import FencedId, Heartbeat
-from acemq.stores.jobs import StandbyHeartbeats
 
 log = logging.getLogger("acemq")
 

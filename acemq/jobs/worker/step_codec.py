@@ -8,7 +8,7 @@ from typing import Any, get_origin
 from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.results import ResultCodec, result_type
 from acemq.jobs.runtime import JobRuntime
-from acemq.stores.job_values import EncodedResult
+from acemq.jobs.values import EncodedResult
 
 _HANDLE = "acemq.job"
 """The only key of a recorded handle."""

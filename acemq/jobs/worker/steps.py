@@ -11,9 +11,9 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from acemq._aio import wait_until_done
-from acemq._inspection import is_async
-from acemq.clock import Timer, sleep
+from acemq._util.aio import wait_until_done
+from acemq._util.inspection import is_async
+from acemq.core.clock import Timer, sleep
 from acemq.errors import (
     AcemqError,
     FatalError,
@@ -22,10 +22,10 @@ from acemq.errors import (
     LeaseLostError,
     StoreUnavailableError,
 )
+from acemq.jobs.stores import JobStore
+from acemq.jobs.values import EncodedResult
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.step_codec import StepCodec
-from acemq.stores.job_values import EncodedResult
-from acemq.stores.jobs import JobStore
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.job_run import JobRun

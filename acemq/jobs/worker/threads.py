@@ -6,8 +6,8 @@ import asyncio
 from collections.abc import Callable
 from contextvars import copy_context
 
-from acemq._aio import SingleThreadExecutor
-from acemq._aio.threads import call_handler
+from acemq._util.aio import SingleThreadExecutor
+from acemq._util.aio.threads import call_handler
 
 MAX_ABANDONED_THREADS = 10
 

@@ -10,15 +10,15 @@ from math import inf
 
 from msgspec.structs import replace
 
-from acemq._aio import Pauses
-from acemq.clock import InterruptibleSleep
+from acemq._util.aio import Pauses
+from acemq.core.clock import InterruptibleSleep
 from acemq.errors import ConfigurationError, StoreError
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.schedules.planning import next_tick, plan_tick
+from acemq.jobs.values.schedules import ScheduleRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.heartbeats import Heartbeats
 from acemq.jobs.worker.reporter import JobReporter
-from acemq.stores.job_values.schedules import ScheduleRecord
 
 log = logging.getLogger("acemq")
 

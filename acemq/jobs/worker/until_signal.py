@@ -7,9 +7,9 @@ from datetime import timedelta
 
 from msgspec.structs import replace
 
-from acemq._aio import Opening, is_cancelled
-from acemq._aio.signals import HURRIED_LIMIT, StopSignals
-from acemq.clock import check_duration
+from acemq._util.aio import Opening, is_cancelled
+from acemq._util.aio.signals import HURRIED_LIMIT, StopSignals
+from acemq.core.clock import check_duration
 from acemq.errors import ConfigurationError
 from acemq.jobs.worker.worker import Worker, WorkerDrainResult
 

@@ -14,17 +14,18 @@ from typing import Any
 
 import msgspec
 
-from acemq._aio import Closable, LoopWatch, shielded, supervise, wait_until_done
-from acemq._aio.signals import HURRIED_LIMIT
-from acemq._checks import check_count
-from acemq._urls import without_secrets
-from acemq.clock import InterruptibleSleep, check_duration
-from acemq.connection.health import HealthPart
+from acemq._util.aio import Closable, LoopWatch, shielded, supervise, wait_until_done
+from acemq._util.aio.signals import HURRIED_LIMIT
+from acemq._util.checks import check_count
+from acemq._util.urls import without_secrets
+from acemq.core.clock import InterruptibleSleep, check_duration
+from acemq.core.connection import HealthPart
 from acemq.errors import LoopError, StoreError
 from acemq.jobs.context import CURRENT_JOB, Middleware
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.telemetry import WorkerGauges
+from acemq.jobs.values import Retention, WorkerRecord
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.fetcher import JobFetcher, OnIdle
@@ -34,7 +35,6 @@ from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.reporter import JobReporter
 from acemq.jobs.worker.runs import Runs
 from acemq.jobs.worker.ticker import Ticker
-from acemq.stores.job_values import Retention, WorkerRecord
 
 log = logging.getLogger("acemq")
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import timedelta
 
+from acemq.core.topology import Topology, dead_letter_queue_of, parked_queue_of
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
 from acemq.ops.wording import counted, quoted
-from acemq.topology import Topology, dead_letter_queue_of, parked_queue_of
 
 
 def broker_findings(survey: BrokerSurvey, topology: Topology | None) -> Findings:

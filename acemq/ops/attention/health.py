@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from acemq.connection.health import HealthPart
-from acemq.control.messages import ProcessStatus
+from acemq.core.connection.health import HealthPart
 from acemq.ops.attention.entries import Entry, NextStep
 from acemq.ops.wording import quoted
+from acemq.patterns.control.messages import ProcessStatus
 
 
 def unhealthy_entries(answers: Sequence[ProcessStatus], others: Sequence[Entry]) -> Iterator[Entry]:

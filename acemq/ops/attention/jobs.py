@@ -5,24 +5,28 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 
-from acemq._inspection import implements
-from acemq.jobs import Jobs
+from acemq._util.inspection import implements
+from acemq.jobs import Jobs, Place
 from acemq.jobs.jobs import opened_store
 from acemq.jobs.lag import LATE_AFTER, lag_of
+from acemq.jobs.saga_log import is_saga
+from acemq.jobs.stores import JobStore, LiveWorkerReader
+from acemq.jobs.stores.half_done import HALF_DONE_FAULT
+from acemq.jobs.values import BreakerState, DeadReason, Fault, JobFilter, QueueView, WorkerRecord
+from acemq.jobs.values.schedules import ScheduleRecord
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.ops.attention.entries import Entry, Findings, NextStep
-from acemq.ops.attention.sagas import saga_findings
 from acemq.ops.attention.schedules import ScheduleCheck, check_schedule
 from acemq.ops.wording import counted, quoted
-from acemq.stores.job_values import BreakerState, DeadReason, Fault, JobFilter, QueueView, WorkerRecord
-from acemq.stores.job_values.schedules import ScheduleRecord
-from acemq.stores.jobs import JobStore, LiveWorkerReader
 
 RECENT = timedelta(hours=24)
 MAX_GROUPED_JOBS = 1_000
 MAX_FAULT_ENTRIES = 10
 _NO_FAULTS = (DeadReason.CANCELLED, DeadReason.COMPENSATED, DeadReason.UNRESOLVED)
 """The first two are ordinary ends. The third has entries of its own."""
+MAX_SAGA_ENTRIES = 10
+MAX_CHECKED_JOBS = 50
+"""Of one search."""
 
 
 async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
@@ -112,3 +116,22 @@ def _breaker_entry(breaker: BreakerState) -> Entry:
         else NextStep("jobs ls", options={"--task": breaker.task})
     )
     return Entry("job store", "breaker open", breaker.task, detail, step)
+
+
+async def saga_findings(jobs: Jobs, now: datetime) -> Findings:
+    """They are listed at any age."""
+    marked = await jobs.store.page(Place.DEAD, JobFilter(fault=HALF_DONE_FAULT), None, MAX_CHECKED_JOBS)
+    newest = await jobs.store.page(Place.DEAD, JobFilter(), None, MAX_CHECKED_JOBS)
+    # Versions without sagas bury a cancelled one without that fault.
+    cancelled = (job for job in newest.rows if job.reason is DeadReason.CANCELLED and job.fault != HALF_DONE_FAULT)
+    entries: list[Entry] = []
+    for job in (*marked.rows, *cancelled):
+        if is_saga(job) and job.fence and (saga := await jobs.read.saga(job.id)) and saga.is_half_done:
+            if len(entries) == MAX_SAGA_ENTRIES:
+                command = f"acemq jobs ls --dead --fault {HALF_DONE_FAULT}"
+                note = f"Only {MAX_SAGA_ENTRIES} half done sagas are listed; `{command}` shows more."
+                return Findings(tuple(entries), (note,))
+            detail = f"{job.task} is dead as {job.reason}: {saga}"
+            age = max(now - (job.finished_at or now), timedelta())
+            entries.append(Entry("job store", "half done", job.id, detail, NextStep("jobs show", (job.id,)), age))
+    return Findings(tuple(entries))

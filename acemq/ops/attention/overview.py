@@ -10,7 +10,7 @@ from typing import cast, get_args
 
 import msgspec
 
-from acemq.connection import Connection
+from acemq.core.connection import Connection
 from acemq.ops.attention.broker import broker_findings
 from acemq.ops.attention.entries import Entry, Findings, NextStep, What
 from acemq.ops.attention.health import unhealthy_entries

@@ -8,15 +8,15 @@ from datetime import datetime, timedelta
 from itertools import islice
 from typing import TypeAlias
 
-from acemq.cron import Cron
 from acemq.jobs import Jobs
+from acemq.jobs.cron import Cron
 from acemq.jobs.schedules.planning import cron_of
+from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.values import Cursor, WorkerRecord
+from acemq.jobs.values.schedules import Occurrence, ScheduleRecord, Scope
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.schedules import ScheduleReport, report
 from acemq.ops.wording import counted, quoted
-from acemq.stores.job_values import Cursor, WorkerRecord
-from acemq.stores.job_values.schedules import Occurrence, ScheduleRecord, Scope
-from acemq.stores.jobs.rules import PAGE_LIMIT
 
 ScheduleCheck: TypeAlias = Callable[[Jobs, Sequence[WorkerRecord], datetime, datetime], Awaitable[Findings]]
 

@@ -7,17 +7,14 @@ from datetime import timedelta
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, TypeVar, Unpack
 
-from acemq._aio import Closable, Opening, described
-from acemq.codec import Codecs, Reader
-from acemq.connection.runtime import Runtime
-from acemq.consuming.annotations import check_handler
-from acemq.consuming.consumer import Consumer
-from acemq.consuming.group import drain_all
-from acemq.consuming.options import ConsumeOptions
-from acemq.consuming.outcomes import ConsumerCounters
-from acemq.consuming.shutdown import DrainResult
+from acemq._util.aio import Closable, Opening, described
+from acemq.core.codec import Codecs, Reader
+from acemq.core.connection import Runtime
+from acemq.core.consuming import ConsumeOptions, Consumer, ConsumerCounters, DrainResult, check_handler, drain_all
+from acemq.core.message import Handler, callable_name
+from acemq.core.publishing import PublishOptions, Receipt
+from acemq.core.topology import Topology, check_name, union
 from acemq.errors import ConfigurationError
-from acemq.message import Handler, callable_name
 from acemq.patterns.bus.class_routes import Routes, check_class
 from acemq.patterns.bus.handlers import (
     AnyHandler,
@@ -33,9 +30,6 @@ from acemq.patterns.bus.handlers import (
 )
 from acemq.patterns.bus.sender import Sender
 from acemq.patterns.bus.subscriptions import Subscriptions
-from acemq.publishing.options import PublishOptions
-from acemq.publishing.producer import Receipt
-from acemq.topology import Topology, check_name, union
 
 T = TypeVar("T")
 

@@ -10,9 +10,9 @@ from typing import Any, is_typeddict
 import msgspec
 from msgspec.structs import replace
 
-from acemq._inspection import check_plain_function
+from acemq._util.inspection import check_plain_function
+from acemq.core.topology import check_key, check_name
 from acemq.errors import ConfigurationError
-from acemq.topology import check_key, check_name
 
 _WORD_STARTS = re.compile(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])")
 

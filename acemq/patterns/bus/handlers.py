@@ -10,15 +10,15 @@ from typing import Any
 
 import msgspec
 
-from acemq._inspection import is_async
-from acemq.ack import Ack
-from acemq.codec import Codecs, Reader
+from acemq._util.inspection import is_async
+from acemq.core.ack import Ack
+from acemq.core.codec import Codecs, Reader
+from acemq.core.message import Message, callable_name
+from acemq.core.publishing import SCHEDULED_TYPE
+from acemq.core.topology import Topology, lane_queues_of, union
 from acemq.errors import ConfigurationError
-from acemq.message import Message, callable_name
 from acemq.patterns.bus.class_routes import ClassRoute, EventRoute, Routes
 from acemq.patterns.bus.subscriptions import group_queue
-from acemq.publishing.delay_queues import SCHEDULED_TYPE
-from acemq.topology import Topology, lane_queues_of, union
 
 AnyHandler = Callable[[Message[Any]], Any]
 

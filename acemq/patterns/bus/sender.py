@@ -7,8 +7,11 @@ from collections import Counter
 from collections.abc import Iterable
 from typing import Any
 
-from acemq.clock import check_duration
-from acemq.connection.runtime import Runtime
+from acemq.core.clock import check_duration
+from acemq.core.connection import Runtime
+from acemq.core.publishing import DelayMethod, PublishOptions, Receipt, build_draft, check_envelope
+from acemq.core.topology import Topology
+from acemq.core.transport import Kind
 from acemq.errors import (
     AuthenticationError,
     CapabilityError,
@@ -18,13 +21,6 @@ from acemq.errors import (
 )
 from acemq.patterns.bus.class_routes import CommandRoute, EventRoute, Routes
 from acemq.patterns.bus.subscriptions import Subscriptions
-from acemq.publishing.delays import DelayMethod
-from acemq.publishing.draft import build_draft
-from acemq.publishing.encoding import check_envelope
-from acemq.publishing.options import PublishOptions
-from acemq.publishing.producer import Receipt
-from acemq.topology import Topology
-from acemq.transport import Kind
 
 
 class Target:

@@ -11,18 +11,16 @@ from typing import Any, TypeVar
 
 from msgspec.structs import replace
 
-from acemq._aio import Opening
-from acemq.codec import Payload, PayloadType, Reader
-from acemq.connection.runtime import Runtime
-from acemq.consuming.annotations import check_handler
-from acemq.consuming.consumer import Consumer
-from acemq.consuming.options import ConsumeOptions, normalized
+from acemq._util.aio import Opening
+from acemq.core.codec import Payload, PayloadType, Reader
+from acemq.core.connection import Runtime
+from acemq.core.consuming import ConsumeOptions, Consumer, check_handler, normalized
+from acemq.core.message import Handler
+from acemq.core.publishing import translate_errors
+from acemq.core.retry import RetryPolicy, check_retry
+from acemq.core.topology import Topology, check_key, check_name
+from acemq.core.transport import ApplyMode
 from acemq.errors import AcemqError, ConfigurationError, DriftError
-from acemq.message import Handler
-from acemq.publishing.public_errors import translate_errors
-from acemq.retry import RetryPolicy, check_retry
-from acemq.topology import Topology, check_key, check_name
-from acemq.transport import ApplyMode
 
 T = TypeVar("T")
 

@@ -10,19 +10,19 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from acemq._aio import Opening, described
-from acemq._checks import check_range
-from acemq._inspection import check_plain_function
-from acemq.clock import check_duration
-from acemq.codec import Payload
-from acemq.connection import Connection, runtime_of
+from acemq._util.aio import Opening, described
+from acemq._util.checks import check_range
+from acemq._util.inspection import check_plain_function
+from acemq.core.clock import check_duration
+from acemq.core.codec import Payload
+from acemq.core.connection import Connection, runtime_of
+from acemq.core.retry import RetryPolicy
+from acemq.core.topology import Topology
 from acemq.errors import ConfigurationError, PartitionCountError
 from acemq.patterns.ordered.consumer import Sharing
 from acemq.patterns.ordered.keys import check_count, queue_of, queues_of
 from acemq.patterns.ordered.partition import PartitionFailure
 from acemq.patterns.ordered.queue import OrderedQueue, waiting_in
-from acemq.retry import RetryPolicy
-from acemq.topology import Topology
 
 T = TypeVar("T")
 

@@ -10,20 +10,18 @@ from typing import Any, cast
 
 import msgspec
 
-from acemq._aio import Closable, Opening, is_cancelled, shielded
-from acemq._aio.deadline import Deadline
-from acemq.clock import sleep
-from acemq.connection import Connection, runtime_of
-from acemq.consuming.consumer import Consumer
-from acemq.consuming.processor import MessageProcessor
-from acemq.consuming.shutdown import DrainResult, ShutdownOnce
+from acemq._util.aio import Closable, Opening, is_cancelled, shielded
+from acemq._util.aio.deadline import Deadline
+from acemq.core.clock import sleep
+from acemq.core.connection import Connection, runtime_of
+from acemq.core.consuming import Consumer, DrainResult, MessageProcessor, ShutdownOnce
+from acemq.core.publishing import translate_errors
+from acemq.core.telemetry import CONSUMER_LOST, Diagnostic
+from acemq.core.transport import Claims, Phase, Sink, Subscription, SubscriptionPhase, SubscriptionState
 from acemq.errors import AcemqError, CapabilityError, ClosedError
 from acemq.patterns.ordered.head_queue import Ensure, PartitionSubscription
 from acemq.patterns.ordered.partition import Halt, PartitionContext, halt_text
 from acemq.patterns.ordered.processor import PartitionProcessor
-from acemq.publishing.public_errors import translate_errors
-from acemq.telemetry import CONSUMER_LOST, Diagnostic
-from acemq.transport import Claims, Phase, Sink, Subscription, SubscriptionPhase, SubscriptionState
 
 CHECK_SECONDS = (1.6, 2.4)
 """Shortest and longest time between two checks of the partitions that other processes have."""
@@ -127,7 +125,7 @@ class OrderedConsumer(Closable):
         return self._own
 
     async def start(self) -> None:
-        if not self._runtime.app_rules.may_consume(self.name):
+        if not self._runtime.scope_rules.may_consume(self.name):
             return
         try:
             if self._sharing is None:

@@ -15,16 +15,13 @@ from typing import cast
 
 from msgspec.structs import replace
 
-from acemq import delivery_limit
-from acemq._aio import Deadline, TaskSet
-from acemq.consuming.poison import unexplained_deliveries
-from acemq.consuming.settler import Settler
-from acemq.consuming.shutdown import CLOSING
-from acemq.envelope import new_id
-from acemq.errors import AcemqError, AuthenticationError, TopologyError
-from acemq.topology import Topology
-from acemq.topology.names import head_queue_of
-from acemq.transport import (
+from acemq._util.aio import Deadline, TaskSet
+from acemq.core import delivery_limit
+from acemq.core.consuming import CLOSING, Settler, unexplained_deliveries
+from acemq.core.envelope import new_id
+from acemq.core.topology import Topology
+from acemq.core.topology.names import head_queue_of
+from acemq.core.transport import (
     AccessDenied,
     Blocked,
     Delivery,
@@ -41,6 +38,7 @@ from acemq.transport import (
     TransportError,
     Verb,
 )
+from acemq.errors import AcemqError, AuthenticationError, TopologyError
 
 NO_DELIVERY_LIMIT = 1_000_000_000
 """RabbitMQ 3 refuses -1."""

@@ -11,8 +11,8 @@ from typing import Any
 
 import msgspec
 
-from acemq.clock import Timer
-from acemq.consuming.outcomes import Decision
+from acemq.core.clock import Timer
+from acemq.core.consuming import Decision
 
 
 class PartitionFailure(Enum):

@@ -11,19 +11,14 @@ from typing import Any, Literal
 
 from opentelemetry.trace import Span
 
-from acemq._aio import is_cancelled, shielded
-from acemq._inspection import implements
-from acemq.ack import ACCEPT
-from acemq.clock import sleep
-from acemq.consuming.outcomes import Case, Decision, decide, give_up
-from acemq.consuming.processor import MessageProcessor
-from acemq.consuming.subscriber import ConsumerState
-from acemq.consuming.workers import Processor
-from acemq.errors import ClosedError, DecodeError
-from acemq.message import Message, envelope_of
-from acemq.patterns.ordered.partition import BlockedHead, Halt, PartitionContext, PartitionFailure, halt_text
-from acemq.telemetry import OWNER_CHANGED, PARTITION_HALTED, Diagnostic
-from acemq.transport import (
+from acemq._util.aio import is_cancelled, shielded
+from acemq._util.inspection import implements
+from acemq.core.ack import ACCEPT
+from acemq.core.clock import sleep
+from acemq.core.consuming import Case, ConsumerState, Decision, MessageProcessor, Processor, decide, give_up
+from acemq.core.message import Message, envelope_of
+from acemq.core.telemetry import OWNER_CHANGED, PARTITION_HALTED, Diagnostic
+from acemq.core.transport import (
     Delivery,
     GivesBack,
     Settled,
@@ -32,6 +27,8 @@ from acemq.transport import (
     SubscriptionState,
     Verb,
 )
+from acemq.errors import ClosedError, DecodeError
+from acemq.patterns.ordered.partition import BlockedHead, Halt, PartitionContext, PartitionFailure, halt_text
 
 log = logging.getLogger("acemq")
 

@@ -12,13 +12,18 @@ from typing import TYPE_CHECKING, Generic, TypeVar, Unpack, cast
 
 from msgspec.structs import replace
 
-from acemq._aio import Opening
-from acemq._checks import check_option_names
-from acemq._inspection import implements
-from acemq.clock import check_duration
-from acemq.connection import Connection, runtime_of
-from acemq.consuming.annotations import check_handler
-from acemq.consuming.options import ConsumeOptions, check_prefetch
+from acemq._util.aio import Opening
+from acemq._util.checks import check_option_names
+from acemq._util.inspection import implements
+from acemq.core.clock import check_duration
+from acemq.core.connection import Connection, runtime_of
+from acemq.core.consuming import ConsumeOptions, check_handler, check_prefetch
+from acemq.core.idempotency import with_default_lease
+from acemq.core.message import Handler
+from acemq.core.publishing import PUBLISH_OPTIONS, Draft, PublishOptions, Receipt, receipts_or_raise
+from acemq.core.telemetry import text_of
+from acemq.core.topology.names import head_queue_of
+from acemq.core.transport import Claims
 from acemq.errors import (
     AcemqError,
     AuthenticationError,
@@ -30,18 +35,10 @@ from acemq.errors import (
     PublishRefusedError,
     TopologyError,
 )
-from acemq.message import Handler
 from acemq.patterns.ordered.consumer import OrderedConsumer, PartitionConsumer
 from acemq.patterns.ordered.keys import partition_of, queues_of
 from acemq.patterns.ordered.partition import Halt, OrderedCounters, PartitionContext
-from acemq.publishing.draft import Draft
-from acemq.publishing.options import PUBLISH_OPTIONS, PublishOptions
-from acemq.publishing.producer import Receipt, receipts_or_raise
 from acemq.stores import Idempotency, IdempotencyStore
-from acemq.stores.idempotency import with_default_lease
-from acemq.telemetry import text_of
-from acemq.topology.names import head_queue_of
-from acemq.transport import Claims
 
 if TYPE_CHECKING:
     from acemq.patterns.ordered.builder import Ordered

@@ -11,11 +11,10 @@ from typing import Any
 
 import msgspec
 
-from acemq.envelope import Envelope, new_id
-from acemq.errors import RouteError
-from acemq.headers import HeaderValue
-from acemq.message import Message
-from acemq.routes import (
+from acemq.core.envelope import Envelope, new_id
+from acemq.core.headers import HeaderValue
+from acemq.core.message import Message
+from acemq.core.routes import (
     Itinerary,
     ItineraryStop,
     Route,
@@ -26,8 +25,9 @@ from acemq.routes import (
     in_next_lap,
     name_of_visit,
 )
+from acemq.core.topology import MAX_NAME_BYTES
+from acemq.errors import RouteError
 from acemq.stores import StepKey, claim_key
-from acemq.topology import MAX_NAME_BYTES
 
 _MAX_STOPS = 1_000
 """Longest run, as a routing slip may name the same step again and again."""

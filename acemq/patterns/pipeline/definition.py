@@ -7,18 +7,16 @@ from collections.abc import Awaitable, Callable, Collection
 from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack, cast
 
-from acemq._aio import Opening, described
-from acemq._checks import check_option_names
-from acemq.ack import Ack
-from acemq.connection import Connection, runtime_of
-from acemq.consuming.annotations import is_assignable
-from acemq.consuming.consumer import Consumer
-from acemq.consuming.options import ConsumeOptions
+from acemq._util.aio import Opening, described
+from acemq._util.checks import check_option_names
+from acemq.core.ack import Ack
+from acemq.core.connection import Connection, runtime_of
+from acemq.core.consuming import ConsumeOptions, Consumer, is_assignable
+from acemq.core.topology import Topology
 from acemq.errors import ConfigurationError
 from acemq.patterns.pipeline.course import Course, SlipForm
 from acemq.patterns.pipeline.running import RunningPipeline
 from acemq.patterns.pipeline.steps import PipelineStep, StepOptions, annotated_types, misfit, result_of
-from acemq.topology import Topology
 
 In = TypeVar("In")
 Out = TypeVar("Out", covariant=True)

@@ -5,9 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from acemq.clock import sleep
-from acemq.connection import Runtime
-from acemq.envelope import Envelope
+from acemq.core.clock import sleep
+from acemq.core.connection import Runtime
+from acemq.core.envelope import Envelope
+from acemq.core.message import Message
+from acemq.core.publishing import with_envelope
+from acemq.core.retry import RetryPolicy
+from acemq.core.routes import ItineraryStop
+from acemq.core.telemetry import MOVE_FAILED, Diagnostic, text_of
+from acemq.core.transport import AccessDenied, ExchangeMissing, MessageRefused, QueueMissing
 from acemq.errors import (
     ClosedError,
     ConfigurationError,
@@ -18,12 +24,6 @@ from acemq.errors import (
     PublishRefusedError,
     UnroutableError,
 )
-from acemq.message import Message
-from acemq.publishing.options import with_envelope
-from acemq.retry import RetryPolicy
-from acemq.routes import ItineraryStop
-from acemq.telemetry import MOVE_FAILED, Diagnostic, text_of
-from acemq.transport import AccessDenied, ExchangeMissing, MessageRefused, QueueMissing
 
 _PAUSE_SECONDS = (0.25, 0.5, 1.0, 2.0, 4.0)
 """Pauses while the broker or a store is away. The last one repeats."""

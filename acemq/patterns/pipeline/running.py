@@ -11,23 +11,20 @@ from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar, Unpack
 import msgspec
 from msgspec.structs import replace
 
-from acemq._aio import Closable
-from acemq.ack import Ack, Verdict
-from acemq.connection import runtime_of
-from acemq.consuming.consumer import Consumer
-from acemq.consuming.group import drain_all
-from acemq.consuming.shutdown import DrainResult
-from acemq.envelope import Envelope
+from acemq._util.aio import Closable
+from acemq.core.ack import Ack, Verdict
+from acemq.core.connection import runtime_of
+from acemq.core.consuming import Consumer, DrainResult, drain_all
+from acemq.core.envelope import Envelope
+from acemq.core.headers import HeaderValue
+from acemq.core.message import Message
+from acemq.core.publishing import PublishOptions, Receipt, with_envelope
+from acemq.core.routes import Itinerary, ItineraryStop, Slip
 from acemq.errors import ConfigurationError, FatalError
-from acemq.headers import HeaderValue
-from acemq.message import Message
 from acemq.patterns.pipeline.course import Course
 from acemq.patterns.pipeline.hand_over import hand_over
 from acemq.patterns.pipeline.steps import PipelineStep, check_route
 from acemq.patterns.routing_slip import envelope_of_hop
-from acemq.publishing.options import PublishOptions, with_envelope
-from acemq.publishing.producer import Receipt
-from acemq.routes import Itinerary, ItineraryStop, Slip
 from acemq.stores import Idempotency, IdempotencyStore, envelope_id, queue_and_id
 
 if TYPE_CHECKING:

@@ -10,13 +10,12 @@ from typing import Any, TypedDict, Union, get_args, get_origin, is_typeddict
 
 import msgspec
 
-from acemq._inspection import is_async, is_union, signature_of, type_name, without_alias
-from acemq.ack import Ack
-from acemq.consuming.annotations import is_assignable, resolve_annotations
-from acemq.consuming.options import ConsumeOptions
+from acemq._util.inspection import is_async, is_union, signature_of, type_name, without_alias
+from acemq.core.ack import Ack
+from acemq.core.consuming import ConsumeOptions, is_assignable, resolve_annotations
+from acemq.core.message import callable_name
+from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, PipelineTypeError
-from acemq.message import callable_name
-from acemq.retry import RetryPolicy
 from acemq.stores import Idempotency, IdempotencyStore
 
 _SCALARS = (bool, int, float, str)

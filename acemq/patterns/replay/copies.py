@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import UTC, datetime
 
-from acemq import headers as h
-from acemq.clock import utc_timestamp
-from acemq.copies import copy_to
-from acemq.envelope import message_id_in, new_id, to_millis
-from acemq.headers import Headers, HeaderValue
-from acemq.transport import (
+from acemq.core import headers as h
+from acemq.core.clock import utc_timestamp
+from acemq.core.copies import copy_to
+from acemq.core.envelope import message_id_in, new_id, to_millis
+from acemq.core.headers import Headers, HeaderValue
+from acemq.core.transport import (
     Delivery,
     Outgoing,
 )

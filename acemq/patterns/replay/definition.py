@@ -10,16 +10,16 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec.structs import replace
 
-from acemq._aio import described
-from acemq._checks import check_range
-from acemq._inspection import check_plain_function
-from acemq.clock import check_duration
-from acemq.connection import Connection
+from acemq._util.aio import described
+from acemq._util.checks import check_range
+from acemq._util.inspection import check_plain_function
+from acemq.core.clock import check_duration
+from acemq.core.connection import Connection
+from acemq.core.message import Message
+from acemq.core.topology import check_name
 from acemq.errors import ConfigurationError
-from acemq.message import Message
 from acemq.patterns.replay.result import ReplayResult
 from acemq.patterns.replay.run import ReplayRun
-from acemq.topology import check_name
 
 DEAD_LETTER_SUFFIXES = (".dlq", ".parked", ".dead")
 MAX_HELD_MESSAGES = 10_000

@@ -11,19 +11,17 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, TypeVar, cast
 
-from acemq._aio import wait_until_done
-from acemq.ack import Ack
-from acemq.clock import Clock, InterruptibleSleep
-from acemq.connection import runtime_of
-from acemq.consuming.count_resets import pull_with_low_counts
-from acemq.errors import AcemqError, ConfigurationError, ReplayError
-from acemq.message import Message
-from acemq.patterns.replay.copies import NewArrivals, build_replay_copy, has_moved_since
-from acemq.patterns.replay.result import ReplayResult, ReplayStopReason, name_counts, name_targets
-from acemq.patterns.replay.targets import ReplayTargets
-from acemq.publishing.copies import is_too_large, publish_smaller_copy
-from acemq.telemetry import REPLAY_STOPPED, Diagnostic
-from acemq.transport import (
+from acemq._util.aio import wait_until_done
+from acemq.core import headers as h
+from acemq.core.ack import Ack
+from acemq.core.clock import Clock, InterruptibleSleep
+from acemq.core.connection import Runtime, runtime_of
+from acemq.core.consuming import pull_with_low_counts
+from acemq.core.message import Message
+from acemq.core.publishing import is_too_large, publish_smaller_copy
+from acemq.core.telemetry import REPLAY_STOPPED, Diagnostic
+from acemq.core.topology import check_name
+from acemq.core.transport import (
     Delivery,
     Depth,
     LostBy,
@@ -35,6 +33,9 @@ from acemq.transport import (
     Settlement,
     Verb,
 )
+from acemq.errors import AcemqError, ConfigurationError, ReplayError, RouteError
+from acemq.patterns.replay.copies import NewArrivals, build_replay_copy, has_moved_since
+from acemq.patterns.replay.result import ReplayResult, ReplayStopReason, name_counts, name_targets
 
 if TYPE_CHECKING:
     from acemq.patterns.replay.definition import Replay
@@ -402,3 +403,32 @@ def _ends_at(deadline: datetime | timedelta | None, clock: Clock) -> float | Non
 
 def _is_nacked(result: PublishResult) -> bool:
     return isinstance(result.error, Nacked)
+
+
+class ReplayTargets:
+    """The targets of one run. Several queues can share a dead-letter queue, so each message names its own."""
+
+    def __init__(self, runtime: Runtime, default: str, *, is_fixed: bool) -> None:
+        """`is_fixed`: the caller has chosen `default` for all messages."""
+        self._runtime, self._is_fixed = runtime, is_fixed
+        self.default = default
+        self._is_available = {default: True}
+        """The default is not checked: a copy that it does not take ends the run with an error."""
+
+    def of(self, delivery: Delivery) -> str:
+        failed_in = None if self._is_fixed else h.text(delivery.headers.get(h.FAILED_QUEUE))
+        # A message that has failed in a consumer of the source must not return to the source.
+        return failed_in if failed_in and failed_in != delivery.queue else self.default
+
+    async def is_available(self, queue: str) -> bool:
+        """Whether the queue exists, and a message may name it. The broker is asked once for each queue."""
+        if queue not in self._is_available:
+            self._is_available[queue] = self._is_allowed(queue) and await self._runtime.topology.exists(queue, "queue")
+        return self._is_available[queue]
+
+    def _is_allowed(self, queue: str) -> bool:
+        try:
+            self._runtime.allowed_targets.check("", check_name("queue", queue))
+        except (ConfigurationError, RouteError):
+            return False
+        return True

@@ -9,9 +9,9 @@ import asyncio
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import asynccontextmanager
 
-from acemq._aio import run_to_end
-from acemq.headers import STREAM_OFFSET
-from acemq.transport import Delivery, LostBy, StreamOffset, SubscriptionState, Transport
+from acemq._util.aio import run_to_end
+from acemq.core.headers import STREAM_OFFSET
+from acemq.core.transport import Delivery, LostBy, StreamOffset, SubscriptionState, Transport
 
 ENTRY_WAIT_SECONDS = 2.0
 """Time for an entry to arrive, before and after the broker has shown that it delivers."""

@@ -10,24 +10,21 @@ from typing import Any
 
 from opentelemetry.trace import Span
 
-from acemq._aio import is_cancelled
-from acemq._aio.deadline import Deadline
-from acemq._inspection import implements
-from acemq.ack import ACCEPT, Ack, Verdict
-from acemq.clock import InterruptibleSleep
-from acemq.connection import Runtime
-from acemq.consuming.outcomes import Case, Decision, decide, give_up
-from acemq.consuming.processor import MessageProcessor
-from acemq.consuming.subscriber import ConsumerState
-from acemq.consuming.workers import Processor
+from acemq._util.aio import is_cancelled
+from acemq._util.aio.deadline import Deadline
+from acemq._util.inspection import implements
+from acemq.core.ack import ACCEPT, Ack, Verdict
+from acemq.core.clock import InterruptibleSleep
+from acemq.core.connection import Runtime
+from acemq.core.consuming import Case, ConsumerState, Decision, MessageProcessor, Processor, decide, give_up
+from acemq.core.message import Message
+from acemq.core.telemetry import OFFSET_GONE, READER_STOPPED, Diagnostic
+from acemq.core.transport import Delivery, Seeks, Sink, Subscription, SubscriptionPhase, SubscriptionState
 from acemq.errors import AcemqError, DecodeError, StreamRetryError
-from acemq.message import Message
 from acemq.patterns.streams.probes import first_offset, has_reached, offset_before, offset_of
 from acemq.patterns.streams.saver import OffsetSaver
 from acemq.patterns.streams.start import From
 from acemq.patterns.streams.state import ReaderStop, StreamCounters, StreamFailure
-from acemq.telemetry import OFFSET_GONE, READER_STOPPED, Diagnostic
-from acemq.transport import Delivery, Seeks, Sink, Subscription, SubscriptionPhase, SubscriptionState
 
 log = logging.getLogger("acemq")
 

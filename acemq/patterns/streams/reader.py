@@ -6,17 +6,12 @@ from collections.abc import Callable, Mapping
 from datetime import timedelta
 from typing import Any
 
-from acemq._aio import Closable
-from acemq.consuming.admission import Admission
-from acemq.consuming.consumer import Consumer
-from acemq.consuming.outcomes import Decision
-from acemq.consuming.processor import MessageProcessor
-from acemq.consuming.shutdown import DrainResult
-from acemq.consuming.subscriber import ConsumerState
+from acemq._util.aio import Closable
+from acemq.core.consuming import Admission, Consumer, ConsumerState, Decision, DrainResult, MessageProcessor
+from acemq.core.transport import Delivery, Sink, Subscription
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.patterns.streams.processor import EntryProcessor
 from acemq.patterns.streams.state import StreamCounters
-from acemq.transport import Delivery, Sink, Subscription
 
 
 class _EveryEntry(Admission):

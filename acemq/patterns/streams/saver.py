@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import asyncio
 
-from acemq._aio.deadline import Deadline
-from acemq._urls import without_secrets
-from acemq.clock import Timer
-from acemq.connection import Runtime
-from acemq.consuming.shutdown import CLOSING
+from acemq._util.aio.deadline import Deadline
+from acemq._util.urls import without_secrets
+from acemq.core.clock import Timer
+from acemq.core.connection import Runtime
+from acemq.core.consuming import CLOSING
+from acemq.core.telemetry import OFFSET_NOT_SAVED, Diagnostic
 from acemq.errors import AcemqError, StoreUnavailableError
 from acemq.stores import OffsetStore, check_offset
-from acemq.telemetry import OFFSET_NOT_SAVED, Diagnostic
 
 SAVE_AFTER_SECONDS = 5.0
 """Longest time for which an offset stays unsaved. Also the pause after a failed save."""

@@ -6,10 +6,10 @@ from datetime import UTC, datetime, timedelta
 
 import msgspec
 
-from acemq.clock import check_duration
+from acemq.core.clock import check_duration
+from acemq.core.transport import StreamOffset
 from acemq.errors import ConfigurationError
 from acemq.stores import check_offset
-from acemq.transport import StreamOffset
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 

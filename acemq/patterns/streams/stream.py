@@ -7,26 +7,24 @@ from datetime import timedelta
 from functools import partial
 from typing import Any, Generic, TypedDict, TypeVar, Unpack
 
-from acemq._aio import Opening
-from acemq._checks import check_count, check_option_names
-from acemq._inspection import implements
-from acemq.clock import check_duration
-from acemq.codec import AnyCodec, Payload, PayloadType
-from acemq.connection import Runtime
-from acemq.consuming.annotations import check_handler
-from acemq.consuming.options import ConsumeOptions
+from acemq._util.aio import Opening
+from acemq._util.checks import check_count, check_option_names
+from acemq._util.inspection import implements
+from acemq.core.clock import check_duration
+from acemq.core.codec import AnyCodec, Payload, PayloadType
+from acemq.core.connection import Runtime
+from acemq.core.consuming import ConsumeOptions, check_handler
+from acemq.core.message import Handler
+from acemq.core.publishing import PublishOptions, Receipt
+from acemq.core.retry import RetryPolicy
+from acemq.core.topology import check_name
 from acemq.errors import CapabilityError, ConfigurationError, UnroutableError
-from acemq.message import Handler
 from acemq.patterns.streams.processor import EntryProcessor
 from acemq.patterns.streams.reader import StreamConsumer, StreamReader
 from acemq.patterns.streams.saver import OffsetSaver
 from acemq.patterns.streams.start import From
 from acemq.patterns.streams.state import StreamFailure
-from acemq.publishing.options import PublishOptions
-from acemq.publishing.producer import Receipt
-from acemq.retry import RetryPolicy
 from acemq.stores import OffsetStore
-from acemq.topology import check_name
 
 T = TypeVar("T")
 
@@ -115,7 +113,7 @@ class Stream(Generic[T]):
         if "codec" in options:
             consuming["codec"] = options["codec"]
         saver = None
-        if store is not None and runtime.app_rules.may_keep_offsets:
+        if store is not None and runtime.scope_rules.may_use(OffsetStore, store):
             saver = OffsetSaver(store, self.name, options.get("save_every", 100), runtime)
         start, on_failure = options.get("start", From.next()), options.get("on_failure", StreamFailure.STOP)
         entries = partial(EntryProcessor, runtime=runtime, start=start, on_failure=on_failure, saver=saver)

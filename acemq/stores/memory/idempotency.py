@@ -7,8 +7,8 @@ from datetime import timedelta
 
 import msgspec
 
-from acemq._checks import check_range
-from acemq.clock import SYSTEM, Clock, check_duration
+from acemq._util.checks import check_range
+from acemq.core.clock import SYSTEM, Clock, check_duration
 from acemq.errors import IdempotencyConflictError
 from acemq.stores import IdempotencyClaim, check_claim_key
 

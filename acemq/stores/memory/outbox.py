@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 import msgspec
 from msgspec.structs import replace
 
-from acemq.clock import SYSTEM, Clock, check_duration
+from acemq.core.clock import SYSTEM, Clock, check_duration
 from acemq.stores import (
     ERROR_LIMIT,
     MAX_ATTEMPTS,

@@ -1,5 +1,7 @@
 """Stores in Redis. Importing them needs the extra `redis`."""
 
+from acemq._util import released
 from acemq.stores.redis.idempotency import RedisIdempotencyStore as RedisIdempotencyStore
-from acemq.stores.redis.jobs import RedisJobStore as RedisJobStore
 from acemq.stores.redis.payloads import RedisPayloadStore as RedisPayloadStore
+
+__getattr__ = released.moved_name(__name__, "RedisJobStore")

@@ -7,7 +7,7 @@ from datetime import timedelta
 from hashlib import sha256
 from typing import Unpack
 
-from acemq._redis import Argument, LuaScript, ReplyLost
+from acemq._drivers.redis import Argument, LuaScript, ReplyLost
 from acemq.errors import IdempotencyConflictError
 from acemq.stores import IdempotencyClaim, check_claim_key
 from acemq.stores.redis.key_store import RedisKeyOptions, RedisKeyStore, check_milliseconds

@@ -8,11 +8,11 @@ from functools import partial
 from math import ceil
 from typing import Self, TypedDict
 
-from acemq._redis import RedisAddress, RedisClient, check_prefix, parse
-from acemq._urls import tls_hint
-from acemq.clock import check_duration
+from acemq._drivers.redis import RedisAddress, RedisClient, check_prefix, parse
+from acemq._util.urls import tls_hint
+from acemq.core.clock import check_duration
+from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import ConfigurationError
-from acemq.security import CredentialsSource, Tls
 
 _LONGEST_DURATION = timedelta(days=365_000)
 """Longer times are cut to this one, so that the numbers of Lua hold them exactly."""

@@ -1,8 +1,10 @@
 """Stores in PostgreSQL, MySQL, MariaDB and SQLite, on SQLAlchemy 2."""
 
+from acemq._util import released
 from acemq.stores.sql.idempotency import DbIdempotencyStore as DbIdempotencyStore
-from acemq.stores.sql.jobs import DbJobStore as DbJobStore
 from acemq.stores.sql.offsets import DbOffsetStore as DbOffsetStore
 from acemq.stores.sql.outbox import DbOutboxStore as DbOutboxStore
 from acemq.stores.sql.savepoints import with_savepoints as with_savepoints
 from acemq.stores.sql.schemas import DbSchemaRegistry as DbSchemaRegistry
+
+__getattr__ = released.moved_name(__name__, "DbJobStore")

@@ -11,14 +11,14 @@ from sqlalchemy import Connection, Engine, TextClause
 from sqlalchemy.exc import DBAPIError, IntegrityError, OperationalError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from acemq._checks import check_range
-from acemq._sql.database import retry_transaction
-from acemq._sql.errors import is_duplicate_key, is_lock_timeout, is_rolled_back
-from acemq._sql.install_lock import stable_hash
-from acemq._sql.joining import AsyncTransaction, SyncTransaction
-from acemq.clock import check_duration
+from acemq._drivers.sql.database import retry_transaction
+from acemq._drivers.sql.errors import is_duplicate_key, is_lock_timeout, is_rolled_back
+from acemq._drivers.sql.install_lock import stable_hash
+from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+from acemq._util.checks import check_range
+from acemq.core.clock import check_duration
+from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import IdempotencyConflictError
-from acemq.security import CredentialsSource, Tls
 from acemq.stores import RETENTION, Fingerprint, IdempotencyClaim, check_claim_key
 from acemq.stores.sql.idempotency_statements import (
     CLAIMED,

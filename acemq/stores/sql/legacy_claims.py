@@ -13,8 +13,8 @@ from datetime import timedelta
 from sqlalchemy import Connection
 from sqlalchemy.exc import OperationalError
 
-from acemq._sql.errors import is_lock_timeout
-from acemq._sql.install_lock import stable_hash
+from acemq._drivers.sql.errors import is_lock_timeout
+from acemq._drivers.sql.install_lock import stable_hash
 from acemq.stores import ClaimKey, StepKey
 from acemq.stores.sql.idempotency_statements import IdempotencyStatements, short_lock_waits
 

@@ -13,19 +13,20 @@ from sqlalchemy.dialects import registry
 from sqlalchemy.exc import DataError, IntegrityError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from acemq._checks import check_range
-from acemq._sql.commits import CommitNotifier, Committer
-from acemq._sql.ddl import TableLocation, creating, script
-from acemq._sql.dialects import find_dialect
-from acemq._sql.errors import is_duplicate_key
-from acemq._sql.install_lock import stable_hash
-from acemq._sql.joining import AsyncTransaction, SyncTransaction
-from acemq._sql.notifications import PostgresListener
-from acemq._sql.plans import TableSize
-from acemq.clock import check_duration
-from acemq.envelope import from_millis, to_millis
+from acemq._drivers.sql.commits import CommitNotifier, Committer
+from acemq._drivers.sql.ddl import TableLocation, creating, script
+from acemq._drivers.sql.dialects import find_dialect
+from acemq._drivers.sql.errors import is_duplicate_key
+from acemq._drivers.sql.install_lock import stable_hash
+from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+from acemq._drivers.sql.notifications import PostgresListener
+from acemq._drivers.sql.plans import TableSize
+from acemq._util.checks import check_range
+from acemq.core.clock import check_duration
+from acemq.core.envelope import from_millis, to_millis
+from acemq.core.security import CredentialsSource, Tls
+from acemq.core.topology import check_key
 from acemq.errors import ConfigurationError, TopologyError
-from acemq.security import CredentialsSource, Tls
 from acemq.stores import (
     ERROR_LIMIT,
     MAX_ATTEMPTS,
@@ -46,7 +47,6 @@ from acemq.stores.sql.store_engine import (
     store_metadata,
 )
 from acemq.stores.sql.tables import LEGACY_SLOTS, SLOTS, outbox_table, slots_table
-from acemq.topology import check_key
 
 KEEP_PUBLISHED = timedelta(hours=24)
 _FIRST_BACKOFF = timedelta(seconds=1)

@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any, cast
 
-from acemq.headers import Headers, HeaderValue
+from acemq.core.headers import Headers, HeaderValue
 
 
 def encode_headers(headers: Headers) -> str:

@@ -11,8 +11,8 @@ from sqlalchemy import BigInteger, LargeBinary, SmallInteger, String, Table, Tex
 from sqlalchemy.engine import Dialect
 from sqlalchemy.types import TypeEngine
 
-from acemq._sql.dialects import DatabaseKind
-from acemq._sql.plans import TableSize
+from acemq._drivers.sql.dialects import DatabaseKind
+from acemq._drivers.sql.plans import TableSize
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, quoted_name
 from acemq.stores.sql.tables import LEGACY_SLOTS
 

@@ -18,7 +18,7 @@ from sqlalchemy import Connection, Engine, event
 from sqlalchemy.exc import OperationalError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from acemq._sql.caller_transaction import KEEPS_SAVEPOINTS, begins_at_first_write
+from acemq._drivers.sql.caller_transaction import KEEPS_SAVEPOINTS, begins_at_first_write
 
 E = TypeVar("E", Engine, AsyncEngine)
 

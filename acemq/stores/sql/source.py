@@ -7,12 +7,12 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
 
-from acemq._sql.address import making_engine, parse
-from acemq._sql.database import drop_idle
-from acemq._sql.engines import Login, check_login, for_pooler
-from acemq._urls import parse_bool
+from acemq._drivers.sql.address import making_engine, parse
+from acemq._drivers.sql.database import drop_idle
+from acemq._drivers.sql.engines import Login, check_login, for_pooler
+from acemq._util.urls import parse_bool
+from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import ConfigurationError
-from acemq.security import CredentialsSource, Tls
 
 _DEFAULTS = {"prefix": "acemq_", "schema": None, "create_schema": None, "listen": True, "durability": "power"}
 """Options of a URL that stores read. Its other options for acemq concern only messages."""

@@ -15,14 +15,14 @@ from sqlalchemy.exc import DBAPIError, NoSuchTableError
 from sqlalchemy.ext.asyncio import AsyncEngine
 from sqlalchemy.pool import SingletonThreadPool, StaticPool
 
-from acemq._sql.caller_transaction import sqlite_connection
-from acemq._sql.database import Work, retry_transaction, run_transaction
-from acemq._sql.ddl import create_schema, creating
-from acemq._sql.dialects import MYSQL, POSTGRESQL, SQLITE, DatabaseKind, ErrorKind, find_dialect
-from acemq._sql.errors import error_code, is_rolled_back
-from acemq._sql.install_lock import install_lock, lock_of
-from acemq._sql.isolation import begin_at
-from acemq._sql.joining import GIVEN, CallerTransactions, check_same_database, database_identity
+from acemq._drivers.sql.caller_transaction import sqlite_connection
+from acemq._drivers.sql.database import Work, retry_transaction, run_transaction
+from acemq._drivers.sql.ddl import create_schema, creating
+from acemq._drivers.sql.dialects import MYSQL, POSTGRESQL, SQLITE, DatabaseKind, ErrorKind, find_dialect
+from acemq._drivers.sql.errors import error_code, is_rolled_back
+from acemq._drivers.sql.install_lock import install_lock, lock_of
+from acemq._drivers.sql.isolation import begin_at
+from acemq._drivers.sql.joining import GIVEN, CallerTransactions, check_same_database, database_identity
 from acemq.errors import ConfigurationError, TopologyError
 
 R = TypeVar("R")

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from sqlalchemy import MetaData, Table
 
-from acemq._sql.ddl import TableLocation, creating, script
+from acemq._drivers.sql.ddl import TableLocation, creating, script
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.store_engine import StoreEngine, check_identifier, store_metadata
 

@@ -23,9 +23,9 @@ from sqlalchemy import (
 )
 from sqlalchemy.dialects import mysql
 
-from acemq._sql.dialects import DatabaseKind
-from acemq._sql.storage_parameters import storage_parameters
-from acemq.codec.schemas import MAX_NAME_BYTES
+from acemq._drivers.sql.dialects import DatabaseKind
+from acemq._drivers.sql.storage_parameters import storage_parameters
+from acemq.core.codec.schemas import MAX_NAME_BYTES
 from acemq.stores import ERROR_LIMIT, ID_LIMIT
 
 _MYSQL = ("mysql", "mariadb")

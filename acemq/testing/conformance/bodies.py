@@ -11,11 +11,11 @@ from typing import Any, cast
 
 from msgspec.structs import replace
 
-from acemq.headers import Headers
+from acemq.core.headers import Headers
+from acemq.core.transport import BadHeader, Delivery, MessageTooLarge, Outgoing, Published, Settled
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import Workbench, outgoing, sent_headers
-from acemq.transport import BadHeader, Delivery, MessageTooLarge, Outgoing, Published, Settled
 
 BODIES = (b"", b"\0", bytes(range(256)), random.Random(28).randbytes(64 * 1024))
 TEXTS = ("a\0b", "\ufffe", "\N{CLINKING BEER MUGS}", "one\rtwo", "  blanks  ", "\n", "ä\r\nö")

@@ -9,11 +9,11 @@ from datetime import timedelta
 
 import msgspec
 
+from acemq.core.transport import Delivery, Published
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.receiving import numbered
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench, outgoing
-from acemq.transport import Delivery, Published
 
 ROUNDS = 200
 GROWTH = 5

@@ -8,13 +8,13 @@ import re
 from contextlib import suppress
 from datetime import timedelta
 
-from acemq._inspection import implements
+from acemq._util.inspection import implements
+from acemq.core.transport import OpensAtOnce
 from acemq.errors import AcemqError
 from acemq.testing.conformance.hooks import Hooks, Impossible
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.tcp_faults import TcpFaults
 from acemq.testing.conformance.workbench import Workbench
-from acemq.transport import OpensAtOnce
 
 LONGEST_ATTEMPT = timedelta(seconds=30)
 MOST_ATTEMPTS = 40

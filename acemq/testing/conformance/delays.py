@@ -6,14 +6,14 @@ from datetime import timedelta
 
 import pytest
 
-from acemq.connection import runtime_of
+from acemq.core.connection import runtime_of
+from acemq.core.topology import dead_letter_queue_of, dead_letter_topology
+from acemq.core.transport import FOREVER, Published
 from acemq.errors import CapabilityError
 from acemq.testing.conformance.hooks import ZERO, Hooks
 from acemq.testing.conformance.receiving import numbered
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import Workbench, outgoing
-from acemq.topology import dead_letter_queue_of, dead_letter_topology
-from acemq.transport import FOREVER, Published
 
 ROUNDING = 1e-5
 """Rounding error of a clock that counts in floats, in seconds."""

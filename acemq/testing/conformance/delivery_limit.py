@@ -5,18 +5,18 @@ from __future__ import annotations
 import asyncio
 from datetime import timedelta
 
-from acemq.connection import Connection, runtime_of
-from acemq.message import Message
+from acemq.core.connection import Connection, runtime_of
+from acemq.core.message import Message
+from acemq.core.retry import Backoff
+from acemq.core.topology import dead_letter_queue_of
+from acemq.core.transport import Verb
 from acemq.patterns.ordered.builder import Ordered
 from acemq.patterns.ordered.partition import PartitionFailure
-from acemq.retry import Backoff
 from acemq.testing.conformance.cancelling import cancelled
 from acemq.testing.conformance.hooks import ZERO, Hooks, Impossible
 from acemq.testing.conformance.receiving import numbered
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import Workbench
-from acemq.topology import dead_letter_queue_of
-from acemq.transport import Verb
 
 MESSAGES = numbered(12)
 PREFETCH = 4

@@ -6,11 +6,11 @@ from datetime import timedelta
 
 import pytest
 
+from acemq.core.transport import Depth, QueueMissing, Settled
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.receiving import numbered
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import Workbench
-from acemq.transport import Depth, QueueMissing, Settled
 
 
 class DepthScenarios(Hooks):

@@ -8,20 +8,20 @@ from itertools import pairwise
 
 import pytest
 
-from acemq import headers as h
-from acemq.ack import Ack
-from acemq.consuming.consumer import Consumer
+from acemq.core import headers as h
+from acemq.core.ack import Ack
+from acemq.core.consuming.consumer import Consumer
+from acemq.core.headers import HeaderValue
+from acemq.core.message import Message
+from acemq.core.retry import RetryPolicy
+from acemq.core.topology import dead_letter_queue_of, lane_queues_of, parked_queue_of
+from acemq.core.transport import FOREVER
 from acemq.errors import AcemqError, CapabilityError
-from acemq.headers import HeaderValue
-from acemq.message import Message
 from acemq.patterns.replay import Replay
 from acemq.patterns.scheduler import Scheduler
-from acemq.retry import RetryPolicy
 from acemq.testing.conformance.hooks import Hooks, Impossible
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import Workbench
-from acemq.topology import dead_letter_queue_of, lane_queues_of, parked_queue_of
-from acemq.transport import FOREVER
 
 CHANGED_HEADERS = frozenset(
     {

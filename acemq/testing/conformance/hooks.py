@@ -7,11 +7,11 @@ from contextlib import AbstractAsyncContextManager
 from datetime import timedelta
 from typing import ClassVar, NoReturn, Protocol
 
-from acemq.clock import MovableClock
-from acemq.envelope import new_id
+from acemq.core.clock import MovableClock
+from acemq.core.envelope import new_id
+from acemq.core.topology import QueueOptions
+from acemq.core.transport import Transport
 from acemq.testing.conformance.timing import Timing
-from acemq.topology import QueueOptions
-from acemq.transport import Transport
 
 
 class NotSupplied(Exception):

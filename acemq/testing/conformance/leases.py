@@ -6,12 +6,12 @@ from datetime import timedelta
 
 import pytest
 
+from acemq.core.transport import FOREVER, Delivery, LeaseTerms, LostBy, Settled, Verb
 from acemq.errors import ConfigurationError
 from acemq.testing.conformance.hooks import ZERO, Hooks
 from acemq.testing.conformance.receiving import numbered
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import Workbench
-from acemq.transport import FOREVER, Delivery, LeaseTerms, LostBy, Settled, Verb
 
 DONE, STALE = Settled.DONE, Settled.STALE
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Any, ClassVar, get_args
 
-from acemq.clock import MovableClock
-from acemq.headers import Headers
+from acemq.core.clock import MovableClock
+from acemq.core.headers import Headers
+from acemq.core.transport import LostBy, Transport
 from acemq.testing.conformance.hooks import Impossible
 from acemq.testing.conformance.suite import TransportConformance
 from acemq.testing.conformance.timing import Timing
 from acemq.testing.conformance.workbench import outgoing
-from acemq.transport import LostBy, Transport
 from acemq.transports.memory import MemoryBroker, Profile, transport
 from acemq.transports.memory.faults import Stallable
 

@@ -10,13 +10,9 @@ from datetime import timedelta
 
 import pytest
 
-from acemq._inspection import implements
-from acemq.errors import CapabilityError, ClosedError, ConfigurationError
-from acemq.testing.conformance.hooks import ZERO, Hooks
-from acemq.testing.conformance.scenario import scenario
-from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench, outgoing
-from acemq.topology import Topology
-from acemq.transport import (
+from acemq._util.inspection import implements
+from acemq.core.topology import Topology
+from acemq.core.transport import (
     AccessDenied,
     ApplyMode,
     NotConnected,
@@ -29,6 +25,10 @@ from acemq.transport import (
     Verb,
     WrongLoop,
 )
+from acemq.errors import CapabilityError, ClosedError, ConfigurationError
+from acemq.testing.conformance.hooks import ZERO, Hooks
+from acemq.testing.conformance.scenario import scenario
+from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench, outgoing
 
 IMMEDIATE_SECONDS = 0.1
 """Time limit of a call that needs no broker."""

@@ -6,12 +6,12 @@ import asyncio
 from datetime import timedelta
 from typing import Any
 
+from acemq.core.topology import Topology
+from acemq.core.transport import ExchangeMissing, Outgoing, Published, PublishResult
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.timing import time_factor
 from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench, outgoing, sent_headers
-from acemq.topology import Topology
-from acemq.transport import ExchangeMissing, Outgoing, Published, PublishResult
 
 ROUTED, UNROUTABLE, REFUSED, FAILED = Published.ROUTED, Published.UNROUTABLE, Published.REFUSED, Published.FAILED
 

@@ -11,10 +11,10 @@ from statistics import median
 
 import pytest
 
+from acemq.core.transport import Delivery, QueueMissing, Settled, Settlement, Subscription, SubscriptionPhase, Verb
 from acemq.testing.conformance.hooks import ZERO, Hooks
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import Workbench
-from acemq.transport import Delivery, QueueMissing, Settled, Settlement, Subscription, SubscriptionPhase, Verb
 
 SECOND = timedelta(seconds=1)
 

@@ -7,12 +7,12 @@ import gc
 import time
 from datetime import timedelta
 
+from acemq.core.transport import Phase, PublishResult, Settled, SubscriptionPhase
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.publishing import FAILED, REFUSED, ROUTED, outcomes
 from acemq.testing.conformance.receiving import numbered
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import Workbench, outgoing
-from acemq.transport import Phase, PublishResult, Settled, SubscriptionPhase
 
 SECOND = timedelta(seconds=1)
 RESTORED_WITHIN = timedelta(seconds=15)

@@ -5,11 +5,11 @@ from __future__ import annotations
 import asyncio
 from datetime import timedelta
 
+from acemq.core.topology import ExchangeKind, Topology
+from acemq.core.transport import Delivery, Published, Settlement, Verb
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import Workbench, outgoing
-from acemq.topology import ExchangeKind, Topology
-from acemq.transport import Delivery, Published, Settlement, Verb
 
 PATTERNS: tuple[tuple[str, str, bool], ...] = (
     ("order.placed", "order.placed", True),

@@ -17,11 +17,11 @@ from typing import Any, ClassVar, Literal, Protocol
 import msgspec
 import pytest
 
+from acemq.core.transport import Capabilities
 from acemq.testing.conformance.hooks import Hooks, Impossible, NotSupplied
 from acemq.testing.conformance.scenario import Body, Scenario
 from acemq.testing.conformance.timing import time_factor
 from acemq.testing.conformance.workbench import Workbench
-from acemq.transport import Capabilities
 
 SCENARIO_SECONDS = 60.0
 """Time limit of a scenario, before the time factor."""

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 import msgspec
 
 from _acemq_pytest import KEY
-from acemq.transport import Capabilities
+from acemq.core.transport import Capabilities
 
 if TYPE_CHECKING:
     from acemq.testing.conformance.runner import ScenarioResult

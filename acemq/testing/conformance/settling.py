@@ -6,12 +6,12 @@ import asyncio
 import logging
 from datetime import timedelta
 
+from acemq.core.topology import dead_letter_queue_of
+from acemq.core.transport import FOREVER, Phase, Settled, Settlement, Verb
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.receiving import numbered
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench
-from acemq.topology import dead_letter_queue_of
-from acemq.transport import FOREVER, Phase, Settled, Settlement, Verb
 
 DONE, STALE, FAILED = Settled.DONE, Settled.STALE, Settled.FAILED
 

@@ -16,9 +16,9 @@ from typing import Self, TypeVar
 from urllib.parse import urlsplit, urlunsplit
 from weakref import WeakKeyDictionary
 
-from acemq._aio import TaskSet
+from acemq._util.aio import TaskSet
+from acemq.core.transport import Transport
 from acemq.testing.conformance.hooks import NotSupplied
-from acemq.transport import Transport
 
 T = TypeVar("T")
 Action = Callable[[], Awaitable[object] | object]

@@ -10,7 +10,7 @@ from datetime import timedelta
 
 import msgspec
 
-from acemq.clock import SYSTEM, Clock, MovableClock, sleep
+from acemq.core.clock import SYSTEM, Clock, MovableClock, sleep
 
 MIN_QUIET_PERIOD = timedelta(milliseconds=300)
 

@@ -7,12 +7,12 @@ from datetime import timedelta
 
 import pytest
 
+from acemq.core.topology import Queue, QueueOptions, Topology, dead_letter_queue_of, parked_queue_of
+from acemq.core.transport import ApplyMode, Capabilities, Finding, Published
 from acemq.errors import CapabilityError, DriftError, TopologyError
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import Workbench, outgoing
-from acemq.topology import Queue, QueueOptions, Topology, dead_letter_queue_of, parked_queue_of
-from acemq.transport import ApplyMode, Capabilities, Finding, Published
 
 ODD_NAMES = ("a.b", "a-b", "a_b", "Orders", "orders", "x", "x ", "a/b", "a:b", "a b", "Ж", "#", "*", "%41", "A")
 

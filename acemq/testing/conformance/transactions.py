@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Awaitable
 from datetime import timedelta
 
+from acemq.core.topology import Topology
+from acemq.core.transport import Outgoing, Published
 from acemq.testing.conformance.hooks import Hooks, Impossible, Transaction
 from acemq.testing.conformance.receiving import numbered
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench, outgoing
-from acemq.topology import Topology
-from acemq.transport import Outgoing, Published
 
 OPEN_FOR = timedelta(seconds=5)
 

@@ -9,14 +9,14 @@ from typing import Any
 
 import pytest
 
-from acemq.connection import Connection
+from acemq.core.connection import Connection
+from acemq.core.topology import Queue, Topology
+from acemq.core.transport import Published, Settled
 from acemq.errors import CapabilityError
 from acemq.testing.conformance.hooks import Hooks
 from acemq.testing.conformance.publishing import outcomes
 from acemq.testing.conformance.scenario import IS_DECLARED, scenario
 from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench, outgoing
-from acemq.topology import Queue, Topology
-from acemq.transport import Published, Settled
 
 HOUR = timedelta(hours=1)
 

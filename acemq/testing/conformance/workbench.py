@@ -12,14 +12,11 @@ from contextlib import asynccontextmanager, suppress
 from datetime import timedelta
 from typing import Any, Unpack
 
-from acemq.connection import Connection, opening
-from acemq.connection.options import ConnectOptions
-from acemq.headers import DELIVERY_COUNT, Headers, HeaderValue
-from acemq.testing.conformance.hooks import ZERO, Faults, Hooks
-from acemq.testing.conformance.scenario import Scenario
-from acemq.testing.conformance.timing import MIN_QUIET_PERIOD, Waiter
-from acemq.topology import QueueOptions, Topology
-from acemq.transport import (
+from acemq.core.connection import Connection, opening
+from acemq.core.connection.options import ConnectOptions
+from acemq.core.headers import DELIVERY_COUNT, Headers, HeaderValue
+from acemq.core.topology import QueueOptions, Topology
+from acemq.core.transport import (
     ApplyMode,
     Capabilities,
     Delivery,
@@ -37,6 +34,9 @@ from acemq.transport import (
     Transport,
     Verb,
 )
+from acemq.testing.conformance.hooks import ZERO, Faults, Hooks
+from acemq.testing.conformance.scenario import Scenario
+from acemq.testing.conformance.timing import MIN_QUIET_PERIOD, Waiter
 
 CALL_LIMIT = timedelta(seconds=10)
 """Time limit of calls without a fault."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from acemq.transport import Transport
+from acemq.core.transport import Transport
 
 from .options import read_url
 from .port import AwsTransport

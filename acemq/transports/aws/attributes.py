@@ -6,8 +6,8 @@ import json
 from collections.abc import Mapping
 from math import ceil
 
+from acemq.core.topology import Queue, Topology
 from acemq.errors import CapabilityError, ConfigurationError
-from acemq.topology import Queue, Topology
 from acemq.transports.base.options import check_lease
 
 from .capabilities import OF_NEW_QUEUE

@@ -12,8 +12,8 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from acemq.core.transport import ROUTED, Blocked, NotConnected, Phase, Published, PublishResult, TimedOut
 from acemq.errors import AcemqError, ClosedError
-from acemq.transport import ROUTED, Blocked, NotConnected, Phase, Published, PublishResult, TimedOut
 from acemq.transports.base.coalescer import BatchRequest, Coalescer
 
 from .errors import of_entry

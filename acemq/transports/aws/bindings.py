@@ -8,9 +8,9 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
+from acemq.core.topology import Binding
+from acemq.core.transport import ExchangeMissing
 from acemq.errors import TopologyError
-from acemq.topology import Binding
-from acemq.transport import ExchangeMissing
 
 from .directory import AwsDirectory, AwsTarget, all_of
 from .errors import CallRefused

@@ -8,7 +8,7 @@ from datetime import timedelta
 
 from msgspec.structs import replace
 
-from acemq.transport import Capabilities, LeaseTerms
+from acemq.core.transport import Capabilities, LeaseTerms
 
 from . import limits
 

@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from acemq.transport import AccessDenied, Capabilities, ExchangeMissing, Kind, QueueMissing
+from acemq.core.transport import AccessDenied, Capabilities, ExchangeMissing, Kind, QueueMissing
 
 from .capabilities import of_queue, of_topic
 from .names import FIFO_SUFFIX, name_at_aws, name_in

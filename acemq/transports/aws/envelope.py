@@ -14,10 +14,10 @@ from typing import Any, Literal
 
 import msgspec
 
+from acemq.core.headers import NONE, Headers, HeaderValue, from_text, in_ascii, integer, to_text
+from acemq.core.topology import check_key
+from acemq.core.transport import BadHeader, Delivery, MessageRefused, Outgoing
 from acemq.errors import ConfigurationError
-from acemq.headers import NONE, Headers, HeaderValue, from_text, in_ascii, integer, to_text
-from acemq.topology import check_key
-from acemq.transport import BadHeader, Delivery, MessageRefused, Outgoing
 from acemq.transports.base.leases import DeliveryLease
 
 from .filters import attributes_of

@@ -12,9 +12,8 @@ from typing import Any
 from aiohttp import ClientConnectorCertificateError, ClientConnectorError, ConnectionTimeoutError
 from botocore import exceptions as boto
 
-from acemq._reasons import no_answer
-from acemq.errors import SecurityError
-from acemq.transport import (
+from acemq.core.reasons import no_answer
+from acemq.core.transport import (
     AccessDenied,
     Blocked,
     ExchangeMissing,
@@ -23,6 +22,7 @@ from acemq.transport import (
     TimedOut,
     TransportError,
 )
+from acemq.errors import SecurityError
 
 # Codes in botocore's service models of SQS and SNS
 QUEUE_MISSING = "QueueDoesNotExist"

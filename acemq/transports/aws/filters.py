@@ -13,8 +13,8 @@ from collections.abc import Callable, Iterator
 from itertools import product
 from typing import Any, NamedTuple, cast
 
+from acemq.core.topology import Binding, ExchangeKind
 from acemq.errors import CapabilityError
-from acemq.topology import Binding, ExchangeKind
 
 from .limits import ILLEGAL_CHARACTER
 

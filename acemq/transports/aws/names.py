@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from hashlib import sha256
 
-from acemq.transport import Kind
+from acemq.core.transport import Kind
 
 from .limits import GROUP_ID, MAX_QUEUE_NAME_LENGTH, MAX_TOPIC_NAME_LENGTH
 

@@ -8,13 +8,13 @@ from datetime import timedelta
 
 import msgspec
 
-from acemq._aws import check_endpoint, check_region
-from acemq._urls import read_query
-from acemq.clock import SYSTEM, Clock, check_duration
+from acemq._drivers.aws import check_endpoint, check_region
+from acemq._util.urls import read_query
+from acemq.core.clock import SYSTEM, Clock, check_duration
+from acemq.core.retry import Backoff
+from acemq.core.security import CredentialsSource, check_credentials
+from acemq.core.transport import TransportState
 from acemq.errors import ConfigurationError
-from acemq.retry import Backoff
-from acemq.security import CredentialsSource, check_credentials
-from acemq.transport import TransportState
 from acemq.transports.base.options import (
     COMMON_CHECKS,
     OptionCheck,

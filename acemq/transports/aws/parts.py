@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 
-from acemq._aio import OwnLoop
+from acemq._util.aio import OwnLoop
 from acemq.transports.base.leases import PulledDeliveries
 
 from .directory import AwsDirectory

@@ -8,9 +8,8 @@ from datetime import timedelta
 
 from msgspec.structs import replace
 
-from acemq.errors import CapabilityError
-from acemq.topology import Topology
-from acemq.transport import (
+from acemq.core.topology import Topology
+from acemq.core.transport import (
     ApplyMode,
     Capabilities,
     Delivery,
@@ -26,6 +25,7 @@ from acemq.transport import (
     Sink,
     TransportState,
 )
+from acemq.errors import CapabilityError
 from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
 from acemq.transports.base.leases import report_stale
 from acemq.transports.base.life_cycle import LifeCycle

@@ -6,9 +6,9 @@ import asyncio
 import logging
 from contextlib import suppress
 
+from acemq.core.headers import integer
+from acemq.core.transport import QueueMissing
 from acemq.errors import AcemqError
-from acemq.headers import integer
-from acemq.transport import QueueMissing
 
 from .bindings import AwsBindings
 from .directory import AwsTarget, all_of

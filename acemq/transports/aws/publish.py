@@ -9,9 +9,8 @@ from math import ceil
 from typing import Any
 from uuid import uuid4
 
-from acemq import headers as h
-from acemq.errors import AcemqError, CapabilityError, ClosedError
-from acemq.transport import (
+from acemq.core import headers as h
+from acemq.core.transport import (
     ROUTED,
     ExchangeMissing,
     Kind,
@@ -23,6 +22,7 @@ from acemq.transport import (
     QueueMissing,
     Unroutable,
 )
+from acemq.errors import AcemqError, CapabilityError, ClosedError
 
 from .batching import BatchCall, BatchEntry, Batchers
 from .directory import AwsDirectory, AwsTarget, all_of

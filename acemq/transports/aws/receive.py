@@ -8,8 +8,8 @@ from functools import partial
 from math import ceil
 from typing import TYPE_CHECKING
 
+from acemq.core.transport import Delivery, NotConnected, QueueMissing, TimedOut
 from acemq.errors import AcemqError, ClosedError
-from acemq.transport import Delivery, NotConnected, QueueMissing, TimedOut
 from acemq.transports.base.leases import LeaseHolder
 
 from .envelope import SYSTEM_ATTRIBUTES, read_message

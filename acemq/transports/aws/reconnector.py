@@ -17,12 +17,12 @@ from urllib.parse import urlsplit
 from botocore import xform_name
 from botocore.exceptions import BotoCoreError, ClientError
 
-from acemq._aws import AwsSession
-from acemq._credentials import Source
-from acemq.clock import SYSTEM
+from acemq._drivers.aws import AwsSession
+from acemq._drivers.credentials import Source
+from acemq.core.clock import SYSTEM
+from acemq.core.security import Credentials
+from acemq.core.transport import AccessDenied, Blocked, NotConnected, Phase, QueueMissing, TimedOut, TransportError
 from acemq.errors import ClosedError, SecurityError
-from acemq.security import Credentials
-from acemq.transport import AccessDenied, Blocked, NotConnected, Phase, QueueMissing, TimedOut, TransportError
 from acemq.transports.base.events import TimedEvent
 from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
 

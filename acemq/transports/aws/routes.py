@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import NamedTuple
 
+from acemq.core.transport import AccessDenied, ExchangeMissing
 from acemq.errors import CapabilityError
-from acemq.transport import AccessDenied, ExchangeMissing
 
 from .directory import AwsDirectory, AwsTarget, all_of
 from .filters import EVERYTHING, Filter, from_policy, passes

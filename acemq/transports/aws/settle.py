@@ -11,8 +11,7 @@ from functools import cache
 from math import ceil
 from typing import Any
 
-from acemq.errors import ClosedError
-from acemq.transport import (
+from acemq.core.transport import (
     Delivery,
     Published,
     QueueMissing,
@@ -22,6 +21,7 @@ from acemq.transport import (
     TransportError,
     Verb,
 )
+from acemq.errors import ClosedError
 from acemq.transports.base.leases import DeliveryLease, report_stale
 
 from .batching import BatchCall, BatchEntry, Batchers

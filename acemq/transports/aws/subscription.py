@@ -9,9 +9,8 @@ from itertools import dropwhile
 from math import inf
 from typing import TYPE_CHECKING
 
-from acemq._aio import supervise
-from acemq.errors import AcemqError, ClosedError
-from acemq.transport import (
+from acemq._util.aio import supervise
+from acemq.core.transport import (
     Blocked,
     Delivery,
     LostBy,
@@ -21,6 +20,7 @@ from acemq.transport import (
     SubscriptionState,
     TimedOut,
 )
+from acemq.errors import AcemqError, ClosedError
 from acemq.transports.base.subscription import LeasedSubscription
 
 from .limits import MAX_BATCH_ENTRIES

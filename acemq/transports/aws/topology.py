@@ -9,9 +9,9 @@ from typing import cast, get_args
 
 from msgspec.structs import replace
 
+from acemq.core.topology import Exchange, ExchangeKind, Finding, Queue, Topology, check_drift, lane_queues_of
+from acemq.core.transport import ApplyMode, ExchangeMissing, Kind, QueueMissing
 from acemq.errors import CapabilityError, TopologyError
-from acemq.topology import Exchange, ExchangeKind, Finding, Queue, Topology, check_drift, lane_queues_of
-from acemq.transport import ApplyMode, ExchangeMissing, Kind, QueueMissing
 from acemq.transports.base.topology import as_created, binding_finding, check_bindings, compare
 
 from . import limits

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from datetime import timedelta
 
-from acemq._checks import check_range
-from acemq.clock import check_duration
+from acemq._util.checks import check_range
+from acemq.core.clock import check_duration
+from acemq.core.transport import ApplyMode
 from acemq.errors import CapabilityError, ConfigurationError
-from acemq.transport import ApplyMode
 
 from .options import check_lease
 

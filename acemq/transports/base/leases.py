@@ -7,7 +7,7 @@ from typing import Any, Generic, Protocol, TypeVar
 
 import msgspec
 
-from acemq.transport import Delivery, Settled, Settlement
+from acemq.core.transport import Delivery, Settled, Settlement
 
 
 class DeliveryLease(msgspec.Struct, eq=False, kw_only=True):

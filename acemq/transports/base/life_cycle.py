@@ -9,11 +9,11 @@ from collections.abc import Callable
 from datetime import timedelta
 from typing import Generic, Protocol, TypeVar
 
-from acemq._aio import OwnLoop, end_task, mark_as_read, run_to_end, shielded
-from acemq._inspection import check_plain_function
-from acemq.clock import Clock, check_duration
+from acemq._util.aio import OwnLoop, end_task, mark_as_read, run_to_end, shielded
+from acemq._util.inspection import check_plain_function
+from acemq.core.clock import Clock, check_duration
+from acemq.core.transport import Phase, TransportError, TransportState, WrongLoop
 from acemq.errors import ClosedError
-from acemq.transport import Phase, TransportError, TransportState, WrongLoop
 
 
 class OpenParts(Protocol):

@@ -9,12 +9,12 @@ from typing import TypeVar
 
 import msgspec
 
-from acemq._checks import check_kind
-from acemq._urls import option_hint
-from acemq.clock import check_duration
+from acemq._util.checks import check_kind
+from acemq._util.urls import option_hint
+from acemq.core.clock import check_duration
+from acemq.core.retry import Backoff
+from acemq.core.transport import LeaseTerms
 from acemq.errors import ConfigurationError
-from acemq.retry import Backoff
-from acemq.transport import LeaseTerms
 
 S = TypeVar("S", bound=msgspec.Struct)
 QueryParser = Callable[[str, str], object]

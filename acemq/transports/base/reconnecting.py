@@ -9,11 +9,11 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from datetime import datetime
 
-from acemq._aio import TaskSet, end_task, supervise
-from acemq.clock import Clock, sleep
+from acemq._util.aio import TaskSet, end_task, supervise
+from acemq.core.clock import Clock, sleep
+from acemq.core.retry import Backoff
+from acemq.core.transport import NotConnected, Phase, TransportError
 from acemq.errors import ClosedError, SecurityError
-from acemq.retry import Backoff
-from acemq.transport import NotConnected, Phase, TransportError
 
 from .events import Condition
 

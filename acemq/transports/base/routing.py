@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from typing import Generic, TypeVar
 
-from acemq.topology import Binding, ExchangeKind, matches
+from acemq.core.topology import Binding, ExchangeKind, matches
 
 Q = TypeVar("Q")
 

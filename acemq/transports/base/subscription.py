@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterable
 from math import inf
 from typing import Generic
 
-from acemq.clock import Clock, Timer
-from acemq.transport import Delivery, LostBy, Sink, SubscriptionPhase, SubscriptionState
+from acemq.core.clock import Clock, Timer
+from acemq.core.transport import Delivery, LostBy, Sink, SubscriptionPhase, SubscriptionState
 
 from .events import TimedEvent
 from .leases import L

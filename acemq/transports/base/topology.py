@@ -9,9 +9,9 @@ from typing import Any, Protocol, TypeVar
 import msgspec
 from msgspec.structs import replace
 
+from acemq.core.topology import Binding, Finding, Queue, Topology, dead_letter_queue_of, dead_letter_topology
+from acemq.core.transport import Capabilities, ExchangeMissing, Kind, QueueMissing
 from acemq.errors import CapabilityError
-from acemq.topology import Binding, Finding, Queue, Topology, dead_letter_queue_of, dead_letter_topology
-from acemq.transport import Capabilities, ExchangeMissing, Kind, QueueMissing
 
 from .options import check_lease
 from .routing import TopologySnapshot

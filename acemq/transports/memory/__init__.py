@@ -7,12 +7,12 @@ from collections.abc import Callable
 from typing import TypedDict, Unpack
 from urllib.parse import unquote
 
-from acemq._inspection import check_plain_function
-from acemq.clock import SYSTEM, Clock
+from acemq._util.inspection import check_plain_function
+from acemq.core.clock import SYSTEM, Clock
+from acemq.core.retry import Backoff
+from acemq.core.topology import check_name
+from acemq.core.transport import Transport, TransportState
 from acemq.errors import ConfigurationError, SecurityError
-from acemq.retry import Backoff
-from acemq.topology import check_name
-from acemq.transport import Transport, TransportState
 from acemq.transports.memory.controls import MemoryBroker, StoredMessage
 from acemq.transports.memory.faults import delay, raises
 from acemq.transports.memory.port import MemoryTransport

@@ -12,11 +12,10 @@ from typing import cast
 
 from msgspec.structs import replace
 
-from acemq.clock import SYSTEM, Clock, check_duration
-from acemq.errors import CapabilityError, ConfigurationError
-from acemq.headers import HeaderValue
-from acemq.topology import Queue
-from acemq.transport import (
+from acemq.core.clock import SYSTEM, Clock, check_duration
+from acemq.core.headers import HeaderValue
+from acemq.core.topology import Queue
+from acemq.core.transport import (
     AccessDenied,
     Capabilities,
     Delivery,
@@ -32,6 +31,7 @@ from acemq.transport import (
     TransportError,
     Verb,
 )
+from acemq.errors import CapabilityError, ConfigurationError
 from acemq.transports.memory.faults import PlannedFaults
 from acemq.transports.memory.groups import GroupedQueue
 from acemq.transports.memory.profiles import MAX_MESSAGE_BYTES, Profile

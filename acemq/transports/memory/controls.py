@@ -11,10 +11,10 @@ from weakref import WeakValueDictionary
 
 from msgspec import UNSET, UnsetType
 
-from acemq.clock import SYSTEM, Clock
+from acemq.core.clock import SYSTEM, Clock
+from acemq.core.headers import Headers
+from acemq.core.transport import LostBy
 from acemq.errors import ConfigurationError
-from acemq.headers import Headers
-from acemq.transport import LostBy
 from acemq.transports.memory.broker import Broker
 from acemq.transports.memory.faults import Stallable, check_verb
 from acemq.transports.memory.profiles import MAX_MESSAGE_BYTES, Profile

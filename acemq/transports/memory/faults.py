@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, Literal, get_args
 
-from acemq._checks import check_range
-from acemq.clock import check_duration
+from acemq._util.checks import check_range
+from acemq.core.clock import check_duration
 from acemq.errors import ConfigurationError
 
 Stallable = Literal[

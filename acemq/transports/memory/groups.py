@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from heapq import heappop, heappush
 from typing import TYPE_CHECKING
 
-from acemq.topology import Queue
-from acemq.transport import Capabilities
+from acemq.core.topology import Queue
+from acemq.core.transport import Capabilities
 from acemq.transports.memory.profiles import Profile
 from acemq.transports.memory.queues import READY, MemoryQueue, QueuedMessage
 

@@ -10,12 +10,11 @@ from math import ceil
 from typing import TypeVar, assert_never
 from weakref import WeakSet
 
-from acemq._checks import check_range
-from acemq.clock import Timer, check_duration, sleep
-from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
-from acemq.retry import Backoff
-from acemq.topology import Topology, without
-from acemq.transport import (
+from acemq._util.checks import check_range
+from acemq.core.clock import Timer, check_duration, sleep
+from acemq.core.retry import Backoff
+from acemq.core.topology import Topology, without
+from acemq.core.transport import (
     ApplyMode,
     Blocked,
     Capabilities,
@@ -37,6 +36,7 @@ from acemq.transport import (
     TransportState,
     WrongLoop,
 )
+from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
 from acemq.transports.base.arguments import check_mode, check_subscription
 from acemq.transports.base.events import resolve
 from acemq.transports.base.reconnecting import STABLE_AFTER_SECONDS

@@ -15,9 +15,9 @@ from typing import Any, ClassVar
 import msgspec
 from msgspec.structs import replace
 
-from acemq.headers import text
-from acemq.topology import Queue
-from acemq.transport import FOREVER, Capabilities, LeaseTerms
+from acemq.core.headers import text
+from acemq.core.topology import Queue
+from acemq.core.transport import FOREVER, Capabilities, LeaseTerms
 from acemq.transports.base.topology import queue_for_expired
 
 LEASE_STEP = timedelta(milliseconds=1)

@@ -6,8 +6,7 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
-from acemq.errors import CapabilityError
-from acemq.transport import (
+from acemq.core.transport import (
     ROUTED,
     MessageTooLarge,
     Nacked,
@@ -18,6 +17,7 @@ from acemq.transport import (
     TransportError,
     Unroutable,
 )
+from acemq.errors import CapabilityError
 from acemq.transports.memory.queues import MemoryQueue, check_headers
 
 if TYPE_CHECKING:

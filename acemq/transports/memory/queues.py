@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Final, Literal
 
 import msgspec
 
+from acemq.core.headers import Headers, HeaderValue, check
+from acemq.core.topology import Queue
+from acemq.core.transport import BadHeader, Capabilities, Outgoing
 from acemq.errors import ConfigurationError
-from acemq.headers import Headers, HeaderValue, check
-from acemq.topology import Queue
-from acemq.transport import BadHeader, Capabilities, Outgoing
 from acemq.transports.memory.profiles import Profile
 
 if TYPE_CHECKING:

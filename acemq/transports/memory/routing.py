@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from acemq.topology import Exchange, ExchangeKind, matches
+from acemq.core.topology import Exchange, ExchangeKind, matches
 from acemq.transports.base.routing import ROUTE_CACHE_SIZE
 
 

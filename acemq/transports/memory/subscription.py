@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
-from acemq.transport import Delivery, LostBy, Sink, SubscriptionPhase, SubscriptionState
+from acemq.core.transport import Delivery, LostBy, Sink, SubscriptionPhase, SubscriptionState
 
 if TYPE_CHECKING:
     from acemq.transports.memory.broker import Broker

@@ -12,7 +12,7 @@ from heapq import heapify, heappop, heappush
 from math import inf
 from weakref import WeakMethod
 
-from acemq.clock import Clock, Timer
+from acemq.core.clock import Clock, Timer
 from acemq.transports.memory.queues import DELAYED, GONE, HELD, QueuedMessage
 from acemq.transports.memory.subscription import ClientLink
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from acemq.topology import Exchange, Finding, Queue, Topology, check_drift
-from acemq.transport import ApplyMode
+from acemq.core.topology import Exchange, Finding, Queue, Topology, check_drift
+from acemq.core.transport import ApplyMode
 from acemq.transports.base.topology import (
     QUEUE_OPTIONS,
     as_created,

@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, cast
 
-from acemq._checks import check_kind
-from acemq.clock import SYSTEM, Clock
+from acemq._util.checks import check_kind
+from acemq.core.clock import SYSTEM, Clock
+from acemq.core.retry import Backoff
+from acemq.core.security import check_credentials
+from acemq.core.transport import Transport, TransportState
 from acemq.errors import ConfigurationError, MissingExtraError
-from acemq.retry import Backoff
-from acemq.security import check_credentials
-from acemq.transport import Transport, TransportState
 
 _OPTIONS = ("name", "clock", "reconnect", "on_change", "connections", "credentials", "tls")
 

@@ -13,10 +13,10 @@ from urllib.parse import unquote
 
 import msgspec
 
-from acemq._urls import check_host, is_number, option_hint, read_query
+from acemq._util.urls import check_host, is_number, option_hint, read_query
+from acemq.core.security import Tls
+from acemq.core.security.url_settings import split_tls
 from acemq.errors import ConfigurationError
-from acemq.security import Tls
-from acemq.security.url_settings import split_tls
 
 HEARTBEAT = 15
 """Default heartbeat in seconds. The connection is closed after two heartbeats without a byte."""

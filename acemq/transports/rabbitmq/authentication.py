@@ -5,11 +5,11 @@ from __future__ import annotations
 import asyncio
 import ssl
 
-from acemq._aio import mark_as_read, run_in_own_thread, shielded
-from acemq._credentials import Source
-from acemq.clock import Clock
-from acemq.security import Credentials, CredentialsSource, Tls, check_presented
-from acemq.security.url_settings import tls_of_scheme
+from acemq._drivers.credentials import Source
+from acemq._util.aio import mark_as_read, run_in_own_thread, shielded
+from acemq.core.clock import Clock
+from acemq.core.security import Credentials, CredentialsSource, Tls, check_presented
+from acemq.core.security.url_settings import tls_of_scheme
 
 from .address import BrokerAddress, Host
 

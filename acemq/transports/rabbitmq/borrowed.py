@@ -21,9 +21,9 @@ from pamqp.body import ContentBody
 from pamqp.commands import Basic
 from pamqp.header import ContentHeader
 
-from acemq.clock import Clock
-from acemq.retry import Backoff
-from acemq.transport import BadHeader, LostBy, TransportState
+from acemq.core.clock import Clock
+from acemq.core.retry import Backoff
+from acemq.core.transport import BadHeader, LostBy, TransportState
 from acemq.transports.base.reconnecting import FailureLog
 
 from . import field_table

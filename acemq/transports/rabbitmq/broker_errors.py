@@ -9,10 +9,10 @@ from __future__ import annotations
 import re
 from collections.abc import Collection
 
-from acemq.clock import Clock
-from acemq.headers import STREAM_OFFSET
-from acemq.topology import Declaration, Finding
-from acemq.transport import AccessDenied, ExchangeMissing, MessageTooLarge, Outgoing, QueueMissing, TransportError
+from acemq.core.clock import Clock
+from acemq.core.headers import STREAM_OFFSET
+from acemq.core.topology import Declaration, Finding
+from acemq.core.transport import AccessDenied, ExchangeMissing, MessageTooLarge, Outgoing, QueueMissing, TransportError
 
 from .protocol import CloseReason
 

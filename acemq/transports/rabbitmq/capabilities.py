@@ -10,10 +10,10 @@ from functools import lru_cache
 
 from msgspec.structs import replace
 
-from acemq.headers import HeaderValue
-from acemq.topology import Declaration, Queue, Topology
-from acemq.topology.names import ordered_queue_of
-from acemq.transport import Capabilities
+from acemq.core.headers import HeaderValue
+from acemq.core.topology import Declaration, Queue, Topology
+from acemq.core.topology.names import ordered_queue_of
+from acemq.core.transport import Capabilities
 
 from . import frames
 

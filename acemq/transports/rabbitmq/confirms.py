@@ -10,8 +10,8 @@ from typing import cast
 
 from msgspec.structs import replace
 
+from acemq.core.transport import ROUTED, Nacked, Outgoing, Published, PublishResult, TimedOut, Unroutable
 from acemq.errors import AcemqError
-from acemq.transport import ROUTED, Nacked, Outgoing, Published, PublishResult, TimedOut, Unroutable
 from acemq.transports.base.events import Condition
 
 

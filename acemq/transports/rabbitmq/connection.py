@@ -1,6 +1,6 @@
 """One established connection to a broker. aiormq makes the calls that have an answer; `AmqpProtocol` does the rest.
 
-Only public names of aiormq are used. tests/unit/transports/rabbitmq/test_aiormq.py checks the behaviour that is needed.
+Only public names of aiormq are used. tests/transports/rabbitmq/unit/test_aiormq.py checks the behaviour that is needed.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from urllib.parse import quote
 
 import aiormq
 
-from acemq._aio import mark_as_read, run_in_own_thread
-from acemq._reasons import failure_text, no_answer
+from acemq._util.aio import mark_as_read, run_in_own_thread
+from acemq.core.reasons import failure_text, no_answer
+from acemq.core.security import Credentials, redact_user, refused_certificate
+from acemq.core.transport import AccessDenied, LostBy, NotConnected, TransportError
 from acemq.errors import SecurityError
-from acemq.security import Credentials, redact_user, refused_certificate
-from acemq.transport import AccessDenied, LostBy, NotConnected, TransportError
 
 from . import frames
 from .address import BrokerAddress, Host

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 from aiormq.abc import DeliveredMessage
 
-from acemq.headers import ACQUIRED_COUNT, DELIVERY_COUNT, STREAM_OFFSET, Headers
-from acemq.transport import Delivery
+from acemq.core.headers import ACQUIRED_COUNT, DELIVERY_COUNT, STREAM_OFFSET, Headers
+from acemq.core.transport import Delivery
 
 from . import frames, methods
 from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection, close_channel

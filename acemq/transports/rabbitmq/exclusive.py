@@ -14,8 +14,8 @@ from hashlib import sha256
 
 import aiormq
 
-from acemq.topology import MAX_NAME_BYTES, Declaration
-from acemq.transport import QueueMissing, TimedOut, TransportError
+from acemq.core.topology import MAX_NAME_BYTES, Declaration
+from acemq.core.transport import QueueMissing, TimedOut, TransportError
 
 from . import frames, methods
 from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection, close_channel

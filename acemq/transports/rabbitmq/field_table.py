@@ -18,10 +18,10 @@ from struct import Struct
 from struct import error as StructError
 from typing import TypeVar, cast, overload
 
-from acemq import headers as h
+from acemq.core import headers as h
+from acemq.core.headers import Headers, HeaderValue, check
+from acemq.core.transport import BadHeader
 from acemq.errors import ConfigurationError
-from acemq.headers import Headers, HeaderValue, check
-from acemq.transport import BadHeader
 
 D = TypeVar("D")
 

@@ -12,10 +12,10 @@ from struct import Struct
 
 import msgspec
 
+from acemq.core.headers import ID, Headers
+from acemq.core.security import redact_user
+from acemq.core.transport import AmqpProperties, MessageTooLarge, Outgoing, TransportError, Unroutable
 from acemq.errors import AcemqError, CapabilityError
-from acemq.headers import ID, Headers
-from acemq.security import redact_user
-from acemq.transport import AmqpProperties, MessageTooLarge, Outgoing, TransportError, Unroutable
 
 from . import field_table
 

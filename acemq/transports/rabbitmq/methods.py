@@ -16,10 +16,10 @@ from aiormq import spec
 from aiormq.abc import ArgumentsType
 from pamqp.base import Frame
 
+from acemq.core.headers import HeaderValue
+from acemq.core.topology import Declaration, check_key
+from acemq.core.transport import Kind, TransportError
 from acemq.errors import ConfigurationError
-from acemq.headers import HeaderValue
-from acemq.topology import Declaration, check_key
-from acemq.transport import Kind, TransportError
 
 from . import field_table
 

@@ -17,14 +17,13 @@ from typing import Any, TypeVar
 
 from msgspec.structs import replace
 
-from acemq._aio import OwnLoop, supervise
-from acemq._checks import check_range
-from acemq.clock import Clock, check_duration
-from acemq.errors import CapabilityError, ConfigurationError
-from acemq.retry import Backoff
-from acemq.security.exposure import exposure_notes, warn_if_exposed
-from acemq.topology import Topology
-from acemq.transport import (
+from acemq._util.aio import OwnLoop, supervise
+from acemq._util.checks import check_range
+from acemq.core.clock import Clock, check_duration
+from acemq.core.retry import Backoff
+from acemq.core.security.exposure import exposure_notes, warn_if_exposed
+from acemq.core.topology import Topology
+from acemq.core.transport import (
     ApplyMode,
     Capabilities,
     Delivery,
@@ -42,6 +41,7 @@ from acemq.transport import (
     TransportError,
     TransportState,
 )
+from acemq.errors import CapabilityError, ConfigurationError
 from acemq.transports.base.arguments import check_mode
 from acemq.transports.base.life_cycle import LifeCycle
 from acemq.transports.base.reconnecting import FailureLog

@@ -19,8 +19,8 @@ from typing import Protocol, cast
 
 import msgspec
 
-from acemq._reasons import failure_text
-from acemq.transport import LostBy
+from acemq.core.reasons import failure_text
+from acemq.core.transport import LostBy
 from acemq.transports.base.events import Condition
 
 from . import frames

@@ -14,9 +14,8 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from typing import cast
 
-from acemq.clock import Clock, Timer
-from acemq.errors import AcemqError
-from acemq.transport import (
+from acemq.core.clock import Clock, Timer
+from acemq.core.transport import (
     Blocked,
     LostBy,
     MessageRefused,
@@ -28,6 +27,7 @@ from acemq.transport import (
     TransportError,
     Unroutable,
 )
+from acemq.errors import AcemqError
 from acemq.transports.base.events import Condition
 
 from . import frames

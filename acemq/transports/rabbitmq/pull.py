@@ -7,8 +7,8 @@ from collections import OrderedDict
 from collections.abc import Coroutine, Iterable, Sequence
 from typing import Any
 
-from acemq._aio import shielded
-from acemq.transport import Delivery, NotConnected, TimedOut, TransportError
+from acemq._util.aio import shielded
+from acemq.core.transport import Delivery, NotConnected, TimedOut, TransportError
 
 from .broker_errors import queue_error
 from .connection import ANSWER_TIMEOUT_SECONDS, AmqpConnection

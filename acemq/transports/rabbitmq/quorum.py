@@ -16,9 +16,9 @@ from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import NamedTuple, cast
 
-from acemq.headers import HeaderValue
-from acemq.topology import Declaration
-from acemq.transport import TimedOut, TransportError
+from acemq.core.headers import HeaderValue
+from acemq.core.topology import Declaration
+from acemq.core.transport import TimedOut, TransportError
 
 from . import methods
 from .broker_errors import drift_of, queue_error

@@ -8,11 +8,11 @@ import random
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
-from acemq._aio import shielded
-from acemq.clock import Clock
+from acemq._util.aio import shielded
+from acemq.core.clock import Clock
+from acemq.core.retry import Backoff
+from acemq.core.transport import NotConnected, Phase, TransportError
 from acemq.errors import SecurityError
-from acemq.retry import Backoff
-from acemq.transport import NotConnected, Phase, TransportError
 from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
 
 from .address import BrokerAddress, Host

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
+from acemq.core.headers import STREAM_OFFSET, HeaderValue
+from acemq.core.transport import Delivery
 from acemq.errors import ConfigurationError
-from acemq.headers import STREAM_OFFSET, HeaderValue
-from acemq.transport import Delivery
 
 from .connection import AmqpConnection
 from .delivery_channel import ConsumerChannel

@@ -13,11 +13,10 @@ from typing import Any, cast
 import msgspec
 from msgspec.structs import replace
 
-from acemq._aio import shielded, supervise
-from acemq.clock import Clock
-from acemq.errors import AcemqError, ClosedError, ConfigurationError
-from acemq.headers import STREAM_OFFSET, HeaderValue, check
-from acemq.transport import (
+from acemq._util.aio import shielded, supervise
+from acemq.core.clock import Clock
+from acemq.core.headers import STREAM_OFFSET, HeaderValue, check
+from acemq.core.transport import (
     Delivery,
     LostBy,
     NotConnected,
@@ -29,6 +28,7 @@ from acemq.transport import (
     TimedOut,
     TransportError,
 )
+from acemq.errors import AcemqError, ClosedError, ConfigurationError
 from acemq.transports.base.events import Condition
 
 from .broker_errors import queue_error

@@ -12,9 +12,8 @@ from typing import NamedTuple, TypeVar
 from aiormq import Channel
 from msgspec.structs import replace
 
-from acemq.clock import Clock
-from acemq.errors import ConfigurationError, DriftError, TopologyError
-from acemq.topology import (
+from acemq.core.clock import Clock
+from acemq.core.topology import (
     DEAD_LETTER_EXCHANGE,
     Declaration,
     Finding,
@@ -25,7 +24,7 @@ from acemq.topology import (
     dead_letter_topology,
     problem_text,
 )
-from acemq.transport import (
+from acemq.core.transport import (
     ApplyMode,
     Depth,
     ExchangeMissing,
@@ -35,6 +34,7 @@ from acemq.transport import (
     TimedOut,
     TransportError,
 )
+from acemq.errors import ConfigurationError, DriftError, TopologyError
 
 from . import capabilities, methods
 from .broker_errors import access_denied, drift_of

@@ -8,8 +8,8 @@ from collections.abc import Callable, Sequence
 
 import msgspec
 
+from acemq.core.transport import Delivery, Settled, Settlement, Verb
 from acemq.errors import CapabilityError
-from acemq.transport import Delivery, Settled, Settlement, Verb
 
 from . import frames
 from .frames import MalformedFrameError

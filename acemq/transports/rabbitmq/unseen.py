@@ -1,4 +1,4 @@
-"""Returns deliveries that the engine has never got, by the rule of `acemq.delivery_limit`."""
+"""Returns deliveries that the engine has never got, by the rule of `acemq.core.delivery_limit`."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ import asyncio
 import logging
 from collections.abc import Callable
 
-from acemq.clock import Clock
-from acemq.delivery_limit import equal_copy, needs_copy
+from acemq.core.clock import Clock
+from acemq.core.delivery_limit import equal_copy, needs_copy
+from acemq.core.transport import Capabilities, Delivery, Settlement, Verb
 from acemq.errors import AcemqError
-from acemq.transport import Capabilities, Delivery, Settlement, Verb
 
 from .publisher import AmqpPublisher
 from .reconnector import Reconnector

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from acemq._redis import parse
-from acemq.transport import Transport
+from acemq._drivers.redis import parse
+from acemq.core.transport import Transport
 
 from .options import read_options
 from .port import RedisTransport

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import random
 
-from acemq.transport import TimedOut
+from acemq.core.transport import TimedOut
 
 MAX_ATTEMPTS = 20
 ATTEMPTS_WITHOUT_PAUSE = 2

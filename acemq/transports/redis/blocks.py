@@ -7,9 +7,9 @@ import logging
 from collections.abc import Callable
 from contextlib import suppress
 
-from acemq._redis import RedisClient, RedisConnection
+from acemq._drivers.redis import RedisClient, RedisConnection
+from acemq.core.transport import Blocked
 from acemq.errors import AcemqError
-from acemq.transport import Blocked
 from acemq.transports.base.events import TimedEvent
 
 from .entries import milliseconds

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from acemq._redis import RedisFacts
-from acemq.security.exposure import exposure_notes
-from acemq.transport import FOREVER, Capabilities
+from acemq._drivers.redis import RedisFacts
+from acemq.core.security.exposure import exposure_notes
+from acemq.core.transport import FOREVER, Capabilities
 from acemq.transports.base.options import lease_terms
 
 from .options import RedisOptions

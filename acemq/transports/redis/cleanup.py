@@ -7,8 +7,8 @@ import logging
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from acemq.core.transport import TransportError
 from acemq.errors import AcemqError
-from acemq.transport import TransportError
 
 from . import scripts
 from .batches import MAX_ITEMS_PER_SCRIPT

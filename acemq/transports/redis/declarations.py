@@ -14,8 +14,8 @@ from typing import cast
 
 import msgspec
 
-from acemq.topology import ExchangeKind, Topology
-from acemq.transport import QueueMissing
+from acemq.core.topology import ExchangeKind, Topology
+from acemq.core.transport import QueueMissing
 from acemq.transports.base.routing import TopologySnapshot
 from acemq.transports.base.topology import decode_queue, encode_queue, is_private
 

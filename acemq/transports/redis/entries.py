@@ -10,10 +10,18 @@ from functools import lru_cache
 
 import msgspec
 
+from acemq.core.headers import NONE, Headers, from_text, to_text
+from acemq.core.topology import check_key
+from acemq.core.transport import (
+    BadHeader,
+    Delivery,
+    MessageRefused,
+    MessageTooLarge,
+    Outgoing,
+    Published,
+    PublishResult,
+)
 from acemq.errors import AcemqError, ConfigurationError
-from acemq.headers import NONE, Headers, from_text, to_text
-from acemq.topology import check_key
-from acemq.transport import BadHeader, Delivery, MessageRefused, MessageTooLarge, Outgoing, Published, PublishResult
 from acemq.transports.base.leases import DeliveryLease
 
 from .keys import RedisQueue

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from acemq._redis import Argument
+from acemq._drivers.redis import Argument
 
 from . import scripts
 from .batches import MAX_ITEMS_PER_SCRIPT

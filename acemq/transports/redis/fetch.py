@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, Any, Literal
 
 import msgspec
 
-from acemq._redis import Argument, RedisConnection, ReplyLost
+from acemq._drivers.redis import Argument, RedisConnection, ReplyLost
+from acemq.core.transport import ROUTED, Delivery, TransportError
 from acemq.errors import AcemqError
-from acemq.transport import ROUTED, Delivery, TransportError
 from acemq.transports.base.leases import LeaseHolder
 from acemq.transports.base.topology import queue_for_expired
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from urllib.parse import quote
 
-from acemq.topology import Queue
+from acemq.core.topology import Queue
 
 _QUEUE_KEYS = (
     "m",  # hash: id of the declaration, cursors, counters, active consumer, watcher of the next due time

@@ -6,7 +6,7 @@ from collections.abc import Collection
 from secrets import token_hex
 from typing import Any
 
-from acemq._redis import Argument, LuaScript
+from acemq._drivers.redis import Argument, LuaScript
 
 from . import scripts
 from .keys import topology_key

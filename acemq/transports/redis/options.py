@@ -8,13 +8,13 @@ from datetime import timedelta
 import msgspec
 from msgspec.structs import replace
 
-from acemq._redis import RedisAddress, RedisClient, check_prefix
-from acemq._urls import parse_bool, parse_number
-from acemq.clock import SYSTEM, Clock, check_duration
+from acemq._drivers.redis import RedisAddress, RedisClient, check_prefix
+from acemq._util.urls import parse_bool, parse_number
+from acemq.core.clock import SYSTEM, Clock, check_duration
+from acemq.core.retry import Backoff
+from acemq.core.security import CredentialsSource, Tls
+from acemq.core.transport import TransportState
 from acemq.errors import ConfigurationError
-from acemq.retry import Backoff
-from acemq.security import CredentialsSource, Tls
-from acemq.transport import TransportState
 from acemq.transports.base.options import (
     COMMON_CHECKS,
     OptionCheck,

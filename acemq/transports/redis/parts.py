@@ -7,8 +7,8 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import TypeVar
 
-from acemq._aio import OwnLoop, supervise
-from acemq._redis import RedisAddress
+from acemq._drivers.redis import RedisAddress
+from acemq._util.aio import OwnLoop, supervise
 from acemq.errors import AcemqError, ClosedError
 from acemq.transports.base.leases import PulledDeliveries
 

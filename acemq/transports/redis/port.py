@@ -8,10 +8,9 @@ from datetime import timedelta
 
 from msgspec.structs import replace
 
-from acemq._redis import RedisAddress
-from acemq.errors import CapabilityError
-from acemq.topology import Topology
-from acemq.transport import (
+from acemq._drivers.redis import RedisAddress
+from acemq.core.topology import Topology
+from acemq.core.transport import (
     ApplyMode,
     Capabilities,
     Delivery,
@@ -27,6 +26,7 @@ from acemq.transport import (
     Sink,
     TransportState,
 )
+from acemq.errors import CapabilityError
 from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
 from acemq.transports.base.leases import report_stale
 from acemq.transports.base.life_cycle import LifeCycle

@@ -6,9 +6,8 @@ import asyncio
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 
-from acemq._redis import Argument, ForeignKeyFound, RedisConnection
-from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
-from acemq.transport import (
+from acemq._drivers.redis import Argument, ForeignKeyFound, RedisConnection
+from acemq.core.transport import (
     ROUTED,
     Blocked,
     ExchangeMissing,
@@ -21,6 +20,7 @@ from acemq.transport import (
     TransportError,
     Unroutable,
 )
+from acemq.errors import AcemqError, CapabilityError, ClosedError, ConfigurationError
 from acemq.transports.base.events import Condition
 
 from . import scripts

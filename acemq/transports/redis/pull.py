@@ -6,8 +6,8 @@ import asyncio
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
+from acemq.core.transport import Delivery
 from acemq.errors import ClosedError
-from acemq.transport import Delivery
 
 from .entries import EntryLease
 from .fetch import RedisFetcher

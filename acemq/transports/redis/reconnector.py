@@ -7,11 +7,11 @@ import logging
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, TypeVar
 
-from acemq._redis import Argument, CommandRefused, LuaScript, RedisAddress, RedisFacts, ReplyLost
-from acemq.clock import SYSTEM
-from acemq.envelope import new_id
+from acemq._drivers.redis import Argument, CommandRefused, LuaScript, RedisAddress, RedisFacts, ReplyLost
+from acemq.core.clock import SYSTEM
+from acemq.core.envelope import new_id
+from acemq.core.transport import NotConnected, Phase, TransportError
 from acemq.errors import ConfigurationError, SecurityError
-from acemq.transport import NotConnected, Phase, TransportError
 from acemq.transports.base.events import TimedEvent
 from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
 

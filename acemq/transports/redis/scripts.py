@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from acemq._redis import LuaScript
+from acemq._drivers.redis import LuaScript
 
 
 def _script(*names: str) -> LuaScript:

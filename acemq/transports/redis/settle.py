@@ -12,10 +12,10 @@ from datetime import timedelta
 from functools import partial
 from typing import cast
 
-from acemq._redis import Argument, ReplyLost
+from acemq._drivers.redis import Argument, ReplyLost
+from acemq.core.headers import to_text
+from acemq.core.transport import Blocked, Delivery, NotConnected, Renewal, Settled, Settlement, TransportError, Verb
 from acemq.errors import ClosedError, ConfigurationError
-from acemq.headers import to_text
-from acemq.transport import Blocked, Delivery, NotConnected, Renewal, Settled, Settlement, TransportError, Verb
 from acemq.transports.base.leases import report_stale
 
 from . import scripts

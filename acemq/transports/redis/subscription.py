@@ -7,10 +7,10 @@ import logging
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
-from acemq._aio import supervise
-from acemq._redis import ReplyLost
+from acemq._drivers.redis import ReplyLost
+from acemq._util.aio import supervise
+from acemq.core.transport import LostBy, NotConnected, QueueMissing, Sink, SubscriptionPhase, TransportError
 from acemq.errors import ClosedError
-from acemq.transport import LostBy, NotConnected, QueueMissing, Sink, SubscriptionPhase, TransportError
 from acemq.transports.base.subscription import LeasedSubscription
 
 from .entries import EntryLease

@@ -13,9 +13,9 @@ from contextlib import suppress
 from secrets import token_hex
 from typing import Any
 
-from acemq._redis import Argument, ForeignKeyFound, LuaScript
-from acemq.topology import Binding, Finding, Topology, check_drift, without
-from acemq.transport import AccessDenied, ApplyMode, ExchangeMissing, Kind, QueueMissing, TransportError
+from acemq._drivers.redis import Argument, ForeignKeyFound, LuaScript
+from acemq.core.topology import Binding, Finding, Topology, check_drift, without
+from acemq.core.transport import AccessDenied, ApplyMode, ExchangeMissing, Kind, QueueMissing, TransportError
 from acemq.transports.base.topology import as_created, check_bindings, find_differences, is_private, private_part
 
 from . import scripts

@@ -5,8 +5,8 @@ from __future__ import annotations
 from importlib import import_module
 from typing import Any
 
+from acemq.core.transport import Transport
 from acemq.errors import MissingExtraError
-from acemq.transport import Transport
 
 
 def transport(url: str, /, **options: Any) -> Transport:
@@ -15,8 +15,8 @@ def transport(url: str, /, **options: Any) -> Transport:
     `acemq.transports.sql.options.DatabaseOptions` has the options.
     """
     try:
-        from acemq._sql.address import needing_driver, parse
-        from acemq._sql.engines import for_pooler
+        from acemq._drivers.sql.address import needing_driver, parse
+        from acemq._drivers.sql.engines import for_pooler
         from acemq.transports.sql.options import read_options
 
         from . import port

@@ -11,7 +11,7 @@ from typing import TypeVar
 
 import sqlalchemy as sa
 
-from acemq._sql.statements import Statements, decode_text
+from acemq._drivers.sql.statements import Statements, decode_text
 
 from .exclusive import acquire_lease
 from .routes import RoutingTable, load_routes

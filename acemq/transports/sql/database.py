@@ -19,20 +19,20 @@ import sqlalchemy as sa
 from sqlalchemy import event, exc
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
-from acemq._aio import shielded
-from acemq._sql.address import Address
-from acemq._sql.database import Work, drop_idle, run_transaction
-from acemq._sql.dialects import Dialect, ErrorKind
-from acemq._sql.driver_connection import is_closed, is_ended_by_server, terminate
-from acemq._sql.engines import Login, connecting
-from acemq._sql.errors import advice_for, error_text
-from acemq._sql.isolation import isolation_level
-from acemq._sql.server import ServerInfo, read_server_info
-from acemq._sql.sqlite_file import FileThread, SqliteFile
-from acemq._sql.statements import Statements, TableNames
+from acemq._drivers.sql.address import Address
+from acemq._drivers.sql.database import Work, drop_idle, run_transaction
+from acemq._drivers.sql.dialects import Dialect, ErrorKind
+from acemq._drivers.sql.driver_connection import is_closed, is_ended_by_server, terminate
+from acemq._drivers.sql.engines import Login, connecting
+from acemq._drivers.sql.errors import advice_for, error_text
+from acemq._drivers.sql.isolation import isolation_level
+from acemq._drivers.sql.server import ServerInfo, read_server_info
+from acemq._drivers.sql.sqlite_file import FileThread, SqliteFile
+from acemq._drivers.sql.statements import Statements, TableNames
+from acemq._util.aio import shielded
+from acemq.core.security.handshake import handshake_error
+from acemq.core.transport import AccessDenied, MessageRefused, NotConnected, SchemaMissing, TransportError
 from acemq.errors import AcemqError, ConfigurationError
-from acemq.security.handshake import handshake_error
-from acemq.transport import AccessDenied, MessageRefused, NotConnected, SchemaMissing, TransportError
 
 from . import schema
 from .options import DatabaseOptions

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 import sqlalchemy as sa
 from sqlalchemy import exc
 
-from acemq._aio import shielded
-from acemq._sql.idle_limit import with_idle_limit
-from acemq._sql.statements import Statements, decode_text
-from acemq.transport import TransportError
+from acemq._drivers.sql.idle_limit import with_idle_limit
+from acemq._drivers.sql.statements import Statements, decode_text
+from acemq._util.aio import shielded
+from acemq.core.transport import TransportError
 
 if TYPE_CHECKING:
     from .operations import SqlOperations

@@ -9,10 +9,10 @@ from operator import itemgetter
 import msgspec
 import sqlalchemy as sa
 
-from acemq._sql.dialects import Dialect
-from acemq._sql.statements import Row, Statements, decode_text
-from acemq.headers import ID, NONE, Headers, from_text
-from acemq.transport import Delivery
+from acemq._drivers.sql.dialects import Dialect
+from acemq._drivers.sql.statements import Row, Statements, decode_text
+from acemq.core.headers import ID, NONE, Headers, from_text
+from acemq.core.transport import Delivery
 from acemq.transports.base.leases import LeaseHolder
 
 from .publish import StoredProperties, decode_properties

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from acemq._sql.address import Address
-from acemq._sql.ddl import TableLocation
-from acemq._sql.statements import TableNames
+from acemq._drivers.sql.address import Address
+from acemq._drivers.sql.ddl import TableLocation
+from acemq._drivers.sql.statements import TableNames
 
 from . import schema
 from .database import database_of

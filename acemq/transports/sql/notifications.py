@@ -13,9 +13,9 @@ from hashlib import sha256
 from math import inf
 from typing import Protocol
 
-from acemq._sql.errors import error_text
-from acemq._sql.notifications import PostgresListener
-from acemq._sql.statements import TableNames
+from acemq._drivers.sql.errors import error_text
+from acemq._drivers.sql.notifications import PostgresListener
+from acemq._drivers.sql.statements import TableNames
 
 from .database import Database, FileDatabase, ServerDatabase
 

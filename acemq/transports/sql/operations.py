@@ -16,14 +16,13 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
-from acemq._aio import OwnLoop
-from acemq._sql.errors import error_text
-from acemq._sql.idle_limit import with_idle_limit
-from acemq.clock import SYSTEM
-from acemq.envelope import new_id
-from acemq.errors import AcemqError
-from acemq.topology import Topology, merge_latest
-from acemq.transport import (
+from acemq._drivers.sql.errors import error_text
+from acemq._drivers.sql.idle_limit import with_idle_limit
+from acemq._util.aio import OwnLoop
+from acemq.core.clock import SYSTEM
+from acemq.core.envelope import new_id
+from acemq.core.topology import Topology, merge_latest
+from acemq.core.transport import (
     ApplyMode,
     Capabilities,
     Finding,
@@ -35,6 +34,7 @@ from acemq.transport import (
     Settled,
     TransportError,
 )
+from acemq.errors import AcemqError
 from acemq.transports.base.coalescer import Coalescer
 from acemq.transports.base.events import TimedEvent
 from acemq.transports.base.leases import PulledDeliveries

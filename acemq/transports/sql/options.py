@@ -10,16 +10,16 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
-from acemq._sql.address import Address
-from acemq._sql.dialects import DIALECTS
-from acemq._sql.engines import check_login
-from acemq._sql.sqlite_file import Durability
-from acemq._urls import parse_bool, parse_number
-from acemq.clock import SYSTEM, Clock, check_duration
+from acemq._drivers.sql.address import Address
+from acemq._drivers.sql.dialects import DIALECTS
+from acemq._drivers.sql.engines import check_login
+from acemq._drivers.sql.sqlite_file import Durability
+from acemq._util.urls import parse_bool, parse_number
+from acemq.core.clock import SYSTEM, Clock, check_duration
+from acemq.core.retry import Backoff
+from acemq.core.security import CredentialsSource, Tls
+from acemq.core.transport import TransportState
 from acemq.errors import ConfigurationError
-from acemq.retry import Backoff
-from acemq.security import CredentialsSource, Tls
-from acemq.transport import TransportState
 from acemq.transports.base.options import (
     COMMON_CHECKS,
     OptionCheck,

@@ -12,13 +12,12 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from acemq._aio import shielded
-from acemq._sql.address import Address
-from acemq._sql.asyncmy_driver import sendable_bytes
-from acemq.errors import AcemqError, ClosedError, ConfigurationError
-from acemq.security.exposure import exposure_notes
-from acemq.topology import Topology, without
-from acemq.transport import (
+from acemq._drivers.sql.address import Address
+from acemq._drivers.sql.asyncmy_driver import sendable_bytes
+from acemq._util.aio import shielded
+from acemq.core.security.exposure import exposure_notes
+from acemq.core.topology import Topology, without
+from acemq.core.transport import (
     FOREVER,
     ApplyMode,
     Capabilities,
@@ -39,6 +38,7 @@ from acemq.transport import (
     TransportError,
     TransportState,
 )
+from acemq.errors import AcemqError, ClosedError, ConfigurationError
 from acemq.transports.base.arguments import check_mode, check_pull, check_subscription
 from acemq.transports.base.events import TimedEvent
 from acemq.transports.base.leases import report_stale

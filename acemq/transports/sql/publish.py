@@ -13,12 +13,11 @@ from typing import Any, TypeVar
 import msgspec
 import sqlalchemy as sa
 
-from acemq._sql.dialects import Dialect
-from acemq._sql.statements import Statements, decode_text
-from acemq.errors import AcemqError, CapabilityError, ConfigurationError
-from acemq.headers import ID, Headers, as_json, in_ascii, to_text
-from acemq.topology import check_key
-from acemq.transport import (
+from acemq._drivers.sql.dialects import Dialect
+from acemq._drivers.sql.statements import Statements, decode_text
+from acemq.core.headers import ID, Headers, as_json, in_ascii, to_text
+from acemq.core.topology import check_key
+from acemq.core.transport import (
     ROUTED,
     BadHeader,
     Delivery,
@@ -29,6 +28,7 @@ from acemq.transport import (
     PublishResult,
     Unroutable,
 )
+from acemq.errors import AcemqError, CapabilityError, ConfigurationError
 
 from .routes import QueueRow, RoutingTable, load_routes, microseconds
 

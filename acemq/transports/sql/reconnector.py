@@ -8,14 +8,14 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from typing import Any, TypeVar
 
-from acemq._aio import shielded
-from acemq._reasons import no_answer
-from acemq._sql.database import Work, retry_transaction
-from acemq._sql.dialects import ErrorKind
-from acemq._sql.errors import error_text, is_refused_login
-from acemq.clock import SYSTEM
+from acemq._drivers.sql.database import Work, retry_transaction
+from acemq._drivers.sql.dialects import ErrorKind
+from acemq._drivers.sql.errors import error_text, is_refused_login
+from acemq._util.aio import shielded
+from acemq.core.clock import SYSTEM
+from acemq.core.reasons import no_answer
+from acemq.core.transport import Phase, TransportError
 from acemq.errors import AcemqError, SecurityError
-from acemq.transport import Phase, TransportError
 from acemq.transports.base.reconnecting import BaseReconnector, FailureLog
 
 from .database import Database

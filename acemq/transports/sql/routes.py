@@ -9,8 +9,8 @@ from typing import cast
 import msgspec
 import sqlalchemy as sa
 
-from acemq._sql.statements import Statements, decode_text
-from acemq.topology import ExchangeKind, Queue
+from acemq._drivers.sql.statements import Statements, decode_text
+from acemq.core.topology import ExchangeKind, Queue
 from acemq.transports.base.routing import TopologySnapshot
 from acemq.transports.base.topology import decode_queue, queue_for_expired
 

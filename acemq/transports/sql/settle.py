@@ -12,10 +12,10 @@ from datetime import timedelta
 import msgspec
 import sqlalchemy as sa
 
-from acemq._sql.dialects import Dialect
-from acemq._sql.statements import Statements, decode_text
-from acemq.headers import to_text
-from acemq.transport import Settlement, Verb
+from acemq._drivers.sql.dialects import Dialect
+from acemq._drivers.sql.statements import Statements, decode_text
+from acemq.core.headers import to_text
+from acemq.core.transport import Settlement, Verb
 from acemq.transports.base.leases import DeliveryLease
 
 from .publish import empty_if_default, encode_properties, once_if_equal

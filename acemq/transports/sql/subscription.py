@@ -6,8 +6,8 @@ import asyncio
 import logging
 from typing import TYPE_CHECKING
 
-from acemq._aio import shielded
-from acemq.transport import LostBy, NotConnected, QueueMissing, Sink, SubscriptionPhase, TransportError
+from acemq._util.aio import shielded
+from acemq.core.transport import LostBy, NotConnected, QueueMissing, Sink, SubscriptionPhase, TransportError
 from acemq.transports.base.subscription import LeasedSubscription
 
 from .exclusive import EXCLUSIVE_RENEW_SECONDS, ExclusiveLease

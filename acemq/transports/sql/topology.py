@@ -9,10 +9,10 @@ from random import randrange
 import msgspec
 import sqlalchemy as sa
 
-from acemq._sql.statements import Statements, decode_text
-from acemq.envelope import new_id
-from acemq.topology import Finding, Queue, Topology, check_drift
-from acemq.transport import AccessDenied, ApplyMode, Capabilities
+from acemq._drivers.sql.statements import Statements, decode_text
+from acemq.core.envelope import new_id
+from acemq.core.topology import Finding, Queue, Topology, check_drift
+from acemq.core.transport import AccessDenied, ApplyMode, Capabilities
 from acemq.transports.base.topology import as_created, check_bindings, encode_queue, find_differences, is_private
 
 from .routes import QueueRow, RoutingTable, load_routes, topology_version

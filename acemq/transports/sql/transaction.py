@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING
 import sqlalchemy as sa
 from sqlalchemy import event, exc
 
-from acemq._sql.caller_transaction import may_lose_savepoint
-from acemq._sql.commits import Committer, wake_after_commit
-from acemq._sql.dialects import DIALECTS, ErrorKind
-from acemq._sql.joining import CallerTransactions
+from acemq._drivers.sql.caller_transaction import may_lose_savepoint
+from acemq._drivers.sql.commits import Committer, wake_after_commit
+from acemq._drivers.sql.dialects import DIALECTS, ErrorKind
+from acemq._drivers.sql.joining import CallerTransactions
+from acemq.core.transport import Published, PublishResult, TransportError
 from acemq.errors import CapabilityError, ConfigurationError
-from acemq.transport import Published, PublishResult, TransportError
 
 from .publish import PreparedMessage, split_batch, write_messages
 

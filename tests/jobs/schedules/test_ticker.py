@@ -22,7 +22,7 @@ from acemq import (
     Until,
 )
 from acemq.jobs.schedules.declaring import change_of
-from acemq.stores.job_values import Cursor
+from acemq.jobs.values import Cursor
 from tests.jobs.schedules.fleet import DAY, MINUTE
 
 

@@ -11,7 +11,7 @@ from msgspec import structs
 
 from acemq import MemoryJobStore
 from acemq.jobs import Overlap, Worker
-from acemq.stores.job_values import Bury, JobClaim, Retry, Succeed
+from acemq.jobs.values import Bury, JobClaim, Retry, Succeed
 from tests.simulation.jobs import checker
 from tests.simulation.jobs.scenario import Event, Job, Scenario, Task
 from tests.simulation.quotes import ROOT, missing_quotes

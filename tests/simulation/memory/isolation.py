@@ -25,7 +25,7 @@ def isolated(scheduler, seed, errors):
         "time.time": wall_time,
         "asyncio.Task": Task,
         # It watches the loop from a thread, in real time, and only reports.
-        "acemq._aio.loop_watch.LoopWatch.begin": lambda watch: None,
+        "acemq._util.aio.loop_watch.LoopWatch.begin": lambda watch: None,
     }
     with ExitStack() as stack:
         for name, replacement in replacements.items():

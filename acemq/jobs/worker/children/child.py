@@ -14,14 +14,14 @@ from typing import TypeAlias
 
 import msgspec
 
-from acemq._aio import SingleThreadExecutor, wait_until_done
+from acemq._util.aio import SingleThreadExecutor, wait_until_done
 from acemq.errors import ChildDiedError
 from acemq.jobs.context import RunControl
+from acemq.jobs.values import Progress
 from acemq.jobs.worker.children import logs
 from acemq.jobs.worker.children.messages import Channel, Load, LogLine, Message, Question, Reply, RunTask, Setup
 from acemq.jobs.worker.children.pickling import MainModule, dumps
 from acemq.jobs.worker.children.spawning import kill, spawned
-from acemq.stores.job_values import Progress
 
 log = logging.getLogger("acemq")
 

@@ -9,9 +9,9 @@ from typing import Any, NoReturn, cast
 
 from acemq.errors import FatalError, JobStoppedError
 from acemq.jobs.context import CancelReason, JobContext, RunControl
+from acemq.jobs.values import Progress
 from acemq.jobs.worker.children.messages import Channel, Question, Reply, RunTask
 from acemq.jobs.worker.children.pickling import loads
-from acemq.stores.job_values import Progress
 
 
 def refuse_steps(task: str) -> NoReturn:

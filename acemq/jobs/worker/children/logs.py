@@ -6,10 +6,10 @@ import logging
 from collections.abc import Mapping
 from typing import cast
 
+from acemq.core.telemetry import text_of
 from acemq.jobs.context import CURRENT_JOB
 from acemq.jobs.worker.children.messages import Channel, LogLine
 from acemq.jobs.worker.children.pickling import dumps, loads
-from acemq.telemetry import text_of
 
 _PLAIN = (str, int, float, bool, bytes, type(None))
 _MAX_DEPTH = 8

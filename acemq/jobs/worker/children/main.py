@@ -17,10 +17,12 @@ from typing import Any
 
 from opentelemetry.context import attach
 
-from acemq._aio.django_connections import call_as_request
-from acemq._aio.memory import resident_bytes
-from acemq._aio.signals import StopSignals
-from acemq.ack import Ack
+from acemq._util.aio.memory import resident_bytes
+from acemq._util.aio.run_scope import run_scope
+from acemq._util.aio.signals import StopSignals
+from acemq.core.ack import Ack
+from acemq.core.telemetry import text_of
+from acemq.core.telemetry.spans import context_of, span_context_in
 from acemq.errors import FatalError
 from acemq.jobs.context import CURRENT_JOB
 from acemq.jobs.worker.children.context import ChildContext, ChildRun
@@ -29,8 +31,6 @@ from acemq.jobs.worker.children.messages import Channel, Load, Reply, RunTask, S
 from acemq.jobs.worker.children.pickling import dumps, load_when_needed, loads
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.children.spawning import STOP_SIGNALS, disconnect, inherited_pipe
-from acemq.telemetry import text_of
-from acemq.telemetry.spans import context_of, span_context_in
 
 
 def main() -> None:
@@ -101,7 +101,7 @@ class _Child:
         attach(context_of(span_context_in(call.trace)))
         with closing(run):
             first = (context,) if call.takes_context else ()
-            value = call_as_request(partial(self._functions[call.task], *first, **arguments))
+            value = run_scope.in_thread(partial(self._functions[call.task], *first, **arguments))
             if inspect.isawaitable(value):  # a plain decorator around an `async def` has not done the work yet
                 value = asyncio.run(_awaited(value))
         return value if call.keeps_result or isinstance(value, Ack | BaseException) else None

@@ -10,8 +10,8 @@ from typing import Any, TypeAlias
 
 import msgspec
 
+from acemq.jobs.values import FetchedJob, Progress
 from acemq.jobs.worker.children.pickling import MainModule
-from acemq.stores.job_values import FetchedJob, Progress
 
 # To the child
 

@@ -11,20 +11,20 @@ from typing import Any, ClassVar
 from msgspec.structs import replace
 from opentelemetry.trace import get_current_span
 
-from acemq._aio.memory import size_text
-from acemq._urls import without_secrets
-from acemq.clock import Clock, Timer
+from acemq._util.aio.memory import size_text
+from acemq._util.urls import without_secrets
+from acemq.core.clock import Clock, Timer
+from acemq.core.telemetry import text_of
+from acemq.core.telemetry.spans import headers_of
 from acemq.errors import ChildDiedError, ConfigurationError, FatalError, JobError
 from acemq.jobs.context import RunControl
 from acemq.jobs.task import Task
+from acemq.jobs.values import FetchedJob
 from acemq.jobs.worker.children.child import TaskProcess
 from acemq.jobs.worker.children.hooks import HOOKS
 from acemq.jobs.worker.children.logs import log_levels
 from acemq.jobs.worker.children.messages import Load, RunTask
 from acemq.jobs.worker.children.pickling import dumps, loads
-from acemq.stores.job_values import FetchedJob
-from acemq.telemetry import text_of
-from acemq.telemetry.spans import headers_of
 
 log = logging.getLogger("acemq")
 

@@ -10,7 +10,7 @@ from collections.abc import Generator
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any
 
-from acemq._aio.forks import after_fork
+from acemq._util.aio.forks import after_fork
 from acemq.jobs.worker.children.messages import Channel
 
 STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)

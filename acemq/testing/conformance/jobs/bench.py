@@ -8,8 +8,9 @@ from collections.abc import Awaitable, Callable, Collection, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any, TypeVar
 
-from acemq.clock import MovableClock
-from acemq.stores.job_values import (
+from acemq.core.clock import MovableClock
+from acemq.jobs.stores import JobStore
+from acemq.jobs.values import (
     Actor,
     Bury,
     DeadReason,
@@ -34,7 +35,6 @@ from acemq.stores.job_values import (
     Until,
     WorkerRecord,
 )
-from acemq.stores.jobs import JobStore
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 
 R = TypeVar("R")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from acemq.stores.job_values import (
+from acemq.jobs.values import (
     Breaker,
     BreakerReport,
     BreakerState,

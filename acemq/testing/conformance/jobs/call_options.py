@@ -5,8 +5,9 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-from acemq._inspection import implements
-from acemq.stores.job_values import (
+from acemq._util.inspection import implements
+from acemq.jobs.stores import JobStore, TransactionalJobWriter
+from acemq.jobs.values import (
     Bury,
     DeadReason,
     Dedupe,
@@ -18,7 +19,6 @@ from acemq.stores.job_values import (
     Requeue,
     Until,
 )
-from acemq.stores.jobs import JobStore, TransactionalJobWriter
 from acemq.testing.conformance.jobs.bench import HOUR, MINUTE, OPERATOR, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario

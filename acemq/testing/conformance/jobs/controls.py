@@ -7,10 +7,10 @@ from collections import Counter
 
 import pytest
 
-from acemq._inspection import implements
+from acemq._util.inspection import implements
 from acemq.errors import StaleRevisionError, UnknownQueueError
-from acemq.stores.job_values import Acted, Actor, CancelResult, DeadReason, JobEdit, JobState, Requeue
-from acemq.stores.jobs import ActRecorder, JobStore
+from acemq.jobs.stores import ActRecorder, JobStore
+from acemq.jobs.values import Acted, Actor, CancelResult, DeadReason, JobEdit, JobState, Requeue
 from acemq.testing.conformance.jobs.bench import HOUR, MINUTE, OPERATOR, SECOND, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario

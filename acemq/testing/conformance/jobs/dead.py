@@ -9,7 +9,7 @@ from itertools import product
 import pytest
 
 from acemq.errors import ConfigurationError, StaleRevisionError
-from acemq.stores.job_values import (
+from acemq.jobs.values import (
     Acted,
     Bury,
     DeadReason,

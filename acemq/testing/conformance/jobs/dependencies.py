@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from acemq.errors import JobRefusedError
-from acemq.stores.job_values import (
+from acemq.jobs.stores import JobStore
+from acemq.jobs.values import (
     DeadReason,
     Dedupe,
     JobFilter,
@@ -16,7 +17,6 @@ from acemq.stores.job_values import (
     Succeed,
     Until,
 )
-from acemq.stores.jobs import JobStore
 from acemq.testing.conformance.jobs.bench import DAY, OPERATOR, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.locks import work_off

@@ -6,10 +6,10 @@ from datetime import timedelta
 
 import pytest
 
-from acemq._inspection import implements
+from acemq._util.inspection import implements
 from acemq.errors import JobRefusedError, StoreFullError, WrongDatabaseError
-from acemq.stores.job_values import Dedupe, Inserted, JobFilter, JobState, JobView, Place, Until
-from acemq.stores.jobs import JobStore, TransactionalJobWriter
+from acemq.jobs.stores import JobStore, TransactionalJobWriter
+from acemq.jobs.values import Dedupe, Inserted, JobFilter, JobState, JobView, Place, Until
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, MINUTE, SECOND, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario

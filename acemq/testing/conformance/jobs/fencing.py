@@ -5,7 +5,8 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import Any
 
-from acemq.stores.job_values import (
+from acemq.jobs.stores import JobStore
+from acemq.jobs.values import (
     Bury,
     DeadReason,
     FencedId,
@@ -17,7 +18,6 @@ from acemq.stores.job_values import (
     Snooze,
     Succeed,
 )
-from acemq.stores.jobs import JobStore
 from acemq.testing.conformance.jobs.bench import (
     DAY,
     FETCH_LEASE,

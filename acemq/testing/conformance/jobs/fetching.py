@@ -7,8 +7,8 @@ import random
 from collections import Counter
 from typing import cast
 
-from acemq.stores.job_values import CancelResult, FencedId, JobState, StartPermit, Succeed, TaskLimits
-from acemq.stores.jobs import JobStore, StartingFetches
+from acemq.jobs.stores import JobStore, StartingFetches
+from acemq.jobs.values import CancelResult, FencedId, JobState, StartPermit, Succeed, TaskLimits
 from acemq.testing.conformance.jobs.bench import (
     DAY,
     FETCH_LEASE,

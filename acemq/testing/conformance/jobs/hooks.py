@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, ClassVar, NoReturn
 
-from acemq.clock import MovableClock
-from acemq.stores.jobs import JobStore
+from acemq.core.clock import MovableClock
+from acemq.jobs.stores import JobStore
 from acemq.testing.conformance.hooks import NotSupplied
 from acemq.testing.conformance.tcp_faults import TcpFaults
 

@@ -7,10 +7,10 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TypeVar
 
-from acemq._inspection import implements
+from acemq._util.inspection import implements
 from acemq.errors import StoreUnavailableError
-from acemq.stores.job_values import Dedupe, FencedId, JobState, Succeed, Until
-from acemq.stores.jobs import TransactionalJobWriter
+from acemq.jobs.stores import TransactionalJobWriter
+from acemq.jobs.values import Dedupe, FencedId, JobState, Succeed, Until
 from acemq.testing.conformance.hooks import Impossible
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks

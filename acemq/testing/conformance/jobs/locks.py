@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator
 
-from acemq.stores.job_values import (
+from acemq.jobs.stores import JobStore
+from acemq.jobs.values import (
     Bury,
     DeadReason,
     Dedupe,
@@ -19,7 +20,6 @@ from acemq.stores.job_values import (
     Succeed,
     Until,
 )
-from acemq.stores.jobs import JobStore
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, OPERATOR, SECOND, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario

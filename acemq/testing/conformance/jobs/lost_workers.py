@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
-from acemq.stores.job_values import DeadReason, JobState, JobView, Succeed
-from acemq.stores.jobs import JobStore
+from acemq.jobs.stores import JobStore
+from acemq.jobs.values import DeadReason, JobState, JobView, Succeed
 from acemq.testing.conformance.jobs.bench import DAY, HEARTBEAT_TIMEOUT, OPERATOR, SECOND, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario

@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 
 import msgspec
 
-from acemq.stores.job_values import (
+from acemq.jobs.values import (
     Bury,
     CancelResult,
     DeadReason,

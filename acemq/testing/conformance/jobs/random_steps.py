@@ -6,7 +6,7 @@ import random
 from collections import deque
 from datetime import timedelta
 
-from acemq.stores.job_values import (
+from acemq.jobs.values import (
     Bury,
     DeadReason,
     Dedupe,

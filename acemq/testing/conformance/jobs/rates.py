@@ -8,8 +8,8 @@ from datetime import datetime
 import pytest
 
 from acemq.errors import UnknownQueueError
-from acemq.stores.job_values import JobState, JobView, Rate, RateLimit, Retention, task_rate_key
-from acemq.stores.jobs import JobStore
+from acemq.jobs.stores import JobStore
+from acemq.jobs.values import JobState, JobView, Rate, RateLimit, Retention, task_rate_key
 from acemq.testing.conformance.jobs.bench import MINUTE, OPERATOR, SECOND, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario

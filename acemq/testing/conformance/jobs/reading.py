@@ -13,7 +13,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from acemq.errors import ConfigurationError, JobRefusedError, SchemaMissingError, StoreUnavailableError
-from acemq.stores.job_values import (
+from acemq.jobs.stores import JobStore
+from acemq.jobs.values import (
     CompletedKey,
     Count,
     DeadReason,
@@ -30,7 +31,6 @@ from acemq.stores.job_values import (
     Succeed,
     Until,
 )
-from acemq.stores.jobs import JobStore
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, MINUTE, OPERATOR, SECOND, START, Bench, retry
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario

@@ -5,8 +5,9 @@ from __future__ import annotations
 from contextlib import AsyncExitStack
 from datetime import timedelta
 
-from acemq._inspection import implements
-from acemq.stores.job_values import (
+from acemq._util.inspection import implements
+from acemq.jobs.stores import JobStore, TransactionalJobWriter
+from acemq.jobs.values import (
     MAX_RESULT_BYTES,
     STEP_NAME_LIMIT,
     EncodedResult,
@@ -19,7 +20,6 @@ from acemq.stores.job_values import (
     Succeed,
     TaskResult,
 )
-from acemq.stores.jobs import JobStore, TransactionalJobWriter
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, MINUTE, OPERATOR, SECOND, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario

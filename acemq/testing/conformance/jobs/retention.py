@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 
 from acemq.errors import UnknownQueueError
-from acemq.stores.job_values import Retention
+from acemq.jobs.values import Retention
 from acemq.testing.conformance.jobs.bench import DAY, MINUTE, OPERATOR, SECOND, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario

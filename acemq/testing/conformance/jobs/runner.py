@@ -8,7 +8,7 @@ from typing import Any, TypeAlias
 
 import msgspec
 
-from acemq.stores.job_values import JobStoreCapabilities
+from acemq.jobs.values import JobStoreCapabilities
 from acemq.testing.conformance.jobs.bench import Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.runner import (

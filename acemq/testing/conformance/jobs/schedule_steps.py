@@ -8,8 +8,8 @@ from msgspec.structs import replace
 
 from acemq.jobs.schedules.declaring import change_of
 from acemq.jobs.schedules.planning import plan_manual_run, plan_tick
-from acemq.stores.job_values.schedules import Occurrence, Overlap, ScheduledCall, ScheduleRecord, Tick
-from acemq.stores.jobs import JobStore
+from acemq.jobs.stores import JobStore
+from acemq.jobs.values.schedules import Occurrence, Overlap, ScheduledCall, ScheduleRecord, Tick
 from acemq.testing.conformance.jobs.bench import MINUTE, OPERATOR, Bench
 
 NAME = "nightly"

@@ -10,9 +10,9 @@ from msgspec.structs import replace
 
 from acemq.errors import UnknownScheduleError
 from acemq.jobs.schedules.declaring import change_of
-from acemq.stores.job_values import DeadReason, Retention
-from acemq.stores.job_values.schedules import NODE_KEPT, Misfire, Overlap, ScheduleChange, Scope
-from acemq.stores.jobs import JobStore
+from acemq.jobs.stores import JobStore
+from acemq.jobs.values import DeadReason, Retention
+from acemq.jobs.values.schedules import NODE_KEPT, Misfire, Overlap, ScheduleChange, Scope
 from acemq.testing.conformance.jobs.bench import DAY, HOUR, MINUTE, OPERATOR, SECOND, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario

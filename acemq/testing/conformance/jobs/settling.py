@@ -7,9 +7,10 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Any
 
-from acemq._inspection import implements
+from acemq._util.inspection import implements
 from acemq.errors import WrongDatabaseError
-from acemq.stores.job_values import (
+from acemq.jobs.stores import JobStore, TransactionalJobWriter
+from acemq.jobs.values import (
     Bury,
     CompletedKey,
     DeadReason,
@@ -26,7 +27,6 @@ from acemq.stores.job_values import (
     Succeed,
     Until,
 )
-from acemq.stores.jobs import JobStore, TransactionalJobWriter
 from acemq.testing.conformance.hooks import Impossible
 from acemq.testing.conformance.jobs.bench import (
     DAY,

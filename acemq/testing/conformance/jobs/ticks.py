@@ -13,9 +13,9 @@ from msgspec.structs import replace
 
 from acemq.errors import ScheduleBusyError, StoreFullError, StoreUnavailableError
 from acemq.jobs.schedules.planning import plan_tick
-from acemq.stores.job_values import JobFilter, Place, Requeue
-from acemq.stores.job_values.schedules import Overlap, Scope, Tick
-from acemq.stores.jobs import JobStore
+from acemq.jobs.stores import JobStore
+from acemq.jobs.values import JobFilter, Place, Requeue
+from acemq.jobs.values.schedules import Overlap, Scope, Tick
 from acemq.testing.conformance.hooks import Impossible
 from acemq.testing.conformance.jobs.bench import HOUR, MINUTE, OPERATOR, SECOND, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks

@@ -14,12 +14,12 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy import exc
 
-from acemq._sql.ddl import create_schema, script
-from acemq._sql.dialects import DIALECTS, Dialect, ErrorKind
-from acemq._sql.install_lock import install_lock
-from acemq._sql.statements import Statements, TableNames, decode_text
+from acemq._drivers.sql.ddl import create_schema, script
+from acemq._drivers.sql.dialects import DIALECTS, Dialect, ErrorKind
+from acemq._drivers.sql.install_lock import install_lock
+from acemq._drivers.sql.statements import Statements, TableNames, decode_text
+from acemq.core.transport import SchemaMissing
 from acemq.errors import ConfigurationError
-from acemq.transport import SchemaMissing
 
 from .metadata import tables
 

@@ -6,7 +6,7 @@ import argparse
 import sys
 from collections.abc import Sequence
 
-from acemq._sql.dialects import DIALECTS
+from acemq._drivers.sql.dialects import DIALECTS
 from acemq.errors import ConfigurationError
 
 from . import sql

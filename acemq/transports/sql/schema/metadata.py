@@ -7,9 +7,9 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.dialects import mysql
 
-from acemq._sql.dialects import DIALECTS
-from acemq._sql.statements import TableNames
-from acemq._sql.storage_parameters import storage_parameters
+from acemq._drivers.sql.dialects import DIALECTS
+from acemq._drivers.sql.statements import TableNames
+from acemq._drivers.sql.storage_parameters import storage_parameters
 from acemq.errors import ConfigurationError
 
 

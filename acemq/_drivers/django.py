@@ -1,0 +1,117 @@
+"""Gives each run of a handler, task or step the database connections of a Django request.
+
+Before and after a request, Django closes connections that are broken or too old. This module imports nothing of
+Django, and does nothing until the program has set Django up.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+import sys
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, TypeVar
+
+from acemq._util.aio.run_scope import run_scope
+
+R = TypeVar("R")
+
+log = logging.getLogger("acemq")
+
+
+def _call_as_request(call: Callable[[], R]) -> R:
+    """Make a call in a thread that acemq owns. The connections of that thread are closed when it ends."""
+    if not _is_set_up():
+        return call()
+    close_old_connections()
+    try:
+        return call()
+    finally:
+        if not hasattr(_thread, "connections"):
+            _thread.connections = _ThreadConnections()
+        _thread.connections.databases = close_old_connections()
+
+
+def close_old_connections(*, only_broken: bool = False) -> list[Any]:
+    """Close this thread's connections that are broken or too old. Returns Django's objects for all of them."""
+    databases: list[Any] = sys.modules["django.db"].connections.all(initialized_only=True)
+    for database in databases:
+        # Within a `TestCase`, Django would close the connection, and so undo the transaction of the test.
+        if database.in_atomic_block:
+            continue
+        database.health_check_done = False  # with CONN_HEALTH_CHECKS, the next query finds out if it is broken
+        if database.errors_occurred or not only_broken:
+            database.queries_log.clear()
+            try:
+                database.close_if_unusable_or_obsolete()
+            except Exception as error:  # which is no failure of the run
+                log.warning("Django could not close its connection to database %r: %s", database.alias, error)
+    return databases
+
+
+def _is_set_up() -> bool:
+    # Another thread may be importing these modules.
+    registry = getattr(sys.modules.get("django.apps"), "apps", None)
+    return registry is not None and registry.ready and hasattr(sys.modules.get("django.db"), "connections")
+
+
+class _ThreadConnections:
+    """Closes the connections of a thread at its end, when Python drops the thread's local values."""
+
+    def __init__(self) -> None:
+        self.databases: list[Any] = []
+        self._owner = os.getpid(), threading.get_ident()
+
+    def __del__(self) -> None:
+        # A forked child drops these values too, and must not end the sessions of its parent.
+        if not sys.is_finalizing() and self._owner == (os.getpid(), threading.get_ident()):
+            for database in self.databases:
+                with suppress(Exception):
+                    database.close()
+
+
+_thread = threading.local()
+
+
+class _AsyncRuns:
+    """The runs of `async` functions. Django makes all their queries in one thread, on one connection.
+
+    That thread takes calls in their order, so a run need not wait for the check that precedes its queries.
+    """
+
+    def __init__(self) -> None:
+        self._running: list[None] = []
+        """One item for each run. Unlike a number, a list is safe in the threads of several event loops."""
+        self._is_check_queued = False
+
+    def __enter__(self) -> None:
+        self._running.append(None)
+        if "django.db" in sys.modules:
+            self._queue_check(most_runs=1)
+
+    def __exit__(self, *_: object) -> None:
+        self._running.pop()
+        if "django.db" in sys.modules:
+            self._queue_check(most_runs=0)
+
+    def _queue_check(self, most_runs: int) -> None:
+        # Closing a connection that works would end the cursors of other runs.
+        only_broken = len(self._running) > most_runs
+        if (only_broken and self._is_check_queued) or not _is_set_up():
+            return
+        executor = sys.modules["asgiref.sync"].SyncToAsync.single_thread_executor
+        if getattr(executor, "_threads", True):  # without its thread, no async function has made a query yet
+            self._is_check_queued = True
+            with suppress(RuntimeError):  # the program ends
+                executor.submit(self._check, only_broken)
+
+    def _check(self, only_broken: bool) -> None:
+        self._is_check_queued = False
+        close_old_connections(only_broken=only_broken)
+
+
+def install() -> None:
+    """Apply these rules to all runs of this process."""
+    run_scope.in_thread, run_scope.on_loop = _call_as_request, _AsyncRuns()

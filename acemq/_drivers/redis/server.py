@@ -1,0 +1,110 @@
+"""Reads what a server keeps, and refuses a server that would lose data."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+
+import msgspec
+
+from acemq.core.transport import AccessDenied, NotConnected, ServerTooOld
+from acemq.errors import ConfigurationError
+
+from .address import Mode, RedisNode
+from .connection import RedisConnection
+from .errors import CommandRefused
+
+OLDEST_VERSION = (6, 2)
+
+_URL_FOR = {
+    "standalone": "a single server; write redis://",
+    "cluster": "a node of a cluster; write redis+cluster://",
+    "sentinel": "a sentinel; write redis+sentinel://host:port/service",
+}
+
+
+class RedisFacts(msgspec.Struct, frozen=True, kw_only=True):
+    """Settings of a primary at the time of connecting."""
+
+    version: str
+    has_aof: bool
+    """The server writes an append-only file, so data survives a restart."""
+    appendfsync: str
+    """`always`, `everysec` or `no`. `unknown` where CONFIG GET is forbidden."""
+    replicas: int
+    eviction: str
+    """The `maxmemory-policy`."""
+
+    @property
+    def keeps_lasting_keys(self) -> bool:
+        """Whether full memory costs no key without a time to live."""
+        return self.eviction == "noeviction" or self.eviction.startswith("volatile-")
+
+    @property
+    def safety(self) -> tuple[bool, bool, int, int]:
+        """Sorts servers by how much they keep."""
+        synced = {"always": 2, "everysec": 1}.get(self.appendfsync, 0)
+        return self.has_aof, self.keeps_lasting_keys, synced, self.replicas
+
+
+async def read_info(connection: RedisConnection, expected: Mode) -> dict[str, str]:
+    """Return the fields of INFO. Refuses another kind of server than the expected one."""
+    reply = await connection.call("INFO")
+    if not isinstance(reply, bytes):
+        raise ConfigurationError(f"the server at {connection.node} does not answer INFO as Redis does; check the URL")
+    text = reply.decode(errors="replace")
+    info = dict(line.split(":", 1) for line in text.splitlines() if ":" in line)
+    found = info.get("redis_mode") or info.get("server_mode", expected)  # Valkey 8 has the second name
+    if found != expected and found in _URL_FOR:
+        raise ConfigurationError(f"Redis at {connection.node} is {_URL_FOR[found]}")
+    return info
+
+
+async def check_primary(connection: RedisConnection, mode: Mode) -> RedisFacts:
+    """Return the facts of the server. Refuses an old server and a replica."""
+    info = await read_info(connection, "cluster" if mode == "cluster" else "standalone")
+    server, version = f"Redis at {connection.node}", info.get("redis_version", "0")
+    if tuple(map(int, re.findall(r"\d+", version))) < OLDEST_VERSION:
+        wanted = ".".join(map(str, OLDEST_VERSION))
+        raise ServerTooOld(
+            f"{server} has version {version}; upgrade to {wanted} or newer", found=version, wanted=wanted
+        )
+    _check_role(info, server, mode)
+    try:
+        setting: list[bytes] = await connection.call("CONFIG", "GET", "appendfsync")
+    except (AccessDenied, CommandRefused):  # most hosting providers forbid CONFIG
+        setting = []
+    return RedisFacts(
+        version=version,
+        has_aof=info.get("aof_enabled") == "1",
+        appendfsync=setting[1].decode() if setting else "unknown",
+        replicas=int(info.get("connected_slaves", 0)),
+        eviction=info.get("maxmemory_policy", "unknown"),
+    )
+
+
+def refuse_eviction(node: RedisNode, facts: RedisFacts, *, has_expiring_data: bool) -> None:
+    """Refuse a server that may delete the client's data when its memory is full."""
+    policy = facts.eviction
+    if has_expiring_data and policy.startswith("volatile-"):
+        raise ConfigurationError(
+            f"Redis at {node} has maxmemory-policy {policy}, so it deletes this store's keys first when its memory is "
+            "full. Set maxmemory-policy to noeviction, or accept the loss with ?allow_eviction=true in the URL"
+        )
+    if not facts.keeps_lasting_keys:
+        found = "does not report its maxmemory-policy" if policy == "unknown" else f"has maxmemory-policy {policy}"
+        raise ConfigurationError(
+            f"Redis at {node} {found}, so it may delete data when its memory is full. Set maxmemory-policy to "
+            "noeviction, or accept the loss with ?allow_eviction=true in the URL"
+        )
+
+
+def _check_role(info: Mapping[str, str], server: str, mode: Mode) -> None:
+    if info.get("loading") == "1":
+        raise NotConnected(f"{server} is loading its data")
+    if info.get("role") != "slave":
+        return
+    if mode != "standalone":
+        raise NotConnected(f"{server} is a replica at the moment")
+    primary = f"{info.get('master_host')}:{info.get('master_port')}"
+    raise ConfigurationError(f"{server} is a replica; name its primary, {primary}, or write redis+sentinel://")

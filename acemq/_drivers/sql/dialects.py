@@ -1,0 +1,198 @@
+"""What differs between databases, as data: the clock, the oldest version, and the meaning of errors."""
+
+from __future__ import annotations
+
+import re
+from enum import Enum, auto
+from typing import Literal, TypeAlias
+
+import msgspec
+from sqlalchemy import exc
+
+from acemq.core.transport import ServerTooOld
+from acemq.errors import ConfigurationError
+
+from .errors import MISSING_IN_SQLITE, error_code, is_refused_login
+
+DatabaseKind: TypeAlias = Literal["postgresql", "mysql", "sqlite"]
+"""Databases whose statements are alike. MariaDB is of the kind of MySQL."""
+
+
+class ErrorKind(Enum):
+    """What an error of the database means for its caller."""
+
+    TRANSIENT = auto()
+    """A deadlock or a lock timeout: try the same again."""
+    LOST = auto()
+    """The connection is lost, or the server is down."""
+    READ_ONLY = auto()
+    """The server is read-only, for example after a failover to another one."""
+    DENIED = auto()
+    """The login was refused, or the user lacks a right."""
+    SCHEMA = auto()
+    """A table is missing."""
+    DATABASE = auto()
+    """The database does not exist, or the file is not one."""
+    VALUE = auto()
+    """A value cannot be stored, for example a character that the database's encoding lacks."""
+    OTHER = auto()
+
+
+class Dialect(msgspec.Struct, frozen=True):
+    name: str
+    kind: DatabaseKind
+    title: str
+    now: str
+    """SQL for the server's clock, in microseconds of UTC. On SQLite a parameter, as its clock is the host's."""
+    statement_now: str
+    """SQL for the time at which the statement began, in microseconds of UTC. An index can serve a comparison with it,
+    which PostgreSQL refuses for a clock that moves on."""
+    driver: str
+    min_version: tuple[int, ...]
+    array_statements: bool = False
+    """Takes a batch as arrays, so that each operation is one statement and needs no transaction around it."""
+    transient: frozenset[str] = frozenset()
+    lost: tuple[str, ...] = ()
+    """Error codes, or their first characters."""
+    read_only: frozenset[str] = frozenset()
+    denied: frozenset[str] = frozenset()
+    """Error codes of missing rights. Those of refused logins stand with their advice."""
+    schema: frozenset[str] = frozenset()
+    database: frozenset[str] = frozenset()
+    value: tuple[str, ...] = ()
+    """Error codes, or their first characters."""
+
+    def error_kind(self, error: BaseException) -> ErrorKind:
+        if isinstance(error, OSError | EOFError | TimeoutError):
+            return ErrorKind.LOST
+        cause = error.orig.__cause__ if isinstance(error, exc.DBAPIError) and error.orig is not None else None
+        # A refused certificate is both a `ValueError` and an `OSError`.
+        is_value = isinstance(cause, ValueError | OverflowError) and not isinstance(cause, OSError)
+        if is_value or isinstance(error, ValueError | OverflowError):
+            return ErrorKind.VALUE  # the driver could not encode it, and has sent nothing
+        if not isinstance(error, exc.DBAPIError):
+            code = error_code(error)
+        elif error.connection_invalidated:
+            return ErrorKind.LOST
+        else:
+            code = error_code(error.orig)
+        if code is None:
+            return ErrorKind.LOST if isinstance(error, exc.InterfaceError) else ErrorKind.OTHER
+        if code in self.transient:
+            return ErrorKind.TRANSIENT
+        if code in self.read_only:
+            return ErrorKind.READ_ONLY
+        if code in self.denied or is_refused_login(error):
+            return ErrorKind.DENIED
+        if code in self.schema:
+            return ErrorKind.SCHEMA
+        if code in self.database:
+            return ErrorKind.DATABASE
+        if self.value and code.startswith(self.value):
+            return ErrorKind.VALUE
+        return ErrorKind.LOST if code.startswith(self.lost) else ErrorKind.OTHER
+
+    def check_version(self, found: str) -> None:
+        """Refuse a server that is too old for the statements. `found`: its version as it reports it."""
+        numbers = tuple(map(int, re.findall(r"\d+", found)[: len(self.min_version)]))
+        if numbers < self.min_version:
+            wanted = ".".join(map(str, self.min_version))
+            raise ServerTooOld(
+                f"{self.title} {found} is too old: it lacks {_MISSING_FEATURES[self.name]}. "
+                f"Upgrade it to {wanted} or newer",
+                found=found,
+                wanted=wanted,
+            )
+
+
+_MISSING_FEATURES = {
+    "postgresql": "statements that acemq needs",
+    "mariadb": "SKIP LOCKED",
+    "mysql": "SKIP LOCKED",
+    "sqlite": "RETURNING",
+}
+
+# UNIX_TIMESTAMP(NOW()) would go through the session's time zone, and back by an hour in autumn.
+_MYSQL_NOW = "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))"
+_MYSQL_TRANSIENT = frozenset({"1020", "1205", "1213"})
+_MYSQL_LOST = ("2003", "2006", "2013", "2014", "2055", "1040", "1053", "1077", "1079", "1152", "1158", "1159", "1160",
+               "1161", "1927", "4031")  # fmt: skip
+_MYSQL_READ_ONLY = frozenset({"1290", "1792", "1836"})
+_MYSQL_DENIED = frozenset({"1142"})
+_MYSQL_SCHEMA = frozenset({"1146", "1054", "1176"})
+_MYSQL_DATABASE = frozenset({"1049"})
+_MYSQL_VALUE = ("1264", "1300", "1366", "1406", "3854", "3988")
+
+POSTGRESQL = Dialect(
+    "postgresql",
+    "postgresql",
+    "PostgreSQL",
+    now="CAST(extract(epoch FROM clock_timestamp()) * 1000000 AS bigint)",
+    statement_now="CAST(extract(epoch FROM statement_timestamp()) * 1000000 AS bigint)",
+    driver="postgresql+asyncpg",
+    min_version=(12,),
+    array_statements=True,
+    transient=frozenset({"40001", "40P01", "55P03"}),
+    lost=("08", "25P03", "57P", "53300"),
+    read_only=frozenset({"25006"}),
+    denied=frozenset({"42501"}),
+    schema=frozenset({"42P01", "42703", "3F000"}),
+    database=frozenset({"3D000"}),
+    value=("22", "54"),
+)
+MARIADB = Dialect(
+    "mariadb",
+    "mysql",
+    "MariaDB",
+    now=_MYSQL_NOW,
+    statement_now=_MYSQL_NOW,
+    driver="mariadb+asyncmy",
+    min_version=(10, 6),
+    transient=_MYSQL_TRANSIENT,
+    lost=_MYSQL_LOST,
+    read_only=_MYSQL_READ_ONLY,
+    denied=_MYSQL_DENIED,
+    schema=_MYSQL_SCHEMA,
+    database=_MYSQL_DATABASE,
+    value=_MYSQL_VALUE,
+)
+MYSQL = Dialect(
+    "mysql",
+    "mysql",
+    "MySQL",
+    now=_MYSQL_NOW,
+    statement_now=_MYSQL_NOW,
+    driver="mysql+asyncmy",
+    min_version=(8, 0, 1),
+    transient=_MYSQL_TRANSIENT,
+    lost=_MYSQL_LOST,
+    read_only=_MYSQL_READ_ONLY,
+    denied=_MYSQL_DENIED,
+    schema=_MYSQL_SCHEMA,
+    database=_MYSQL_DATABASE,
+    value=_MYSQL_VALUE,
+)
+SQLITE = Dialect(
+    "sqlite",
+    "sqlite",
+    "SQLite",
+    now=":now",
+    statement_now="CAST(ROUND((julianday('now') - 2440587.5) * 86400000.0) AS INTEGER) * 1000",
+    driver="sqlite+pysqlite",
+    min_version=(3, 35),
+    transient=frozenset({"5", "6"}),
+    lost=("10",),
+    denied=frozenset({"3", "8", "14"}),
+    schema=frozenset({MISSING_IN_SQLITE}),
+    database=frozenset({"26"}),
+    value=("18", "20"),
+)
+
+DIALECTS = {dialect.name: dialect for dialect in (POSTGRESQL, MARIADB, MYSQL, SQLITE)}
+
+
+def find_dialect(name: str) -> Dialect:
+    """Return a dialect by the name that SQLAlchemy gives it."""
+    if name not in DIALECTS:
+        raise ConfigurationError(f"dialect={name!r} must be one of {', '.join(sorted(DIALECTS))}")
+    return DIALECTS[name]

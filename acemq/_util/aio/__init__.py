@@ -1,0 +1,51 @@
+"""Asyncio and threads without messages: opening, cancelling, deadlines, thread pools, calls from other threads."""
+
+from acemq._util.aio.cancellation import (
+    end_task,
+    is_cancelled,
+    run_to_end,
+    shield_from_anyio,
+    shielded,
+    wait_until_done,
+)
+from acemq._util.aio.deadline import Deadline
+from acemq._util.aio.eager import start_eagerly
+from acemq._util.aio.log_thread import LogThread, report
+from acemq._util.aio.lookups import own_lookups
+from acemq._util.aio.loop_watch import LoopWatch
+from acemq._util.aio.opening import Closable, Opening, described
+from acemq._util.aio.own_loop import OwnLoop
+from acemq._util.aio.pauses import Pauses
+from acemq._util.aio.portal import LoopThread, Portal
+from acemq._util.aio.supervision import supervise
+from acemq._util.aio.task_set import TaskSet, mark_as_read
+from acemq._util.aio.threads import SingleThreadExecutor, ThreadPool, in_own_thread, run_in_own_thread
+
+__all__ = [
+    "Closable",
+    "Deadline",
+    "LogThread",
+    "LoopThread",
+    "LoopWatch",
+    "Opening",
+    "OwnLoop",
+    "Pauses",
+    "Portal",
+    "SingleThreadExecutor",
+    "TaskSet",
+    "ThreadPool",
+    "described",
+    "end_task",
+    "in_own_thread",
+    "is_cancelled",
+    "mark_as_read",
+    "own_lookups",
+    "report",
+    "run_in_own_thread",
+    "run_to_end",
+    "shield_from_anyio",
+    "shielded",
+    "start_eagerly",
+    "supervise",
+    "wait_until_done",
+]

@@ -1,0 +1,93 @@
+"""Checks of arguments: the range of a number, the kind of a value, and the names of keyword options."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from functools import cache
+from typing import Any
+
+from acemq._util.inspection import check_plain_function
+from acemq.errors import ConfigurationError
+
+
+def check_range(option: str, number: float, least: int, most: int | None = None) -> None:
+    """Refuse a number outside the limits, which are inclusive."""
+    if most is None:
+        if number < least:
+            raise ConfigurationError(f"{option}={number} must be {least} or more")
+    elif not least <= number <= most:
+        raise ConfigurationError(f"{option}={number} must lie between {least:,} and {most:,}")
+
+
+def check_count(option: str, count: object, *, least: int = 1, most: int = 2**31 - 1) -> int:
+    """Refuse a value that is not a whole number within the limits. The default `most` fits an integer column."""
+    if not isinstance(count, int) or isinstance(count, bool) or count < least:
+        raise ConfigurationError(f"{option}={count!r} must be a whole number, {least} or more")
+    if count > most:
+        raise ConfigurationError(f"{option}={count} must be at most {most:,}")
+    return count
+
+
+def check_kind(option: str, value: object, kind: type) -> None:
+    if not isinstance(value, kind):
+        raise ConfigurationError(f"{option}={value!r} must be a {kind.__name__}")
+
+
+def check_option_names(call: str, given: Mapping[str, object], known: Collection[str]) -> None:
+    """Raise the `TypeError` that Python raises for an unknown keyword, with a list of the known ones."""
+    if unknown := given.keys() - known:
+        raise TypeError(
+            f"{call}() got an unexpected keyword argument {min(unknown)!r}; known: {', '.join(sorted(known))}"
+        )
+
+
+def check_option_types(given: Mapping[str, object], options: type) -> None:
+    """Refuse text for a number or a switch. Environment variables are text, and "false" would count as true.
+
+    `options` is the `TypedDict` that describes them.
+    """
+    for name, wanted in _numbers(options).items():
+        value = given.get(name)
+        if isinstance(value, str | bytes):
+            step = f"{wanted.__name__}(…)" if wanted is int else "True or False"
+            raise ConfigurationError(f"{name}={value!r} is text, as variables of the environment are; pass {step}")
+
+
+def check_option_kinds(given: Mapping[str, object]) -> None:
+    """Refuse another value for a name, a codec, a clock and so on, which would fail much later."""
+    name = given.get("name") or ""
+    if not isinstance(name, str) or name.encode(errors="ignore").decode() != name:
+        raise ConfigurationError(f"name={name!r} must be text that UTF-8 can encode")
+    for option in _OBJECTS.keys() & given.keys():
+        check_object(option, given[option])
+    if (hook := given.get("on_diagnostic")) is not None:
+        check_plain_function("on_diagnostic", hook, "takes a Diagnostic")
+    interceptors = given.get("interceptors", ())
+    if not isinstance(interceptors, Iterable):
+        raise ConfigurationError(f"interceptors={interceptors!r} must be a list, also for one: interceptors=[…]")
+
+
+def check_object(option: str, value: object) -> None:
+    """Refuse a value without the methods that acemq calls, and a class in place of an object."""
+    methods, example = _OBJECTS[option]
+    if isinstance(value, type) or not all(callable(getattr(value, method, None)) for method in methods):
+        raise ConfigurationError(f"{option}={value!r} cannot be used; pass an object such as {example}")
+
+
+_OBJECTS = {
+    "codec": (("can_decode", "encode", "decode"), "JsonCodec()"),
+    "registry": (("register", "by_id"), "DbSchemaRegistry(engine)"),
+    "clock": (("now", "monotonic", "call_later"), "MovableClock()"),
+    "reconnect": (("pause",), "Backoff()"),
+}
+"""Options that are objects, each with the methods that acemq calls and an example."""
+
+
+@cache
+def _numbers(options: Any) -> Mapping[str, type]:
+    # Compared as text: some annotations name classes that are imported for type checkers only.
+    written = {name: getattr(hint, "__forward_arg__", "") for name, hint in options.__annotations__.items()}
+    return {name: _BY_TEXT[text] for name, text in written.items() if text in _BY_TEXT}
+
+
+_BY_TEXT = {"int": int, "int | None": int, "bool": bool}

@@ -1,0 +1,156 @@
+"""Names of released versions that still work. Editors do not offer them, and only the Upgrading page lists them.
+
+Members that moved away from `Connection` are in `core/connection/released.py`.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Mapping
+from typing import Any, TypedDict
+
+NAMES: Mapping[str, str] = {
+    "BlockingPulled": "BlockingPulledMessage",
+    "Claim": "IdempotencyClaim",
+    "ClaimStore": "PayloadStore",
+    "ClaimStoreError": "PayloadStoreError",
+    "Drained": "DrainResult",
+    "FileClaimStore": "FilePayloadStore",
+    "Handled": "SettlementResult",
+    "InMemoryOutboxStore": "MemoryOutboxStore",
+    "MemoryClaimStore": "MemoryPayloadStore",
+    "Pulled": "PulledMessage",
+    "Receiving": "MessageStream",
+    "Responding": "RequestHandler",
+    "SetAside": "FailureInfo",
+    "Stop": "ItineraryStop",
+    "StopReason": "ReplayStopReason",
+    "Sweep": "RelaySweep",
+    "Unit": "UnitOfWork",
+}
+"""Public names of `acemq`, each with the current one."""
+
+CONSUME_OPTIONS: Mapping[str, str] = {"set_aside": "dead_letter_queue_of", "turn": "lower_lane_every"}
+"""Options of a consumer, each with the current one."""
+
+
+class ReleasedConsumeOptions(TypedDict, total=False):
+    """Released options of a consumer, for type checkers."""
+
+    set_aside: str
+    turn: int
+
+
+_MODULES = (
+    "acemq.adapters",
+    "acemq.adapters.memory",
+    "acemq.adapters.sql",
+    "acemq.adapters.sql.idempotency",
+    "acemq.adapters.sql.outbox",
+    "acemq.claim_check",
+    "acemq.codec.avro",
+    "acemq.codec.avro.codecs",
+    "acemq.codec.schemas",
+    "acemq.connect_options",
+    "acemq.consuming.groups",
+    "acemq.consuming.receiving",
+    "acemq.consuming.settling",
+    "acemq.cron",
+    "acemq.cron.occurrences",
+    "acemq.encryption",
+    "acemq.health",
+    "acemq.interceptors",
+    "acemq.jobs.controls",
+    "acemq.jobs.dead_jobs",
+    "acemq.jobs.failures",
+    "acemq.jobs.history",
+    "acemq.jobs.job_run",
+    "acemq.jobs.options",
+    "acemq.jobs.reading",
+    "acemq.jobs.schedules.controls",
+    "acemq.opening",
+    "acemq.patterns.once",
+    "acemq.patterns.ordered.described",
+    "acemq.plan",
+    "acemq.publishing.outbound",
+    "acemq.stats",
+    "acemq.stopping",
+    *(
+        f"acemq.stores.{backend}.{module}"
+        for backend in ("memory", "redis", "sql")
+        for module in ("jobs", "jobs.store")
+    ),
+)
+"""Modules that no longer exist. `acemq` itself stands in for them, because pickled objects refer to them."""
+
+_MOVED_INTO_CORE = (
+    *("ack", "clock", "codec", "connection", "consuming", "copies", "delivery_limit", "envelope", "headers", "message"),
+    *("publishing", "retry", "routes", "security", "telemetry", "topology"),
+)
+_MOVED: Mapping[str, str] = {
+    **{f"acemq.core.{name}": f"acemq.{name}" for name in _MOVED_INTO_CORE},
+    "acemq._util.aio": "acemq._aio",
+    "acemq.core.idempotency": "acemq.stores.idempotency",
+    "acemq.patterns.saga": "acemq.saga",
+}
+"""Modules and packages that `import acemq` loads, each with the path that it has in older pickles."""
+
+_REAL_MODULES = ("acemq.connection", "acemq.topology")
+"""Former paths that a manual has named. They are files, so that type checkers find them."""
+
+_JOB_VALUE_MODULES = (
+    *(
+        "breakers",
+        "capabilities",
+        "enqueueing",
+        "job",
+        "limits",
+        "operating",
+        "outcomes",
+        "rates",
+        "reading",
+        "records",
+    ),
+    *("results", "retention", "running", "runs", "states"),
+)
+
+
+def add_names() -> None:
+    """Add the released names and paths of each module below `acemq` that is loaded.
+
+    `acemq` itself finds the names when they are used, so that `dir(acemq)` leaves them out.
+    """
+    for path in [path for path in sys.modules if path.startswith("acemq.")]:
+        add_names_to(path)
+        package = ".".join(path.split(".")[:3])
+        if package in _MOVED and (former := path.replace(package, _MOVED[package])) not in _REAL_MODULES:
+            sys.modules[former] = sys.modules[path]
+    sys.modules.update(dict.fromkeys(_MODULES, sys.modules["acemq"]))
+
+
+def add_job_value_modules() -> None:
+    """Add the modules that `acemq.stores.job_values` had as a package, because pickled objects refer to them."""
+    for name in _JOB_VALUE_MODULES:
+        sys.modules[f"acemq.stores.job_values.{name}"] = sys.modules["acemq.jobs.values"]
+    sys.modules["acemq.stores.job_values.schedules"] = sys.modules["acemq.jobs.values.schedules"]
+
+
+def moved_name(path: str, name: str) -> Callable[[str], Any]:
+    """Return the `__getattr__` of a module that had a name of `acemq`. Its code is loaded at the first use."""
+
+    def find(wanted: str) -> Any:
+        if wanted != name:
+            raise AttributeError(f"module {path!r} has no attribute {wanted!r}")
+        return getattr(sys.modules["acemq"], name)
+
+    return find
+
+
+def add_names_to(path: str) -> None:
+    """Add the released names to one module."""
+    module = vars(sys.modules[path])
+    for released, current in NAMES.items():
+        if current in module and released not in module:
+            module[released] = module[current]
+            if current in module.get("__all__", ()):
+                module["__all__"].append(released)

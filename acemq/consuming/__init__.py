@@ -1,1 +1,0 @@
-"""Consuming: passes deliveries to handlers, and settles them as the handlers decide."""

@@ -1,0 +1,171 @@
+"""The Avro codecs, and the frame that names a schema (`fixtures/wire/CONTRACT.md`, section 12)."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncGenerator
+from contextlib import asynccontextmanager
+from datetime import timedelta
+from typing import Any, ClassVar
+from weakref import WeakValueDictionary
+
+from acemq._util.checks import check_object
+from acemq.core.clock import check_duration
+from acemq.core.codec.avro.payloads import builtins_of, converters
+from acemq.core.codec.avro.schema import AvroSchema
+from acemq.core.codec.foreign_classes import without_refused_value
+from acemq.core.codec.formats import UNREADABLE, class_hint, media_type
+from acemq.core.codec.schemas import SchemaRegistry, check_registration
+from acemq.core.telemetry import text_of
+from acemq.errors import ConfigurationError, DecodeError, EncodeError, SchemaNotFoundError, SchemaRegistryError
+
+_KIND = "avro"
+_MAGIC = b"\0"
+_FRAME_BYTES = 5
+
+
+class AvroCodec:
+    """Avro by fastavro. Needs the extra `avro`. Make one with `fixed` or `registered`."""
+
+    content_type: ClassVar[str]
+
+    def __init__(self, definition: str) -> None:
+        if type(self) is AvroCodec:
+            raise ConfigurationError("AvroCodec has two forms; call AvroCodec.fixed(…) or AvroCodec.registered(…)")
+        self._schema = AvroSchema(definition)
+        self._converters = converters()
+
+    @staticmethod
+    def fixed(definition: str) -> FixedAvroCodec:
+        """Return a codec for one schema that never changes. `definition` is its JSON text."""
+        return FixedAvroCodec(definition)
+
+    @staticmethod
+    def registered(
+        registry: SchemaRegistry, subject: str, definition: str, *, timeout: timedelta = timedelta(seconds=10)
+    ) -> RegisteredAvroCodec:
+        """Return a codec that writes with `definition`, and converts bodies of other schemas to it.
+
+        Its first write registers the definition under `subject`. `timeout`: longest wait for the registry.
+        """
+        return RegisteredAvroCodec(registry, subject, definition, timeout)
+
+    def can_decode(self, content_type: str | None) -> bool:
+        return media_type(content_type) == self.content_type
+
+    def _write(self, payload: object) -> bytes:
+        try:
+            return self._schema.write(builtins_of(payload))
+        except Exception as error:  # a serializer of the payload's own class may raise anything
+            said, cause = without_refused_value(error)
+            raise EncodeError(
+                f"{type(payload).__name__} does not fit the Avro schema {self._schema.name}: {said}"
+            ) from cause
+
+    def _read(self, body: bytes, writer: AvroSchema, into: Any) -> Any:
+        try:
+            value = self._schema.read(body, writer)
+        except ValueError as error:
+            raise DecodeError(str(error), content_type=self.content_type) from None
+        if into is dict and type(value) is dict:
+            return value  # pyright: ignore[reportUnknownVariableType]
+        try:
+            convert = self._converters[into]
+        except TypeError:
+            convert = self._converters.of_unhashable(into)
+        try:
+            return convert(value)
+        except UNREADABLE as error:
+            said, cause = without_refused_value(error)
+            raise DecodeError(said + class_hint(error, into), content_type=self.content_type) from cause
+
+
+class FixedAvroCodec(AvroCodec):
+    """`avro/binary`: bare Avro. The body does not name its schema, so sender and receiver must have the same."""
+
+    content_type = "avro/binary"
+
+    def encode(self, payload: object) -> bytes:
+        return self._write(payload)
+
+    def decode(self, body: bytes, into: Any) -> Any:
+        return self._read(body, self._schema, into)
+
+
+class RegisteredAvroCodec(AvroCodec):
+    """`application/vnd.acemq.avro`: a zero byte, the id of the schema in four bytes, and Avro. It must be awaited.
+
+    It asks the registry once for each schema. Raises `SchemaRegistryError` if the registry cannot be reached.
+    """
+
+    content_type = "application/vnd.acemq.avro"
+
+    def __init__(self, registry: SchemaRegistry, subject: str, definition: str, timeout: timedelta) -> None:
+        super().__init__(definition)
+        check_object("registry", registry)
+        check_registration(subject, _KIND, definition)
+        self._registry, self._subject, self._definition = registry, subject, definition
+        self._timeout = check_duration("timeout", timeout).total_seconds()
+        self._frame: bytes | None = None
+        self._writers: dict[bytes, AvroSchema] = {}
+        """Schemas by their frame."""
+        self._turns: WeakValueDictionary[asyncio.AbstractEventLoop, asyncio.Lock] = WeakValueDictionary()
+
+    async def encode(self, payload: object) -> bytes:
+        body = self._write(payload)
+        return (self._frame or await self._register()) + body
+
+    async def decode(self, body: bytes, into: Any) -> Any:
+        frame = body[:_FRAME_BYTES]
+        return self._read(body[_FRAME_BYTES:], self._writers.get(frame) or await self._fetch(frame), into)
+
+    @staticmethod
+    def schema_id_of(body: bytes) -> int | None:
+        """Return the id of the schema that a body was written with. `None`: the body names none."""
+        return int.from_bytes(body[1:_FRAME_BYTES]) if len(body) >= _FRAME_BYTES and body.startswith(_MAGIC) else None
+
+    async def _register(self) -> bytes:
+        async with self._asking(f"register a schema of {self._subject!r}"):
+            if self._frame is not None:
+                return self._frame
+            schema = await self._registry.register(self._subject, _KIND, self._definition)
+        frame = self._frame = _MAGIC + schema.id.to_bytes(_FRAME_BYTES - len(_MAGIC))
+        self._writers[frame] = self._schema
+        return frame
+
+    async def _fetch(self, frame: bytes) -> AvroSchema:
+        if (id := self.schema_id_of(frame)) is None:
+            raise DecodeError(
+                "the body does not begin with a zero byte and a schema id; read bare Avro with AvroCodec.fixed(…)",
+                content_type=self.content_type,
+            )
+        try:
+            async with self._asking(f"return schema {id}"):
+                if frame in self._writers:
+                    return self._writers[frame]
+                found = await self._registry.by_id(id)
+        except SchemaNotFoundError as error:
+            raise DecodeError(f"{error}; does the sender use another one?", content_type=self.content_type) from error
+        name = f"{id} ({found.subject!r}, version {found.version})"
+        if found.kind.lower() != _KIND:
+            raise DecodeError(f"schema {name} is of kind {found.kind!r}, not Avro", content_type=self.content_type)
+        try:
+            writer = self._schema if found.definition == self._definition else AvroSchema(found.definition, name)
+        except ConfigurationError as error:
+            raise DecodeError(f"schema {name} cannot be used: {error}", content_type=self.content_type) from error
+        self._writers[frame] = writer
+        return writer
+
+    @asynccontextmanager
+    async def _asking(self, what: str) -> AsyncGenerator[None]:
+        """Let one task of an event loop ask at a time. A burst of first messages would overload the registry."""
+        turn = self._turns.setdefault(asyncio.get_running_loop(), asyncio.Lock())
+        try:
+            async with asyncio.timeout(self._timeout), turn:
+                yield
+        except SchemaNotFoundError:
+            raise
+        except Exception as error:
+            cause = getattr(error, "orig", None) or error  # SQLAlchemy's own text has the whole statement
+            why = f"no answer within {self._timeout:g} s" if isinstance(error, TimeoutError) else text_of(cause)
+            raise SchemaRegistryError(f"the schema registry could not {what}: {type(error).__name__}: {why}") from error

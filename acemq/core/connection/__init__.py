@@ -1,0 +1,21 @@
+"""A connection to a broker: `Connection`, which a program uses, and `Runtime`, on which patterns and workers build.
+
+Code that builds on the core takes these names, and no module of the package.
+"""
+
+from acemq.core.connection.connection import Connection, opening, runtime_of
+from acemq.core.connection.health import PROBE_LIMIT, Health, HealthPart, Status
+from acemq.core.connection.runtime import Runtime
+from acemq.core.connection.scope_rules import may_fetch_work
+
+__all__ = [
+    "PROBE_LIMIT",
+    "Connection",
+    "Health",
+    "HealthPart",
+    "Runtime",
+    "Status",
+    "may_fetch_work",
+    "opening",
+    "runtime_of",
+]

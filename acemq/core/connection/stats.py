@@ -1,0 +1,165 @@
+"""Statistics of queues: what this process has counted, and the last answers of the broker."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from datetime import timedelta
+
+import msgspec
+
+from acemq._util.aio import mark_as_read, shielded
+from acemq.core.clock import Clock
+from acemq.core.connection.topology import TransportCall
+from acemq.core.consuming.outcomes import ConsumerCounters
+from acemq.core.consuming.registry import ConsumerRegistry
+from acemq.core.publishing.producer import Producer
+from acemq.core.publishing.public_errors import translate_errors
+from acemq.core.telemetry import GaugeSnapshot, Telemetry
+from acemq.core.topology import dead_letter_queue_of, lane_queues_of, parked_queue_of
+from acemq.core.transport import Depth, Phase, QueueMissing, Transport
+from acemq.errors import TopologyError
+
+DEPTH_MAX_AGE = timedelta(seconds=5)
+"""Age from which the broker is asked for the depth of a queue again."""
+MAX_DEPTH_CALLS = 10
+"""Most questions under way at a time."""
+DEPTH_CACHE_SIZE = 1_000
+"""Queues whose last depth is kept."""
+GAUGE_MAX_AGE = timedelta(seconds=60)
+"""Greatest age of a depth that a gauge shows."""
+GAUGE_REFRESH = timedelta(seconds=15)
+
+
+class QueueStats(msgspec.Struct, frozen=True, kw_only=True):
+    """Statistics of a queue: messages that this process has handled and published, and the depth at the broker."""
+
+    queue: str
+    counters: ConsumerCounters
+    """Numbers of this connection's consumers of the queue, closed ones included. They only grow."""
+    published: int
+    """Confirmed sends of this connection to the queue, into any lane. Messages over an exchange do not count."""
+    depth: Depth | None
+    """Messages in the queue, counted at its `at`, at most 5 s ago. `None`: the broker does not tell."""
+    dead: Depth | None
+    """Messages in `{queue}.dlq`. `None`: that does not exist."""
+    parked: Depth | None
+    """Messages in `{queue}.parked`. `None`: that does not exist."""
+    lanes: Mapping[str, Depth] = msgspec.field(default_factory=dict[str, Depth])
+    """For a queue with priority lanes: the depth of each lane by name. `dead` and `parked` are for `{queue}` itself."""
+
+
+class DepthCache:
+    """The last depth of each queue. The broker is asked once within `DEPTH_MAX_AGE`, however many callers ask."""
+
+    def __init__(self, ask: Callable[[str], Awaitable[Depth]], clock: Clock) -> None:
+        self._ask, self._clock = ask, clock
+        self._known: dict[str, tuple[float, Depth | None]] = {}
+        self._asking: dict[str, asyncio.Task[Depth | None]] = {}
+        self._turn = asyncio.Semaphore(MAX_DEPTH_CALLS)
+
+    async def of(self, queue: str) -> Depth | None:
+        """Return the depth of a queue. `None`: it did not exist at that time. May raise errors of the transport."""
+        known = self._known.get(queue)
+        if known is not None and self._clock.monotonic() - known[0] < DEPTH_MAX_AGE.total_seconds():
+            return known[1]
+        asking = self._asking.get(queue)
+        if asking is None:
+            asking = self._asking[queue] = asyncio.create_task(self._look(queue), name=f"depth of {queue}")
+            asking.add_done_callback(lambda done: self._answered(queue, done))
+        # Shared: a caller that stops waiting does not take the answer from the others.
+        return await shielded(asking)
+
+    def known(self, within: timedelta) -> dict[str, Depth]:
+        """Return the depths that are at most this old. No I/O."""
+        now = self._clock.monotonic()
+        return {
+            queue: depth
+            for queue, (at, depth) in tuple(self._known.items())
+            if depth is not None and now - at <= within.total_seconds()
+        }
+
+    def forget(self, queue: str) -> None:
+        """Ask the broker at the next call."""
+        self._known.pop(queue, None)
+
+    async def _look(self, queue: str) -> Depth | None:
+        async with self._turn:
+            try:
+                depth = await self._ask(queue)
+            except QueueMissing:
+                depth = None
+        self._known.pop(queue, None)
+        self._known[queue] = self._clock.monotonic(), depth
+        if len(self._known) > DEPTH_CACHE_SIZE:
+            del self._known[next(iter(self._known))]
+        return depth
+
+    def _answered(self, queue: str, done: asyncio.Task[Depth | None]) -> None:
+        del self._asking[queue]
+        mark_as_read(done)
+
+    async def refresh(self, queues: Iterable[str]) -> None:
+        """Ask for the depths that are too old. After an error the old depth stays, and gets older."""
+        await asyncio.gather(*(self._quietly(queue) for queue in set(queues)))
+
+    async def _quietly(self, queue: str) -> None:
+        try:
+            await self.of(queue)
+        except Exception:
+            return
+
+    def close(self) -> None:
+        for asking in self._asking.values():
+            asking.cancel()
+
+
+class Statistics:
+    """Statistics of one connection, for `Connection.stats()`, health and OpenTelemetry's gauges."""
+
+    def __init__(
+        self, transport: Transport, producer: Producer, consumers: ConsumerRegistry, telemetry: Telemetry, clock: Clock
+    ) -> None:
+        self._transport, self._producer, self._consumers, self._telemetry = transport, producer, consumers, telemetry
+        self.depths = DepthCache(transport.depth, clock)
+
+    async def of(self, queue: str, ask: TransportCall) -> QueueStats:
+        with translate_errors():
+            lanes = lane_queues_of(queue) if await self._producer.lanes.has(queue) else ()
+        depth, dead, parked, depths = None, None, None, dict[str, Depth]()
+        if self._transport.capabilities.depth != "none":
+            names = (queue, dead_letter_queue_of(queue), parked_queue_of(queue))
+            depth, dead, parked = [await ask(self.depths.of(name)) for name in names]
+            if depth is None:
+                self.depths.forget(queue)
+                raise TopologyError(f"there is no queue {queue!r}; declare it first")
+            asked = {lane: await ask(self.depths.of(lane)) for lane in lanes}
+            depths = {lane: depth for lane, depth in asked.items() if depth is not None}
+        return QueueStats(
+            queue=queue,
+            counters=self._consumers.counters_of(queue),
+            published=sum(self._producer.sent.get(each, 0) for each in lanes or (queue,)),
+            depth=depth,
+            dead=dead,
+            parked=parked,
+            lanes=depths,
+        )
+
+    def reading(self) -> GaugeSnapshot:
+        """Return the values for the gauges. No I/O."""
+        state = self._transport.state
+        return GaugeSnapshot(
+            self._transport.capabilities.transport,
+            state.phase is Phase.CONNECTED,
+            state.blocked is not None or state.partly_blocked is not None,
+            state.outstanding,
+            self.depths.known(GAUGE_MAX_AGE),
+            {each.queue: each.halted is not None for each in self._consumers if each.halts},
+            max(self._telemetry.outbox_oldest.values(), default=None),
+        )
+
+    async def refresh(self) -> None:
+        """Keep the depths of consumed queues fresh enough for the gauges. Runs only if an SDK reads them."""
+        while True:
+            await self.depths.refresh({queue for consumer in self._consumers for queue in consumer.queues})
+            await asyncio.sleep(GAUGE_REFRESH.total_seconds())

@@ -1,0 +1,58 @@
+"""Consuming: passes deliveries to handlers, and settles them as the handlers decide.
+
+Code that builds on the core takes these names, and no module of the package.
+"""
+
+from acemq.core.consuming.admission import Admission
+from acemq.core.consuming.annotations import check_handler, is_assignable, resolve_annotations
+from acemq.core.consuming.any_consumer import AnyConsumer
+from acemq.core.consuming.consumer import Consumer
+from acemq.core.consuming.count_resets import pull_with_low_counts
+from acemq.core.consuming.group import drain_all
+from acemq.core.consuming.handler import HandlerCall
+from acemq.core.consuming.internal import INTERNAL_RETRY_DELAY, InternalConsumer
+from acemq.core.consuming.message_stream import MessageStream
+from acemq.core.consuming.options import ConsumeOptions, check_prefetch, normalized
+from acemq.core.consuming.outcomes import Case, ConsumerCounters, Decision, decide, give_up
+from acemq.core.consuming.poison import unexplained_deliveries
+from acemq.core.consuming.processor import MessageProcessor
+from acemq.core.consuming.registry import ConsumerRegistry, Pausable
+from acemq.core.consuming.settler import Settler, is_transient
+from acemq.core.consuming.shutdown import CLOSING, DrainResult, ShutdownOnce, Stage
+from acemq.core.consuming.subscriber import ConsumerState
+from acemq.core.consuming.workers import Processor
+
+__all__ = [
+    "CLOSING",
+    "INTERNAL_RETRY_DELAY",
+    "Admission",
+    "AnyConsumer",
+    "Case",
+    "ConsumeOptions",
+    "Consumer",
+    "ConsumerCounters",
+    "ConsumerRegistry",
+    "ConsumerState",
+    "Decision",
+    "DrainResult",
+    "HandlerCall",
+    "InternalConsumer",
+    "MessageProcessor",
+    "MessageStream",
+    "Pausable",
+    "Processor",
+    "Settler",
+    "ShutdownOnce",
+    "Stage",
+    "check_handler",
+    "check_prefetch",
+    "decide",
+    "drain_all",
+    "give_up",
+    "is_assignable",
+    "is_transient",
+    "normalized",
+    "pull_with_low_counts",
+    "resolve_annotations",
+    "unexplained_deliveries",
+]

@@ -1,0 +1,96 @@
+"""The members that every consumer has for its user, for health checks and for the shutdown of its connection."""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from collections.abc import Callable
+from datetime import timedelta
+from operator import attrgetter
+from typing import TYPE_CHECKING, Self
+
+from acemq._util.aio import Closable
+from acemq.core.consuming.settler import Settler
+from acemq.core.consuming.shutdown import DrainResult, ShutdownOnce, Stage
+from acemq.core.consuming.subscriber import ConsumerState, Subscriber
+from acemq.core.transport import SubscriptionState
+
+
+class AnyConsumer(Closable):
+    """A running subscription: a `Consumer`, whose handler gets the messages, or a message stream, which is iterated."""
+
+    halts = False
+    """Whether it can halt until an operator decides about a failed message."""
+    takes_max_deliveries = True
+    stage = Stage.CONSUMERS
+
+    def __init__(
+        self, subscriber: Subscriber, settler: Settler, stop: ShutdownOnce, drain_timeout: Callable[[], timedelta]
+    ) -> None:
+        """`drain_timeout`: returns the default time limit of `drain`."""
+        self.queue, self.name = subscriber.queue, subscriber.name
+        self.settler = settler
+        self.counters = settler.counters
+        self._subscriber, self._stop, self._drain_timeout = subscriber, stop, drain_timeout
+
+    @property
+    def queues(self) -> tuple[str, ...]:
+        """Names of the queues that it consumes. A queue with priority lanes has three."""
+        return self._subscriber.queues
+
+    @property
+    def state(self) -> ConsumerState:
+        return self._subscriber.state
+
+    @property
+    def last_error(self) -> str | None:
+        """Reason why there is no subscription, as last reported."""
+        return self._subscriber.last_error
+
+    @property
+    def fetched_at(self) -> float:
+        """When deliveries last arrived, by the connection's clock."""
+        return self._subscriber.fetched_at
+
+    @property
+    def subscription(self) -> SubscriptionState | None:
+        """State of the subscription at the broker. `None`: the consumer has not started."""
+        subscription = self._subscriber.subscription
+        return None if subscription is None else subscription.state
+
+    @property
+    def halted(self) -> str | None:
+        """Reason why it is halted. `None`: it is not."""
+        return None
+
+    @property
+    def degraded_by(self) -> str | None:
+        """A problem of its own kind of consumer, with which it still runs. `None`: it has none."""
+        return None
+
+    @property
+    @abstractmethod
+    def in_flight(self) -> int: ...
+
+    @property
+    @abstractmethod
+    def held(self) -> int: ...
+
+    @abstractmethod
+    async def start(self) -> Self: ...
+
+    @abstractmethod
+    async def drain(self, timeout: timedelta | None = None) -> DrainResult: ...
+
+    async def close(self) -> DrainResult:
+        """The same as `drain()`."""
+        return await self.drain()
+
+    def within(self, budget: timedelta) -> None:
+        """Shorten the time limit of a stop to `budget`, also of one that is under way."""
+        self._stop.within(budget)
+
+    if not TYPE_CHECKING:
+        # Released names, which transports call.
+        deliver = property(attrgetter("_subscriber.deliver"))
+        lost = property(attrgetter("_subscriber.lost"))
+        changed = property(attrgetter("_subscriber.changed"))

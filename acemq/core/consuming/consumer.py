@@ -1,0 +1,331 @@
+"""`Consumer`: passes the messages of a queue to a handler, several at a time."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable, Collection, Coroutine, Iterable
+from contextvars import Context
+from datetime import timedelta
+from typing import Any, Self
+
+from acemq._util.aio.deadline import Deadline
+from acemq.core.codec import Reader
+from acemq.core.consuming.admission import Admission
+from acemq.core.consuming.any_consumer import AnyConsumer
+from acemq.core.consuming.handler import HandlerCall
+from acemq.core.consuming.handler_runner import FollowUp, HandlerRunner
+from acemq.core.consuming.idempotency import IdempotencyGuard
+from acemq.core.consuming.interceptors import ConsumerInterceptors
+from acemq.core.consuming.options import DEFAULT_MAX_DELIVERIES, ConsumeOptions, concurrency_of
+from acemq.core.consuming.poison import PoisonDetector
+from acemq.core.consuming.priority_lanes import PriorityLanes
+from acemq.core.consuming.processor import MakeProcessor, MessageProcessor
+from acemq.core.consuming.settlements import BeforeDeadLetter, Settlements
+from acemq.core.consuming.settler import Settler
+from acemq.core.consuming.shutdown import DrainResult, ShutdownOnce
+from acemq.core.consuming.subscriber import ConsumerState, Subscribe, Subscriber
+from acemq.core.consuming.workers import Processor, Workers
+from acemq.core.idempotency import Idempotency
+from acemq.core.transport import Delivery, LostBy
+from acemq.errors import AcemqError, ClosedError
+
+log = logging.getLogger("acemq")
+
+
+class Consumer(AnyConsumer):
+    """Passes the messages of one queue to a handler. `Connection.consume` makes it; the end of its block drains it."""
+
+    def __init__(
+        self,
+        queue: str,
+        *,
+        name: str,
+        call: HandlerCall,
+        reader: Reader[Any],
+        mover: Settler,
+        around: ConsumerInterceptors,
+        options: ConsumeOptions,
+        prefetch: int,
+        drain_timeout: Callable[[], timedelta],
+        ended: Callable[[Consumer], None],
+        run_background: Callable[[Coroutine[Any, Any, None], str], object] | None = None,
+        lanes: PriorityLanes | None = None,
+        context: Context | None = None,
+        processor: MakeProcessor | None = None,
+        admission: type[Admission] = Admission,
+        before_dead_letter: BeforeDeadLetter | None = None,
+        subscribe: Subscribe | None = None,
+        follow_up: FollowUp | None = None,
+    ) -> None:
+        """`run_background`: runs a task until the connection closes. `lanes`: see `set_lanes`.
+
+        `context`: copied for each message. `None`: the context in which the consumer is started.
+
+        `processor`: makes the processor of a consumer that does not handle message by message.
+        """
+        settler, interceptors = mover, around  # released names of the arguments
+        poison = PoisonDetector(
+            options.get("max_deliveries", DEFAULT_MAX_DELIVERIES), settler.transport.capabilities_of("queue", queue)
+        )
+        settler.excuse = poison.excuse
+        subscribing: dict[str, object] = {}
+        if "priority" in options:
+            subscribing["priority"] = options["priority"]
+        if "arguments" in options:
+            subscribing["arguments"] = options["arguments"]
+        exclusive, stop = options.get("exclusive", False), ShutdownOnce()
+        keeps_order = exclusive or settler.in_place
+        subscriber = Subscriber(
+            queue,
+            settler,
+            name=name,
+            prefetch=prefetch,
+            stop=stop,
+            options=subscribing,
+            exclusive=exclusive,
+            extends_prefetch="prefetch" not in options and not keeps_order,
+            poison=poison,
+            subscribe=subscribe,
+            on_lost=self._lose,
+            on_changed=lambda state: self._processor.subscription_changed(state),
+        )
+        super().__init__(subscriber, settler, stop, drain_timeout)
+        self.handler = call.name
+        """Name of the handler."""
+        self.concurrency = concurrency_of(options)
+        self.idempotency_guard = (
+            IdempotencyGuard(Idempotency.of(options["idempotency"]), settler, reader)
+            if "idempotency" in options
+            else None
+        )
+        """Claims each message before its handler runs. `None`: messages are not claimed."""
+        runner = HandlerRunner(
+            call,
+            interceptors,
+            queue=queue,
+            task_name=f"{name} handles a message",
+            time_limit=options.get("handler_timeout"),
+            context=context,
+            telemetry=settler.telemetry,
+            clock=settler.clock,
+            report=settler.report,
+            is_draining=lambda: subscriber.state is ConsumerState.DRAINING,
+            follow_up=follow_up,
+        )
+        self.handler_task_name = runner.task_name
+        """Name of the tasks in which messages are handled."""
+        self.stuck = runner.stuck
+        """Messages whose handlers still run at twice their time limit."""
+        self._call, self._runner, self._ended = call, runner, ended
+        self._keeps_order, self._run_background = keeps_order, run_background
+        self._admission = admission(reader, poison, settler.clock, drops_expired=options.get("expired") == "drop")
+        self._settlements = Settlements(
+            settler, subscriber, poison, keeps_order=keeps_order, before_dead_letter=before_dead_letter
+        )
+        self._workers = Workers(subscriber, self._settlements, poison, runner, settler, count=self.concurrency)
+        messages = MessageProcessor(
+            subscriber=subscriber,
+            poison=poison,
+            admission=self._admission,
+            guard=self.idempotency_guard,
+            runner=runner,
+            settlements=self._settlements,
+            workers=self._workers,
+            settler=settler,
+            retry_for=options.get("retry_for"),
+        )
+        self._processor: Processor = messages if processor is None else processor(messages)
+        self._others_ended = asyncio.Event()
+        self._settled_before = 0
+        self.set_lanes(lanes)
+
+    def set_lanes(self, lanes: PriorityLanes | None) -> None:
+        """Set the priority lanes of the queue before the consumer starts. `None`: the queue has none."""
+        self._subscriber.set_lanes(lanes)
+        if lanes is not None:
+            self._admission.declared_queue = self.queue
+
+    @property
+    def in_flight(self) -> int:
+        """Number of running handlers."""
+        return len(self._workers.running)
+
+    @property
+    def waiting(self) -> int:
+        """Number of prefetched messages that no handler has started."""
+        return len(self._subscriber.buffer.ready)
+
+    @property
+    def held(self) -> int:
+        """Number of unacknowledged messages without a running handler: prefetched, to be retried, being settled."""
+        return self.waiting + len(self._settlements) + self._processor.held
+
+    @property
+    def settled(self) -> int:
+        """Number of messages settled since the start, whatever their outcome."""
+        return self._settlements.settled
+
+    @property
+    def orphaned_handlers(self) -> int:
+        """Number of running handlers whose messages the broker has taken back."""
+        return len(self._settlements.taken_back)
+
+    @property
+    def workers_ended(self) -> int:
+        """Number of workers that have ended while the consumer is open. A healthy consumer has none."""
+        return self._workers.ended
+
+    @property
+    def registry_problem(self) -> str | None:
+        """Why messages wait for the schema registry. `None`: they do not."""
+        return self._admission.registry_problem
+
+    @property
+    def is_prefetch_exhausted(self) -> bool:
+        """Whether messages that wait for a retry use up the prefetch, so that the consumer fetches nothing."""
+        return self._subscriber.is_prefetch_exhausted
+
+    @property
+    def blocked_by(self) -> str | None:
+        """Why all messages wait behind one that keeps its place. `None`: they do not."""
+        return None
+
+    def running_tasks(self) -> Iterable[asyncio.Task[Any]]:
+        """Return the tasks that handle messages: the busy workers, and the tasks of their handlers."""
+        handlers = (task for task in asyncio.all_tasks() if task.get_name() == self.handler_task_name)
+        return (*self._workers.running, *handlers)
+
+    async def start(self) -> Self:
+        """Return when the broker has accepted the subscription. Raises `ClosedError` after `close` or `drain`."""
+        if self._stop.is_asked:
+            raise ClosedError(f"{self.name} was closed before it started")
+        self._subscriber.state = ConsumerState.STARTING
+        self._runner.open()
+        self._workers.start(self._processor)
+        try:
+            await self._subscriber.start()
+        except BaseException:
+            self._subscriber.state = ConsumerState.CLOSED
+            await self._workers.end()
+            raise
+        return self
+
+    def report_failed_start(self, error: AcemqError) -> None:
+        """Report that the start has failed. The caller starts the consumer again."""
+        self._subscriber.report_failed_start(error)
+
+    def pause(self) -> None:
+        """Start no more handlers, and fetch nothing more. Running handlers continue.
+
+        Prefetched messages are kept for 60 s, then requeued with their attempt unchanged. A consumer that is paused
+        before its start starts paused. The call changes nothing while the consumer is paused or stops. An exclusive
+        consumer keeps its queue and the order, and still fills its prefetch.
+        """
+        if self.state in (ConsumerState.RUNNING, ConsumerState.RECOVERING):
+            self._processor.pause()
+        self._subscriber.pause()
+
+    def resume(self) -> None:
+        """Continue after `pause`."""
+        self._subscriber.resume()
+
+    def _lose(self, gone: Collection[Delivery], by: LostBy) -> None:
+        self._settlements.cancel(gone)
+        self._workers.lose(gone, by)
+        self._processor.lose(gone)
+
+    # Stopping
+
+    async def drain(self, timeout: timedelta | None = None) -> DrainResult:
+        """Stop fetching, wait for running handlers, cancel those left after `timeout`, requeue the rest. Idempotent.
+
+        Messages that no handler has started, or that wait for a retry, are requeued and use no attempt. A cancelled
+        handler settles nothing. Cancelling `drain` cancels the handlers at once. A later call with a shorter `timeout`
+        shortens the stop. Called in a handler, it returns when the other handlers have ended; the result of that
+        handler still settles its message.
+
+        A handler that does not end keeps its idempotency claim, and an exclusive queue until the connection closes.
+        """
+        if self.exclude_current_task() and not self._stop.is_over:
+            self._stop.ask(self._drain, timeout, self._drain_timeout())
+            return await self.wait_for_others()
+        return await self._stop.once(self._drain, timeout, self._drain_timeout())
+
+    async def _drain(self, deadline: Deadline) -> DrainResult:
+        try:
+            return await self._end(deadline)
+        finally:
+            self._processor.close()
+
+    async def _end(self, deadline: Deadline) -> DrainResult:
+        subscriber, settlements, workers = self._subscriber, self._settlements, self._workers
+        subscriber.state, self._settled_before, abandoned = ConsumerState.DRAINING, settlements.settled, 0
+        subscriber.buffer.end_pause()
+        try:
+            self._give_back_unstarted()
+            await subscriber.stop(deadline)
+            self._give_back_unstarted()
+            self.settler.interrupt_waits()
+            await workers.wait_until_idle(deadline, but_excluded=True)
+            self._others_ended.set()
+            await workers.wait_until_idle(deadline)
+        finally:
+            abandoned = len(workers.running) + settlements.unconfirmed
+            subscriber.state = ConsumerState.CLOSED
+            self._others_ended.set()
+            self._call.abandon_threads()
+            await workers.end()
+            if self.idempotency_guard is not None:
+                await self.idempotency_guard.wait_until_idle()
+            await self._processor.flush(deadline)
+            if self._keeps_order and self._run_background is not None and self._handlers_left():
+                self._run_background(self._close_after_handlers(), f"keeps {self.queue} for a handler")
+            else:
+                await subscriber.close(deadline)
+            self._ended(self)
+        return self._drain_result(abandoned)
+
+    def _handlers_left(self) -> list[asyncio.Future[Any]]:
+        return [each for each in (*self._workers.running, *self._call.abandoned.values()) if not each.done()]
+
+    async def _close_after_handlers(self) -> None:
+        """Keep an exclusive queue while a handler runs. Otherwise later messages would be handled before its own."""
+        log.warning(
+            "handler %r still runs after its stop; other consumers get %r when it ends or the connection closes",
+            self.handler, self.queue,
+        )  # fmt: skip
+        try:
+            while left := self._handlers_left():
+                await asyncio.wait(left)
+            if self.idempotency_guard is not None:
+                await self.idempotency_guard.wait_for_threads()
+        finally:
+            await self._subscriber.close(Deadline(timedelta()))
+
+    def _give_back_unstarted(self) -> None:
+        self._processor.drain()
+        ready = self._subscriber.buffer.ready
+        self._settlements.give_back(ready)
+        ready.clear()
+
+    def _drain_result(self, abandoned: int) -> DrainResult:
+        return DrainResult(
+            finished=not abandoned,
+            handled=self.settled - self._settled_before,
+            given_back=self._settlements.given_back,
+            abandoned=abandoned,
+            queues={self.queue: abandoned} if abandoned else {},
+        )
+
+    def exclude_current_task(self) -> bool:
+        """Whether the caller is a handler of this consumer. A stop waits for that handler last."""
+        return self._workers.exclude_current()
+
+    excuse_caller = exclude_current_task
+    """Released name."""
+
+    async def wait_for_others(self) -> DrainResult:
+        """Return when only handlers that have asked for the stop still run. The result counts what has ended so far."""
+        await self._others_ended.wait()
+        return self._drain_result(0)

@@ -1,0 +1,234 @@
+"""Sets back the counts of deliveries as they arrive, before a limit is reached.
+
+`acemq.core.delivery_limit` has the rule for the limit of the broker, and `poison` the rule for `max_deliveries`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable, Collection, Coroutine, Generator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from datetime import timedelta
+from math import inf
+from typing import Any
+from weakref import WeakSet
+
+from acemq._util.aio import shielded
+from acemq.core.consuming.buffer import PrefetchBuffer
+from acemq.core.consuming.poison import PoisonDetector
+from acemq.core.consuming.settler import Settler
+from acemq.core.delivery_limit import needs_copy
+from acemq.core.transport import Delivery, Settlement, Transport, Verb
+from acemq.errors import AcemqError
+
+log = logging.getLogger("acemq")
+
+MAX_WAIT_SECONDS = 5.0
+"""Longest time for which a handler waits for a copy, or for an answer of the broker."""
+MAX_OTHER_TRIAL_SECONDS = 30.0
+"""Longest time for which a suspect waits for the trial of another message, whose handler may need this one."""
+_CHECK_SECONDS = 0.02
+
+
+async def pull_with_low_counts(settler: Settler, queue: str, most: int, wait: timedelta) -> Sequence[Delivery]:
+    """Pull as the transport does. Deliveries that need a copy are replaced, and others are pulled instead."""
+    transport = settler.transport
+    can, fresh = transport.capabilities_of("queue", queue), await transport.pull(queue, most=most, wait=wait)
+    if can.delivery_limit is None:
+        return fresh
+    taken = dict.fromkeys(fresh)
+    replacing: asyncio.Task[list[Delivery]] | None = None
+    try:
+        while high := {each: 0 for each in fresh if needs_copy(each, can)}:
+            replacing = asyncio.create_task(_set_back(settler, high), name=f"sets back delivery counts of {queue}")
+            taken = {each: None for each in taken if each not in high}
+            failed, replacing = await shielded(replacing), None
+            taken |= dict.fromkeys(failed)
+            if failed:
+                break
+            fresh = await transport.pull(queue, most=most - len(taken), wait=timedelta())
+            taken |= dict.fromkeys(fresh)
+    except BaseException:
+        shielded(_requeue(settler, taken, replacing)).cancel()  # goes on without its caller
+        raise
+    return list(taken)
+
+
+async def _requeue(
+    settler: Settler, taken: Collection[Delivery], replacing: asyncio.Task[list[Delivery]] | None
+) -> None:
+    failed = [] if replacing is None else await replacing
+    await settler.settle([Settlement(each, Verb.REQUEUE) for each in (*taken, *failed)])
+
+
+async def _set_back(settler: Settler, counts: Mapping[Delivery, int]) -> list[Delivery]:
+    """Return the deliveries that are still unsettled."""
+    are_replaced = await asyncio.gather(*(settler.set_back_count(each, count) for each, count in counts.items()))
+    return [each for each, is_replaced in zip(counts, are_replaced, strict=True) if not is_replaced]
+
+
+async def round_trip(transport: Transport, queue: str, within: float = MAX_WAIT_SECONDS) -> None:
+    """Ask the queue something. With its answer, earlier deliveries have arrived and earlier settlements were read."""
+    with suppress(AcemqError, TimeoutError):
+        async with asyncio.timeout(within):
+            await transport.exists(queue)
+
+
+class CountResets:
+    """Passes the arriving deliveries of one subscriber to its buffer, but for those whose count is set back."""
+
+    def __init__(
+        self, queue: str, settler: Settler, buffer: PrefetchBuffer, poison: PoisonDetector | None, *, keeps_order: bool
+    ) -> None:
+        """`poison`: `None` for a stream, which has no handler. `keeps_order`: the consumer is exclusive."""
+        self._keeps_order, self._trials = keeps_order, settler.trials
+        self.tasks: set[asyncio.Task[object]] = set()
+        """Work that a crash must not interrupt. No handler starts before its end."""
+        self._queue, self._settler, self._buffer, self._poison = queue, settler, buffer, poison
+        self._replacing: set[Delivery] = set()
+        self._failed: WeakSet[Delivery] = WeakSet()
+        """Deliveries of which no copy could be published. They are handled as they are."""
+
+    def add(self, batch: Sequence[Delivery]) -> None:
+        poison = self._poison
+        self._buffer.add(batch)
+        if poison is None:
+            can = self._settler.transport.capabilities_of("queue", self._queue)
+            self._replace({each: 0 for each in batch if needs_copy(each, can)})
+        elif poison.due_for_trial(batch) and self._has_trials():
+            self._trials.progress_of[poison] = self._progress
+            waiting = [each for each in poison.due_for_trial(self._buffer.ready) if each not in self._failed]
+            on_trial, replaced = poison.select(waiting, self._trials.furthest_beside(poison))
+            self._replace(replaced)
+            # Behind others, they would be counted for their crashes.
+            self._buffer.remove(set(on_trial))
+            for each in reversed(on_trial):
+                self._buffer.ready.appendleft(each)
+
+    def _has_trials(self) -> bool:
+        """Where the order is kept, the first message is the one that has failed alone, and none need leave its place.
+
+        Partitions keep away from the limit of the broker by themselves.
+        """
+        has_limit = self._settler.transport.capabilities_of("queue", self._queue).delivery_limit is not None
+        return not self._settler.in_place and (has_limit or not self._keeps_order)
+
+    def _progress(self) -> float:
+        assert self._poison is not None
+        buffer = self._buffer
+        waiting = buffer.ready[0] if buffer.ready and not buffer.paused else None
+        return max(self._poison.progress(self._poison.isolated), self._poison.progress(waiting))
+
+    def lose(self, gone: Collection[Delivery]) -> None:
+        self._replacing.difference_update(gone)
+
+    def _replace(self, counts: Mapping[Delivery, int]) -> None:
+        if counts:
+            self._buffer.remove(counts)
+            self._replacing.update(counts)
+            self._start(self._replace_or_keep(counts), f"sets back delivery counts of {self._queue}")
+
+    async def _replace_or_keep(self, counts: Mapping[Delivery, int]) -> None:
+        try:
+            failed = [each for each in await _set_back(self._settler, counts) if each in self._replacing]
+        finally:
+            self._replacing.difference_update(counts)
+        if failed:
+            self._failed.update(failed)
+            self._buffer.ready.extendleft(reversed(failed))
+            self._buffer.wake(len(failed))
+            if self._poison is not None:
+                self._poison.end_tie()
+
+    def hold_handlers_until(self, move: asyncio.Task[Any]) -> None:
+        """Start no handler before this message has been dead-lettered. Its neighbour may crash the process, too."""
+        self._start(self._wait_for(move), f"waits for a settlement of {self._queue}")
+
+    def hold_suspects_until(self, settlement: asyncio.Task[bool]) -> None:
+        """Start no suspect before a message on trial is settled. While it waits for a retry, a crash counts for it."""
+        self._trials.settlements[settlement] = time.monotonic()
+        settlement.add_done_callback(self._trials.settlements.pop)
+
+    def _must_wait_for_trial(self, poison: PoisonDetector) -> bool:
+        if poison.isolated is None:
+            return False
+        trials, since = self._trials, time.monotonic() - MAX_OTHER_TRIAL_SECONDS
+        is_settling = any(began > since for began in trials.settlements.values())
+        own = 0 if self._settler.in_place else self._progress()
+        return is_settling or trials.furthest_beside(poison) > own or trials.has_started_elsewhere(poison.isolated)
+
+    @contextmanager
+    def turn_of(self, suspect: Delivery) -> Generator[None]:
+        """Meanwhile, start no suspect with this id in another queue, such as the same run at a later step.
+
+        If that one crashed the process, this one would send its result again after each crash, and each copy would
+        crash the process as often.
+        """
+        self._trials.started[suspect] = time.monotonic()
+        try:
+            yield
+        finally:
+            self._trials.started.pop(suspect, None)
+
+    @contextmanager
+    def trial_in_place(self, delivery: Delivery) -> Generator[None]:
+        """While a partition tries a message that is on trial, put no message of another consumer on trial.
+
+        A partition cannot set a count back. So it waits for trials that have begun, and later ones give way to it.
+        """
+        poison = self._poison
+        assert poison is not None
+        if poison.progress(delivery):
+            self._trials.progress_of[poison] = lambda: inf
+        try:
+            with self.turn_of(delivery):
+                yield
+        finally:
+            self._trials.progress_of.pop(poison, None)
+
+    async def _wait_for(self, move: asyncio.Task[Any]) -> None:
+        await asyncio.wait({move}, timeout=MAX_WAIT_SECONDS)
+        await round_trip(self._settler.transport, self._queue)
+
+    def _start(self, work: Coroutine[Any, Any, object], name: str) -> None:
+        task = asyncio.create_task(work, name=name)
+        self.tasks.add(task)
+        self._trials.tasks.add(task)
+        task.add_done_callback(self._ended)
+
+    def _ended(self, task: asyncio.Task[object]) -> None:
+        self.tasks.discard(task)
+        self._trials.tasks.discard(task)
+        if not task.cancelled() and (error := task.exception()) is not None:
+            log.error("%s: failed inside the library", task.get_name(), exc_info=error)
+
+    async def wait_until_safe(self, is_wanted: Callable[[], bool]) -> None:
+        """Return when a crash would be counted for no other message on trial, or when the start is no longer wanted."""
+        poison, trials = self._poison, self._trials
+        assert poison is not None
+        with suppress(TimeoutError):
+            async with asyncio.timeout(MAX_WAIT_SECONDS):
+                while trials.tasks or poison.progress(poison.isolated):
+                    if trials.tasks:
+                        await asyncio.wait(trials.tasks)
+                    await round_trip(self._settler.transport, self._queue)
+                    if not trials.tasks:
+                        break
+        began = time.monotonic()
+        while self._must_wait_for_trial(poison) and is_wanted():
+            # A handler that has started late, as after a wait for its idempotency claim, gets the whole time.
+            if time.monotonic() > max([began, *trials.started.values()]) + MAX_OTHER_TRIAL_SECONDS:
+                return
+            await asyncio.sleep(_CHECK_SECONDS)
+
+    async def wait_until_idle(self) -> None:
+        while self.tasks:
+            await asyncio.wait(self.tasks)
+
+    def close(self) -> None:
+        if self._poison is not None:
+            self._trials.progress_of.pop(self._poison, None)
+        for task in self.tasks:
+            task.cancel()

@@ -1,0 +1,91 @@
+"""Requeues deliveries that arrive before they are due, and dead-letters those that have expired."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Sequence
+from datetime import timedelta
+
+from acemq._util.aio import TaskSet
+from acemq.core import headers as h
+from acemq.core.clock import Clock
+from acemq.core.consuming.outcomes import Case, give_up
+from acemq.core.consuming.settler import Interrupted, Settler
+from acemq.core.envelope import to_millis
+from acemq.core.publishing import delays
+from acemq.core.transport import Delivery, Settlement, Verb
+
+log = logging.getLogger("acemq")
+
+
+class EarlyDeliveries:
+    """Requeues deliveries of one queue that arrive before they are due. That uses no attempt, as no handler ran."""
+
+    def __init__(self, settler: Settler, max_requeue_delay: timedelta) -> None:
+        """`max_requeue_delay`: longest delay of one requeue. A delivery that is due later is requeued again."""
+        self._settler, self._max_requeue_delay = settler, max_requeue_delay
+        self._under_way = TaskSet()
+
+    @staticmethod
+    def of(settler: Settler, queue: str) -> EarlyDeliveries | None:
+        """Return `None` for a queue whose deliveries are never early."""
+        can = settler.transport.capabilities_of("queue", queue)
+        return EarlyDeliveries(settler, can.requeue_delay or timedelta()) if delays.may_arrive_early(can) else None
+
+    def requeue_early(self, batch: Sequence[Delivery]) -> Sequence[Delivery]:
+        """Return the deliveries that are due. The others are requeued in the background."""
+        now_ms = to_millis(self._settler.clock.now())
+        left = [delays.time_until_due(delivery.headers, now_ms) for delivery in batch]
+        early = [
+            Settlement(delivery, Verb.REQUEUE, min(wait, self._max_requeue_delay))
+            for delivery, wait in zip(batch, left, strict=True)
+            if wait > timedelta()
+        ]
+        if not early:
+            return batch
+        self._under_way.start(self._put_back(early), "requeues early deliveries")
+        return [delivery for delivery, wait in zip(batch, left, strict=True) if wait <= timedelta()]
+
+    async def wait_until_idle(self) -> None:
+        await self._under_way.wait()
+
+    async def _put_back(self, early: list[Settlement]) -> None:
+        try:
+            await self._settler.settle_and_count(early)
+        except Exception:
+            # The broker delivers them again when their lease or the connection ends.
+            log.exception("early deliveries could not be requeued; the broker delivers them again later")
+
+
+def has_expired(delivery: Delivery, clock: Clock) -> bool:
+    """Whether a delivery has expired, by the receiver's clock. Always false in dead-letter and parked queues."""
+    expires_at = h.integer(delivery.headers.get(h.EXPIRES_AT))
+    if expires_at is None or expires_at > to_millis(clock.now()):
+        return False
+    # A broker that dead-letters a message by itself leaves the header on it.
+    return not delivery.queue.endswith(_DEAD_LETTER_SUFFIXES)
+
+
+_DEAD_LETTER_SUFFIXES = (".dlq", ".parked")
+
+
+class ExpiredDeliveries:
+    """Dead-letters expired deliveries for callers that settle messages themselves. They never see these."""
+
+    def __init__(self, settler: Settler) -> None:
+        self._settler = settler
+        self._moves = TaskSet(lambda name, error: log.error("%s: failed inside the library", name, exc_info=error))
+
+    def dead_letter(self, delivery: Delivery) -> asyncio.Task[bool] | None:
+        """Start to dead-letter an expired delivery. The task returns whether that succeeded. `None`: not expired."""
+        if not has_expired(delivery, self._settler.clock):
+            return None
+        return self._moves.start(self._move(delivery), f"dead-letters an expired message of {delivery.queue}")
+
+    async def _move(self, delivery: Delivery) -> bool:
+        try:
+            handled, _ = await self._settler.apply(give_up(Case.EXPIRED), delivery)
+        except Interrupted:
+            return False
+        return handled.landed

@@ -1,0 +1,111 @@
+"""Calls a handler: coroutines on the event loop, plain functions in threads, within a time limit."""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import inspect
+import logging
+from collections.abc import Awaitable, Callable
+from datetime import timedelta
+from typing import Any
+
+from acemq._util.aio import ThreadPool, shielded
+from acemq._util.inspection import is_async
+from acemq.core.clock import Clock
+from acemq.core.message import callable_name
+from acemq.errors import HandlerTimeoutError
+
+log = logging.getLogger("acemq")
+
+
+class HandlerCall:
+    """Awaitable call of a handler: coroutines run on the event loop, plain functions in threads."""
+
+    def __init__(self, handler: Callable[[Any], Any], threads: ThreadPool) -> None:
+        self.name = callable_name(handler)
+        self.handler, self.threads = handler, threads
+        self._abandons_threads = False
+        self.abandoned: dict[object, asyncio.Future[Any]] = {}
+        """Threads that still ran at the time limit of a stop, by their message or batch."""
+        self.is_async = is_async(handler)
+
+    def __call__(self, given: Any) -> Awaitable[object]:
+        """`given`: the one argument of the handler, a message or a batch."""
+        return self.handler(given) if self.is_async else self._in_thread(given)
+
+    async def begin(self, given: Any) -> Awaitable[object]:
+        """Return when the handler has started. A plain function starts when a thread is free.
+
+        Await the returned object for the handler's result. If this call is cancelled, the handler does not run.
+        """
+        return self.handler(given) if self.is_async else self._result_of(given, await self._start_thread(given))
+
+    def abandon_threads(self) -> None:
+        """From now on, let a cancelled call end without waiting for its thread, which cannot be cancelled."""
+        self._abandons_threads = True
+
+    async def _in_thread(self, given: Any) -> object:
+        return await self._result_of(given, await self._start_thread(given))
+
+    def _start_thread(self, given: Any) -> Awaitable[asyncio.Future[Any]]:
+        return self.threads.start(functools.partial(self._run, given))
+
+    def _run(self, given: Any) -> object:
+        try:
+            return self.handler(given)
+        finally:
+            if given in self.abandoned:
+                # Logged by the thread itself, as the event loop may have ended before it.
+                log.warning("handler %r has ended after its stop; the broker delivers %r again", self.name, given)
+
+    async def _result_of(self, given: Any, thread: asyncio.Future[Any]) -> object:
+        cancelled: asyncio.CancelledError | None = None
+        while not thread.done():
+            try:
+                await shielded(thread, expected=BaseException)
+            except asyncio.CancelledError as error:
+                if self._abandons_threads:
+                    self.abandoned[given] = thread
+                    raise
+                # A running thread counts as a running handler. Otherwise more than `concurrency` of them could run.
+                cancelled = error
+            except Exception:
+                break
+        if cancelled is not None:
+            thread.exception()
+            raise cancelled
+        result = thread.result()
+        return await result if inspect.isawaitable(result) else result
+
+
+async def run_within(
+    handling: Awaitable[object], limit: timedelta, clock: Clock, *, on_stuck: Callable[[], None]
+) -> object:
+    """Await a handler, and cancel it at its time limit. If it still runs at twice the limit, call `on_stuck`."""
+    twice = clock.call_later(2 * limit.total_seconds(), on_stuck)
+    task = asyncio.current_task()
+    assert task is not None
+    late = False
+
+    def expire() -> None:
+        nonlocal late
+        late = True
+        task.cancel()
+
+    once = clock.call_later(limit.total_seconds(), expire)
+    try:
+        result = await handling
+    except asyncio.CancelledError:
+        if late:  # whatever else has cancelled the handler
+            task.uncancel()
+            raise HandlerTimeoutError(limit) from None
+        raise
+    else:
+        if late:
+            task.uncancel()
+            raise HandlerTimeoutError(limit)
+        return result
+    finally:
+        once.cancel()
+        twice.cancel()

@@ -1,0 +1,151 @@
+"""Renews the leases of a connection's unacknowledged deliveries, and reports leases that are lost.
+
+One timer serves the whole connection. It has no work with brokers that keep a delivery until the connection ends.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from datetime import timedelta
+from math import ceil
+
+import msgspec
+
+from acemq._util.aio import TaskSet
+from acemq.core.clock import Clock, Timer
+from acemq.core.telemetry import Telemetry
+from acemq.core.transport import Delivery, LostBy, Renewal, Transport
+from acemq.errors import AcemqError
+
+log = logging.getLogger("acemq")
+
+OnLost = Callable[[Sequence[Delivery], LostBy], None]
+
+MAX_CALL_SECONDS = 30.0
+"""Time limit of one call. The rest of the lease limits it, too."""
+_MAX_RETRY_SECONDS = 1.0
+"""Longest time between a failed renewal and the next."""
+
+
+class _TrackedLease(msgspec.Struct):
+    delivery: Delivery
+    lost: OnLost | None
+    duration: int
+    """Seconds of the whole lease."""
+    until: float
+    renew_at: float
+
+
+class LeaseKeeper:
+    def __init__(self, transport: Transport, clock: Clock, telemetry: Telemetry) -> None:
+        self._transport, self._clock, self._telemetry = transport, clock, telemetry
+        self._tracked: dict[int, _TrackedLease] = {}
+        self._timer: Timer | None = None
+        self._timer_at = 0.0
+        self._renewing = TaskSet(
+            lambda _, error: log.error("renewing leases has failed inside the library", exc_info=error)
+        )
+
+    def track(self, batch: Iterable[Delivery], lost: OnLost | None = None) -> None:
+        """Renew the leases of these deliveries until `release`. `lost`: called with deliveries whose lease is lost."""
+        now = self._clock.monotonic()
+        soonest = float("inf")
+        for delivery in batch:
+            until = delivery.lease_until
+            if until is None:
+                return
+            left = max(until - now, 0.0)
+            tracked = _TrackedLease(delivery, lost, max(ceil(left), 1), until, now + left / 2)
+            self._tracked[id(delivery)] = tracked
+            soonest = min(soonest, tracked.renew_at)
+        self._schedule(soonest)
+
+    def release(self, delivery: Delivery) -> None:
+        """Stop renewing the lease of a delivery that is settled or lost."""
+        self._tracked.pop(id(delivery), None)
+
+    def mark_lost(self, batch: Iterable[Delivery], by: LostBy) -> None:
+        """Forget deliveries that the broker has taken back, or whose lease has ended. Each is counted once."""
+        gone = Counter(each.queue for each in batch if self._tracked.pop(id(each), None) is not None)
+        if by is LostBy.LEASE and self._telemetry.metering:
+            for queue, count in gone.items():
+                self._telemetry.leases_lost(queue, count)
+
+    def release_all_of(self, lost: OnLost) -> None:
+        """Stop renewing the leases of one consumer's deliveries."""
+        self._tracked = {key: tracked for key, tracked in self._tracked.items() if tracked.lost != lost}
+
+    def close(self) -> None:
+        self._tracked.clear()
+        if self._timer is not None:
+            self._timer.cancel()
+        for renewing in self._renewing:
+            renewing.cancel()
+
+    def _schedule(self, at: float) -> None:
+        if at == float("inf") or (self._timer is not None and self._timer_at <= at):
+            return
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer_at = at
+        self._timer = self._clock.call_later(max(at - self._clock.monotonic(), 0.0), self._renew_due)
+
+    def _renew_due(self) -> None:
+        """Renew leases that are due, and those due within a tenth of their duration. That saves calls."""
+        self._timer = None
+        now = self._clock.monotonic()
+        due: defaultdict[int, list[_TrackedLease]] = defaultdict(list)
+        for tracked in self._tracked.values():
+            if tracked.renew_at <= now + tracked.duration / 10:
+                tracked.renew_at = float("inf")  # until the answer is there
+                due[tracked.duration].append(tracked)
+        for duration, group in due.items():
+            self._renewing.start(self._renew(duration, group))
+        self._schedule(min((tracked.renew_at for tracked in self._tracked.values()), default=float("inf")))
+
+    async def _renew(self, duration: int, group: list[_TrackedLease]) -> None:
+        group = [tracked for tracked in group if id(tracked.delivery) in self._tracked]
+        left = min((tracked.until for tracked in group), default=0.0) - self._clock.monotonic()
+        answers: Sequence[Renewal]
+        try:
+            async with asyncio.timeout(min(MAX_CALL_SECONDS, max(left, 0.05))):
+                answers = await self._transport.renew(
+                    [tracked.delivery for tracked in group], timedelta(seconds=duration)
+                )
+        except (AcemqError, TimeoutError) as error:
+            log.debug("%d leases could not be renewed: %s", len(group), error)
+            answers = [Renewal("failed")] * len(group)
+        if self._telemetry.metering:
+            for outcome, count in Counter(answer.outcome for answer in answers).items():
+                self._telemetry.leases_renewed(outcome, count)
+        lost: list[_TrackedLease] = []
+        now, soonest = self._clock.monotonic(), float("inf")
+        for tracked, answer in zip(group, answers, strict=True):
+            if id(tracked.delivery) not in self._tracked:
+                continue  # settled meanwhile
+            if answer.outcome == "renewed" and answer.until is not None:
+                tracked.until = answer.until
+                tracked.renew_at = now + (tracked.until - now) / 2
+            elif answer.outcome == "failed" and now < tracked.until:
+                tracked.renew_at = now + min(_MAX_RETRY_SECONDS, (tracked.until - now) / 4)
+            else:
+                lost.append(tracked)
+                continue
+            soonest = min(soonest, tracked.renew_at)
+        self._schedule(soonest)
+        self._report_lost(lost)
+
+    def _report_lost(self, lost: list[_TrackedLease]) -> None:
+        together: defaultdict[tuple[OnLost | None, str], list[Delivery]] = defaultdict(list)
+        for tracked in lost:
+            together[tracked.lost, tracked.delivery.queue].append(tracked.delivery)
+        for (tell, queue), deliveries in together.items():
+            log.warning(
+                "the lease of %d deliveries of %s was lost; the broker delivers them again", len(deliveries), queue
+            )
+            self.mark_lost(deliveries, LostBy.LEASE)
+            if tell is not None:
+                tell(deliveries, LostBy.LEASE)

@@ -1,0 +1,233 @@
+"""Processes one message: checks and claims it, runs the handler, decides the outcome and settles it."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable
+from functools import partial
+from typing import Any, TypeAlias
+
+from opentelemetry.trace import Span
+
+from acemq.core.ack import ACCEPT, Ack, Verdict
+from acemq.core.consuming.admission import Admission
+from acemq.core.consuming.handler_runner import HandlerRunner
+from acemq.core.consuming.idempotency import HeldClaim, IdempotencyGuard
+from acemq.core.consuming.interceptors import call_listeners
+from acemq.core.consuming.outcomes import Case, Decision, decide, give_up
+from acemq.core.consuming.poison import PoisonDetector
+from acemq.core.consuming.settlements import Settlements
+from acemq.core.consuming.settler import Settler
+from acemq.core.consuming.subscriber import ConsumerState, Subscriber
+from acemq.core.consuming.workers import Processor, Workers
+from acemq.core.idempotency import PUT_BACK_AFTER
+from acemq.core.message import Message, SettlementResult
+from acemq.core.retry import RetryPolicy
+from acemq.core.telemetry import INTERCEPTOR_FAILED, REGISTRY_FAILED, Diagnostic, end_span, within_span
+from acemq.core.transport import Delivery
+from acemq.errors import DecodeError, PayloadStoreError, SchemaRegistryError
+
+RetryFor: TypeAlias = Callable[[Message[Any], BaseException], RetryPolicy | None]
+"""See `ConsumeOptions.retry_for`."""
+
+
+class MessageProcessor(Processor):
+    """Handles one delivery at a time. Other processors use its methods for their steps."""
+
+    def __init__(
+        self,
+        *,
+        subscriber: Subscriber,
+        poison: PoisonDetector,
+        admission: Admission,
+        guard: IdempotencyGuard | None,
+        runner: HandlerRunner,
+        settlements: Settlements,
+        workers: Workers,
+        settler: Settler,
+        retry_for: RetryFor | None,
+    ) -> None:
+        """`guard`: claims messages. `None`: they are not claimed."""
+        self.subscriber, self.poison, self.admission, self.guard = subscriber, poison, admission, guard
+        self.runner, self.settlements, self.workers, self.settler = runner, settlements, workers, settler
+        self._buffer, self._telemetry = subscriber.buffer, settler.telemetry
+        self._policy, self._retry_for = settler.policy, retry_for
+
+    def next_work(self) -> Delivery | None:
+        """Return the next delivery that may start now.
+
+        A message that is delivered again and again may be what crashes the process, so it is handled alone. If the
+        process crashes again, earlier messages are settled and no other message is counted as tried.
+        """
+        buffer, poison = self._buffer, self.poison
+        if not buffer.ready or poison.isolated is not None or buffer.paused or buffer.is_suspended:
+            return None
+        if poison.is_suspect(buffer.ready[0]):
+            if self.workers.is_busy():
+                return None
+            poison.isolated = buffer.ready[0]
+        return buffer.ready.popleft()
+
+    async def process(self, work: Delivery, worker: asyncio.Task[Any]) -> None:
+        message = self.admit(work)
+        if message is None or (self.admission.is_async and not await self.decode_payload(message)):
+            return
+        span, began = self.start_observing(message)
+        if self.guard is not None:
+            decision = await self.handle_idempotently(self.guard, message, span, worker, self.decide)
+            if decision is not None:
+                await self.settlements.settle(decision, message, span, began)
+            return
+        result = await self.runner.run(message, span, worker)
+        if self.subscriber.state is ConsumerState.CLOSED:
+            return  # the handler outlived its stop: the broker delivers the message again
+        if (
+            (result is None or result is ACCEPT)
+            and message.listeners is None
+            and (not began or self.settlements.observe_accepted(message, span, began))
+        ):
+            if not self.settlements.acknowledge_in_batch(work):
+                await self.settlements.acknowledge(work)
+            return
+        await self.settlements.settle(self.decide(result, message), message, span, began)
+
+    # Before the handler
+
+    def admit(self, delivery: Delivery) -> Message[Any] | None:
+        """Return the message for the handler. `None`: it must not reach the handler, and is settled in the background.
+
+        If a codec must be awaited, the message has no payload until `decode_payload` has run.
+        """
+        admitted = self.admission.check(delivery)
+        if isinstance(admitted, Message):
+            return admitted
+        self.reject(admitted, delivery)
+        return None
+
+    async def decode_payload(self, message: Message[Any]) -> bool:
+        """Decode the payload of a message. False: that failed, and the message is settled in the background."""
+        delivery, taken_back = message.delivery, self.settlements.taken_back
+        failure = await self.try_decoding(message)
+        if isinstance(failure, DecodeError):
+            self.reject(give_up(Case.UNDECODABLE, failure), delivery)
+        elif failure is not None:
+            self.reject(self.decide(failure, message), delivery)
+        elif delivery not in taken_back:
+            return True
+        else:
+            taken_back.discard(delivery)  # the broker has taken it back, and delivers it again
+        return False
+
+    async def try_decoding(self, message: Message[Any]) -> DecodeError | PayloadStoreError | Ack | None:
+        """Decode the payload of a message. If that fails, return what takes the place of the handler's result."""
+        admission, report = self.admission, self.settler.report
+        failure = await admission.decode_payload(message)
+        if not isinstance(failure, SchemaRegistryError):
+            admission.registry_problem = None
+            return failure
+        if admission.registry_problem is None:
+            report(Diagnostic(REGISTRY_FAILED, "error", str(failure), message.queue, message_id=message.id))
+        admission.registry_problem = str(failure)
+        return Ack.in_progress(delay=PUT_BACK_AFTER)  # the message is not at fault, so it uses up no attempt
+
+    def reject(self, rejection: Decision, delivery: Delivery) -> None:
+        """Settle a delivery that does not reach the handler, in the background."""
+        message: Message[Any] = Message(None, delivery, self.settler.clock)
+        self.settlements.start(rejection, message, self.open_span(message), time.perf_counter())
+
+    def open_span(self, message: Message[Any]) -> Span | None:
+        telemetry = self._telemetry
+        return telemetry.process_span(message) if telemetry.tracing else None
+
+    def start_observing(self, message: Message[Any]) -> tuple[Span | None, float]:
+        """Return the open span of the handling and its start time, or 0.0 without tracing and metrics."""
+        telemetry = self._telemetry
+        if telemetry.tracing:
+            return telemetry.process_span(message), time.perf_counter()
+        return None, time.perf_counter() if telemetry.metering else 0.0
+
+    # The handler, and what its result means
+
+    async def handle_idempotently(
+        self,
+        guard: IdempotencyGuard,
+        message: Message[Any],
+        span: Span | None,
+        worker: asyncio.Task[Any],
+        decide: Callable[[object, Message[Any]], Decision],
+    ) -> Decision | None:
+        """Claim the message, run its handler and return the decision. `None`: the handler outlived its stop."""
+        held = await guard.claim(message)
+        if isinstance(held, Decision):
+            return None if self.subscriber.state is ConsumerState.CLOSED else held
+        try:
+            result = await self.runner.run(message, span, worker, partial(guard.renew_while, held))
+            decision = decide(result, message)
+        except BaseException:
+            self._abandon(guard, held)
+            raise
+        if self.subscriber.state is ConsumerState.CLOSED:
+            held.has_accepted = decision.outcome.case is Case.ACCEPTED
+            self._abandon(guard, held)
+            return None
+        return await guard.finish(held, decision)
+
+    def _abandon(self, guard: IdempotencyGuard, held: HeldClaim) -> None:
+        thread = self.runner.abandoned_thread(held.message)
+        if thread is None:
+            guard.abandon(held)
+        else:
+            guard.keep_until_end(held, thread, may_confirm=self.runner.ends_with_handler)
+
+    def decide(self, result: object, message: Message[Any]) -> Decision:
+        """Return the decision for a handler's result."""
+        policy = self._policy if self._retry_for is None else self._policy_for(result, message, self._retry_for)
+        age = message.age if policy.max_age is not None else None
+        return decide(result, message.envelope.attempt, policy, age, self.runner.handler)
+
+    def record_try(
+        self, message: Message[Any], decision: Decision, span: Span | None, began: float, *, attempt: int, halts: bool
+    ) -> None:
+        """Count and log an attempt after which the message keeps its place. `halts`: it waits for an operator."""
+        outcome = "retried" if halts else decision.outcome.counter
+        handled = SettlementResult(outcome, None, decision.reason, message.attempt, decision.delay, landed=True)
+        if not halts:
+            self.settler.log_retry(decision, message.delivery, attempt)
+            with within_span(span):
+                self.settler.record(decision, handled, message.delivery, message.envelope)
+        if self._telemetry.metering:
+            took = time.perf_counter() - began
+            self._telemetry.consumed(self.subscriber.queue, message.type, outcome, message.attempt, took)
+        if span is not None:
+            end_span(span, outcome, decision.error if halts else None)
+        call_listeners(message, handled, self.settler.report)
+
+    def _policy_for(self, result: object, message: Message[Any], retry_for: RetryFor) -> RetryPolicy:
+        """Return the retry policy for this result."""
+        failure = result.reason if isinstance(result, Ack) and result.verdict is Verdict.RETRY else result
+        if not isinstance(failure, BaseException):
+            return self._policy
+        report, shown = self.settler.report, None
+        try:
+            policy = retry_for(message, failure)
+        except KeyboardInterrupt:
+            raise
+        except BaseException as error:
+            text = f"retry_for raised {report.named(error)}"
+            shown = report.shown(error)
+        else:
+            if policy is None or isinstance(policy, RetryPolicy):  # pyright: ignore[reportUnnecessaryIsInstance]
+                return policy or self._policy
+            text = f"retry_for returned a {type(policy).__name__}, expected a RetryPolicy or None"
+        queue, attempt = self.subscriber.queue, message.attempt
+        report(
+            Diagnostic(
+                INTERCEPTOR_FAILED, "warning", text, queue, message_id=message.id, attempt=attempt, failure=shown
+            )
+        )
+        return self._policy
+
+
+MakeProcessor: TypeAlias = Callable[[MessageProcessor], Processor]
+"""Makes the processor of a consumer. It may use the given `MessageProcessor` for its steps."""

@@ -1,0 +1,279 @@
+"""Settles the deliveries of one consumer as decided.
+
+Copies, waits and calls to a server run in the background. They count towards the prefetch, but not towards
+`concurrency`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import Awaitable, Callable, Collection, Iterable
+from contextlib import nullcontext
+from typing import Any, TypeAlias
+
+from opentelemetry import trace
+from opentelemetry.trace import Span
+
+from acemq.core.consuming.ack_batcher import AckBatcher
+from acemq.core.consuming.interceptors import call_listeners
+from acemq.core.consuming.outcomes import Case, Decision
+from acemq.core.consuming.poison import PoisonDetector
+from acemq.core.consuming.settler import Interrupted, Settler
+from acemq.core.consuming.subscriber import ConsumerState, Subscriber
+from acemq.core.message import Message
+from acemq.core.telemetry import end_span
+from acemq.core.transport import Delivery
+
+log = logging.getLogger("acemq")
+
+BeforeDeadLetter: TypeAlias = Callable[[Decision, Message[Any]], Awaitable[None]]
+"""Awaited before a message is dead-lettered or parked."""
+
+
+class Settlements:
+    """Settlements of one consumer that are under way, and deliveries that the broker took back before their end."""
+
+    def __init__(
+        self,
+        settler: Settler,
+        subscriber: Subscriber,
+        poison: PoisonDetector,
+        *,
+        keeps_order: bool,
+        before_dead_letter: BeforeDeadLetter | None = None,
+    ) -> None:
+        """`keeps_order`: the order of the queue may matter, so a worker waits for each acknowledgement."""
+        self.settled = 0
+        """Number of messages settled so far, whatever their outcome."""
+        self.given_back = 0
+        """Number of deliveries so far that were returned to the broker unhandled."""
+        self.taken_back: set[Delivery] = set()
+        """Deliveries that the broker has taken back while they were handled."""
+        self._settler, self._subscriber, self._poison = settler, subscriber, poison
+        self._name, self._queue = subscriber.name, subscriber.queue
+        self._keeps_order, self._before_dead_letter = keeps_order, before_dead_letter
+        self._tasks: dict[asyncio.Task[bool], Delivery] = {}
+        self._tasks_without_copy: set[asyncio.Task[bool]] = set()
+        """Those of `_tasks` that need neither a copy nor a wait."""
+        self._ack_batcher = AckBatcher(
+            settler,
+            name=subscriber.name,
+            on_acknowledged=self._count_acknowledged,
+            on_failure=self.requeue_after_fault,
+            on_idle=self.note_progress,
+        )
+        self._unhandled: list[Delivery] = []
+        """Deliveries to return that are not requeued yet."""
+        self._progress: asyncio.Event | None = None
+
+    def __len__(self) -> int:
+        """Number of settlements under way."""
+        return len(self._tasks) + len(self._ack_batcher)
+
+    @property
+    def unconfirmed(self) -> int:
+        """Number of acknowledgements that the server has not answered."""
+        return len(self._ack_batcher)
+
+    # The hot path: no copy, no listener, no sampled span
+
+    def observe_accepted(self, message: Message[Any], span: Span | None, began: float) -> bool:
+        """Record an accepted message that the caller acknowledges next. False: it needs `settle` instead."""
+        if message.delivery in self.taken_back or (span is not None and span.is_recording()):
+            return False  # a sampled span lasts until the broker has answered
+        telemetry = self._settler.telemetry
+        if telemetry.metering:
+            telemetry.consumed(message.queue, message.type, "acked", message.attempt, time.perf_counter() - began)
+        if span is not None:
+            span.end()
+        return True
+
+    def acknowledge_in_batch(self, delivery: Delivery) -> bool:
+        """Acknowledge it in the next batch. False: this delivery must be acknowledged alone, by `acknowledge`."""
+        if delivery.lease_until is None or self._keeps_order:
+            return False  # where order may matter, a crash would repeat more messages
+        self._settler.counters.acked += 1
+        self.taken_back.discard(delivery)
+        self._ack_batcher.add(delivery)
+        return True
+
+    async def acknowledge(self, delivery: Delivery) -> None:
+        self._settler.counters.acked += 1
+        self.settled += 1
+        if not await self._settler.acknowledge(delivery):
+            self.taken_back.discard(delivery)
+
+    async def acknowledge_all(self, deliveries: Collection[Delivery]) -> None:
+        """Acknowledge many deliveries in one call."""
+        if deliveries:
+            self._settler.counters.acked += len(deliveries)
+            self.settled += len(deliveries)
+            await self._settler.acknowledge_all(deliveries)
+            self.taken_back.difference_update(deliveries)
+
+    def _count_acknowledged(self, batch: Collection[Delivery]) -> None:
+        self.settled += len(batch)
+
+    # Every other decision
+
+    async def settle(self, decision: Decision, message: Message[Any], span: Span | None, began: float) -> None:
+        """Settle a message. Return when the worker may go on. `began`: start of the handling by `time.perf_counter`."""
+        # A release may take later messages of its group with it, so the worker must not start the next one before.
+        may_go_on = not self._keeps_order and decision.outcome.case is not Case.RELEASED
+        if decision.outcome.copy != "none":
+            self.start(decision, message, span, began)
+        elif message.delivery.lease_until is not None and may_go_on:
+            settling = self.start(decision, message, span, began)
+            self._tasks_without_copy.add(settling)
+            settling.add_done_callback(self._tasks_without_copy.discard)
+        else:
+            await self._settle(decision, message, span, began)
+
+    def start(self, decision: Decision, message: Message[Any], span: Span | None, began: float) -> asyncio.Task[bool]:
+        """Start to settle a message. The task returns whether it was settled. If not, the broker delivers it again."""
+        settling = self._settle(self._settler.redact(decision), message, span, began)
+        task = asyncio.create_task(settling, name=f"{self._name} settles {decision.outcome.case}")
+        self._track(task, message.delivery)
+        if decision.outcome.case is Case.DELIVERY_LIMIT:
+            self._subscriber.count_resets.hold_handlers_until(task)
+        elif self._poison.due_for_trial((message.delivery,)):
+            self._subscriber.count_resets.hold_suspects_until(task)
+        return task
+
+    async def _settle(self, decision: Decision, message: Message[Any], span: Span | None, began: float) -> bool:
+        delivery, telemetry = message.delivery, self._settler.telemetry
+        is_given_up = decision.outcome.copy in (".dlq", ".parked")
+        if self._before_dead_letter is not None and is_given_up and delivery not in self.taken_back:
+            await self._before_dead_letter(decision, message)
+        took = time.perf_counter() - began
+        if delivery in self.taken_back:
+            self.taken_back.discard(delivery)
+            self._settler.report_stale(delivery)
+            if span is not None:
+                span.end()
+            return False
+        if decision.outcome.case is Case.RELEASED:
+            self._poison.blame(delivery)
+        try:
+            with trace.use_span(span) if span else _NO_SPAN:
+                handled, _ = await self._settler.apply(decision, delivery)
+        except (asyncio.CancelledError, Interrupted) as stopped:
+            if span is not None:
+                span.end()
+            if isinstance(stopped, Interrupted):
+                self.give_back((delivery,))
+                return False
+            raise
+        self.settled += 1
+        if telemetry.metering:
+            telemetry.consumed(message.queue, message.type, handled.outcome, message.attempt, took)
+        if span is not None:
+            end_span(span, handled.outcome, decision.error if decision.outcome.error_span else None)
+        call_listeners(message, handled, self._settler.report)
+        return True
+
+    def _track(self, task: asyncio.Task[bool], delivery: Delivery) -> None:
+        self._tasks[task] = delivery
+        task.add_done_callback(self._task_ended)
+
+    def _task_ended(self, task: asyncio.Task[bool]) -> None:
+        delivery = self._tasks.pop(task)
+        error: BaseException | None
+        if task.cancelled():  # the task itself, or something that it awaited
+            error = None if task.cancelling() else asyncio.CancelledError()
+        else:
+            error = task.exception()
+        if error is not None:
+            log.error(
+                "settling a delivery of %s failed inside the library; the broker delivers it again",
+                self._subscriber.queue,
+                exc_info=error,
+            )
+            self.requeue_after_fault(delivery)
+        self.note_progress()
+
+    def requeue_after_fault(self, delivery: Delivery) -> None:
+        """Requeue a delivery after a bug in acemq. Otherwise it would count towards the prefetch until a reconnect."""
+        if self._settler.in_place or delivery in self._tasks.values():
+            return  # a partition, or the settlement under way, requeues it in its place
+        if delivery in self.taken_back:
+            self.taken_back.discard(delivery)
+        elif self._subscriber.state is not ConsumerState.CLOSED:
+            requeuing = self._requeue_after_pause(delivery)
+            self._track(asyncio.create_task(requeuing, name=f"{self._name} requeues after a fault"), delivery)
+
+    async def _requeue_after_pause(self, delivery: Delivery) -> bool:
+        try:
+            return await self._settler.requeue_after_pause(delivery)
+        except Interrupted:
+            self.give_back((delivery,))
+            return False
+
+    # Deliveries that are lost, handled alone or returned
+
+    def cancel(self, gone: Collection[Delivery]) -> None:
+        """Cancel the settlement of deliveries that the broker has taken back. It delivers them again without a copy."""
+        for task, delivery in self._tasks.items():
+            if delivery in gone:
+                self._poison.excuse(delivery)
+                task.cancel()
+
+    async def wait_until_acknowledged(self) -> None:
+        """Return when handled messages are acknowledged, so that a crash does not bring them back."""
+        await self._ack_batcher.wait_until_idle()
+        if self._tasks_without_copy:
+            await asyncio.wait(self._tasks_without_copy)
+
+    def give_back(self, deliveries: Iterable[Delivery]) -> None:
+        """Return deliveries to the broker unhandled, by `requeue_given_back` or when the subscription closes."""
+        # A copy goes to the end of the queue. Where order may matter, only a dead letter would be worse.
+        needs_reset = self._poison.is_near_trial if self._keeps_order else self._poison.is_suspect
+        can = self._settler.transport.capabilities_of("queue", self._queue)
+        may_reset = not self._settler.in_place or (can.requeue_rewrites and can.delivery_limit is None)  # no copy
+        for delivery in deliveries:
+            self.given_back += 1
+            if not (may_reset and needs_reset(delivery)):
+                self._unhandled.append(delivery)
+            else:
+                # Otherwise a message that meets a stop each time would be given up as one that crashes its process.
+                resetting = self._reset_count(delivery)
+                self._track(asyncio.create_task(resetting, name=f"{self._name} resets a delivery count"), delivery)
+
+    async def _reset_count(self, delivery: Delivery) -> bool:
+        # A partition that is taken and offered again at once has learnt nothing about earlier crashes, so they count.
+        is_untried = self._settler.in_place and not self.settled
+        earlier = self._poison.unexplained(delivery) - 1 if is_untried else 0
+        is_settled = await self._settler.set_back_count(delivery, earlier)
+        if not is_settled:
+            self._unhandled.append(delivery)
+        return is_settled
+
+    def requeue_given_back(self) -> None:
+        """Requeue deliveries to return while handlers still run. Closing the subscription returns the others.
+
+        Where order may matter it returns all of them, as each then keeps its place.
+        """
+        if self._unhandled and not (self._keeps_order or self._settler.in_place):
+            self._subscriber.buffer.requeue(self._unhandled)
+            self._unhandled = []
+
+    # What a stop waits for
+
+    @property
+    def tasks(self) -> list[asyncio.Task[Any]]:
+        """Tasks of the settlements under way."""
+        return [*self._tasks, *([] if self._ack_batcher.task is None else [self._ack_batcher.task])]
+
+    def next_progress(self) -> Awaitable[object]:
+        """Return at the next call of `note_progress`, such as at the end of a settlement."""
+        self._progress = asyncio.Event()
+        return self._progress.wait()
+
+    def note_progress(self) -> None:
+        if self._progress is not None:
+            self._progress.set()
+
+
+_NO_SPAN = nullcontext()

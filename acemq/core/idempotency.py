@@ -1,0 +1,197 @@
+"""The port to a store of idempotency claims, and how a consumer uses one."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import timedelta
+from hashlib import sha256
+from typing import Any, Literal, Protocol, Self, runtime_checkable
+
+import msgspec
+
+from acemq._util.inspection import check_plain_function, implements
+from acemq.core.clock import check_duration
+from acemq.core.message import Message
+from acemq.core.routes import visit_of
+from acemq.core.topology import MAX_NAME_BYTES, check_key
+from acemq.errors import ConfigurationError
+
+CLAIM_LEASE = timedelta(minutes=5)
+RETENTION = timedelta(hours=24)
+PUT_BACK_AFTER = timedelta(seconds=5)
+"""These three defaults are those of fixtures/wire/CONTRACT.md section 13."""
+_UNSET_LEASE = timedelta(seconds=CLAIM_LEASE.total_seconds())
+"""Equal to `CLAIM_LEASE`. Its identity tells that the caller has given no lease."""
+
+
+class IdempotencyClaim(msgspec.Struct, frozen=True):
+    """Result of claiming an idempotency key."""
+
+    answer: Literal["claimed", "duplicate", "in_progress"]
+    """claimed: the caller may handle the message. duplicate: it was handled. in_progress: another consumer is handling
+    it, and its lease still runs."""
+    token: int = 0
+    """Fencing token of a claim that was made; it grows with every claim of the key."""
+
+
+@runtime_checkable
+class IdempotencyStore(Protocol):
+    """Remembers which messages were handled and which are being handled, by the clock of the store."""
+
+    async def claim(self, key: str, /, *, lease: timedelta, fingerprint: bytes | None = None) -> IdempotencyClaim:
+        """Claim the key, unless another consumer holds it or has confirmed it. Atomic.
+
+        Raises `IdempotencyConflictError` if the key is known with another fingerprint.
+        """
+        ...
+
+    async def renew(self, key: str, token: int, /, *, lease: timedelta) -> bool:
+        """Hold the claim for `lease` from now. Returns False if another consumer has taken it over."""
+        ...
+
+    async def confirm(self, key: str, token: int, /, *, retention: timedelta) -> bool:
+        """Mark the message as handled: for `retention` from now the key is a duplicate. Returns False and changes
+        nothing if another consumer has taken it over."""
+        ...
+
+    async def release(self, key: str, token: int, /) -> bool:
+        """Free the key. Returns False and changes nothing if another consumer has taken it over."""
+        ...
+
+
+class ClaimKey(str):
+    """A default key. `legacy`: the key of the same claim in the released version; empty if it has none."""
+
+    __slots__ = ("legacy",)
+    legacy: str
+
+    def __new__(cls, key: str, legacy: str) -> Self:
+        made = super().__new__(cls, key)
+        made.legacy = legacy
+        return made
+
+
+class StepKey(ClaimKey):
+    """The key of a pipeline's step. Its `legacy` is `{step}:{id}`, which the released versions store."""
+
+    __slots__ = ()
+
+
+async def claim_in(
+    store: IdempotencyStore, key: str, *, lease: timedelta, fingerprint: bytes | None
+) -> IdempotencyClaim:
+    """Claim a key, unless a released version has claimed the same work under another one."""
+    if isinstance(key, StepKey) and not getattr(store, "finds_legacy_claims", False):
+        # The port has no way to read, so this claims and lets go. Without the fingerprint: another pipeline that looks
+        # at the same moment would be a conflict.
+        earlier = await store.claim(key.legacy, lease=PUT_BACK_AFTER)
+        if earlier.answer == "duplicate" and fingerprint is not None:
+            earlier = await store.claim(key.legacy, lease=PUT_BACK_AFTER, fingerprint=fingerprint)
+        if earlier.answer != "claimed":
+            return earlier
+        await store.release(key.legacy, earlier.token)
+        key = str(key)  # otherwise a store behind a wrapper would write the legacy key, and the next look would find it
+    return await store.claim(key, lease=lease, fingerprint=fingerprint)
+
+
+class Fingerprint(bytes):
+    """Hash of a body without its encryption and claim check, which change its bytes each time.
+
+    `legacy`: hash of the body as it was sent, which the released version stores.
+    """
+
+    legacy: bytes
+
+    def __new__(cls, fingerprint: bytes, legacy: bytes) -> Fingerprint:
+        made = super().__new__(cls, fingerprint)
+        made.legacy = legacy
+        return made
+
+
+def queue_and_id(message: Message[Any]) -> str:
+    """The default key, `{queue}:{id}`. An event that goes to two queues is handled in both.
+
+    If its routing slip leads a message to the same queue again, that visit has a key of its own.
+    """
+    id = message.id
+    if visit := visit_of(message.wire_headers):
+        return claim_key(message.declared_queue + visit, id)
+    return ClaimKey(claim_key(message.declared_queue, id), id if _fits(id) else "")
+
+
+def envelope_id(message: Message[Any]) -> str:
+    """The envelope id as the key: a message is handled once, in whichever queue it arrives first."""
+    return message.id
+
+
+def claim_key(scope: str, id: str) -> str:
+    """Return `{scope}:{id}`, or `sha256:` and its hash in hex if it is too long for a key, or has a NUL."""
+    key = f"{scope}:{id}"
+    return key if _fits(key) else hashed_key(key)
+
+
+def hashed_key(key: str) -> str:
+    return f"sha256:{sha256(key.encode(errors='surrogatepass')).hexdigest()}"
+
+
+def _fits(key: str) -> bool:
+    return len(key.encode(errors="replace")) <= MAX_NAME_BYTES and "\0" not in key
+
+
+def body_fingerprint(message: Message[Any]) -> bytes:
+    """Return the SHA-256 hash of the body."""
+    return sha256(message.body).digest()
+
+
+class Idempotency(msgspec.Struct, frozen=True, kw_only=True):
+    """How a consumer avoids handling a message twice: it claims a key in a store before the handler runs."""
+
+    store: IdempotencyStore
+    key: Callable[[Message[Any]], str] = queue_and_id
+    lease: timedelta = _UNSET_LEASE
+    """After this time the claim of a crashed process is free. It is renewed while the handler runs.
+
+    Default: 5 minutes; for an ordered queue, 30 s.
+    """
+    retention: timedelta = RETENTION
+    """How long a handled key is remembered; a duplicate that arrives later is handled again. Choose it by how late
+    duplicates can come, and by what one costs."""
+    put_back_after: timedelta = PUT_BACK_AFTER
+    fingerprint: Callable[[Message[Any]], bytes] | None = None
+    """With `body_fingerprint`, the same key with another body is a conflict instead of a duplicate.
+
+    The function gets the message with its body decrypted, and fetched from the payload store.
+    """
+
+    def __post_init__(self) -> None:
+        if isinstance(self.store, type):
+            raise ConfigurationError(f"idempotency={self.store.__name__} is a class; pass an object of it")
+        if not implements(self.store, IdempotencyStore):
+            raise ConfigurationError(
+                f"idempotency={self.store!r} is not a store: it needs claim, renew, confirm and release"
+            )
+        check_plain_function("key", self.key, "returns the key of a message")
+        if self.fingerprint is not None:
+            check_plain_function("fingerprint", self.fingerprint, "returns the fingerprint of a message")
+        check_duration("lease", self.lease)
+        check_duration("retention", self.retention)
+        check_duration("put_back_after", self.put_back_after, zero=True)
+
+    @staticmethod
+    def of(given: IdempotencyStore | Idempotency) -> Idempotency:
+        return given if isinstance(given, Idempotency) else Idempotency(store=given)
+
+
+def with_default_lease(given: Idempotency, lease: timedelta) -> Idempotency:
+    """Return the options with this lease, unless the caller has given one."""
+    return msgspec.structs.replace(given, lease=lease) if given.lease is _UNSET_LEASE else given
+
+
+def check_claim_key(key: object) -> str:
+    """Return the key as text of 1 to 255 bytes, or refuse it. Bytes that are no text are hashed."""
+    text = key.decode(errors="replace") if isinstance(key, bytes) else key
+    if isinstance(key, bytes) and isinstance(text, str) and (text.encode() != key or "\0" in text):
+        return ClaimKey(f"sha256:{sha256(key).hexdigest()}", text if _fits(text) else "")
+    if not isinstance(text, str) or not text:
+        raise ConfigurationError(f"idempotency key {key!r} must be text of 1 to 255 bytes")
+    return check_key("idempotency key", text)

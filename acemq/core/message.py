@@ -1,0 +1,271 @@
+"""`Message`, which a handler receives, and the result of its settlement."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Awaitable, Callable, Sequence
+from contextvars import ContextVar
+from datetime import datetime, timedelta
+from typing import Any, Generic, TypeAlias, TypeVar
+
+import msgspec
+
+from acemq.core import headers as h
+from acemq.core.ack import Ack
+from acemq.core.clock import SYSTEM, Clock
+from acemq.core.envelope import (
+    MAX_EPOCH_MS,
+    Envelope,
+    attempt_in,
+    correlation_id_in,
+    from_millis,
+    message_id_in,
+    type_in,
+)
+from acemq.core.headers import Headers
+from acemq.core.transport import Delivery
+
+T = TypeVar("T")
+T_co = TypeVar("T_co", covariant=True)
+
+
+class FailureInfo(msgspec.Struct, frozen=True):
+    """Why a message is in a dead-letter or parked queue. Messages of other libraries have `text` only."""
+
+    text: str
+    """Text of the error or the reason. Empty if it is not known."""
+    queue: str | None = None
+    at: datetime | None = None
+    how: str | None = None
+    """One of `exhausted`, `too_old`, `fatal`, `rejected`, `refused`, `parked`, `undecodable`, `delivery_limit` and
+    `expired`."""
+    error_type: str | None = None
+    by: str | None = None
+
+
+class SettlementResult(msgspec.Struct, frozen=True):
+    """How a delivery was settled. It may differ from the `Ack` of the handler, for example after the last attempt."""
+
+    outcome: str
+    """One of `acked`, `retried`, `rejected`, `dead_lettered`, `parked` and `in_progress`."""
+    target: str | None
+    """Queue to which the message was republished."""
+    reason: str | None
+    attempt: int
+    delay: timedelta | None
+    landed: bool
+    """False if the copy could not be published. The original is then requeued."""
+
+
+class Message(Generic[T_co]):
+    """One delivery with its decoded payload. Envelope and headers are read at their first use."""
+
+    __slots__ = (
+        "__weakref__",
+        "_clock",
+        "_declared_queue",
+        "_envelope",
+        "_headers",
+        "_payload",
+        "_state",
+        "delivery",
+        "is_over",
+        "listeners",
+    )
+
+    def __init__(self, payload: T_co, delivery: Delivery, clock: Clock = SYSTEM) -> None:
+        self._payload, self._clock = payload, clock
+        self.delivery = delivery
+        """The delivery of the transport, for the library itself."""
+        self._declared_queue: str | None = None
+        self._envelope: Envelope | None = None
+        self._headers: Headers | None = None
+        self._state: dict[str, Any] | None = None
+        self.listeners: list[Callable[[SettlementResult], None]] | None = None
+        self.is_over = False
+        """Whether its handler has ended. Tasks that the handler left behind then have no current message."""
+
+    @property
+    def payload(self) -> T_co:
+        return self._payload
+
+    def fill(self, payload: Any) -> None:
+        """Set the payload after an awaited decode; for the library itself."""
+        self._payload = payload
+
+    @property
+    def envelope(self) -> Envelope:
+        if self._envelope is None:
+            self._envelope = envelope_of(self.delivery, self._clock)
+        return self._envelope
+
+    @property
+    def headers(self) -> Headers:
+        """Headers of the application, without those that begin with `x-acemq-`."""
+        if self._headers is None:
+            self._headers = h.application(self.delivery.headers)
+        return self._headers
+
+    @property
+    def wire_headers(self) -> Headers:
+        """All headers as they arrived."""
+        return self.delivery.headers
+
+    @property
+    def queue(self) -> str:
+        return self.delivery.queue
+
+    @property
+    def declared_queue(self) -> str:
+        """Name with which the program declared the queue, also for a priority lane or a partition."""
+        return self._declared_queue or self.delivery.queue
+
+    def came_from(self, queue: str) -> None:
+        """Set `declared_queue`; for the library itself."""
+        self._declared_queue = queue
+
+    @property
+    def exchange(self) -> str:
+        return exchange_of(self.delivery)
+
+    @property
+    def routing_key(self) -> str:
+        return routing_key_of(self.delivery)
+
+    @property
+    def content_type(self) -> str | None:
+        return self.delivery.content_type
+
+    @property
+    def body(self) -> bytes:
+        """The body as it arrived, before decoding."""
+        return self.delivery.body
+
+    @property
+    def redelivered(self) -> bool:
+        """The broker's flag for a repeated delivery. For the number of tries, use `attempt`."""
+        return self.delivery.redelivered or h.EARLIER_DELIVERIES in self.delivery.headers
+
+    @property
+    def deliveries(self) -> int | None:
+        """The broker's count of deliveries, including this one. `None` if it does not count."""
+        counted, headers = self.delivery.deliveries, self.delivery.headers
+        return (counted or 1) + h.count(headers, h.EARLIER_DELIVERIES) if h.EARLIER_DELIVERIES in headers else counted
+
+    @property
+    def fence(self) -> int | None:
+        """Fencing token, which grows with each delivery. Your own store can use it to refuse a late write."""
+        return self.delivery.fence
+
+    @property
+    def reply_to(self) -> str | None:
+        return h.text(self.delivery.headers.get(h.REPLY_TO)) or self.delivery.reply_to or None
+
+    @property
+    def failure(self) -> FailureInfo | None:
+        """Why the message was dead-lettered or parked. `None` for other messages."""
+        return failure_of(self.delivery.headers)
+
+    @property
+    def state(self) -> dict[str, Any]:
+        """Empty dict in which interceptors can pass values to the handler."""
+        if self._state is None:
+            self._state = {}
+        return self._state
+
+    @property
+    def id(self) -> str:
+        # Most handlers and telemetry need only these four fields, which take far less time to read than the envelope.
+        delivery = self.delivery
+        known = message_id_in(delivery.headers, delivery.message_id) if self._envelope is None else None
+        return known or self.envelope.id
+
+    @property
+    def type(self) -> str:
+        return type_in(self.delivery.headers, self.delivery.routing_key)
+
+    @property
+    def attempt(self) -> int:
+        return attempt_in(self.delivery.headers)
+
+    @property
+    def correlation_id(self) -> str:
+        return correlation_id_in(self.delivery.headers) or self.id
+
+    @property
+    def age(self) -> timedelta | None:
+        return self.envelope.age(self._clock.now())
+
+    def when_settled(self, listener: Callable[[SettlementResult], None]) -> None:
+        """Call `listener`, a plain function, once on the event loop, after the message was settled.
+
+        It is not called if a shutdown interrupts the handler. Its exceptions are reported and change nothing.
+        """
+        if self.listeners is None:
+            self.listeners = []
+        self.listeners.append(listener)
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.envelope.id} of {self.queue}, attempt {self.attempt}>"
+
+
+Handler: TypeAlias = Callable[[Message[T]], Awaitable[Ack | None] | Ack | None]
+"""Type alias: a function from `Message[T]` to `Ack` or `None`, `async` or not. `consume()` calls it."""
+
+CURRENT: ContextVar[Message[Any] | None] = ContextVar("acemq_message", default=None)
+"""Read it with `current_message()`: a task keeps the message with which it was started."""
+
+IN_BATCH: ContextVar[Sequence[Message[Any]] | None] = ContextVar("acemq_batch", default=None)
+"""The current batch. A batch has no current message, so messages that its handler publishes get no correlation id."""
+
+
+def current_message() -> Message[Any] | None:
+    """Return the message of the running handler. `None` outside a handler, and in a task that outlives it."""
+    message = CURRENT.get()
+    return None if message is None or message.is_over else message
+
+
+def is_in_handler() -> bool:
+    """Whether the caller is part of a running handler of a message or batch."""
+    batch = IN_BATCH.get()
+    return current_message() is not None or (batch is not None and not batch[0].is_over)
+
+
+def exchange_of(delivery: Delivery) -> str:
+    """The exchange to which the message was published, also if a copy has replaced it since."""
+    return h.text(delivery.headers.get(h.EARLIER_EXCHANGE)) or delivery.exchange
+
+
+def routing_key_of(delivery: Delivery) -> str:
+    """The routing key with which the message was published, also if a copy has replaced it since."""
+    earlier = delivery.headers.get(h.EARLIER_ROUTING_KEY)
+    return earlier if isinstance(earlier, str) else delivery.routing_key
+
+
+def envelope_of(delivery: Delivery, clock: Clock) -> Envelope:
+    now = None if clock is SYSTEM else clock.now()
+    return Envelope.from_headers(
+        delivery.headers, routing_key=delivery.routing_key, message_id=delivery.message_id, now=now
+    )
+
+
+def failure_of(headers: Headers) -> FailureInfo | None:
+    text = h.text(headers.get(h.ERROR))
+    how = h.text(headers.get(h.FAILED_AS))
+    if text is None and how is None:
+        return None
+    at = h.integer(headers.get(h.FAILED_AT))
+    return FailureInfo(
+        text=text or "",
+        queue=h.text(headers.get(h.FAILED_QUEUE)),
+        at=from_millis(at) if at is not None and 0 < at < MAX_EPOCH_MS else None,
+        how=how,
+        error_type=h.text(headers.get(h.FAILED_WITH)),
+        by=h.text(headers.get(h.FAILED_BY)),
+    )
+
+
+def callable_name(call: Any) -> str:
+    while isinstance(call, functools.partial):
+        call = call.func
+    return getattr(call, "__name__", None) or type(call).__name__

@@ -1,0 +1,36 @@
+"""Publishing: from a payload to a message that the broker has confirmed.
+
+Code that builds on the core takes these names, and no module of the package.
+"""
+
+from acemq.core.publishing import delay_queues, delays
+from acemq.core.publishing.copies import is_too_large, publish_smaller_copy
+from acemq.core.publishing.delay_queues import SCHEDULED_TYPE, DelayedTarget
+from acemq.core.publishing.delays import DelayMethod
+from acemq.core.publishing.draft import Draft, build_draft
+from acemq.core.publishing.encoding import check_envelope
+from acemq.core.publishing.options import PUBLISH_OPTIONS, PublishOptions, with_envelope
+from acemq.core.publishing.producer import Receipt, receipts_or_raise
+from acemq.core.publishing.public_errors import publish_error, translate_errors
+from acemq.core.publishing.targets import AllowedTargets
+
+__all__ = [
+    "PUBLISH_OPTIONS",
+    "SCHEDULED_TYPE",
+    "AllowedTargets",
+    "DelayMethod",
+    "DelayedTarget",
+    "Draft",
+    "PublishOptions",
+    "Receipt",
+    "build_draft",
+    "check_envelope",
+    "delay_queues",
+    "delays",
+    "is_too_large",
+    "publish_error",
+    "publish_smaller_copy",
+    "receipts_or_raise",
+    "translate_errors",
+    "with_envelope",
+]

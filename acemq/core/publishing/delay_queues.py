@@ -1,0 +1,111 @@
+"""Delay queues: each has one fixed delay, and a message passes several until it is due.
+
+See fixtures/wire/CONTRACT.md section 6.
+
+They replace delayed publishes on brokers that can only dead-letter expired messages. A scheduler consumes the control
+queue and republishes the messages: `acemq.patterns.scheduler`, or one in another language.
+"""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+import msgspec
+
+from acemq.core import headers as h
+from acemq.core.envelope import new_id, write
+from acemq.core.headers import Headers, HeaderValue
+from acemq.core.topology import SCHEDULE_EXCHANGE, SCHEDULER_TOPOLOGY
+from acemq.core.transport import Outgoing
+
+SCHEDULED_TYPE = "ScheduledMessage"
+"""Envelope type of the copies in the delay queues, and of the delivered message."""
+
+_MILLISECOND = timedelta(milliseconds=1)
+DELAYED_CONTENT_TYPE = "application/octet-stream"
+"""Content type of messages in the delay queues."""
+_DEFAULT_CONTENT_TYPE = "application/json"
+
+
+class DelayQueue(msgspec.Struct, frozen=True):
+    queue: str
+    millis: int
+
+
+DELAY_QUEUES = tuple(
+    DelayQueue(queue.name, queue.ttl // _MILLISECOND) for queue in SCHEDULER_TOPOLOGY.queues if queue.ttl is not None
+)
+"""The delay queues, the longest first."""
+
+MAX_EARLY_MS = DELAY_QUEUES[-1].millis - 1
+"""How early a scheduler delivers at most, as no delay queue is shorter. Added to a due time, it prevents that."""
+
+
+class DelayedTarget(msgspec.Struct, frozen=True):
+    """Destination and due time of a message in the delay queues."""
+
+    exchange: str
+    routing_key: str
+    due_ms: int
+    content_type: str = _DEFAULT_CONTENT_TYPE
+
+    def to_headers(self) -> dict[str, HeaderValue]:
+        return {
+            h.SCHEDULE_EXCHANGE: self.exchange,
+            h.SCHEDULE_ROUTING_KEY: self.routing_key,
+            h.SCHEDULE_DUE_AT: self.due_ms,
+            h.SCHEDULE_CONTENT_TYPE: self.content_type,
+        }
+
+    @staticmethod
+    def from_headers(headers: Headers) -> DelayedTarget | None:
+        """Read the destination. `None`: the message breaks the wire contract and has none."""
+        exchange, routing_key = (_text(headers.get(name)) for name in (h.SCHEDULE_EXCHANGE, h.SCHEDULE_ROUTING_KEY))
+        due_ms = h.integer(headers.get(h.SCHEDULE_DUE_AT))
+        if exchange is None or routing_key is None or due_ms is None:
+            return None
+        return DelayedTarget(
+            exchange, routing_key, due_ms, h.text(headers.get(h.SCHEDULE_CONTENT_TYPE)) or _DEFAULT_CONTENT_TYPE
+        )
+
+
+def _text(value: object) -> str | None:
+    """Return the text of a header, also an empty one: that is the default exchange."""
+    if isinstance(value, bytes):
+        return value.decode(errors="replace")
+    return value if isinstance(value, str) else None
+
+
+def delay_queue_for(remaining_ms: int) -> DelayQueue | None:
+    """Return the longest delay queue that is not too long. `None`: the message is due within a second."""
+    for delay_queue in DELAY_QUEUES:
+        if delay_queue.millis <= remaining_ms:
+            return delay_queue
+    return None
+
+
+def count_hops(remaining_ms: int) -> int:
+    """Return how many delay queues a message passes, if each takes exactly its time."""
+    count = 0
+    for delay_queue in DELAY_QUEUES:
+        if remaining_ms >= delay_queue.millis:
+            passed, remaining_ms = divmod(remaining_ms, delay_queue.millis)
+            count += passed
+    return count
+
+
+def next_copy(target: DelayedTarget, body: bytes, *, now_ms: int, origin: str) -> Outgoing:
+    """Return the next copy, for a delay queue or for the destination. Each has an envelope of its own."""
+    identity = new_id()
+    headers = write(id=identity, type=SCHEDULED_TYPE, correlation_id=identity, first_seen_ms=now_ms, origin=origin)
+    delay_queue = delay_queue_for(target.due_ms - now_ms)
+    if delay_queue is not None:
+        headers |= target.to_headers()
+    return Outgoing(
+        exchange=target.exchange if delay_queue is None else SCHEDULE_EXCHANGE,
+        routing_key=target.routing_key if delay_queue is None else delay_queue.queue,
+        body=body,
+        headers=headers,
+        message_id=identity,
+        content_type=target.content_type if delay_queue is None else DELAYED_CONTENT_TYPE,
+    )

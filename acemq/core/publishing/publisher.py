@@ -1,0 +1,34 @@
+"""`Publisher`: publishes payloads of one class to one destination."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Generic, TypeVar, Unpack
+
+from acemq.core.publishing.options import PublishOptions
+from acemq.core.publishing.producer import Producer, Receipt
+
+T_contra = TypeVar("T_contra", contravariant=True)
+
+
+class Publisher(Generic[T_contra]):
+    """Publishes payloads of one class to one exchange and routing key. It needs no I/O to make; tasks can share it."""
+
+    def __init__(self, outbound: Producer, exchange: str, routing_key: str, options: PublishOptions) -> None:
+        self._producer, self._exchange, self._routing_key, self._options = outbound, exchange, routing_key, options
+
+    async def publish(
+        self, payload: T_contra, *, routing_key: str | None = None, **options: Unpack[PublishOptions]
+    ) -> Receipt:
+        return await self._producer.publish(self._exchange, self._key(routing_key), payload, self._with(options))
+
+    async def publish_many(
+        self, payloads: Iterable[T_contra], *, routing_key: str | None = None, **options: Unpack[PublishOptions]
+    ) -> list[Receipt]:
+        return await self._producer.publish_many(self._exchange, self._key(routing_key), payloads, self._with(options))
+
+    def _key(self, routing_key: str | None) -> str:
+        return self._routing_key if routing_key is None else routing_key
+
+    def _with(self, options: PublishOptions) -> PublishOptions:
+        return {**self._options, **options} if options else self._options

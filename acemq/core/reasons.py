@@ -1,0 +1,60 @@
+"""Finds the reason of a failure: the errors in an exception group, and their text."""
+
+from __future__ import annotations
+
+from asyncio import CancelledError
+from collections.abc import Iterator
+from typing import cast
+
+from acemq.core.envelope import ERROR_LIMIT
+from acemq.core.telemetry import text_of
+
+
+def flatten_errors(error: BaseException) -> Iterator[BaseException]:
+    """Yield the errors of a group, such as an `asyncio.TaskGroup` raises, or the error itself."""
+    if isinstance(error, BaseExceptionGroup):
+        for each in cast("BaseExceptionGroup[BaseException]", error).exceptions:
+            yield from flatten_errors(each)
+    else:
+        yield error
+
+
+def contains_error(error: BaseException, *kinds: type[BaseException]) -> bool:
+    """Whether the error, or one in its group, is of one of these classes."""
+    return isinstance(error, kinds) or any(isinstance(each, kinds) for each in flatten_errors(error))
+
+
+def no_answer(seconds: float) -> str:
+    """Return the reason for a time limit that has passed. The caller puts the name of the server before it."""
+    return f"no answer within {round(seconds, 2):g} s"
+
+
+_WITHOUT_TEXT: dict[type[BaseException], str] = {
+    TimeoutError: "no answer in time",
+    CancelledError: "the wait for an answer was ended",
+    ConnectionError: "the other side has ended the connection",
+    EOFError: "the other side has ended the connection",
+}
+
+
+def failure_text(error: BaseException, *, within: float | None = None) -> str:
+    """Return why a call to a server has failed, also if the error has no text. `within`: its time limit in seconds."""
+    if text := text_of(error).strip():
+        return text
+    if within is not None and isinstance(error, TimeoutError):
+        return no_answer(within)
+    return next((text for kind, text in _WITHOUT_TEXT.items() if isinstance(error, kind)), type(error).__name__)
+
+
+def reason_text(why: BaseException | str | None) -> str:
+    """Return the reason of a failure as text that fits into a header."""
+    if isinstance(why, BaseExceptionGroup):
+        group = cast("BaseExceptionGroup[BaseException]", why)
+        raised = "; ".join(f"{type(each).__name__}: {text_of(each).strip()}" for each in flatten_errors(group))
+        text = f"{raised} ({group.message})"
+    else:
+        text = "" if why is None else text_of(why).strip()
+        if not text and isinstance(why, BaseException):  # a failed `assert` has no text
+            text = type(why).__name__
+    # A lone surrogate, as in a file name that is not UTF-8, cannot be written into a header.
+    return text[:ERROR_LIMIT].encode(errors="backslashreplace").decode()[:ERROR_LIMIT] or "no reason given"

@@ -1,0 +1,212 @@
+"""Retry policies: when a failed message is tried again, and where it waits until then.
+
+`acemq.core.consuming.outcomes` applies a policy to a failure, and `acemq.core.consuming.settler` carries the decision
+out. The retry queues are those of `fixtures/wire/CONTRACT.md`, section 2.
+"""
+
+from __future__ import annotations
+
+import math
+import random
+from datetime import timedelta
+from typing import Literal
+
+import msgspec
+from msgspec.structs import replace
+
+from acemq._util.checks import check_range
+from acemq.core.clock import check_duration
+from acemq.errors import ConfigurationError
+
+DEFAULT_CEILING = timedelta(hours=24)
+"""Longest wait of a policy without a `ceiling`, unless its first wait is longer."""
+
+_MAX_WAITS_SHOWN = 100
+_MILLISECOND = timedelta(milliseconds=1)
+
+
+class RetryDecision(msgspec.Struct, frozen=True):
+    """Decision of a policy after a failed attempt."""
+
+    delay: timedelta = timedelta()
+    where: Literal["consumer", "broker"] = "consumer"
+    gave_up: Literal["attempts", "age"] | None = None
+
+
+class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
+    """How often to try a message, and how long to wait in between. For consumers and for steps of a pipeline.
+
+    `max_attempts` counts deliveries and includes the first; `None`: no limit. After attempt n, the wait is
+    `first × factor^(n−1)`, at most `ceiling` (default: 24 h, or `first` if that is longer). Waits from `broker_from` on
+    are spent in retry queues, if the broker has them: they are exact, and do not count towards the prefetch. Shorter
+    ones are spent in the consumer, spread by `jitter`.
+    """
+
+    max_attempts: int | None
+    first: timedelta
+    factor: float = 2.0
+    ceiling: timedelta | None = None
+    jitter: float = 0.0
+    max_age: timedelta | None = None
+    broker_from: timedelta = timedelta(seconds=30)
+    never_for: tuple[type[BaseException], ...] = ()
+    extra_rungs: tuple[timedelta, ...] = ()
+    waits: tuple[timedelta, ...] = ()
+
+    def __post_init__(self) -> None:
+        if self.max_attempts is not None and self.max_attempts < 1:
+            raise ConfigurationError(
+                f"attempts={self.max_attempts} must be 1 or more; it counts the first delivery too"
+            )
+        check_duration("first", self.first, zero=True)
+        check_duration("broker_from", self.broker_from, zero=True)
+        if not self.factor >= 1 or math.isinf(self.factor):
+            raise ConfigurationError(f"factor={self.factor} must be 1 or more: waits never get shorter")
+        check_range("jitter", self.jitter, 0, 1)
+        if self.ceiling is not None:
+            check_duration("ceiling", self.ceiling)
+        if self.max_age is not None:
+            check_duration("age", self.max_age)
+        for wait in self.waits:
+            check_duration("delays", wait, zero=True)
+        for rung in self.extra_rungs:
+            if not check_duration("rungs", rung) >= self.broker_from or not has_retry_queue(rung):
+                raise ConfigurationError(
+                    f"a retry queue for {rung} is never used: the delay must be whole seconds and "
+                    f"{self.broker_from} or more"
+                )
+
+    @staticmethod
+    def exponential(
+        attempts: int, *, first: timedelta, ceiling: timedelta | None = None, factor: float = 2.0, jitter: float = 0.2
+    ) -> RetryPolicy:
+        return RetryPolicy(max_attempts=attempts, first=first, ceiling=ceiling, factor=factor, jitter=jitter)
+
+    @staticmethod
+    def fixed(attempts: int, delay: timedelta) -> RetryPolicy:
+        return RetryPolicy(max_attempts=attempts, first=delay, factor=1.0)
+
+    @staticmethod
+    def delays(*waits: timedelta, jitter: float = 0.0) -> RetryPolicy:
+        """Use exactly these waits. There is one attempt more than waits."""
+        return RetryPolicy(max_attempts=len(waits) + 1, first=timedelta(), waits=waits, jitter=jitter)
+
+    @staticmethod
+    def forever(*, first: timedelta = timedelta(seconds=1), ceiling: timedelta | None = None) -> RetryPolicy:
+        """Retry without a limit of attempts. Default of `ceiling`: one minute, or `first` if that is longer."""
+        if ceiling is None:
+            ceiling = max(check_duration("first", first, zero=True), timedelta(minutes=1))
+        return RetryPolicy(max_attempts=None, first=first, ceiling=ceiling, jitter=0.2)
+
+    @staticmethod
+    def none() -> RetryPolicy:
+        """Try each message once."""
+        return RetryPolicy(max_attempts=1, first=timedelta())
+
+    def give_up_after(self, age: timedelta) -> RetryPolicy:
+        """Also give up once the message is this old, counted from its first publish. An unknown age has no limit."""
+        return replace(self, max_age=age)
+
+    def wait_in_broker_from(self, threshold: timedelta) -> RetryPolicy:
+        """Let the broker keep the message for waits from `threshold` on. Zero: never."""
+        return replace(self, broker_from=threshold)
+
+    def with_jitter(self, factor: float) -> RetryPolicy:
+        return replace(self, jitter=factor)
+
+    def except_for(self, *errors: type[BaseException]) -> RetryPolicy:
+        """Do not retry after these exceptions: dead-letter the message at once."""
+        return replace(self, never_for=(*self.never_for, *errors))
+
+    def with_rungs(self, *delays: timedelta) -> RetryPolicy:
+        """Add retry queues for delays that only a handler sets, with `Ack.retry(delay=…)`."""
+        return replace(self, extra_rungs=(*self.extra_rungs, *delays))
+
+    def wait_after(self, attempt: int) -> timedelta:
+        """Return the wait after failed attempt n, without jitter: whole milliseconds, at most the ceiling."""
+        if self.waits:
+            return self.waits[min(attempt, len(self.waits)) - 1]
+        ceiling = self._longest_wait()
+        try:
+            seconds = self.first.total_seconds() * self.factor ** (attempt - 1)
+        except OverflowError:  # attempt 5,000 of a doubling policy is beyond any float
+            return ceiling if self.first else timedelta()
+        if seconds >= ceiling.total_seconds():
+            return ceiling
+        return round(timedelta(seconds=seconds) / _MILLISECOND) * _MILLISECOND
+
+    def schedule(self) -> tuple[timedelta, ...]:
+        """Return all waits in order, without jitter. Without a limit of attempts, the first 100."""
+        count = _MAX_WAITS_SHOWN if self.max_attempts is None else self.max_attempts - 1
+        return tuple(self.wait_after(attempt) for attempt in range(1, count + 1))
+
+    def rungs(self) -> tuple[timedelta, ...]:
+        """Return the waits that need a retry queue, without duplicates, in the order of the schedule."""
+        waits = (wait for wait in self.schedule() if waits_in_broker(wait, self.broker_from) and has_retry_queue(wait))
+        return tuple(dict.fromkeys((*waits, *self.extra_rungs)))
+
+    def decide(self, attempt: int, age: timedelta | None) -> RetryDecision:
+        """Decide what follows failed attempt `attempt`, counted from 1. `age` is `None` if it is not known."""
+        if self.max_attempts is not None and attempt >= self.max_attempts:
+            return RetryDecision(gave_up="attempts")
+        if self.max_age is not None and age is not None and age >= self.max_age:
+            return RetryDecision(gave_up="age")
+        delay = self.wait_after(attempt)
+        where: Literal["consumer", "broker"] = "broker" if waits_in_broker(delay, self.broker_from) else "consumer"
+        return RetryDecision(delay=delay, where=where)
+
+    def jittered(self, delay: timedelta) -> timedelta:
+        """Return `delay` ± `jitter`, at least 1 ms. Waits in the broker have no jitter: each has its retry queue."""
+        if not delay or not self.jitter:
+            return delay
+        low, high = jitter_bounds(delay, self.jitter)
+        spread = timedelta(seconds=random.uniform(low.total_seconds(), high.total_seconds()))
+        return spread if self.waits else min(spread, self._longest_wait())
+
+    def _longest_wait(self) -> timedelta:
+        return self.ceiling or max(DEFAULT_CEILING, self.first)
+
+
+def check_retry(policy: object) -> RetryPolicy:
+    if not isinstance(policy, RetryPolicy):
+        raise ConfigurationError(
+            f"retry={policy!r} must be a RetryPolicy: RetryPolicy.exponential(3, first=timedelta(seconds=1)) for three "
+            "attempts, RetryPolicy.none() for one"
+        )
+    return policy
+
+
+DEFAULT_RETRY = RetryPolicy.exponential(5, first=timedelta(seconds=1), ceiling=timedelta(minutes=1))
+"""Default policy of a connection: five attempts, with waits of 1, 2, 4 and 8 s, none of them in the broker."""
+
+
+class Backoff(msgspec.Struct, frozen=True, kw_only=True):
+    """Pauses between attempts to connect. They are random, so that clients do not reconnect all at once.
+
+    The nth pause is drawn evenly from 0 to `first × 2ⁿ`, at most `ceiling`, and never below 50 ms.
+    """
+
+    first: timedelta = timedelta(milliseconds=250)
+    ceiling: timedelta = timedelta(seconds=30)
+
+    def __post_init__(self) -> None:
+        check_duration("first", self.first)
+        check_duration("ceiling", self.ceiling)
+
+    def pause(self, tries: int) -> float:
+        """Return the seconds to wait after `tries` failed attempts to connect, counted from 0."""
+        most = min(self.ceiling.total_seconds(), self.first.total_seconds() * 2 ** min(tries, 30))
+        return max(random.uniform(0, most), 0.05)
+
+
+def waits_in_broker(delay: timedelta, threshold: timedelta) -> bool:
+    return timedelta() < threshold <= delay
+
+
+def has_retry_queue(delay: timedelta) -> bool:
+    # Libraries disagree on the name of a retry queue for fractions of a second, so there is none.
+    return not delay % timedelta(seconds=1)
+
+
+def jitter_bounds(delay: timedelta, factor: float) -> tuple[timedelta, timedelta]:
+    return max(delay * (1 - factor), _MILLISECOND), delay * (1 + factor)

@@ -1,0 +1,78 @@
+"""Exchanges, queues and bindings as values, their names, and the result of declaring them."""
+
+from acemq.core.topology.names import (
+    MAX_NAME_BYTES,
+    check_key,
+    check_name,
+    classic_retry_queue_of,
+    dead_letter_queue_of,
+    lane_queues_of,
+    parked_queue_of,
+    retry_queue_of,
+)
+from acemq.core.topology.objects import (
+    DEAD_LETTER_EXCHANGE,
+    RETRY_EXCHANGE,
+    Binding,
+    Declaration,
+    Exchange,
+    ExchangeKind,
+    Queue,
+    QueueOptions,
+    QueueType,
+)
+from acemq.core.topology.plan import Finding, Plan, check_drift, problem_text
+from acemq.core.topology.retry_queues import classic_retry_queue
+from acemq.core.topology.routing import matches
+from acemq.core.topology.topology import (
+    DUE_QUEUE_TOPOLOGY,
+    SCHEDULE_EXCHANGE,
+    SCHEDULE_QUEUE,
+    SCHEDULER_TOPOLOGY,
+    Topology,
+    TopologyMode,
+    check_names,
+    dead_letter_topology,
+    merge_latest,
+    retry_topology,
+    union,
+    without,
+)
+
+__all__ = [
+    "DEAD_LETTER_EXCHANGE",
+    "DUE_QUEUE_TOPOLOGY",
+    "MAX_NAME_BYTES",
+    "RETRY_EXCHANGE",
+    "SCHEDULER_TOPOLOGY",
+    "SCHEDULE_EXCHANGE",
+    "SCHEDULE_QUEUE",
+    "Binding",
+    "Declaration",
+    "Exchange",
+    "ExchangeKind",
+    "Finding",
+    "Plan",
+    "Queue",
+    "QueueOptions",
+    "QueueType",
+    "Topology",
+    "TopologyMode",
+    "check_drift",
+    "check_key",
+    "check_name",
+    "check_names",
+    "classic_retry_queue",
+    "classic_retry_queue_of",
+    "dead_letter_queue_of",
+    "dead_letter_topology",
+    "lane_queues_of",
+    "matches",
+    "merge_latest",
+    "parked_queue_of",
+    "problem_text",
+    "retry_queue_of",
+    "retry_topology",
+    "union",
+    "without",
+]

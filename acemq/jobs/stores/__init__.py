@@ -1,0 +1,25 @@
+"""The port to a job store, the stores, and the rules that they share. The values are in `acemq.jobs.values`."""
+
+from acemq.jobs.stores.port import (
+    ActRecorder,
+    AddressedJobStore,
+    JobStateReader,
+    JobStore,
+    LiveWorkerReader,
+    RenewableJobStore,
+    StandbyHeartbeats,
+    StartingFetches,
+    TransactionalJobWriter,
+)
+
+__all__ = [
+    "ActRecorder",
+    "AddressedJobStore",
+    "JobStateReader",
+    "JobStore",
+    "LiveWorkerReader",
+    "RenewableJobStore",
+    "StandbyHeartbeats",
+    "StartingFetches",
+    "TransactionalJobWriter",
+]

@@ -1,0 +1,250 @@
+"""The data of a job store in memory, and its changes. No operation awaits, so each one is atomic."""
+
+from __future__ import annotations
+
+from collections import OrderedDict, defaultdict, deque
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+from itertools import count
+
+import msgspec
+
+from acemq.core.clock import Clock
+from acemq.errors import StoreFullError, StoreUnavailableError
+from acemq.jobs.stores.changes import Changes
+from acemq.jobs.stores.deaths import Death, Deaths
+from acemq.jobs.stores.half_done import HALF_DONE_FAULT, may_be_half_done
+from acemq.jobs.stores.memory.order import JobOrder
+from acemq.jobs.stores.memory.rates import StartTimes
+from acemq.jobs.stores.memory.rows import ActiveJobs, JobRow
+from acemq.jobs.stores.rules import ATTEMPTS_KEPT, storable
+from acemq.jobs.stores.transitions import RunEnd, SeriesOutcome, StoredBreaker
+from acemq.jobs.values import (
+    AttemptRecord,
+    AuditRecord,
+    CompletedKey,
+    DeadReason,
+    FailureText,
+    FencedId,
+    JobClaim,
+    JobState,
+    JobView,
+    Until,
+    WorkerRecord,
+)
+from acemq.jobs.values.schedules import Occurrence, ScheduleRecord
+
+AUDIT_KEPT = 100_000
+
+
+class DedupeEntry(msgspec.Struct):
+    job_id: str
+    expires_at: datetime | None
+    """`None`: the key is free when the job has started or ended."""
+
+
+class ClaimEntry(msgspec.Struct):
+    run: FencedId
+    completed_until: datetime | None = None
+    """`None`: the job has not ended."""
+
+
+class SeriesEntry(msgspec.Struct):
+    count: int = 0
+    total: timedelta = timedelta()
+    longest: timedelta = timedelta()
+
+    def add(self, length: timedelta) -> None:
+        self.count += 1
+        self.total += length
+        self.longest = max(self.longest, length)
+
+
+class KnownWorker(msgspec.Struct):
+    record: WorkerRecord
+    alive_until: datetime
+
+
+class JobData:
+    def __init__(self, clock: Clock, *, max_active: int, max_done: int, max_dead: int) -> None:
+        self.clock = clock
+        self.max_active, self._max_done, self._max_dead = max_active, max_done, max_dead
+        self.is_closed = False
+        self.active = ActiveJobs()
+        self.order = JobOrder(self)
+        # A plain dict finds its first key more slowly with each one that was deleted before it.
+        self.archive: dict[str, JobRow] = OrderedDict()
+        self.dead: dict[str, JobRow] = OrderedDict()
+        self.dedupe_keys: dict[tuple[str, str], DedupeEntry] = {}
+        self.claims: dict[tuple[str, str], ClaimEntry] = {}
+        self.breakers: dict[str, StoredBreaker] = {}
+        self.starts = StartTimes()
+        self.series: defaultdict[tuple[datetime, str, str, SeriesOutcome], SeriesEntry] = defaultdict(SeriesEntry)
+        self.workers: dict[str, KnownWorker] = {}
+        self.schedules: dict[str, ScheduleRecord] = {}
+        self.checked_until: dict[tuple[str, str], datetime] = {}
+        """By schedule and scope."""
+        self.occurrences: OrderedDict[str, Occurrence] = OrderedDict()
+        self.audit: deque[AuditRecord] = deque(maxlen=AUDIT_KEPT)
+        self.audit_ids = count(1)
+        self.keep_done: dict[str, timedelta | None] = {}
+        self.keep_dead: dict[str, timedelta | None] = {}
+        self.retention_lease: tuple[str, datetime] = "", clock.now()
+        """The worker that deletes expired rows, and until when."""
+        self.changes = Changes(clock)
+        self.deaths = Deaths()
+
+    def now(self) -> datetime:
+        """Return the time of an operation. Each operation calls this first, and so fails on a closed store."""
+        if self.is_closed:
+            raise StoreUnavailableError("the job store is closed; open it again", transient=False)
+        return self.clock.now()
+
+    def find(self, job_id: str) -> JobRow | None:
+        return self.active.rows.get(job_id) or self.archive.get(job_id) or self.dead.get(job_id)
+
+    def check_room(self, more: int) -> None:
+        if len(self.active.rows) + more > self.max_active:
+            raise StoreFullError(self.max_active)
+
+    # Ends of runs
+
+    def count_run(self, row: JobRow, outcome: SeriesOutcome, now: datetime) -> None:
+        """Count a run in the series."""
+        length = now - (row.started_at or now)
+        self.series[now.replace(second=0, microsecond=0), row.queue, row.task, outcome].add(length)
+
+    def end_run(self, row: JobRow, end: RunEnd, now: datetime) -> None:
+        """Record a run that has not succeeded, and make its job pending or dead."""
+        due, failure = None if end.delay is None else now + end.delay, end.failure
+        self.count_run(row, end.in_series, now)
+        row.attempts.append(
+            AttemptRecord(
+                fence=row.fence,
+                attempt=row.attempt,
+                counted=end.is_counted,
+                worker=row.worker,
+                started_at=row.started_at,
+                ended_at=now,
+                outcome=end.outcome,
+                reason=end.reason,
+                error_type=None if failure is None else failure.error_type,
+                text=None if failure is None else failure.text,
+                traceback=None if failure is None else failure.traceback,
+                retry_at=due,
+            )
+        )
+        del row.attempts[:-ATTEMPTS_KEPT]
+        if due is None:
+            assert end.reason is not None
+            self.bury(row, end.reason, now, failure, abandoned=end.abandoned)
+            return
+        if end.reason is not None:
+            self.note_failure(row, end.reason, failure)
+        row.attempt -= not end.is_counted
+        row.interruptions += end.is_interruption
+        self.pend(row, due, end.view)
+
+    def pend(self, row: JobRow, due: datetime, waiting: JobView | None) -> None:
+        """Return a fetched or running job to its queue."""
+        row.worker = row.fetch_id = row.lease_until = row.started_at = row.breaker = None
+        self.active.take(row)
+        row.due_at, row.waiting = due, waiting
+        self.active.put(row, JobState.PENDING)
+
+    def succeed(self, row: JobRow, now: datetime) -> None:
+        self._end(row, now)
+        row.state = JobState.SUCCEEDED
+        self.archive[row.id] = row
+        self.order.ended(row, now)
+        self._drop_oldest(self.archive, self._max_done)
+
+    def bury(
+        self,
+        row: JobRow,
+        reason: DeadReason,
+        now: datetime,
+        failure: FailureText | None = None,
+        *,
+        abandoned: bool = False,
+    ) -> None:
+        self._end(row, now)
+        row.state, row.reason, row.abandoned = JobState.DEAD, reason, abandoned
+        self.note_failure(row, reason, failure)
+        has_run = row.attempt or row.interruptions or row.requeued_by
+        if may_be_half_done(row.task, reason, failure) and has_run and not (row.max_attempts or row.max_age):
+            row.fault = HALF_DONE_FAULT
+        self.dead[row.id] = row
+        self.deaths.announce([Death(row.run, row.task, row.queue, row.attempt, reason, row.last_error or "")])
+        self.order.ended(row, now)
+        self._drop_oldest(self.dead, self._max_dead)
+
+    def note_failure(self, row: JobRow, reason: DeadReason, failure: FailureText | None) -> None:
+        row.reason = reason
+        row.error_type = None if failure is None else storable(failure.error_type)
+        row.last_error = None if failure is None else storable(failure.text)
+        row.traceback = None if failure is None else storable(failure.traceback)
+        row.fault = None if failure is None else failure.fault
+
+    def _end(self, row: JobRow, now: datetime) -> None:
+        self.active.remove(row)
+        self.release_claim(row)
+        self.free_dedupe_key(row, Until.DONE, Until.STARTED)
+        row.finished_at, row.waiting = now, None
+        row.fetch_id = row.lease_until = None
+
+    def _drop_oldest(self, place: dict[str, JobRow], most: int) -> None:
+        while len(place) > most:
+            del place[next(iter(place))]
+
+    # Keys
+
+    def holder_of_dedupe_key(self, task: str, key: str, now: datetime) -> str | None:
+        """Return the job that has the key."""
+        entry = self.dedupe_keys.get((task, key))
+        return None if entry is None or (entry.expires_at is not None and entry.expires_at <= now) else entry.job_id
+
+    def take_dedupe_key(self, row: JobRow, now: datetime) -> None:
+        if row.dedupe is not None:
+            until = row.dedupe.until
+            expires = None if isinstance(until, Until) else now + until
+            self.dedupe_keys[row.task, row.dedupe.key] = DedupeEntry(row.id, expires)
+
+    def free_dedupe_key(self, row: JobRow, *when: Until) -> None:
+        if row.dedupe is not None and row.dedupe.until in when:
+            entry = self.dedupe_keys.get((row.task, row.dedupe.key))
+            if entry is not None and entry.job_id == row.id:
+                del self.dedupe_keys[row.task, row.dedupe.key]
+
+    def claim(self, task: str, aliases: Sequence[str], key: str, run: FencedId, now: datetime) -> JobClaim:
+        row = self.active.running(run)
+        if row is None:
+            return JobClaim("in_progress", run.id)
+        self.release_claim(row)
+        for name in (task, *aliases):
+            entry = self.claims.get((name, key))
+            if entry is not None and entry.run.id != run.id:
+                if entry.completed_until is not None:
+                    if entry.completed_until > now:
+                        return JobClaim("duplicate", entry.run.id)
+                elif entry.run.id in self.active.rows:
+                    return JobClaim("in_progress", entry.run.id)
+        self.claims[task, key] = ClaimEntry(run)
+        row.claimed_key = key
+        return JobClaim("claimed")
+
+    def release_claim(self, row: JobRow) -> None:
+        if row.claimed_key is not None:
+            entry = self.claims.get((row.task, row.claimed_key))
+            if entry is not None and entry.run.id == row.id and entry.completed_until is None:
+                del self.claims[row.task, row.claimed_key]
+            row.claimed_key = None
+
+    def complete_claim(self, row: JobRow, done: CompletedKey, now: datetime) -> None:
+        entry = self.claims.get((row.task, done.key))
+        if (
+            entry is None
+            or entry.run.id == row.id
+            or (entry.completed_until is not None and entry.completed_until <= now)
+        ):
+            self.claims[row.task, done.key] = ClaimEntry(row.run, now + done.retention)

@@ -1,0 +1,298 @@
+"""The jobs of a store in memory, and the indexes that a fetch reads."""
+
+from __future__ import annotations
+
+import heapq
+import itertools
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping
+from datetime import datetime, timedelta
+from typing import Any, Literal
+
+import msgspec
+
+from acemq.jobs.stores.transitions import RunFacts
+from acemq.jobs.values import (
+    AttemptRecord,
+    DeadReason,
+    Dedupe,
+    EncodedResult,
+    FencedId,
+    JobRecord,
+    JobState,
+    JobView,
+    KeptResult,
+    NewJob,
+    RateLimit,
+)
+
+_COMPACT_FROM = 64
+"""Number of outdated entries from which a heap is made anew. Below it, that costs more than it frees."""
+
+
+class JobRow(msgspec.Struct, kw_only=True):
+    """A job. Fields that `JobRecord` has too have the same name there."""
+
+    id: str
+    task: str
+    queue: str
+    node: str
+    priority: int
+    state: JobState = JobState.PENDING
+    waiting: JobView | None = None
+    """Why the job is due later."""
+    reason: DeadReason | None = None
+    due_at: datetime
+    created_at: datetime
+    eligible_since: datetime
+    scheduled_for: datetime
+    schedule: str | None = None
+    scope: str = ""
+    occurrence: str | None = None
+    started_at: datetime | None = None
+    finished_at: datetime | None = None
+    fence: int = 0
+    attempt: int = 0
+    max_attempts: int | None
+    max_age: timedelta | None
+    retry_after_crash: bool
+    interruptions: int = 0
+    worker: str | None = None
+    fetch_id: str | None = None
+    lease_until: datetime | None = None
+    breaker: int | None = None
+    progress: int | None = None
+    progress_note: str | None = None
+    cancel_requested_by: str | None = None
+    cancel_note: str | None = None
+    requeued_by: str | None = None
+    last_error: str | None = None
+    error_type: str | None = None
+    traceback: str | None = None
+    fault: str | None = None
+    abandoned: bool = False
+    outcome: Literal["succeeded", "duplicate"] | None = None
+    note: str | None = None
+    tags: tuple[str, ...]
+    created_by: str | None
+    dedupe: Dedupe | None
+    lock: str | None = None
+    after: tuple[str, ...] = ()
+    after_end: bool = False
+    blocked: JobView | None = None
+    """`LOCKED` or `WAITING`: the job is pending, but in no sub-queue."""
+    unmet: set[str] | None = None
+    """Dependencies that have not succeeded, until its wait ends."""
+    failed: set[str] | None = None
+    """Those of `unmet` that are dead."""
+    dependants: list[str] | None = None
+    claimed_key: str | None = None
+    """Idempotency key that the job has claimed."""
+    payload: str
+    content_type: str
+    headers: Mapping[str, str]
+    original_payload: str | None = None
+    revision: int = 1
+    attempts: list[AttemptRecord] = msgspec.field(default_factory=list[AttemptRecord])
+    result: KeptResult | None = None
+    recorded_steps: dict[str, EncodedResult] | None = None
+    ticket: int = 0
+    """Number of the job's entry in the heap of its sub-queue. Entries with another number are outdated."""
+
+    @property
+    def dedupe_key(self) -> str | None:
+        return None if self.dedupe is None else self.dedupe.key
+
+    @property
+    def run(self) -> FencedId:
+        return FencedId(self.id, self.fence)
+
+    def has_expired_result(self, now: datetime) -> bool:
+        return self.result is not None and self.finished_at is not None and self.finished_at + self.result.keep <= now
+
+    def facts(self, now: datetime) -> RunFacts:
+        return RunFacts(
+            attempt=self.attempt,
+            max_attempts=self.max_attempts,
+            age=now - self.eligible_since,
+            max_age=self.max_age,
+            interruptions=self.interruptions,
+            retry_after_crash=self.retry_after_crash,
+            is_cancelled=self.cancel_requested_by is not None,
+        )
+
+    def record(self) -> JobRecord:
+        shared: dict[str, Any] = {name: getattr(self, name) for name in _SHARED}
+        if self.state is not JobState.DEAD:  # as in a database, where its attempts have them
+            shared.update(error_type=None, traceback=None, fault=None)
+        return JobRecord(dedupe_key=self.dedupe_key, **shared)
+
+
+_SHARED = tuple(name for name in JobRecord.__struct_fields__ if name in JobRow.__struct_fields__)
+
+
+def new_row(job: NewJob, now: datetime) -> JobRow:
+    due = now + job.delay if job.run_at is None else max(job.run_at.astimezone(now.tzinfo), now)
+    return JobRow(
+        id=job.id,
+        task=job.task,
+        queue=job.queue,
+        node=job.node,
+        priority=job.priority,
+        waiting=JobView.DELAYED if due > now else None,
+        due_at=due,
+        created_at=now,
+        eligible_since=due,
+        scheduled_for=due,
+        max_attempts=job.max_attempts,
+        max_age=job.max_age,
+        retry_after_crash=job.retry_after_crash,
+        tags=job.tags,
+        created_by=job.created_by,
+        dedupe=job.dedupe,
+        lock=job.lock,
+        after=job.after,
+        after_end=job.after_end,
+        payload=job.payload,
+        content_type=job.content_type,
+        headers=dict(job.headers),
+    )
+
+
+class Subqueue:
+    """Pending jobs of one queue, task, node and priority, the first to be fetched on top of a heap."""
+
+    __slots__ = ("heap", "node", "priority", "size", "task")
+
+    def __init__(self, task: str, node: str, priority: int) -> None:
+        self.task, self.node, self.priority = task, node, priority
+        self.heap: list[tuple[datetime, datetime, str, int]] = []
+        self.size = 0
+
+
+class JobQueueRow:
+    """A queue: its controls, and how many jobs it has in each state."""
+
+    __slots__ = ("cap", "counts", "limit", "name", "note", "paused_at", "paused_by", "revision", "subqueues")
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self.cap: int | None = None
+        self.limit: RateLimit | None = None
+        self.paused_at: datetime | None = None
+        self.paused_by: str | None = None
+        self.note: str | None = None
+        self.revision = 1
+        self.counts: Counter[JobState | JobView] = Counter()
+        self.subqueues: dict[tuple[str, str, int], Subqueue] = {}
+
+    @property
+    def in_flight(self) -> int:
+        return self.counts[JobState.FETCHED] + self.counts[JobState.RUNNING]
+
+    @property
+    def has_room(self) -> bool:
+        return self.cap is None or self.in_flight < self.cap
+
+
+class ActiveJobs:
+    """Jobs that have not ended. `put` and `take` keep every index right, whatever the state."""
+
+    def __init__(self) -> None:
+        self.rows: dict[str, JobRow] = {}
+        self.queues: dict[str, JobQueueRow] = {}
+        self.in_flight: dict[str, JobRow] = {}
+        """Fetched and running jobs."""
+        self.of_task: defaultdict[str, int] = defaultdict(int)
+        """Number of fetched and running jobs of each task."""
+        self.of_schedule: defaultdict[tuple[str, str], set[str]] = defaultdict(set)
+        """Ids of jobs, by schedule and scope."""
+        self._tickets = itertools.count(1)
+
+    def queue(self, name: str) -> JobQueueRow:
+        queue = self.queues.get(name)
+        if queue is None:
+            queue = self.queues[name] = JobQueueRow(name)
+        return queue
+
+    def put(self, row: JobRow, state: JobState) -> None:
+        """Add a job, or one that `take` has returned."""
+        queue = self.queue(row.queue)
+        row.state = state
+        self.rows[row.id] = row
+        if row.schedule is not None:
+            self.of_schedule[row.schedule, row.scope].add(row.id)
+        queue.counts[state] += 1
+        if row.blocked is not None:
+            queue.counts[row.blocked] += 1
+            return
+        if state is not JobState.PENDING:
+            self.in_flight[row.id] = row
+            self.of_task[row.task] += 1
+            return
+        key = row.task, row.node, row.priority
+        subqueue = queue.subqueues.get(key)
+        if subqueue is None:
+            subqueue = queue.subqueues[key] = Subqueue(*key)
+        row.ticket = next(self._tickets)
+        subqueue.size += 1
+        heapq.heappush(subqueue.heap, (row.due_at, row.created_at, row.id, row.ticket))
+
+    def take(self, row: JobRow) -> None:
+        """Remove a job from the index of its state. `put` or `remove` has to follow."""
+        queue = self.queues[row.queue]
+        queue.counts[row.state] -= 1
+        if row.blocked is not None:
+            queue.counts[row.blocked] -= 1
+            return
+        if row.state is not JobState.PENDING:
+            del self.in_flight[row.id]
+            self.of_task[row.task] -= 1
+            if not self.of_task[row.task]:
+                del self.of_task[row.task]
+            return
+        row.ticket = 0
+        key = row.task, row.node, row.priority
+        subqueue = queue.subqueues[key]
+        subqueue.size -= 1
+        if not subqueue.size:
+            del queue.subqueues[key]
+        elif len(subqueue.heap) > 2 * subqueue.size + _COMPACT_FROM:
+            subqueue.heap = [entry for entry in subqueue.heap if self._is_current(entry)]
+            heapq.heapify(subqueue.heap)
+
+    def move(self, row: JobRow, state: JobState) -> None:
+        self.take(row)
+        self.put(row, state)
+
+    def remove(self, row: JobRow) -> None:
+        self.take(row)
+        del self.rows[row.id]
+        if row.schedule is not None:
+            self.of_schedule[row.schedule, row.scope].remove(row.id)
+            if not self.of_schedule[row.schedule, row.scope]:
+                del self.of_schedule[row.schedule, row.scope]
+
+    def first(self, subqueue: Subqueue) -> JobRow:
+        """Return the job of a sub-queue that is due first. A sub-queue without jobs does not exist."""
+        while not self._is_current(subqueue.heap[0]):
+            heapq.heappop(subqueue.heap)
+        return self.rows[subqueue.heap[0][2]]
+
+    def rows_of(self, subqueue: Subqueue) -> list[JobRow]:
+        return [self.rows[entry[2]] for entry in sorted(subqueue.heap) if self._is_current(entry)]
+
+    def firsts(self, queue: JobQueueRow) -> Iterator[tuple[Subqueue, JobRow]]:
+        return ((subqueue, self.first(subqueue)) for subqueue in queue.subqueues.values())
+
+    def running(self, run: FencedId) -> JobRow | None:
+        return self.fenced(run, JobState.RUNNING)
+
+    def fenced(self, run: FencedId, *states: JobState) -> JobRow | None:
+        """Return the job if the run still has it, and it is in one of the states."""
+        row = self.in_flight.get(run.id)
+        return row if row is not None and row.fence == run.fence and row.state in states else None
+
+    def _is_current(self, entry: tuple[datetime, datetime, str, int]) -> bool:
+        row = self.rows.get(entry[2])
+        return row is not None and row.ticket == entry[3]

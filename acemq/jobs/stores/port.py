@@ -1,0 +1,384 @@
+"""The port to a job store.
+
+A store keeps each accepted job in exactly one place, and each of its operations is atomic. An operation of a worker
+names the run by id and fencing token. If the job is not in the expected state under that token, the operation changes
+nothing and returns `False`. All times come from the store's clock.
+
+`acemq.testing.conformance.JobStoreConformance` checks a store.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
+
+from acemq.jobs.values import (
+    Acted,
+    Actor,
+    AttemptRecord,
+    AuditRecord,
+    BreakerReport,
+    BreakerState,
+    CancelResult,
+    Count,
+    Cursor,
+    EncodedResult,
+    Fault,
+    FencedId,
+    Fetched,
+    FetchedJob,
+    Heartbeat,
+    HeartbeatResult,
+    Inserted,
+    JobClaim,
+    JobEdit,
+    JobFetchRequest,
+    JobFilter,
+    JobOutcome,
+    JobRecord,
+    JobState,
+    JobStoreCapabilities,
+    NewJob,
+    Page,
+    Place,
+    Point,
+    Purged,
+    QueueView,
+    Rate,
+    Recovered,
+    Requeue,
+    Retention,
+    Start,
+    Succeed,
+    TaskResult,
+    Watched,
+    WorkerRecord,
+)
+from acemq.jobs.values.schedules import NewOccurrence, Occurrence, Overlap, ScheduleChange, ScheduleRecord, Tick
+
+if TYPE_CHECKING:
+    from sqlalchemy import Connection
+    from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
+    from sqlalchemy.orm import Session
+
+    from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+
+
+class JobStore(Protocol):
+    """Keeps jobs until they have succeeded or are dead."""
+
+    @property
+    def name(self) -> str: ...
+    @property
+    def capabilities(self) -> JobStoreCapabilities: ...
+
+    # Setup
+
+    async def open(self) -> None: ...
+    async def close(self) -> None:
+        """Safe to repeat. A call after it raises `StoreUnavailableError`."""
+        ...
+
+    async def create(self) -> bool:
+        """Create the missing tables. Safe from many processes at once. `False`: no table was missing."""
+        ...
+
+    async def check(self) -> None:
+        """Raise `SchemaMissingError` if something is missing."""
+        ...
+
+    async def now(self) -> datetime: ...
+
+    # Enqueueing and fetching
+
+    async def insert(self, jobs: Sequence[NewJob], *, repeated: bool = False) -> list[Inserted]:
+        """Store the jobs, all or none. Returns after the commit, with results in the order of `jobs`.
+
+        `repeated`: the outcome of an earlier call with these jobs is unknown. Those that it has stored, in whatever
+        state they are, are not stored again.
+
+        With `Dedupe.replace`, a job that has the key until its start gets the payload, the headers and the due times
+        of the new one, and a new revision. If it was fetched, it is pending again. From any other job, and from one
+        that another transaction has locked, the new job takes the key.
+        """
+        ...
+
+    async def fetch(self, request: JobFetchRequest) -> Fetched:
+        """Take due jobs for a worker: the higher priority first, then the earlier due, then the older.
+
+        At equal priority the queues take turns. Queues that are paused or at their cap, tasks with an open breaker and
+        tasks that the worker does not know are left out, and hide no other job.
+        """
+        ...
+
+    async def wait(self, queues: Sequence[str], timeout: timedelta, *, since: int | None = None) -> bool:
+        """Return when there may be new work in these queues. `False`: nothing came within the timeout.
+
+        `since`: the `seen` of a fetch. Work that came after that fetch began ends the wait at once.
+        """
+        ...
+
+    async def fetched(self, fetch_id: str) -> list[FetchedJob]:
+        """Return the jobs of a fetch whose response was lost, as far as they have not been released."""
+        ...
+
+    async def start(self, starts: Sequence[Start]) -> list[bool]:
+        """Count the attempts, and begin the leases. `False`: cancelled, paused or recovered meanwhile.
+
+        `False` too for the last jobs of the batch that exceed the rate limit of their task or queue. They stay fetched.
+        Safe to repeat: a job that already runs under this token is `True`.
+        """
+        ...
+
+    async def release(self, jobs: Sequence[FencedId]) -> list[bool]:
+        """Return fetched jobs that were not started."""
+        ...
+
+    # Heartbeats
+
+    async def heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult: ...
+
+    async def watch(self, worker: str, queues: Sequence[str]) -> Watched:
+        """Read the cancel requests for a worker and the paused queues, in one small read."""
+        ...
+
+    async def unregister(self, worker: str) -> None: ...
+
+    # Ends of runs
+
+    async def settle(self, outcomes: Sequence[JobOutcome]) -> list[bool]:
+        """Record how runs ended, in one transaction."""
+        ...
+
+    async def recover(self, most: int) -> Recovered:
+        """Release, retry or dead-letter at most `most` jobs whose lease has expired.
+
+        The due times of retries should be spread, as `after_lost_lease` does.
+        """
+        ...
+
+    async def claim(self, task: str, key: str, job: FencedId) -> JobClaim:
+        """Claim an idempotency key for the job of a run. `Succeed` completes the claim, and its death releases it.
+
+        The job should keep the key between its runs: a job that took it over would repeat the recorded steps.
+        A run that has lost its job gets `in_progress` with its own id: another run may be under way.
+        """
+        ...
+
+    async def report(self, reports: Sequence[BreakerReport]) -> list[BreakerState]:
+        """Count how runs ended for the circuit breakers."""
+        ...
+
+    # Results and steps. They are deleted with their job. A retry and a requeue keep the steps.
+
+    async def results(self, ids: Sequence[str]) -> dict[str, TaskResult]:
+        """Return the results that `Succeed` has stored for these jobs, without those whose time is over."""
+        ...
+
+    async def record_step(self, job: FencedId, name: str, result: EncodedResult) -> bool:
+        """Store the result of a step of a running job. Safe to repeat: the first result for a name stays."""
+        ...
+
+    async def steps(self, job_id: str) -> dict[str, EncodedResult]:
+        """Return the recorded steps of a job, by name."""
+        ...
+
+    # Reading
+
+    async def get(self, job_id: str) -> JobRecord | None: ...
+    async def attempts(self, job_id: str) -> list[AttemptRecord]:
+        """Return the runs that did not end in the archive, oldest first: the newest 50."""
+        ...
+
+    async def page(self, place: Place, match: JobFilter, after: Cursor | None, most: int) -> Page[JobRecord]:
+        """Return jobs, newest first: by creation if active, else by their end."""
+        ...
+
+    async def count(self, place: Place, match: JobFilter, ceiling: int) -> Count: ...
+    async def queues(self) -> list[QueueView]: ...
+    async def faults(self, match: JobFilter, newest: int) -> list[Fault]: ...
+    async def series(self, since: datetime, step: timedelta, queue: str | None) -> list[Point]: ...
+
+    async def reveal(self, job_id: str, actor: Actor) -> JobRecord | None:
+        """Return a job as `get` does, and record in the audit that the actor reads its redacted arguments."""
+        ...
+
+    async def audit(self, after: Cursor | None, most: int, target: str | None = None) -> Page[AuditRecord]: ...
+    async def workers(self) -> list[WorkerRecord]: ...
+
+    # Controls of operators. Each call that takes effect leaves an audit record in the same transaction.
+
+    async def pause(self, queue: str, actor: Actor, note: str = "") -> bool:
+        """Stop fetches and starts at once. `False`: the queue was paused already.
+
+        Fetched jobs are released by their workers, or by the store with the pause.
+        """
+        ...
+
+    async def resume(self, queue: str, actor: Actor) -> bool: ...
+    async def cap(self, queue: str, most: int | None, revision: int, actor: Actor) -> int:
+        """Limit the jobs of a queue that are fetched or running in the whole cluster. Returns the new revision."""
+        ...
+
+    async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult: ...
+    async def edit(self, edit: JobEdit, actor: Actor) -> JobRecord:
+        """Change a pending job. Raises `StaleRevisionError` if it was changed, fetched or ended meanwhile."""
+        ...
+
+    async def force_breaker(self, task: str, open_: bool, actor: Actor) -> BreakerState: ...
+    async def breakers(self) -> list[BreakerState]: ...
+
+    async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
+        """Set or remove the rate limit of a queue, with the audit record `limit`. `False`: it had that rate already."""
+        ...
+
+    async def edit_dead(self, edit: JobEdit, actor: Actor) -> JobRecord: ...
+    async def requeue(self, ids: Sequence[str], how: Requeue, actor: Actor) -> Acted:
+        """Put dead jobs back, with all their attempts and a new age. They keep id, fencing token and history."""
+        ...
+
+    async def purge(self, place: Place, ids: Sequence[str], actor: Actor) -> Acted:
+        """Delete ended jobs."""
+        ...
+
+    # Schedules. The writes of one schedule exclude each other. A store reads no CRON expression.
+
+    async def schedule(self, name: str, node: str = "") -> ScheduleRecord | None:
+        """Return a schedule, with the `checked_until` of `record.scope.on(node)` from the same moment."""
+        ...
+
+    async def schedules(self, after: str | None, most: int, node: str = "") -> list[ScheduleRecord]:
+        """Return schedules in the same form, in the order of their names."""
+        ...
+
+    async def save_schedule(self, change: ScheduleChange) -> bool:
+        """Store the record if the stored revision is the one before it. A missing schedule has revision 0."""
+        ...
+
+    async def remove_schedule(self, name: str, revision: int, actor: Actor) -> bool:
+        """Delete a schedule of this revision with its scopes, and audit that. Its jobs and occurrences stay."""
+        ...
+
+    async def tick(self, tick: Tick) -> list[Occurrence] | None:
+        """Move `checked_until`, and store the occurrences with their jobs, in order. Returns those it has stored.
+
+        `None`, and no change: the schedule is missing, disabled or of another revision, `checked_until` is not `seen`,
+        or `until` is later than the store's time.
+
+        An occurrence whose id is stored already is left out, with its job. With `Overlap.SKIP`, an occurrence with a
+        job is stored as skipped instead while a job of this schedule and scope is active, also one of this tick.
+        """
+        ...
+
+    async def trigger(self, run: NewOccurrence, overlap: Overlap, actor: Actor) -> None:
+        """Store a manual run with its job, and audit that. Safe to repeat: a known occurrence changes nothing.
+
+        Raises `UnknownScheduleError`, and `ScheduleBusyError` where a tick would skip.
+        """
+        ...
+
+    async def occurrences(self, name: str, after: Cursor | None, most: int) -> Page[Occurrence]:
+        """Return occurrences of all scopes, descending by due time and id."""
+        ...
+
+    # Retention
+
+    async def keep(self, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
+        """Set how long the succeeded and the dead jobs of a queue are kept. `None`: as long as `Retention` says."""
+        ...
+
+    async def lease_retention(self, worker: str, lease: timedelta) -> timedelta:
+        """Take or renew the store's one lease for deleting expired rows.
+
+        Returns zero if the worker has it, and otherwise the time until the lease of the other worker expires.
+        """
+        ...
+
+    async def purge_expired(self, retention: Retention, most: int) -> Purged:
+        """Delete at most `most` expired rows of each kind. Safe without the lease, which only avoids repeated work."""
+        ...
+
+
+@runtime_checkable
+class TransactionalJobWriter(Protocol):
+    """Methods of stores with the capability `transactional`. They write in a transaction that the caller ends."""
+
+    async def insert_in(self, within: AsyncTransaction, jobs: Sequence[NewJob]) -> list[Inserted]: ...
+    def insert_in_sync(self, within: SyncTransaction, jobs: Sequence[NewJob]) -> list[Inserted]: ...
+    async def finish_in(self, within: AsyncSession | AsyncConnection, done: Succeed) -> bool: ...
+    def finish_in_sync(self, within: Session | Connection, done: Succeed) -> bool: ...
+
+
+class RenewableJobStore(Protocol):
+    """An optional method. Without it, a process that was forked while the store was open cannot use the store."""
+
+    def forget_connections(self) -> None:
+        """Forget all connections and tasks without closing them: they belong to another event loop or process.
+
+        Later connections are the store's own, also if the program has given it a pool.
+        """
+        ...
+
+
+class AddressedJobStore(Protocol):
+    """An optional member. Without it, commands name only the kind of the store."""
+
+    @property
+    def display_address(self) -> str:
+        """The server, and the tables or keys, without secrets."""
+        ...
+
+
+class JobStateReader(Protocol):
+    """An optional method. Without it, a caller that waits for a job polls with `get`."""
+
+    async def state_of_job(self, job_id: str) -> JobState | None:
+        """Return the state of a job, at a cost that does not grow with workers and tasks."""
+        ...
+
+
+class StandbyHeartbeats(Protocol):
+    """An optional method. Without it, handlers that use up connections or the event loop can cost a worker its jobs."""
+
+    def standby_heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:
+        """Send a heartbeat on a new connection. A thread without an event loop calls it if `heartbeat` is late."""
+        ...
+
+
+class ActRecorder(Protocol):
+    """An optional method. Without it, only the log has the acts of operators on messages, outboxes and consumers."""
+
+    async def record_act(self, actor: Actor, action: str, target: str, acted: Acted, detail: str = "") -> None:
+        """Add an audit record for an act outside this store, with the numbers and the sample of `acted`."""
+        ...
+
+
+class LiveWorkerReader(Protocol):
+    """An optional method. Without it, `acemq overview` takes a worker as live for 60 s after its last heartbeat."""
+
+    async def live_workers(self) -> list[WorkerRecord]:
+        """Return the workers whose last heartbeat is younger than its lease."""
+        ...
+
+
+class AliasClaims(Protocol):
+    """An optional method. Without it, a renamed task forgets its idempotency keys."""
+
+    async def claim_with_aliases(self, task: str, aliases: Sequence[str], key: str, job: FencedId) -> JobClaim:
+        """The same as `claim`, but claims under the other names of the task count too.
+
+        A job that is refused gives up its own claim, so that no two jobs wait for each other.
+        """
+        ...
+
+
+class StartingFetches(Protocol):
+    """The method of stores with the capability `starts_at_fetch`."""
+
+    async def undo_starts(self, worker: str, fetch_id: str) -> None:
+        """Make the jobs that a fetch has started merely fetched. The worker has begun none of them. Safe to repeat.
+
+        If the fetch reaches the store only later, it starts nothing. A job with a cancel request is dead.
+        """
+        ...

@@ -1,0 +1,196 @@
+-- Shows jobs, queues, workers and their history.
+
+local MAX_EXAMINED_PER_STEP = 1000
+
+-- What is shown has fields that are not stored.
+local function copy(record)
+  local shown = {}
+  for _, fields in ipairs({ getmetatable(record).__index, record }) do
+    for name, value in pairs(fields) do
+      shown[name] = value
+    end
+  end
+  return shown
+end
+
+function steps.live_workers()
+  return map(index['live-workers']:after(stamp[now + 1], -1), after_time)
+end
+
+local live_workers
+
+local served_by = {}
+
+-- Reads the task lists of workers only until one has the task.
+local function is_served(job)
+  live_workers = live_workers or steps.live_workers()
+  for _, id in ipairs(live_workers) do
+    if not served_by[id] then
+      local record = Workers:get(id) or { queues = NONE, tasks = NONE }
+      served_by[id] = { node = record.node, queues = set_of(record.queues), tasks = set_of(record.tasks) }
+    end
+    local worker = served_by[id]
+    if worker.queues[job.queue] and worker.tasks[job.task] and (job.node == '' or job.node == worker.node) then
+      return true
+    end
+  end
+  return false
+end
+
+-- Return why a pending job does not run yet, and until when. Follows `view_of` of `acemq.jobs.stores.transitions`.
+local function view_of(job)
+  local breaker, runnable_at = Breakers:get(job.task), runnable_from(job.queue, job.task, job.due_at)
+  if job.blocked then
+    return job.blocked
+  elseif job.due_at > now then
+    return job.waiting or 'delayed', job.due_at
+  elseif state_of_breaker(breaker) == 'open' then
+    return 'held', breaker.open_until
+  elseif runnable_at > now then
+    return 'held', runnable_at
+  elseif Queues:get(job.queue).paused_since then
+    return 'paused'
+  end
+  return is_served(job) and 'ready' or 'unserved'
+end
+
+local function show_job(job)
+  local shown, failure = copy(job), job.reason and Failures:get(job.id) or NONE
+  shown.call, shown.last_error = call_of(job.id), failure.text
+  shown.after = job.has_dependencies and Dependencies:get(job.id)
+  shown.eligible_since, shown.scheduled_for = job.eligible_since or job.created_at, job.scheduled_for or job.created_at
+  if job.state == 'dead' then
+    shown.traceback = failure.traceback
+  else
+    shown.error_type, shown.fault = nil, nil
+  end
+  if job.state == 'pending' then
+    shown.view, shown['until'] = view_of(job)
+  elseif job.state == 'succeeded' then
+    shown.outcome = job.outcome or 'succeeded'
+  end
+  return shown
+end
+
+function steps.get(request)
+  return map(Jobs:get_all(request.ids), show_job)
+end
+
+function steps.state(request)
+  return { (Jobs:get(request.id) or NONE).state }
+end
+
+function steps.attempts(request)
+  return map((Jobs:get(request.id) or NONE).attempts or NONE, function(fence)
+    return Attempts:get(request.id .. ':' .. fence)
+  end)
+end
+
+function steps.results(request)
+  local found = {}
+  for _, id in ipairs(request.ids) do
+    local result = Results:get(id)
+    append(found, result and result.expires_at > now and { id, result } or nil)
+  end
+  return found
+end
+
+function steps.recorded_steps(request)
+  return map(index['steps:' .. request.id]:after(request.after .. '\1', request.most), function(entry)
+    local name, result = string.match(entry, '^(%Z*)%z(.*)')
+    return { name, unpack_record(result) }
+  end)
+end
+
+-- Lists
+
+function steps.groups()
+  return index.groups:all()
+end
+
+function steps.count(request)
+  local count = 0
+  for _, list in ipairs(request.lists) do
+    count = count + index[list]:count(request)
+  end
+  return count
+end
+
+-- `mark` is not stored. It begins the type of the error, as `acemq.jobs.stores.saga_reasons` says.
+local function field_of(job, name)
+  if name == 'mark' then
+    return string.match(job.error_type or '', '^%l+: ') or ''
+  end
+  return job[name]
+end
+
+local function has_fields(id, fields)
+  for name, value in pairs(fields) do
+    if field_of(Jobs:get(id), name) ~= value then
+      return false
+    end
+  end
+  return true
+end
+
+-- Returns the newest entries of a list whose jobs have the `fields`, and where to continue if there may be more.
+function steps.search(request)
+  local size = min(next(request.fields) and math.huge or request.most, MAX_EXAMINED_PER_STEP)
+  local entries, found = index[request.list]:descending(request, size), {}
+  for _, entry in ipairs(entries) do
+    if #found < request.most and has_fields(after_time(entry), request.fields) then
+      append(found, entry)
+    end
+  end
+  return { found, entries[size] or false }
+end
+
+function steps.causes(request)
+  local causes = {}
+  for _, job in ipairs(Jobs:get_all(request.ids)) do
+    if job.state == 'dead' then
+      append(causes, { job.id, job.finished_at, job.fault or '', job.reason, job.error_type or false })
+    end
+  end
+  return causes
+end
+
+-- Queues, workers and the series
+
+local function show_queue(queue)
+  local shown, field = copy(queue), queue.paused_since and 'oldest_paused' or 'oldest_due'
+  for _, subqueue in ipairs(subqueues_of(queue.name)) do
+    local first = subqueue.jobs:first()
+    if first and time_of(first) <= now then
+      local runnable_at = runnable_from(queue.name, subqueue.task, time_of(first))
+      if runnable_at > now or state_of_breaker(Breakers:get(subqueue.task)) == 'open' then
+        shown.oldest_held = earlier(shown.oldest_held, time_of(first))
+      else
+        shown[field] = earlier(shown[field], runnable_at)
+      end
+    end
+  end
+  return shown
+end
+
+-- These steps return pairs of an entry and its record. The next call continues `after` the last entry.
+
+function steps.queues(request)
+  return map(index.queues:after(request.after, request.most), function(name)
+    return { name, show_queue(Queues:get(name)) }
+  end)
+end
+
+local function read_by_time(records, request)
+  return map(records:by_time():after(request.after, request.most), function(entry)
+    return { entry, records:get(after_time(entry)) }
+  end)
+end
+
+function steps.workers(request)
+  return read_by_time(Workers, request)
+end
+
+function steps.series(request)
+  return read_by_time(Points, request)
+end

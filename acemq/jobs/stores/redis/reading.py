@@ -1,0 +1,123 @@
+"""Reads from a job store in Redis. A long read is many short calls, because a script blocks the server."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Sequence
+from datetime import datetime, timedelta
+from typing import Any
+
+from msgspec.structs import replace
+
+from acemq.jobs.stores.redis.encoding import from_lua, stamp, to_datetime
+from acemq.jobs.stores.redis.rows import job_record
+from acemq.jobs.stores.redis.runner import RedisJobRunner
+from acemq.jobs.stores.redis.searching import JobSearch, entry_of
+from acemq.jobs.stores.rules import check_page
+from acemq.jobs.stores.saga_reasons import as_read
+from acemq.jobs.stores.summaries import group_faults, sum_series
+from acemq.jobs.values import (
+    AttemptRecord,
+    AuditRecord,
+    BreakerState,
+    Count,
+    Cursor,
+    EncodedResult,
+    Fault,
+    JobFilter,
+    JobRecord,
+    JobState,
+    Page,
+    Place,
+    Point,
+    QueueView,
+    TaskResult,
+    WorkerRecord,
+)
+
+JOBS_PER_READ = 20
+"""Each may have a megabyte."""
+RECORDS_PER_READ = 200
+
+_PLACES = {JobState.SUCCEEDED: Place.ARCHIVE, JobState.DEAD: Place.DEAD}
+
+
+class RedisJobReading:
+    _runner: RedisJobRunner
+
+    async def get(self, job_id: str) -> JobRecord | None:
+        return next(map(job_record, await self._runner.step("get", ids=[job_id])), None)
+
+    async def state_of_job(self, job_id: str) -> JobState | None:
+        return next(map(JobState, await self._runner.step("state", id=job_id)), None)
+
+    async def attempts(self, job_id: str) -> list[AttemptRecord]:
+        return [as_read(from_lua(AttemptRecord, each)) for each in await self._runner.step("attempts", id=job_id)]
+
+    async def results(self, ids: Sequence[str]) -> dict[str, TaskResult]:
+        return {id: from_lua(TaskResult, result) async for id, result in self._by_ids("results", ids)}
+
+    async def steps(self, job_id: str) -> dict[str, EncodedResult]:
+        return {name: from_lua(EncodedResult, each) async for name, each in self._all("recorded_steps", id=job_id)}
+
+    async def page(self, place: Place, match: JobFilter, after: Cursor | None, most: int) -> Page[JobRecord]:
+        check_page(most)
+        found = await JobSearch(self._runner, place, match, after).newest(most + 1)
+        jobs = [job_record(job) async for job in self._by_ids("get", [each.id for each in found[:most]], JOBS_PER_READ)]
+        # A job may have moved on since the search.
+        rows = [
+            job for job in jobs if _PLACES.get(job.state, Place.ACTIVE) is place and match.state in (None, job.state)
+        ]
+        return Page(rows, found[most - 1] if len(found) > most else None)
+
+    async def count(self, place: Place, match: JobFilter, ceiling: int) -> Count:
+        found = await JobSearch(self._runner, place, match).count(ceiling + 1)
+        return Count(min(found, ceiling), found <= ceiling)
+
+    async def faults(self, match: JobFilter, newest: int) -> list[Fault]:
+        found = await JobSearch(self._runner, Place.DEAD, match).newest(newest)
+        causes = [each async for each in self._by_ids("causes", [each.id for each in found])]
+        faults = group_faults(
+            ((fault, reason, error_type or None), Cursor(to_datetime(at), id))
+            for id, at, fault, reason, error_type in causes
+        )
+        samples = self._by_ids("get", [fault.sample for fault in faults], JOBS_PER_READ)
+        texts = {job["id"]: job.get("last_error") async for job in samples}
+        return [replace(fault, text=texts.get(fault.sample)) for fault in faults]
+
+    async def queues(self) -> list[QueueView]:
+        return [from_lua(QueueView, queue) async for _, queue in self._all("queues")]
+
+    async def breakers(self) -> list[BreakerState]:
+        return [from_lua(BreakerState, each) for each in await self._runner.step("breakers")]
+
+    async def workers(self) -> list[WorkerRecord]:
+        workers = {worker["id"]: worker async for _, worker in self._all("workers")}  # a heartbeat may repeat one
+        return [from_lua(WorkerRecord, workers[id]) for id in sorted(workers)]
+
+    async def live_workers(self) -> list[WorkerRecord]:
+        live = set(await self._runner.step("live_workers"))
+        return [worker for worker in await self.workers() if worker.id in live]
+
+    async def series(self, since: datetime, step: timedelta, queue: str | None) -> list[Point]:
+        rows = self._all("series", after=stamp(since))
+        return sum_series([from_lua(Point, each) async for _, each in rows if queue in (None, each["queue"])], step)
+
+    async def audit(self, after: Cursor | None, most: int, target: str | None = None) -> Page[AuditRecord]:
+        check_page(most)
+        found = await self._runner.step("audit", before=after and entry_of(after), most=most + 1, target=target)
+        rows = [from_lua(AuditRecord, each) for each in found[:most]]
+        return Page(rows, Cursor(rows[-1].at, rows[-1].id) if len(found) > most else None)
+
+    async def _by_ids(self, step: str, ids: Sequence[str], size: int = RECORDS_PER_READ) -> AsyncIterator[Any]:
+        for first in range(0, len(ids), size):
+            for row in await self._runner.step(step, ids=ids[first : first + size]):
+                yield row
+
+    async def _all(self, step: str, after: str = "", **arguments: object) -> AsyncIterator[tuple[str, Any]]:
+        while True:
+            rows = await self._runner.step(step, after=after, most=RECORDS_PER_READ, **arguments)
+            for row in rows:
+                yield row
+            if len(rows) < RECORDS_PER_READ:
+                return
+            after = rows[-1][0]

@@ -1,0 +1,142 @@
+"""Jobs as the script takes and returns them. Every job passes through here, so these conversions are written out."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from datetime import datetime, timedelta
+from functools import lru_cache
+from typing import Any
+
+import msgspec
+
+from acemq.jobs.stores.redis.encoding import for_lua, from_lua, to_datetime, to_microseconds
+from acemq.jobs.stores.saga_reasons import as_read, as_stored
+from acemq.jobs.values import FencedId, FetchedJob, JobOutcome, JobRecord, NewJob, RateLimit, Start, Succeed
+
+LARGE_CALL_SIZE = 10_000
+"""From this length, a job carries the length of its call, so that a fetch can limit the size of its reply."""
+
+_FIELDS_IF_SET = ("node", "priority", "tags", "max_attempts", "retry_after_crash", "lock", "after_end")
+
+
+class StoredCall(msgspec.Struct, array_like=True, omit_defaults=True, gc=False):
+    """The part of a job that the script does not read."""
+
+    payload: str
+    content_type: str
+    headers: Mapping[str, str] = {}
+    original_payload: str | None = None
+
+    def encode(self) -> str:
+        return msgspec.json.encode(self).decode()
+
+
+_decode_call = msgspec.json.Decoder(StoredCall).decode
+
+
+def large_size(call: str) -> int | None:
+    return len(call) if len(call) >= LARGE_CALL_SIZE else None
+
+
+def new_job(job: NewJob) -> dict[str, Any]:
+    """Return the argument of `store_job`."""
+    call = StoredCall(job.payload, job.content_type, dict(job.headers)).encode()
+    fields: dict[str, object] = {name: value for name in _FIELDS_IF_SET if (value := getattr(job, name))}
+    fields.update(id=job.id, task=job.task, queue=job.queue, created_by=job.created_by, large_size=large_size(call))
+    if job.max_age is not None:
+        fields["max_age"] = to_microseconds(job.max_age)
+    if job.dedupe is not None:
+        fields.update(dedupe_key=job.dedupe.key, dedupe_until=for_lua(job.dedupe.until))
+    new: dict[str, Any] = {"job": fields, "call": call}
+    if job.dedupe is not None and job.dedupe.replace:
+        new["replace"] = True
+    if job.delay or job.run_at or job.after:
+        new |= for_lua({"delay": job.delay, "run_at": job.run_at, "after": job.after or None})
+    return new
+
+
+class RareFields(msgspec.Struct, frozen=True, gc=False):
+    scheduled_for: int | None = None
+    occurrence: str | None = None
+    tags: tuple[str, ...] = ()
+    created_by: str | None = None
+    after: tuple[str, ...] = ()
+    breaker: int | None = None
+    requeued_by: str | None = None
+
+
+class FetchedRow(msgspec.Struct, array_like=True, gc=False):
+    id: str
+    fence: int
+    task: str
+    queue: str
+    priority: int
+    attempt: int
+    max_attempts: int
+    """0: no limit."""
+    due_at: int
+    created_at: int
+    is_started: bool
+    call: str
+    rare: RareFields = RareFields()
+
+
+class FetchedRows(msgspec.Struct):
+    jobs: list[FetchedRow]
+    now: int
+    contended: bool
+    next_due: int | None = None
+
+
+@lru_cache(maxsize=64)
+def _shared_time(microseconds: int) -> datetime:
+    """The times of a job, and of all jobs of one insert, are mostly the same."""
+    return to_datetime(microseconds)
+
+
+def fetched_job(row: FetchedRow) -> FetchedJob:
+    call, rare = _decode_call(row.call), row.rare
+    return FetchedJob(
+        job=FencedId(row.id, row.fence),
+        task=row.task,
+        queue=row.queue,
+        priority=row.priority,
+        attempt=row.attempt - row.is_started,
+        max_attempts=row.max_attempts or None,
+        due_at=_shared_time(row.due_at),
+        created_at=_shared_time(row.created_at),
+        scheduled_for=_shared_time(rare.scheduled_for or row.created_at),
+        occurrence=rare.occurrence,
+        payload=call.payload,
+        content_type=call.content_type,
+        headers=call.headers,
+        tags=rare.tags,
+        created_by=rare.created_by,
+        after=rare.after,
+        breaker=rare.breaker,
+        is_started=row.is_started,
+        is_requeued=rare.requeued_by is not None,
+    )
+
+
+@lru_cache(maxsize=512)
+def _times_of_start(lease: timedelta, max_age: timedelta | None, rate: RateLimit | None) -> dict[str, object]:
+    return dict(for_lua({"lease": lease, "max_age": max_age, "rate": rate}))
+
+
+def start_of(start: Start) -> dict[str, object]:
+    times = _times_of_start(start.lease, start.max_age, start.rate)
+    return {"job": start.job, "max_attempts": start.max_attempts, "retry_after_crash": start.retry_after_crash, **times}
+
+
+def ended_runs(outcomes: Iterable[JobOutcome]) -> list[object]:
+    """Return the argument of `steps.settle`."""
+    return [
+        each.job if each == Succeed(job=each.job) else {"kind": type(each).__name__, **for_lua(each)}
+        for each in map(as_stored, outcomes)
+    ]
+
+
+def job_record(shown: dict[str, Any]) -> JobRecord:
+    """Return the record for a result of `show_job`."""
+    return as_read(from_lua(JobRecord, shown | msgspec.structs.asdict(_decode_call(shown["call"]))))

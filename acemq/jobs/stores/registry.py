@@ -1,0 +1,78 @@
+"""Finds the store for a URL or a transport. It imports no driver before a store needs it.
+
+To add a job store, add a folder beside this file and a row to `JOB_STORES`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Mapping
+from contextlib import contextmanager
+from importlib import import_module
+from typing import TYPE_CHECKING, NamedTuple, Protocol
+
+from acemq._util.inspection import implements
+from acemq.errors import CapabilityError, MissingExtraError
+
+if TYPE_CHECKING:
+    from acemq.core.clock import Clock
+    from acemq.core.transport import Transport
+    from acemq.jobs.stores import JobStore
+
+
+class KnownStore(NamedTuple):
+    class_name: str
+    url_starts: tuple[str, ...] = ()
+    """Beginnings of its URLs. Those of other clients count too, so that the store's error names the right scheme."""
+
+
+JOB_STORES = {
+    "memory": KnownStore("MemoryJobStore"),
+    "redis": KnownStore("RedisJobStore", ("redis", "valkey", "sentinel")),
+    "sql": KnownStore("DbJobStore"),
+}
+"""Job stores by backend. The folder and the transport on the same server have the name of the backend."""
+
+
+class SharesServer(Protocol):
+    """A transport whose server can also keep a store."""
+
+    @property
+    def store_options(self) -> Mapping[str, object]:
+        """Arguments for that store."""
+        ...
+
+
+def backend_of(url: str) -> str:
+    """Return the backend of a URL. Any unknown URL goes to `sql`, whose error lists the databases."""
+    return next((name for name, known in JOB_STORES.items() if url.lower().startswith(known.url_starts)), "sql")
+
+
+def job_store_at(url: str, **options: object) -> JobStore:
+    return _job_store(backend_of(url), url, **options)
+
+
+def job_store_of(transport: Transport, clock: Clock) -> JobStore:
+    """Return a store in the database, Redis or memory that the transport uses."""
+    backend = transport.capabilities.transport
+    if backend == "memory":
+        return _job_store(backend, clock=clock)
+    if backend in JOB_STORES and implements(transport, SharesServer):
+        return _job_store(backend, **transport.store_options)
+    advice = "Only memory, Redis and a database have one. Use mq.jobs(DbJobStore(…))"
+    raise CapabilityError(backend, "a job store of its own", "jobs()", advice)
+
+
+def _job_store(backend: str, /, *arguments: object, **options: object) -> JobStore:
+    with needing_sql():  # Redis reports its missing extra itself
+        make = getattr(import_module(f"acemq.jobs.stores.{backend}"), JOB_STORES[backend].class_name)
+    store: JobStore = make(*arguments, **options)
+    return store
+
+
+@contextmanager
+def needing_sql(what: str = "A job store in a database") -> Generator[None]:
+    """Turn a failed import of SQLAlchemy into the error that names the extra."""
+    try:
+        yield
+    except ModuleNotFoundError:
+        raise MissingExtraError(what, "sql") from None

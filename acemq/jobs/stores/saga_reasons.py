@@ -1,0 +1,50 @@
+"""The stored form of the reasons `compensated` and `unresolved`.
+
+A released version fails to list the dead jobs if one has a reason that it does not know. So a shared store writes the
+nearest known reason, and marks the type of the error with the true one: `compensated: ConnectionError`.
+"""
+
+from __future__ import annotations
+
+from typing import TypeVar
+
+from msgspec.structs import replace
+
+from acemq.jobs.values import AttemptRecord, Bury, DeadReason, FailureText, Fault, JobOutcome, JobRecord
+
+_Record = TypeVar("_Record", JobRecord, AttemptRecord, Fault)
+
+_STORED_AS = {DeadReason.COMPENSATED: DeadReason.CANCELLED, DeadReason.UNRESOLVED: DeadReason.FATAL}
+_MARKED = {stored: reason for reason, stored in _STORED_AS.items()}
+
+
+def as_stored(outcome: JobOutcome) -> JobOutcome:
+    if not isinstance(outcome, Bury) or outcome.reason not in _STORED_AS:
+        return outcome
+    failure = outcome.failure or FailureText(error_type="", text="")
+    marked = replace(failure, error_type=_mark(outcome.reason) + failure.error_type)
+    return replace(outcome, reason=_STORED_AS[outcome.reason], failure=marked)
+
+
+def as_read(record: _Record) -> _Record:
+    reason = None if record.reason is None else _MARKED.get(record.reason)
+    if reason is None or record.error_type is None or not record.error_type.startswith(_mark(reason)):
+        return record
+    return replace(record, reason=reason, error_type=record.error_type.removeprefix(_mark(reason)))
+
+
+def is_compensated(reason: DeadReason, failure: FailureText | None) -> bool:
+    """In either form."""
+    is_marked = failure is not None and failure.error_type.startswith(_mark(DeadReason.COMPENSATED))
+    return reason is DeadReason.COMPENSATED or is_marked
+
+
+def stored_filter(reason: DeadReason) -> tuple[DeadReason, str, bool]:
+    """Return the stored reason of such jobs, a mark or nothing, and whether their type of error has the mark."""
+    if reason in _STORED_AS:
+        return _STORED_AS[reason], _mark(reason), True
+    return reason, _mark(_MARKED[reason]) if reason in _MARKED else "", False
+
+
+def _mark(reason: DeadReason) -> str:
+    return f"{reason}: "

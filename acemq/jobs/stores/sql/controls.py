@@ -1,0 +1,166 @@
+"""What operators change. Each call leaves an audit record in the same transaction."""
+
+from __future__ import annotations
+
+import time
+from secrets import token_hex
+from typing import Unpack
+
+import sqlalchemy as sa
+from msgspec.structs import asdict
+
+from acemq.errors import StaleRevisionError, UnknownQueueError
+from acemq.jobs.stores.rules import (
+    AuditDetails,
+    audit_record,
+    check_cap,
+    check_revision,
+    describe_edit,
+    storable,
+)
+from acemq.jobs.stores.sql.ending import DECIDING, Ends
+from acemq.jobs.stores.sql.fetching import to_pending
+from acemq.jobs.stores.sql.inserting import ensure_subqueues, stored_ids
+from acemq.jobs.stores.sql.rates import limit_changed, queue_rate
+from acemq.jobs.stores.sql.reading import records
+from acemq.jobs.stores.sql.rows import (
+    DELAYED,
+    FETCHED,
+    PENDING,
+    RUNNING,
+    Row,
+    Values,
+    to_microseconds,
+    to_text,
+    to_time,
+)
+from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.values import Actor, CancelResult, DeadReason, JobEdit, JobRecord, Place, Rate
+
+# Queues
+
+
+def pause(tx: JobTransaction, queue: str, actor: Actor, note: str) -> bool:
+    row = lock_queue(tx, queue)
+    if row["paused_at"] is not None:
+        return False
+    _change_queue(tx, queue, {"paused_at": tx.now, "paused_by": actor.by, "note": storable(note) or None})
+    write_audit(tx, actor, "pause", queue, detail=note)
+    return True
+
+
+def release_fetched(tx: JobTransaction, queue: str) -> None:
+    """Return the fetched jobs of a queue that was paused.
+
+    In a transaction of its own: a start that began before the pause either ends before this one, or is refused.
+    """
+    j = tx.tables.jobs
+    is_fetched = (j.c.state > sa.literal_column("0")) & (j.c.state == FETCHED) & (j.c.queue == queue)
+    fetched = sa.select(j.c.id).where(is_fetched)
+    ids = [row["id"] for row in tx.lock(fetched.where(tx.by_id(j, tx.connection.scalars(fetched))).order_by(j.c.id))]
+    if ids:
+        tx.change(sa.update(j).where(tx.by_id(j, ids)).values(to_pending()))
+
+
+def resume(tx: JobTransaction, queue: str, actor: Actor) -> bool:
+    if lock_queue(tx, queue)["paused_at"] is None:
+        return False
+    _change_queue(tx, queue, {"paused_at": None, "paused_by": None, "note": None})
+    write_audit(tx, actor, "resume", queue)
+    return True
+
+
+def cap(tx: JobTransaction, queue: str, most: int | None, revision: int, actor: Actor) -> int:
+    check_cap(most)
+    row = lock_queue(tx, queue)
+    check_revision(f"the cap of queue {queue!r}", seen=revision, found=row["revision"])
+    _change_queue(tx, queue, {"cap": most, "revision": revision + 1})
+    write_audit(tx, actor, "cap", queue, detail="no cap" if most is None else str(most))
+    return revision + 1
+
+
+def limit(tx: JobTransaction, queue: str, rate: Rate | None, actor: Actor) -> bool:
+    if queue_rate(lock_queue(tx, queue)) == rate:
+        return False
+    _change_queue(tx, queue, {"rate_starts": rate and rate.starts, "rate_per": rate and to_microseconds(rate.per)})
+    limit_changed(tx, queue, rate)
+    write_audit(tx, actor, "limit", queue, detail=str(rate or "no limit"))
+    return True
+
+
+def lock_queue(tx: JobTransaction, name: str) -> Row:
+    """Return the row of a queue. One that only has jobs so far gets its row here."""
+    q, s = tx.tables.queues, tx.tables.subqueues
+    named = sa.select(q).where(q.c.name == name)
+    if tx.first(named) is None:
+        if tx.first(sa.select(s).where(s.c.queue == name)) is None:
+            raise UnknownQueueError(name)
+        tx.upsert(q, {"name": name}, {"name": name})
+    return tx.lock(named)[0]
+
+
+def _change_queue(tx: JobTransaction, name: str, changes: Values) -> None:
+    q = tx.tables.queues
+    tx.change(sa.update(q).where(q.c.name == name).values(changes))
+    tx.wakes.add(name)
+
+
+# Jobs that have not ended
+
+
+def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelResult:
+    j = tx.tables.jobs
+    rows = tx.lock(sa.select(*(j.c[name] for name in DECIDING)).where(j.c.id == job_id))
+    if not rows:
+        return CancelResult.TOO_LATE if stored_ids(tx, [job_id]) else CancelResult.UNKNOWN
+    row = rows[0]
+    if row["cancel_at"] is None:
+        request = {"cancel_at": tx.now, "cancel_by": actor.by, "cancel_note": storable(note) or None}
+        tx.change(sa.update(j).where(j.c.id == job_id).values(request))
+        write_audit(tx, actor, "cancel", job_id, affected=[job_id], detail=note)
+    if row["state"] == RUNNING:
+        return CancelResult.REQUESTED
+    ends = Ends(tx)
+    ends.bury(row, DeadReason.CANCELLED)
+    ends.write()
+    return CancelResult.DONE
+
+
+def edit(tx: JobTransaction, edit: JobEdit, actor: Actor) -> JobRecord:
+    j = tx.tables.jobs
+    rows = tx.lock(sa.select(j).where(j.c.id == edit.id))
+    if not rows or rows[0]["state"] > PENDING:
+        raise StaleRevisionError(f"job {edit.id}", seen=edit.revision, found=None)
+    row = rows[0]
+    changes = edit_row(tx, row, edit, actor, "edit")
+    if edit.run_at is not None:
+        changes["due_at"] = max(to_microseconds(edit.run_at), tx.now)
+        if not row["attempt"]:
+            changes |= {"eligible_since": changes["due_at"], "waiting": DELAYED}
+    if "rank_key" in changes:
+        ensure_subqueues(tx, [(row["queue"], row["task"], row["node"], changes["rank_key"])])
+    tx.change(sa.update(j).where(j.c.id == edit.id).values(changes))
+    tx.wakes.add(row["queue"])
+    return records(tx, Place.ACTIVE, [{**row, **changes}])[0]
+
+
+def edit_row(tx: JobTransaction, row: Row, edit: JobEdit, actor: Actor, action: str) -> Values:
+    """Check the revision and write the audit record. Returns the changes of a pending or dead job."""
+    check_revision(f"job {edit.id}", seen=edit.revision, found=row["revision"])
+    given = {"payload": edit.payload, "content_type": edit.content_type}
+    changes: Values = {name: value for name, value in given.items() if value is not None}
+    if edit.priority is not None:
+        changes["rank_key"] = -edit.priority
+    before: str = row["payload"]
+    detail = describe_edit(before, before if edit.payload is None else edit.payload, edit.note)
+    write_audit(tx, actor, action, edit.id, affected=[edit.id], detail=detail)
+    return {**changes, "revision": row["revision"] + 1}
+
+
+# Audit
+
+
+def write_audit(tx: JobTransaction, actor: Actor, action: str, target: str, **details: Unpack[AuditDetails]) -> None:
+    id = f"{time.time_ns():020}-{token_hex(7)}"  # in order, as several may have one time
+    record = audit_record(id, to_time(tx.now), actor, action, target, **details)
+    tx.insert(tx.tables.audit, [{**asdict(record), "at": tx.now, "sample": to_text(record.sample)}])

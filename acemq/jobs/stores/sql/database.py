@@ -1,0 +1,134 @@
+"""The database of a job store: a server's pool or a SQLite file, with the store's isolation level and time limit.
+
+A transaction is never interrupted: a cancelled caller only stops waiting for it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Coroutine, Generator
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+from typing import Any, TypeVar
+
+import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import AsyncEngine
+
+from acemq._drivers.sql.borrowed_connection import borrow, connection_behind
+from acemq._drivers.sql.database import CLOSE_SECONDS, Work, abort_idle, drop_idle, run_transaction
+from acemq._drivers.sql.dialects import SQLITE, find_dialect
+from acemq._drivers.sql.idle_limit import begin_with_idle_limit
+from acemq._drivers.sql.isolation import isolation_level
+from acemq._drivers.sql.own_pool import with_own_pool
+from acemq._drivers.sql.sqlite_file import Durability, FileThread, SqliteFile
+from acemq._util.aio import TaskSet
+from acemq.errors import ConfigurationError, StoreUnavailableError
+from acemq.jobs.stores.sql.connecting import check_file
+from acemq.jobs.stores.sql.frozen import OWN_SETTINGS
+
+R = TypeVar("R")
+
+CALL_SECONDS = 30.0
+"""Time limit of one transaction. A server that is cut off sends no error."""
+_ABORT_SECONDS = 0.1
+
+
+class JobDatabase:
+    def __init__(self, engine: AsyncEngine | sa.Engine, durability: Durability, *, is_own: bool) -> None:
+        """Connects nowhere."""
+        if durability not in ("power", "process"):
+            raise ConfigurationError(f"durability={durability!r} must be 'power' or 'process'")
+        self.engine = engine
+        self.sync_engine = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
+        self._of_test = connection_behind(self.sync_engine)
+        """The connection of a test, in whose transaction all work runs."""
+        is_file = find_dialect(engine.dialect.name) is SQLITE and self._of_test is None
+        if is_file:
+            check_file(engine.url)
+        elif durability != "power":
+            raise ConfigurationError(f"durability={durability!r} is for SQLite; a server has a setting of its own")
+        self.dialect = self.sync_engine.dialect.name
+        self._tasks = TaskSet(on_error=lambda name, error: None)  # the caller may be gone
+        self._is_own = is_own
+        self._durability: Durability = durability
+        open_file = partial(_open_file, engine.url.set(drivername=SQLITE.driver), durability)
+        self.writer = FileThread("acemq jobs", open_file) if is_file else None
+        """The thread that writes to a SQLite file; `None` on a server."""
+        self._reader = self.writer and FileThread("acemq jobs", open_file)
+        """Reads have a thread of their own, so that they go on while a write waits for another process."""
+
+    async def run(self, work: Work[R], *, read_only: bool = False) -> R:
+        """Run `work` in a transaction and commit it."""
+        return await self.to_end(self._run(work, read_only))
+
+    async def run_apart(self, work: Work[R]) -> R:
+        """The same on a new connection, in any event loop."""
+        apart = JobDatabase(with_own_pool(self.engine), self._durability, is_own=self._is_own)
+        try:
+            return await apart.run(work)
+        finally:
+            await apart.close()
+            await drop_idle(apart.engine)
+
+    async def to_end(self, call: Coroutine[Any, Any, R]) -> R:
+        """Run the call in a task of its own, which a cancelled caller leaves to end."""
+        task = self._tasks.start(call)
+        await asyncio.wait((task,))
+        if task.cancelled():
+            raise StoreUnavailableError(
+                "the job store was closed during the call, whose outcome is unknown", transient=False
+            )
+        return task.result()
+
+    async def close(self) -> None:
+        has_responded = await self._end_calls()
+        if self._reader and self.writer:
+            await self._reader.close(CLOSE_SECONDS)
+            await self.writer.close(CLOSE_SECONDS)
+        elif self._is_own:
+            await (drop_idle if has_responded else abort_idle)(self.engine)
+
+    async def _end_calls(self) -> bool:
+        """Wait for the calls under way. `False`: some were cancelled."""
+        if not self._tasks:
+            return True
+        _, late = await asyncio.wait(set(self._tasks), timeout=CLOSE_SECONDS)
+        give_up_at = asyncio.get_running_loop().time() + CLOSE_SECONDS
+        left = late
+        while left and asyncio.get_running_loop().time() < give_up_at:
+            for task in left:
+                task.cancel()  # again and again, as a driver answers the first by talking to the server
+            _, left = await asyncio.wait(left, timeout=_ABORT_SECONDS)
+        return not late
+
+    async def _run(self, work: Work[R], read_only: bool) -> R:
+        if self._of_test is not None:
+            return work(borrow(self._of_test))
+        if thread := self._reader if read_only else self.writer:
+            return await thread.call(lambda file: file.run(work, read_only))
+        async with asyncio.timeout(CALL_SECONDS):
+            return await run_transaction(self.engine, partial(self._begin, read_only), work)
+
+    @contextmanager
+    def _begin(self, read_only: bool, connection: sa.Connection) -> Generator[None]:
+        # A level for one transaction needs no round trips to undo it.
+        by_statement = not self._is_own and _is_mysql_with_transactions(connection)
+        with (
+            isolation_level(connection, None if self._is_own or by_statement else "READ COMMITTED"),
+            connection.begin() if read_only else begin_with_idle_limit(connection, **OWN_SETTINGS),
+        ):
+            if by_statement:
+                connection.exec_driver_sql("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
+            yield
+
+
+def _is_mysql_with_transactions(connection: sa.Connection) -> bool:
+    driver: Any = connection.connection.dbapi_connection
+    return connection.dialect.name != "postgresql" and not connection.dialect.detect_autocommit_setting(driver)
+
+
+def _open_file(url: sa.URL, durability: Durability) -> SqliteFile:
+    if not (folder := Path(url.database or "").parent).is_dir():
+        raise ConfigurationError(f"there is no folder {str(folder)!r} for the SQLite file; make it first")
+    return SqliteFile(url, durability)

@@ -1,0 +1,235 @@
+"""Collects how runs have ended, and writes all of it at the end of a transaction."""
+
+from __future__ import annotations
+
+import random
+import secrets
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from operator import itemgetter
+from typing import Any, Literal
+from zlib import crc32
+
+import sqlalchemy as sa
+from msgspec.structs import asdict
+
+from acemq.jobs.stores.deaths import Death
+from acemq.jobs.stores.half_done import HALF_DONE_FAULT, may_be_half_done
+from acemq.jobs.stores.rules import ATTEMPTS_KEPT, storable
+from acemq.jobs.stores.sql.leases import free_keys
+from acemq.jobs.stores.sql.rows import DELAY_VIEWS, PENDING, UNTIL_DONE, UNTIL_STARTED, Row, Values, to_microseconds
+from acemq.jobs.stores.sql.tables import KEPT, MYSQL
+from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
+from acemq.jobs.stores.transitions import RunEnd, SeriesOutcome
+from acemq.jobs.values import CompletedKey, DeadReason, FailureText, FencedId, JobView, KeptResult
+
+STRIPES = 16
+"""Rows of the series for one minute, so that workers do not wait for each other."""
+MINUTE = 60_000_000
+
+DECIDING = (
+    *("id", "queue", "task", "fence", "state", "attempt", "interruptions", "worker", "started_at", "eligible_since"),
+    *("max_attempts", "max_age", "retry_after_crash", "cancel_at", "due_at", "lock_key", "awaited"),
+    *("dedupe_key", "dedupe_until", "requeued_by"),
+)
+"""Columns on which the end of a run depends."""
+_WAITING_OF: dict[JobView | None, int] = {None: 0} | {view: number for number, view in DELAY_VIEWS.items()}
+
+
+class Ends:
+    def __init__(self, tx: JobTransaction) -> None:
+        self._tx = tx
+        self._series: defaultdict[tuple[str, str, str, int], list[int]] = defaultdict(lambda: [0, 0, 0])
+        self._attempts: list[Values] = []
+        self._archived: defaultdict[tuple[str, str | None], list[Row]] = defaultdict(list)
+        self._dead: list[tuple[Row, Values]] = []
+        self._pending: defaultdict[tuple[str, ...], list[Values]] = defaultdict(list)
+        """By the columns that change."""
+        self._results: list[Values] = []
+        self._completed: list[Values] = []
+
+    def count_run(self, row: Row, outcome: SeriesOutcome) -> None:
+        """Count a run in the series."""
+        now = self._tx.now
+        length = max(0, now - (row["started_at"] or now))
+        entry = self._series[row["queue"], row["task"], outcome, self._stripe_of(row)]
+        entry[0] += 1
+        entry[1] += length
+        entry[2] = max(entry[2], length)
+
+    def _stripe_of(self, row: Row) -> int:
+        """A caller's transaction may stay open. It counts in a row of its connection, for which no other waits."""
+        if not self._tx.is_callers:
+            return crc32((row["worker"] or "").encode()) % STRIPES
+        seed = self._tx.connection.info.setdefault("acemq.stripe", secrets.token_hex(8))
+        return random.Random(f"{seed} {self._tx.now // MINUTE}").randrange(STRIPES, 32_768)
+
+    def end_run(self, row: Row, end: RunEnd) -> None:
+        """Record a run that has not succeeded, and make its job pending or dead."""
+        now, failure = self._tx.now, end.failure
+        due = None if end.delay is None else now + to_microseconds(end.delay)
+        self.count_run(row, end.in_series)
+        self._attempts.append(
+            {
+                "job_id": row["id"],
+                "fence": row["fence"],
+                "attempt": row["attempt"],
+                "counted": int(end.is_counted),
+                "worker": row["worker"],
+                "started_at": row["started_at"],
+                "ended_at": now,
+                "outcome": end.outcome,
+                "reason": end.reason,
+                "error_type": failure and storable(failure.error_type),
+                "error": failure and storable(failure.text),
+                "traceback": failure and storable(failure.traceback),
+                "retry_at": due,
+            }
+        )
+        if due is None:
+            assert end.reason is not None
+            self.bury(row, end.reason, failure, abandoned=end.abandoned)
+            return
+        self.pend(
+            row,
+            due,
+            _WAITING_OF[end.view],
+            attempt=row["attempt"] - (not end.is_counted),
+            interruptions=row["interruptions"] + end.is_interruption,
+            last_reason=end.reason and str(end.reason),
+            last_error=failure and storable(failure.text),
+        )
+
+    def archive(self, row: Row, outcome: Literal["succeeded", "duplicate"], note: str | None) -> None:
+        self._archived[outcome, note].append(row)
+
+    def keep(self, row: Row, result: KeptResult) -> None:
+        until = self._tx.now + to_microseconds(result.keep)
+        self._results.append({"job_id": row["id"], "task": row["task"], "expires_at": until, **asdict(result.value)})
+
+    def complete(self, row: Row, done: CompletedKey) -> None:
+        """Record that the work under an idempotency key is done."""
+        claim = {"task": row["task"], "idempotency_key": done.key, "job_id": row["id"], "fence": row["fence"]}
+        self._completed.append({**claim, "state": 1, "expires_at": self._tx.now + to_microseconds(done.retention)})
+
+    def bury(
+        self, row: Row, reason: DeadReason, failure: FailureText | None = None, *, abandoned: bool = False
+    ) -> None:
+        details: Values = {
+            "id": row["id"],
+            "dead_at": self._tx.now,
+            "reason": str(reason),
+            "error_type": failure and storable(failure.error_type),
+            "error": failure and storable(failure.text),
+            "traceback": failure and storable(failure.traceback),
+            "fault": HALF_DONE_FAULT if _is_half_done(row, reason, failure) else failure and failure.fault,
+            "abandoned": int(abandoned),
+        }
+        self._dead.append((row, details))
+        run = FencedId(row["id"], row["fence"])
+        self._tx.deaths.append(Death(run, row["task"], row["queue"], row["attempt"], reason, details["error"] or ""))
+
+    def pend(self, row: Row, due: int, waiting: int, **changes: Any) -> None:
+        """Return a job to its queue."""
+        self._tx.wakes.add(row["queue"])
+        same = {"id": row["id"], "attempt": row["attempt"], "interruptions": row["interruptions"]}
+        nothing = dict.fromkeys(("worker", "fetch_id", "lease_until", "started_at"))
+        given = {name: value for name, value in changes.items() if value is not None}  # the last failure stays
+        values = {**same, **nothing, "state": PENDING, "due_at": due, "waiting": waiting, **given}
+        self._pending[tuple(values)].append(values)
+
+    def write(self) -> None:
+        """A job that was stored twice may have rows of its first life. They must not make its end fail."""
+        tables, tx = self._tx.tables, self._tx
+        claims = tables.claims
+        # Another job may have taken a key over, if this one seemed lost.
+        tx.insert_or_replace(
+            claims,
+            sorted(self._completed, key=itemgetter("task", "idempotency_key")),
+            lambda new: (claims.c.job_id == new.job_id) | tx.has_expired(claims),
+        )
+        tx.insert_missing(tables.attempts, self._attempts)
+        self._trim_attempts()
+        tx.insert_missing(tables.results, self._results)
+        self._move()
+        for rows in self._pending.values():
+            tx.update_each(tables.jobs, rows)
+        tx.delete(claims.c.job_id, [row["id"] for row, _ in self._dead if row["fence"]], claims.c.expires_at.is_(None))
+        self._count()
+
+    def _move(self) -> None:
+        tx, tables = self._tx, self._tx.tables
+        j, keys = tables.jobs, tables.dedupe_keys
+        for (outcome, note), rows in self._archived.items():
+            length = sa.func.coalesce(tx.now - j.c.started_at, 0)
+            values = _bound("finished_at", tx.now), _bound("outcome", outcome), _bound("note", note)
+            self._copy(rows, tables.done, length.label("duration"), *values)
+        if dead := [row for row, _ in self._dead]:
+            self._copy(dead, tables.dead, _bound("dead_at", tx.now), _bound("reason", ""))
+            tx.update_each(tables.dead, [details for _, details in self._dead])
+        ended = [row for rows in self._archived.values() for row in rows] + dead
+        # By name: a search in a caller's snapshot could miss the key.
+        held = [row for row in ended if row["dedupe_until"] == UNTIL_DONE]
+        tx.delete_each(keys, [{"task": r["task"], "dedupe_key": r["dedupe_key"], "job_id": r["id"]} for r in held])
+        free_keys(tx, [row["id"] for row in ended if row["dedupe_until"] == UNTIL_STARTED])
+        tx.delete(j.c.id, (row["id"] for row in ended))
+        for row in ended:
+            if row["lock_key"] is not None:
+                tx.followups["lock"].add(row["lock_key"])
+            if row["awaited"]:
+                tx.followups["parent"].add(row["id"])
+
+    def _copy(self, rows: Sequence[Row], to: sa.Table, *values: sa.Label[Any]) -> None:
+        tx, j = self._tx, self._tx.tables.jobs
+        for chunk in chunks(rows):
+            moved = sa.select(*j.c[KEPT], *values).where(tx.by_id(j, (row["id"] for row in chunk)))
+            columns, found = (*KEPT, *(each.name for each in values)), tx.through_key(moved)
+            if tx.dialect == "postgresql":  # only there an insert commits by itself, and so may arrive late
+                tx.change(tx.dialect_insert(to).from_select(columns, found).on_conflict_do_nothing())
+            else:
+                tx.change(sa.insert(to).from_select(columns, found))
+
+    def _trim_attempts(self) -> None:
+        tx, t = self._tx, self._tx.tables.attempts
+        # A job has had no more runs than its token says.
+        for chunk in chunks(each["job_id"] for each in self._attempts if each["fence"] > ATTEMPTS_KEPT):
+            place = sa.func.row_number().over(partition_by=t.c.job_id, order_by=t.c.fence.desc()).label("place")
+            runs = sa.select(t.c.job_id, t.c.fence, place).where(tx.by_id(t, chunk, "job_id")).subquery()
+            tx.delete_each(t, tx.all(sa.select(runs.c.job_id, runs.c.fence).where(runs.c.place > ATTEMPTS_KEPT)))
+
+    def _count(self) -> None:
+        if not self._series:
+            return
+        t, tx = self._tx.tables.series, self._tx
+        made = tx.dialect_insert(t)
+        new = made.inserted if tx.dialect in MYSQL else made.excluded
+        longest = sa.case((t.c.max_us > new.max_us, t.c.max_us), else_=new.max_us)
+        changes = {"n": t.c.n + new.n, "total_us": t.c.total_us + new.total_us, "max_us": longest}
+        columns = ("minute", "queue", "task", "outcome", "stripe", "n", "total_us", "max_us")
+        rows: list[Values] = [
+            dict(zip(columns, (tx.now // MINUTE, *key, *numbers), strict=True))
+            for key, numbers in sorted(self._series.items())  # in order, or two transactions would deadlock
+        ]
+        if tx.dialect in MYSQL:
+            tx.connection.execute(made.on_duplicate_key_update(**changes), rows)
+        else:
+            keys = [column.name for column in t.primary_key]
+            tx.connection.execute(made.on_conflict_do_update(index_elements=keys, set_=changes), rows)
+
+
+def _bound(name: str, value: int | str | None) -> sa.Label[Any]:
+    return sa.literal(value, sa.BigInteger() if isinstance(value, int) else sa.Text()).label(name)
+
+
+def _is_half_done(row: Row, reason: DeadReason, failure: FailureText | None) -> bool:
+    return (
+        may_be_half_done(row["task"], reason, failure)
+        and any(row[name] for name in ("attempt", "interruptions", "requeued_by"))
+        and not (row["max_attempts"] or row["max_age"])
+    )
+
+
+def lock_runs(tx: JobTransaction, ids: Iterable[str]) -> Sequence[Row]:
+    """Read jobs and keep others from changing them."""
+    j = tx.tables.jobs
+    return tx.lock(sa.select(*(j.c[name] for name in DECIDING)).where(tx.by_id(j, sorted(set(ids)))).order_by(j.c.id))

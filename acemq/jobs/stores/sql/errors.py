@@ -1,0 +1,64 @@
+"""Translates errors of a driver. They leave the store only from a transaction of the caller."""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from contextlib import contextmanager
+
+from sqlalchemy import exc
+
+from acemq._drivers.sql.dialects import DIALECTS, ErrorKind
+from acemq._drivers.sql.errors import advice_for, error_code, error_text, is_disk_full
+from acemq.core.security.handshake import handshake_error
+from acemq.errors import AcemqError, JobRefusedError, SchemaMissingError, StoreUnavailableError
+from acemq.jobs.stores.sql.schema import create_advice
+
+_CAN_PASS = (ErrorKind.TRANSIENT, ErrorKind.LOST, ErrorKind.READ_ONLY)
+"""Kinds of errors after which a later try may succeed."""
+_TEXTS = {
+    ErrorKind.TRANSIENT: "the database is busy with another transaction",
+    ErrorKind.LOST: "the database does not respond",
+    ErrorKind.READ_ONLY: "the database is read-only, perhaps since a failover",
+    ErrorKind.DENIED: "the database denies access",
+    ErrorKind.DATABASE: "there is no such database",
+}
+
+
+def kind_of(dialect: str, error: BaseException) -> ErrorKind:
+    if isinstance(error, exc.TimeoutError):  # of the pool
+        return ErrorKind.LOST
+    if type(error).__name__ in ("InterfaceError", "InternalClientError") and "asyncpg" in type(error).__module__:
+        return ErrorKind.LOST  # its connection was closed, and these have no code
+    if dialect == "postgresql" and isinstance(error, exc.OperationalError) and error_code(error.orig) is None:
+        return ErrorKind.LOST  # psycopg could not connect, and gives the reason as text alone
+    return DIALECTS[dialect].error_kind(error)
+
+
+def translate(dialect: str, error: Exception) -> AcemqError:
+    """Return the error of the port that says the same."""
+    kind, text = kind_of(dialect, error), error_text(error)
+    match kind:
+        case ErrorKind.SCHEMA:
+            return SchemaMissingError(
+                f"a table or column of the job store is missing: {text}. {create_advice(dialect)}"
+            )
+        case ErrorKind.VALUE:
+            return JobRefusedError("value", None, f"cannot be stored in this database: {text}")
+        case _ if refusal := handshake_error("the database", error):
+            return StoreUnavailableError(str(refusal), transient=False)
+        case _ if is_disk_full(error):
+            return StoreUnavailableError(f"the database has no room: {text}. Free space on its disk")
+        case _:
+            reason = _TEXTS.get(kind, "the database has refused a statement")
+            return StoreUnavailableError(f"{reason}: {text}{advice_for(error)}", transient=kind in _CAN_PASS)
+
+
+@contextmanager
+def passing_driver_errors(dialect: str) -> Generator[None]:
+    """For work in a caller's transaction. An error may have ended that, so the call alone must not be tried again."""
+    try:
+        yield
+    except exc.DBAPIError as error:
+        if kind_of(dialect, error) in (ErrorKind.SCHEMA, ErrorKind.VALUE):
+            raise translate(dialect, error) from error
+        raise

@@ -1,0 +1,334 @@
+"""Gives due jobs to workers.
+
+Workers fetch from sub-queues: the jobs of one queue, task, node and priority. One that is paused, at its cap, held by a
+circuit breaker or unknown to the worker costs nothing, and hides no other.
+
+On PostgreSQL with asyncpg, the store first tries the faster fetch of `postgresql.py`.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from functools import lru_cache
+from itertools import count
+from operator import itemgetter
+from typing import Any
+
+import msgspec
+import sqlalchemy as sa
+
+from acemq.jobs.stores.sql import followups
+from acemq.jobs.stores.sql.rates import allowance, queue_limit
+from acemq.jobs.stores.sql.rows import (
+    FETCHED,
+    PENDING,
+    RUNNING,
+    Row,
+    Values,
+    maybe_time,
+    to_fetched,
+    to_microseconds,
+    to_time,
+)
+from acemq.jobs.stores.sql.start_permits import PERMIT_COLUMNS, may_start
+from acemq.jobs.stores.sql.tables import JobTables
+from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
+from acemq.jobs.values import FencedId, Fetched, FetchedJob, JobFetchRequest, RateLimit
+
+SUBQUEUES_PER_STATEMENT = 100
+CLOSED, OPEN = 0, 1
+"""States of a circuit breaker."""
+
+_KEY = ("queue", "task", "node", "rank_key")
+_FETCHED_COLUMNS = (
+    *("id", "queue", "rank_key", "due_at", "created_at", "scheduled_for", *PERMIT_COLUMNS),
+    *("occurrence", "payload", "content_type", "headers", "tags", "created_by", "after_ids", "requeued_by"),
+)
+_order_in_queue = itemgetter("rank_key", "due_at", "created_at", "id")
+
+
+class Subqueue(msgspec.Struct, frozen=True):
+    queue: str
+    task: str
+    node: str
+    rank_key: int
+    cap: int | None
+    generation: int | None
+    """Of the task's circuit breaker."""
+    probes: int | None
+    """How many jobs of the task may run at once, while its breaker is half-open."""
+    rates: tuple[RateLimit, ...]
+    """Of its queue and of its task."""
+
+
+def fetch(tx: JobTransaction, request: JobFetchRequest) -> Fetched:
+    found = _read_subqueues(tx, request)
+    if not found[0]["has_followups"]:
+        return _fetch(tx, request, found)
+    has_more = followups.catch_up(tx)
+    done = _fetch(tx, request, _read_subqueues(tx, request))
+    soon = to_time(tx.now + followups.RETRY_MICROSECONDS)  # some may have met a locked row
+    return msgspec.structs.replace(
+        done, next_due=min(soon, done.next_due or soon), contended=done.contended or has_more
+    )
+
+
+def _fetch(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row]) -> Fetched:
+    subqueues, limits = _open_subqueues(tx, request, found), _Limits(tx, request.most)
+    firsts = _first_jobs(tx, subqueues, 1)
+    due_later = [row["due_at"] for row in firsts if row["due_at"] > tx.now]
+    ready = [row["subqueue"] for row in firsts if row["due_at"] <= tx.now]
+    taken: list[Row] = []
+    started: set[str] = set()
+    is_locked = False
+    # Again if a sub-queue gives less than its quota: the jobs that others have locked must not hide the rest.
+    while quotas := _choose(tx, ready, request.most - len(taken), limits, request):
+        for subqueue, quota in quotas.items():
+            values = {"most": quota, "now": tx.now, "least_fence": tx.least_fence}
+            rows = tx.all(_lock_due(tx.tables), {**_keys([subqueue]), **values})
+            started.update(_take(tx, rows, request, is_limited=limits.apply_to(subqueue)))
+            taken += rows
+            is_locked = is_locked or not rows
+            if len(rows) < quota:
+                limits.use(subqueue, len(rows) - quota)
+                ready.remove(subqueue)
+    generations = {each.task: each.generation for each in subqueues}
+    return Fetched(
+        jobs=tuple(
+            [to_fetched(row, generations[row["task"]], row["id"] in started) for row in in_order(taken, request)]
+        ),
+        next_due=maybe_time(min(due_later + limits.next_starts, default=None)),
+        used_up=frozenset(limits.used_up),
+        contended=limits.contended or (is_locked and not taken),
+        now=to_time(tx.now),
+    )
+
+
+def rotated(request: JobFetchRequest) -> Sequence[str]:
+    at = request.rotation % max(1, len(request.queues))
+    return request.queues[at:] + request.queues[:at]
+
+
+def in_order(rows: Sequence[Row], request: JobFetchRequest) -> list[Row]:
+    """Sort jobs by priority, due time and age. At equal priority, the queues take turns."""
+    ordered = sorted(rows, key=_order_in_queue)
+    if len(request.queues) == 1:
+        return ordered
+    places = {queue: place for place, queue in enumerate(rotated(request))}
+    turns: defaultdict[tuple[int, str], Iterator[int]] = defaultdict(count)
+    return sorted(
+        ordered, key=lambda row: (row["rank_key"], next(turns[row["rank_key"], row["queue"]]), places[row["queue"]])
+    )
+
+
+def _read_subqueues(tx: JobTransaction, request: JobFetchRequest) -> Sequence[Row]:
+    return tx.all(_select_subqueues(tx.tables), {"queues": request.queues, "node": request.node})
+
+
+def _open_subqueues(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row]) -> list[Subqueue]:
+    """Return the sub-queues from which the worker may fetch."""
+    made: list[Subqueue] = []
+    for row in found:
+        half_open = row["state"] == OPEN and row["until"] is not None and row["until"] <= tx.now
+        if row["task"] in request.tasks and (not row["state"] or half_open) and row["cap"] != 0:
+            key = (row["queue"], row["task"], row["node"], row["rank_key"])
+            rates = tuple(filter(None, (queue_limit(row["queue"], row), request.rates.get(row["task"]))))
+            made.append(Subqueue(*key, row["cap"], row["generation"], row["probes"] if half_open else None, rates))
+    return made
+
+
+def _choose(
+    tx: JobTransaction, ready: Sequence[Subqueue], most: int, limits: _Limits, request: JobFetchRequest
+) -> dict[Subqueue, int]:
+    """Return how many jobs to take from which sub-queue."""
+    with_room = [each for each in ready if most > 0 and limits.room_in(each, 1)]
+    if len(with_room) == 1:
+        (only,) = with_room
+        quota = limits.room_in(only, most)
+        limits.use(only, quota)
+        return {only: quota}
+    chosen: list[Subqueue] = []
+    for row in in_order([row for row in _first_jobs(tx, with_room, most) if row["due_at"] <= tx.now], request):
+        if len(chosen) < most and limits.room_in(row["subqueue"], 1):
+            limits.use(row["subqueue"], 1)
+            chosen.append(row["subqueue"])
+    return Counter(chosen)
+
+
+def _first_jobs(tx: JobTransaction, subqueues: Sequence[Subqueue], most: int) -> list[Row]:
+    """Return the first pending jobs of each sub-queue, due or not, without locking them."""
+    return [
+        {**row, "subqueue": chunk[row["number"]]}
+        for chunk in chunks(subqueues, SUBQUEUES_PER_STATEMENT)
+        for row in tx.all(_select_firsts(tx.tables, len(chunk)), {**_keys(chunk), "most": most})
+    ]
+
+
+def _take(tx: JobTransaction, rows: Sequence[Row], request: JobFetchRequest, *, is_limited: bool) -> Sequence[str]:
+    """Give locked jobs to the worker. Returns the ids of those that are started."""
+    j, ids = tx.tables.jobs, [row["id"] for row in rows]
+    changes: Values = {"worker": request.worker, "fetch_id": request.fetch_id, "progress": None, "progress_note": None}
+    permit = request.start if not is_limited and may_start(tx, request, rows) else None
+    changes |= {"state": RUNNING, "attempt": 1, "started_at": tx.now} if permit else {"state": FETCHED}
+    changes["lease_until"] = tx.now + to_microseconds((permit or request).lease)
+    changes["least_fence"] = tx.least_fence
+    for chunk in chunks(ids):
+        tx.change(sa.update(j).where(tx.by_id(j, chunk)).values(fence=_next_fence(tx.tables)), changes)
+    return ids if permit else ()
+
+
+def _keys(subqueues: Sequence[Subqueue]) -> Values:
+    return {f"{name}{number}": getattr(each, name) for number, each in enumerate(subqueues) for name in _KEY}
+
+
+# Statements. To build one takes longer than to run it.
+
+
+@lru_cache(maxsize=8)
+def _select_subqueues(tables: JobTables) -> sa.Executable:
+    """Returns one row at least, which also says whether follow-ups are stored."""
+    s, q, b = tables.subqueues, tables.queues, tables.breakers
+    one = sa.select(sa.select(tables.followups.c.at).exists().label("has_followups")).subquery()
+    found = (
+        sa.select(s, q.c.cap, q.c.rate_starts, q.c.rate_per, b.c.state, b.c.until, b.c.generation, b.c.probes)
+        .select_from(s.outerjoin(q, q.c.name == s.c.queue).outerjoin(b, b.c.task == s.c.task))
+        .where(s.c.queue.in_(sa.bindparam("queues")), (s.c.node == "") | (s.c.node == sa.bindparam("node")))
+        .where(q.c.paused_at.is_(None))
+    ).subquery()
+    return sa.select(one, found).outerjoin_from(one, found, sa.true())
+
+
+@lru_cache(maxsize=128)
+def _select_firsts(tables: JobTables, subqueues: int) -> sa.Executable:
+    columns = tables.jobs.c["queue", "rank_key", "due_at", "created_at", "id"]
+    parts = (
+        _select_pending(tables, number, sa.literal_column(str(number), sa.Integer).label("number"), *columns)
+        for number in range(subqueues)
+    )
+    return sa.union_all(*(sa.select(part.subquery()) for part in parts))
+
+
+@lru_cache(maxsize=8)
+def _lock_due(tables: JobTables) -> sa.Executable:
+    c = tables.jobs.c
+    pending = _select_pending(tables, 0, *c[_FETCHED_COLUMNS], _next_fence(tables).label("fence"))
+    return pending.where(c.due_at <= sa.bindparam("now")).with_for_update(skip_locked=True)
+
+
+@lru_cache(maxsize=8)
+def _next_fence(tables: JobTables) -> sa.ColumnElement[int]:
+    fence, least = tables.jobs.c.fence, sa.bindparam("least_fence", type_=sa.BigInteger)
+    return sa.case((fence < least, least), else_=fence + 1)
+
+
+def _select_pending(tables: JobTables, number: int, *columns: sa.ColumnElement[Any]) -> sa.Select[Any]:
+    c = tables.jobs.c
+    return (
+        sa.select(*columns)
+        .where(c.state == sa.literal_column(str(PENDING)))  # not bound, so that the partial index is used
+        .where(*(c[name] == sa.bindparam(f"{name}{number}") for name in _KEY))
+        .order_by(c.due_at, c.created_at, c.id)
+        .limit(sa.bindparam("most", type_=sa.Integer))
+    )
+
+
+class _Limits:
+    """Counts the running jobs of queues with a cap and of tasks with a half-open breaker.
+
+    The row of the queue or breaker stays locked until the commit, so that the count stays right. A rate limit is
+    only read here, so that the worker fetches no jobs that it would have to release.
+    """
+
+    def __init__(self, tx: JobTransaction, wanted: int) -> None:
+        self._tx, self._wanted = tx, wanted
+        self._starts: dict[str, int] = {}
+        self.next_starts: list[int] = []
+        """When the rate limits allow more."""
+        self.used_up: set[str] = set()
+        self._room: dict[tuple[str, str], int] = {}
+        self.contended = False
+        """Another worker is counting. Its queue or task has no room for this one."""
+
+    def apply_to(self, subqueue: Subqueue) -> bool:
+        return bool(subqueue.rates or self._limits_of(subqueue))
+
+    def room_in(self, subqueue: Subqueue, quota: int) -> int:
+        """Return how many of `quota` jobs may be taken."""
+        for rate in subqueue.rates:
+            quota = min(quota, self._starts_left(rate))
+        for key, most in self._limits_of(subqueue):
+            if key not in self._room:
+                self._room[key] = self._count(*key, most)
+            quota = min(quota, self._room[key])
+        return max(0, quota)
+
+    def use(self, subqueue: Subqueue, jobs: int) -> None:
+        for key, _ in self._limits_of(subqueue):
+            self._room[key] -= jobs
+        for rate in subqueue.rates:
+            self._starts[rate.key] -= jobs
+
+    def _starts_left(self, rate: RateLimit) -> int:
+        if rate.key not in self._starts:
+            allowed = allowance(self._tx, rate, self._wanted)
+            self._starts[rate.key] = allowed.starts
+            if not allowed.starts:
+                self.used_up.add(rate.key)
+            if allowed.next_start is not None:
+                self.next_starts.append(allowed.next_start)
+        return self._starts[rate.key]
+
+    def _limits_of(self, subqueue: Subqueue) -> list[tuple[tuple[str, str], int]]:
+        limits = [(("queue", subqueue.queue), subqueue.cap), (("task", subqueue.task), subqueue.probes)]
+        return [(key, most) for key, most in limits if most is not None]
+
+    def _count(self, kind: str, name: str, most: int) -> int:
+        tables, j = self._tx.tables, self._tx.tables.jobs
+        if kind == "queue":
+            row = self._tx.lock(sa.select(tables.queues.c.cap).where(tables.queues.c.name == name), skip=True)
+            most = row[0]["cap"] if row and row[0]["cap"] is not None else most
+        else:
+            row = self._tx.lock(sa.select(tables.breakers.c.task).where(tables.breakers.c.task == name), skip=True)
+        if not row:
+            self.contended = True
+            return 0
+        running = sa.select(sa.func.count()).select_from(j).where(_is_taken(self._tx), j.c[kind] == name)
+        return most - self._tx.connection.execute(running).scalar_one()
+
+
+def _is_taken(tx: JobTransaction) -> sa.ColumnElement[bool]:
+    """Fetched or running, in the words of the index."""
+    state = tx.tables.jobs.c.state
+    if tx.dialect in ("mysql", "mariadb"):
+        return state.in_([1, 2])
+    return state > sa.literal_column("0")
+
+
+def fetched(tx: JobTransaction, fetch_id: str) -> list[FetchedJob]:
+    j, b = tx.tables.jobs, tx.tables.breakers
+    statement = (
+        sa.select(j, b.c.generation)
+        .select_from(j.outerjoin(b, b.c.task == j.c.task))
+        .where(_is_taken(tx), j.c.state == FETCHED, j.c.fetch_id == fetch_id)
+    )
+    rows = sorted(tx.all(statement), key=_order_in_queue)
+    return [to_fetched(row, row["generation"]) for row in rows]
+
+
+def release(tx: JobTransaction, jobs: Sequence[FencedId]) -> list[bool]:
+    j = tx.tables.jobs
+    rows = tx.lock(
+        sa.select(j.c.id, j.c.fence)
+        .where(tx.by_id(j, sorted({job.id for job in jobs})), j.c.state == FETCHED)
+        .order_by(j.c.id)
+    )
+    right = {FencedId(row["id"], row["fence"]) for row in rows} & set(jobs)
+    if right:
+        tx.change(sa.update(j).where(tx.by_id(j, sorted(job.id for job in right))).values(to_pending()))
+    return [job in right for job in jobs]
+
+
+def to_pending() -> dict[str, Any]:
+    """Return the columns of a job that belongs to no worker any more."""
+    return {"state": PENDING, "worker": None, "fetch_id": None, "lease_until": None}

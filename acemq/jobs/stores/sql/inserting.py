@@ -1,0 +1,146 @@
+"""Stores new jobs, with their dedupe keys and tags."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import nullcontext
+from itertools import groupby
+from operator import itemgetter
+from typing import Any, TypeAlias
+
+import sqlalchemy as sa
+
+from acemq.jobs.stores.sql import debounce, waits
+from acemq.jobs.stores.sql.rows import UNTIL_DONE, UNTIL_STARTED, Row, Values, dedupe_until, new_row, to_microseconds
+from acemq.jobs.stores.sql.snapshots import latest_rows
+from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
+from acemq.jobs.values import Inserted, NewJob, Until
+
+_Key: TypeAlias = tuple[str, str]
+"""A task, and one of its dedupe keys."""
+
+
+def insert_and_wake(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -> list[Inserted]:
+    changes_jobs = tx.is_callers and any(job.dedupe is not None and job.dedupe.replace for job in jobs)
+    with latest_rows(tx.connection) if changes_jobs else nullcontext():
+        inserted = insert(tx, jobs, repeated)
+    tx.wakes.update(job.queue for job, result in zip(jobs, inserted, strict=True) if result.was_new)
+    return inserted
+
+
+def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -> list[Inserted]:
+    there = stored_ids(tx, [job.id for job in jobs]) if repeated else set[str]()
+    is_ordered = any(job.lock is not None or job.after for job in jobs)
+    # Before any write, since a caller may commit in spite of the error.
+    dependencies = waits.check_dependencies(tx, jobs, there) if is_ordered else {}
+    keyed = [job for job in jobs if job.dedupe is not None and job.id not in there]
+    owners = _take_keys(tx, keyed)
+    rows: list[Values] = []
+    for job in jobs:
+        if job.id not in there and owners.get(job.id, job.id) == job.id:
+            rows.append(new_row(job, tx.now))
+            there.add(job.id)  # a batch may name one twice
+    ensure_subqueues(tx, {(row["queue"], row["task"], row["node"], row["rank_key"]) for row in rows})
+    if is_ordered:
+        waits.link(tx, jobs, rows, dependencies, owners)
+    stored = {row["id"] for row in rows}
+    tags = [{"tag": tag, "job_id": job.id} for job in jobs if job.id in stored for tag in set(job.tags)]
+    for chunk in chunks(rows):
+        # The earlier call may still be under way on the server.
+        (tx.insert_missing if repeated else tx.insert)(tx.tables.jobs, chunk)
+    for chunk in chunks(tags):
+        tx.insert_missing(tx.tables.tags, chunk)
+    debounce.replace(tx, keyed, owners)
+    return [Inserted(owners.get(job.id, job.id), owners.get(job.id, job.id) == job.id) for job in jobs]
+
+
+def ensure_subqueues(tx: JobTransaction, wanted: Iterable[tuple[str, str, str, int]]) -> None:
+    """Create the sub-queues that are missing. No other transaction waits for that: this one may be a caller's."""
+    t, missing = tx.tables.subqueue_rows, set(wanted)
+    for chunk in chunks({queue for queue, *_ in missing}):
+        found = tx.all(sa.select(t).where(t.c.queue.in_(chunk), t.c.nonce >= 0))
+        missing -= {(row["queue"], row["task"], row["node"], row["rank_key"]) for row in found}
+    tx.insert(t, [dict(zip(t.c.keys(), (*each, secrets.randbits(63)), strict=True)) for each in missing])
+
+
+def stored_ids(tx: JobTransaction, ids: Sequence[str]) -> set[str]:
+    """Return which of the jobs are in the store. One statement sees a job that moves exactly once."""
+    found: set[str] = set()
+    for chunk in chunks(ids):
+        places = (tx.tables.jobs, tx.tables.done, tx.tables.dead)
+        found |= set(tx.connection.scalars(sa.union_all(*(sa.select(t.c.id).where(t.c.id.in_(chunk)) for t in places))))
+    return found
+
+
+# Dedupe keys
+
+
+def _take_keys(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[str, str]:
+    """Return for each job the id of the one that has its key: its own, if the key was free."""
+    first: dict[_Key, NewJob] = {}
+    for job in jobs:
+        assert job.dedupe is not None
+        first.setdefault((job.task, job.dedupe.key), job)
+    owners = _take(tx, {key: _key_row(job, tx.now) for key, job in first.items()})
+    replaceable = debounce.lock_waiting(tx, jobs, owners)
+    found: dict[str, str] = {}
+    taken_over: dict[_Key, Values] = {}
+    for job in jobs:
+        assert job.dedupe is not None
+        key = job.task, job.dedupe.key
+        if job.dedupe.replace and owners[key] not in replaceable:
+            owners[key], taken_over[key] = job.id, _key_row(job, tx.now)
+        found[job.id] = owners[key]
+    tx.update_each(tx.tables.dedupe_keys, [taken_over[key] for key in sorted(taken_over)])
+    return found
+
+
+def _key_row(job: NewJob, now: int) -> Values:
+    assert job.dedupe is not None
+    until = job.dedupe.until
+    return {
+        "task": job.task,
+        "dedupe_key": job.dedupe.key,
+        "job_id": job.id,
+        "until": dedupe_until(job),
+        "expires_at": None if isinstance(until, Until) else now + to_microseconds(until),
+    }
+
+
+def retake_keys(tx: JobTransaction, dead: Sequence[Row]) -> set[str]:
+    """Take the dedupe keys that dead jobs need to come back. Returns the jobs whose key another one has."""
+    keyed = {row["id"]: (row["task"], row["dedupe_key"]) for row in dead if row["dedupe_until"] == UNTIL_DONE}
+    rows: dict[_Key, Values] = {}
+    for job_id, (task, key) in keyed.items():
+        row = {"task": task, "dedupe_key": key, "job_id": job_id, "until": UNTIL_DONE, "expires_at": None}
+        rows.setdefault((task, key), row)
+    owners = _take(tx, rows)
+    return {job_id for job_id, key in keyed.items() if owners[key] != job_id}
+
+
+def _take(tx: JobTransaction, rows: Mapping[_Key, Values]) -> dict[_Key, str]:
+    """Take dedupe keys. Returns the job that has each: that of its row, if the key was free."""
+    t = tx.tables.dedupe_keys
+    owners: dict[_Key, str] = {}
+    keys = sorted(rows)  # two transactions would otherwise wait for each other's keys
+    if tx.dialect == "postgresql" and (unlocked := [key for key in keys if rows[key]["until"] != UNTIL_STARTED]):
+        # Without a lock, for which the end of the job that has the key would wait. Its start is meant to wait.
+        tx.insert_missing(t, [rows[key] for key in keys])
+        for chunk in chunks(unlocked):
+            owners |= _by_key(tx.all(_select_owners(t, chunk).where(tx.has_expired(t).is_not(True))))
+    while keys := [key for key in keys if key not in owners]:  # again if a job has ended between the two statements
+        for chunk in chunks(keys):
+            tx.insert_or_replace(t, [rows[key] for key in chunk], lambda new: tx.has_expired(t))
+            owners |= _by_key(tx.lock(_select_owners(t, chunk)))
+    return owners
+
+
+def _select_owners(t: sa.Table, keys: Sequence[_Key]) -> sa.Select[Any]:
+    tasks = groupby(keys, itemgetter(0))
+    named = ((t.c.task == task) & t.c.dedupe_key.in_([key for _, key in alike]) for task, alike in tasks)
+    return sa.select(*t.c["task", "dedupe_key", "job_id"]).where(sa.or_(*named))
+
+
+def _by_key(rows: Sequence[Row]) -> dict[_Key, str]:
+    return {(row["task"], row["dedupe_key"]): row["job_id"] for row in rows}

@@ -1,0 +1,86 @@
+"""Runs single statements on asyncpg's own connection, because a transaction of SQLAlchemy takes three round trips."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any
+
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
+
+from acemq._drivers.sql.engines import connecting
+from acemq.jobs.stores.sql.database import CALL_SECONDS, JobDatabase
+from acemq.jobs.stores.sql.frozen import LIMITS
+
+_PLANNING = ("enable_seqscan = off", "enable_bitmapscan = off", "plan_cache_mode = force_generic_plan", "jit = off")
+"""Makes plans independent of statistics. One that was made for an empty table would read all of it after a burst."""
+
+_FOR_SESSION = "; ".join(
+    f"SET {each}" for each in (*_PLANNING, *LIMITS, "default_transaction_isolation = 'read committed'")
+)
+_FOR_TRANSACTION = "; SET LOCAL ".join(("BEGIN ISOLATION LEVEL READ COMMITTED", *_PLANNING, *LIMITS))
+
+
+class KeptConnection:
+    """A connection of the pool that stays open between calls. No other user of the pool ever gets its settings."""
+
+    def __init__(self, database: JobDatabase, *, keeps: bool) -> None:
+        """`keeps`: false if the pool cannot spare a connection. Each call then borrows one."""
+        self._database, self._keeps = database, keeps
+        self._lock = asyncio.Lock()
+        self._connection: AsyncConnection | None = None
+        self._driver: Any = None
+
+    async def fetch(self, statement: str, *values: Any) -> list[Any]:
+        """Return the rows of a statement, once it is committed."""
+        return await self._database.to_end(self._fetch(statement, values))
+
+    async def close(self) -> None:
+        """Call it after the database has ended the calls under way. A later call connects again."""
+        await self._drop()
+
+    async def _fetch(self, statement: str, values: Sequence[Any]) -> Any:
+        async with asyncio.timeout(CALL_SECONDS), self._lock:
+            try:
+                while self._driver is None or self._driver.is_closed():
+                    await self._connect()
+                if self._keeps:
+                    return await self._driver.fetch(statement, *values)
+                return await self._fetch_and_return(statement, values)
+            except BaseException:
+                await self._drop()
+                raise
+
+    async def _fetch_and_return(self, statement: str, values: Sequence[Any]) -> Any:
+        connection, driver = self._connection, self._driver
+        assert connection is not None
+        await driver.execute(_FOR_TRANSACTION)
+        rows = await driver.fetch(statement, *values)
+        await driver.execute("COMMIT")
+        self._connection = self._driver = None
+        await connection.close()
+        return rows
+
+    async def _connect(self) -> None:
+        await self._drop()
+        assert isinstance(self._database.engine, AsyncEngine)
+        with connecting():
+            self._connection = await self._database.engine.connect()
+        driver: Any = (await self._connection.get_raw_connection()).driver_connection
+        self._driver = driver
+        if self._keeps and not driver.is_closed():
+            # A pooler such as PgBouncer reports a process id of its own, and shares the session with other clients.
+            self._keeps = await driver.fetchval("SELECT pg_backend_pid()") == driver.get_server_pid()
+            if self._keeps:
+                await driver.execute(_FOR_SESSION)
+
+    async def _drop(self) -> None:
+        connection, driver = self._connection, self._driver
+        self._connection = self._driver = None
+        if driver is not None:
+            driver.terminate()
+        if connection is not None:
+            with suppress(Exception):
+                await connection.invalidate()
+                await connection.close()

@@ -1,0 +1,201 @@
+"""The frequent steps on PostgreSQL with asyncpg, each in one round trip."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Sequence
+from datetime import timedelta
+from functools import lru_cache
+from itertools import groupby
+from operator import attrgetter, itemgetter
+from typing import Any
+
+import msgspec
+import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import AsyncEngine
+
+from acemq._drivers.sql.errors import error_code
+from acemq.jobs.stores.sql.bookmarks import Bookmarks, Floors
+from acemq.jobs.stores.sql.database import JobDatabase
+from acemq.jobs.stores.sql.ending import STRIPES
+from acemq.jobs.stores.sql.fetching import in_order, rotated
+from acemq.jobs.stores.sql.kept_connection import KeptConnection
+from acemq.jobs.stores.sql.postgresql_statements import FETCH, INSERT, START, SUCCEED
+from acemq.jobs.stores.sql.rows import (
+    Values,
+    maybe_microseconds,
+    maybe_time,
+    to_fetched,
+    to_microseconds,
+    to_text,
+    to_time,
+)
+from acemq.jobs.stores.sql.start_permits import stored_limits, valid_until
+from acemq.jobs.stores.sql.tables import JobTables
+from acemq.jobs.values import Fetched, Inserted, JobFetchRequest, JobOutcome, NewJob, Start, StartPermit, Succeed
+
+_DUPLICATE_KEY = "23505"
+_MIN_POOL = 3
+"""Smallest pool of an application of which two connections are kept."""
+
+_kind_of = attrgetter(*(name for name in NewJob.__struct_fields__ if name not in ("id", "payload")))
+
+
+class FastSteps:
+    """The frequent steps. Each returns `None` if its case is not the frequent one."""
+
+    def __init__(self, database: JobDatabase, tables: JobTables, *, is_own: bool, channel: str | None) -> None:
+        quote = database.sync_engine.dialect.identifier_preparer.format_table
+        names = {
+            name: quote(table) for name, table in vars(tables).items() if any(table is each for each in tables.all)
+        }
+        self._insert, self._fetch, self._start, self._succeed = (
+            text.format(**names) for text in (INSERT, FETCH, START, SUCCEED)
+        )
+        pool_size = getattr(database.sync_engine.pool, "size", lambda: 0)()
+        keeps = is_own or pool_size >= _MIN_POOL
+        self._inserting = KeptConnection(database, keeps=is_own)
+        self._fetching = KeptConnection(database, keeps=keeps)
+        self._settling = KeptConnection(database, keeps=keeps)
+        self._channel = channel
+        self._can_settle = False
+        self._bookmarks, self._floors = Bookmarks(), Floors()
+        self._stripe = random.randrange(STRIPES)
+
+    async def close(self) -> None:
+        for each in (self._inserting, self._fetching, self._settling):
+            await each.close()
+
+    async def insert(self, now: int | None, jobs: Sequence[NewJob]) -> list[Inserted] | None:
+        kinds: list[Values] = []
+        end = 0
+        for _, alike in groupby(jobs, _kind_of):
+            begin, end = end, end + len(list(alike))
+            if jobs[begin].dedupe is not None or jobs[begin].lock is not None or jobs[begin].after:
+                return None
+            kinds.append({"first": begin + 1, "last": end, **_common_values(jobs[begin])})
+        ids, payloads = [job.id for job in jobs], [job.payload for job in jobs]
+        tags = list({(tag, job.id) for job in jobs for tag in job.tags})
+        values = (to_text(kinds), ids, payloads, self._channel, *_columns(tags, 2))
+        return list(map(Inserted, ids)) if await self._inserting.fetch(self._insert, now, *values) else None
+
+    async def fetch(self, now: int | None, request: JobFetchRequest) -> Fetched | None:
+        if not self._can_settle:  # connect and prepare now: the first end may come late in a drain
+            await self.settle(now, ())
+            self._can_settle = True
+        bookmarks, floor = self._bookmarks.to_text(), self._floors.of(request)
+        where = (rotated(request), list(request.tasks), request.node, bookmarks)
+        values = (request.most, request.worker, request.fetch_id, to_microseconds(request.lease))
+        rows = await self._fetching.fetch(
+            self._fetch,
+            now,
+            *where,
+            *values,
+            *_permit(request.start),
+            list(request.rates),
+            floor.due_at if floor else 0,
+        )
+        first = rows[0]
+        taken = [] if first["id"] is None else in_order(rows, request)
+        if len(taken) == request.most and now is None:
+            self._bookmarks.move_to(taken)
+        else:
+            self._bookmarks.clear()
+            if now is None and not (bookmarks or floor or first["is_declined"]):
+                self._floors.note_full_look(request, first["now"], first["seconds"])
+        if taken:
+            generations = msgspec.json.decode(first["generations"] or "{}")
+            jobs = tuple([to_fetched(row, generations.get(row["task"]), row["is_started"]) for row in taken])
+            return Fetched(jobs=jobs, now=to_time(first["now"]))
+        if first["is_declined"] or first["ready"] > 1:  # the chosen jobs were locked, and must not hide others
+            return None
+        if bookmarks:
+            return await self.fetch(now, request)
+        next_due = min(filter(None, (first["next_due"], floor and floor.next_look)), default=None)
+        return Fetched(
+            next_due=maybe_time(next_due),
+            contended=first["ready"] > 0,
+            is_partial=floor is not None,
+            now=to_time(first["now"]),
+        )
+
+    async def start(self, now: int | None, starts: Sequence[Start]) -> list[bool] | None:
+        """`None`: some of them were not started, for whatever reason. It is safe to start all again."""
+        if any(each.rate for each in starts):
+            return None
+        rows = [
+            (each.job.id, each.job.fence, *_terms(each.lease, each.max_attempts, each.max_age, each.retry_after_crash))
+            for each in starts
+        ]
+        rows.sort(key=itemgetter(0))
+        ((started,),) = await self._fetching.fetch(self._start, now, *map(_array, _columns(rows, 6)))
+        return [True] * started if started == len(starts) else None
+
+    async def settle(self, now: int | None, outcomes: Sequence[JobOutcome]) -> list[bool | None]:
+        """`None` for each outcome that is left to the general step."""
+        if not all(
+            type(each) is Succeed and not (each.completed or each.duplicate_of or each.note or each.result)
+            for each in outcomes
+        ):
+            return [None] * len(outcomes)
+        # In order. Otherwise a heartbeat and a settlement would wait for each other.
+        runs = sorted([(each.job.id, each.job.fence, place) for place, each in enumerate(outcomes)])
+        ids, fences, places = _columns(runs, 3)
+        try:
+            ((numbers, has_more),) = await self._settling.fetch(
+                self._succeed, now, _array(ids), _array(fences), self._stripe, len(ids)
+            )
+        except Exception as error:
+            if error_code(error) != _DUPLICATE_KEY:
+                raise
+            return [None] * len(outcomes)  # one of them was stored twice, and is in the archive already
+        written: list[bool | None] = [None if has_more else False] * len(outcomes)
+        for number in numbers:
+            written[places[number - 1]] = True
+        return written
+
+
+def _common_values(job: NewJob) -> Values:
+    return {
+        "queue": job.queue,
+        "task": job.task,
+        "node": job.node,
+        "rank_key": -job.priority,
+        "content_type": job.content_type,
+        "max_attempts": job.max_attempts,
+        "max_age": maybe_microseconds(job.max_age),
+        "retry_after_crash": int(job.retry_after_crash),
+        "created_by": job.created_by,
+        "headers": to_text(job.headers),
+        "tags": to_text(job.tags),
+        "delay": to_microseconds(job.delay) if job.run_at is None else 0,
+        "run_at": maybe_microseconds(job.run_at),
+    }
+
+
+@lru_cache(maxsize=256)
+def _terms(lease: timedelta, attempts: int | None, age: timedelta | None, again: bool) -> tuple[int | None, ...]:
+    return to_microseconds(lease), attempts, maybe_microseconds(age), int(again)
+
+
+@lru_cache(maxsize=16)
+def _permit(permit: StartPermit | None) -> tuple[str | int | None, ...]:
+    if permit is None:
+        return None, None, None
+    limits = [" ".join("" if value is None else str(value) for value in each) for each in stored_limits(permit)]
+    return _array(limits), valid_until(permit), to_microseconds(permit.lease)
+
+
+def _array(values: Sequence[str | int | None]) -> str:
+    """Return the literal of an array of numbers or ids. asyncpg would test the class of each element, which is slow."""
+    return f"{{{msgspec.json.encode(values).decode()[1:-1]}}}"
+
+
+def _columns(rows: Sequence[tuple[Any, ...]], count: int) -> list[Sequence[Any]]:
+    return list(zip(*rows, strict=True)) if rows else [()] * count
+
+
+def can_use(engine: AsyncEngine | sa.Engine) -> bool:
+    return (
+        isinstance(engine, AsyncEngine) and engine.dialect.name == "postgresql" and engine.dialect.driver == "asyncpg"
+    )

@@ -1,0 +1,141 @@
+"""The frequent steps on PostgreSQL, each as one statement for a batch of any size.
+
+`$1` is the time of a test's clock, or null. `{name}` is a table.
+
+The statements leave the planner one index to choose. Its statistics do not show the entries of finished jobs, which
+stay in the partial indexes while any transaction keeps an old snapshot.
+"""
+
+from __future__ import annotations
+
+from acemq.jobs.stores.rules import FENCE_EPOCH, FENCE_TICK
+from acemq.jobs.stores.sql.tables import KEPT
+
+_NOW = "(SELECT coalesce($1::bigint, CAST(extract(epoch FROM statement_timestamp()) * 1000000 AS bigint)))"
+
+INSERT = f"""
+WITH kind AS MATERIALIZED (
+  SELECT *, greatest(now + delay, run_at) AS due
+  FROM {_NOW} AS clock (now), json_to_recordset($2::text::json) AS k (first int, last int, queue text, task text,
+    node text, rank_key smallint, content_type text, max_attempts int, max_age bigint, retry_after_crash smallint,
+    created_by text, headers text, tags text, delay bigint, run_at bigint)
+  WHERE NOT EXISTS (SELECT FROM {{done}} WHERE id = ANY ($3::text[]))
+    AND NOT EXISTS (SELECT FROM {{dead}} WHERE id = ANY ($3::text[]))),
+new_subqueue AS (
+  INSERT INTO {{subqueue_rows}} (queue, task, node, rank_key, nonce)
+  SELECT queue, task, node, rank_key, random() * 2 ^ 62 FROM kind k
+  WHERE (SELECT 1 FROM {{subqueue_rows}}
+    WHERE (queue, task, node, rank_key) = (k.queue, k.task, k.node, k.rank_key) AND nonce >= 0 LIMIT 1) IS NULL
+  GROUP BY queue, task, node, rank_key),
+tag AS (
+  INSERT INTO {{tags}} (tag, job_id) SELECT * FROM unnest($6::text[], $7::text[]) WHERE EXISTS (SELECT FROM kind)),
+stored AS (
+  INSERT INTO {{jobs}} (id, payload, queue, task, node, rank_key, content_type, max_attempts, max_age,
+    retry_after_crash, created_by, headers, tags, created_at, due_at, eligible_since, scheduled_for, waiting, state)
+  SELECT unnest(($3::text[])[first:last]), unnest(($4::text[])[first:last]), queue, task, node, rank_key, content_type,
+    max_attempts, max_age, retry_after_crash, created_by, headers, tags, now, due, due, due, (due > now)::int, 0
+  FROM kind)
+SELECT CASE WHEN $5::text IS NOT NULL THEN pg_notify($5, queue)::text END FROM kind GROUP BY queue"""
+"""Jobs that differ only in id and payload are one kind. `first` and `last` are its place in the arrays.
+
+It stores nothing and returns no row if one of the jobs has ended: the network may deliver it after a second try."""
+
+_PENDING = "{jobs} WHERE state = 0 AND queue = o.queue AND task = o.task AND node = o.node AND rank_key = o.rank_key"
+_DUE = f"""{_PENDING} AND due_at <= {_NOW} AND (due_at, created_at, id) >= (o.from_due, o.from_created, o.from_id)
+  ORDER BY due_at, created_at, id"""
+
+_PERMITTED = f"""(
+  SELECT $10::text::text[] FROM {{workers}} w WHERE w.id = $7 AND alive_until = $11 AND alive_until > {_NOW}
+    AND clock_timestamp() < now() + interval '5 s' FOR UPDATE SKIP LOCKED)::text[]"""
+"""The limits in a valid start permit. A statement that has waited, as behind a migration, may have lost its worker."""
+
+_LEAST_FENCE = f"(SELECT ({_NOW} - {FENCE_EPOCH}) / {FENCE_TICK} WHERE $1::bigint IS NULL)"
+
+FETCH = f"""
+WITH open AS MATERIALIZED (
+  SELECT s.*, subqueue, b.generation, q.cap IS NOT NULL OR coalesce(b.state, 0) <> 0
+      OR q.rate_starts IS NOT NULL OR s.task = ANY ($13::text[]) AS is_limited,
+    coalesce((mark ->> 0)::bigint, $14::bigint) AS from_due, coalesce((mark ->> 1)::bigint, 0) AS from_created,
+    coalesce(mark ->> 2, '') AS from_id
+  FROM (SELECT DISTINCT queue, task, node, rank_key FROM {{subqueue_rows}}) s
+    LEFT JOIN {{queues}} q ON q.name = s.queue LEFT JOIN {{breakers}} b ON b.task = s.task,
+    LATERAL (SELECT concat_ws(' ', s.queue, s.task, s.node, s.rank_key) AS subqueue) named,
+    LATERAL (SELECT (SELECT $5::text::jsonb) -> subqueue AS mark) marked
+  WHERE s.queue = ANY ($2::text[]) AND s.task = ANY ($3::text[]) AND s.node IN ('', $4) AND q.paused_at IS NULL
+    AND q.cap IS DISTINCT FROM 0 AND (coalesce(b.state, 0) = 0 OR b.until <= {_NOW})),
+ready AS MATERIALIZED (SELECT o.* FROM open o, LATERAL (SELECT FROM {_DUE} LIMIT 1) j),
+declined AS MATERIALIZED (SELECT FROM ready WHERE is_limited UNION ALL (SELECT FROM {{followups}} ORDER BY at LIMIT 1)),
+chosen AS MATERIALIZED (
+  SELECT subqueue FROM ready o, LATERAL (SELECT due_at, created_at, id FROM {_DUE} LIMIT $6) j
+  ORDER BY rank_key, row_number() OVER (PARTITION BY rank_key, queue ORDER BY due_at, created_at, id),
+    array_position($2::text[], queue::text)
+  LIMIT $6),
+taken AS (
+  UPDATE {{jobs}} SET fence = greatest(fence + 1, {_LEAST_FENCE}),
+    worker = $7, fetch_id = $8, progress = NULL, progress_note = NULL,
+    (state, attempt, started_at, lease_until) = (
+      SELECT 1 + starts::int, attempt + starts::int, CASE WHEN starts THEN {_NOW} ELSE started_at END,
+        {_NOW} + CASE WHEN starts THEN $12::bigint ELSE $9::bigint END
+      FROM (SELECT (attempt = 0 AND dedupe_until IS DISTINCT FROM 1
+        AND concat(task, ' ', max_attempts, ' ', max_age, ' ', retry_after_crash) = ANY ({_PERMITTED})) IS TRUE
+        OFFSET 0) AS decided (starts))
+  WHERE ctid = ANY (ARRAY(
+    SELECT j.ctid FROM ready o, LATERAL (
+      SELECT ctid FROM {_DUE}
+      LIMIT CASE (SELECT count(*) FROM ready) WHEN 1 THEN $6
+        ELSE (SELECT count(*) FROM chosen WHERE subqueue = o.subqueue) END
+      FOR UPDATE SKIP LOCKED) j
+    WHERE NOT EXISTS (SELECT FROM declined)))
+  RETURNING id, fence, task, queue, node, rank_key, max_attempts, due_at, created_at, scheduled_for,
+    state = 2 AS is_started, attempt - (state = 2)::int AS attempt,
+    occurrence, payload, content_type, headers, tags, created_by, after_ids, requeued_by)
+SELECT taken.*, {_NOW} AS now, (SELECT count(*) FROM ready) AS ready,
+  EXISTS (SELECT FROM declined) AS is_declined,
+  (SELECT json_object_agg(task, generation)::text FROM ready WHERE generation IS NOT NULL) AS generations,
+  CASE WHEN id IS NULL THEN (
+    SELECT min((SELECT due_at FROM {_PENDING} AND due_at > {_NOW} ORDER BY due_at LIMIT 1)) FROM open o)
+  END AS next_due,
+  extract(epoch FROM clock_timestamp() - statement_timestamp())::float8 AS seconds
+FROM (SELECT) one LEFT JOIN taken ON true"""
+"""Returns one row at least. It takes nothing if a cap or a half-open breaker limits a sub-queue with due jobs: the
+count of running jobs needs a snapshot from after the lock. A rate limit has the same effect; `$13` has its tasks.
+So have stored follow-ups, which the general fetch handles.
+
+`$5` says where to begin in some sub-queues, and `$14` at which due time in the others. A row that changed before it
+was locked is missed, and fetched next time."""
+
+_IS_RUN = "j.id = ANY (ARRAY[b.id]) AND j.fence = b.fence"
+"""`ANY` rules out hash and merge joins. Rows are found by their key, and locked in the order of the batch."""
+
+START = f"""
+WITH started AS (
+  UPDATE {{jobs}} j SET state = 2, attempt = attempt + 1, started_at = {_NOW}, lease_until = {_NOW} + b.lease,
+    max_attempts = b.max_attempts, max_age = b.max_age, retry_after_crash = b.again
+  FROM unnest($2::text::text[], $3::text::bigint[], $4::text::bigint[], $5::text::int[], $6::text::bigint[],
+    $7::text::smallint[]) AS b (id, fence, lease, max_attempts, max_age, again)
+  WHERE {_IS_RUN} AND j.state + 0 = 1
+    AND j.queue <> ALL (ARRAY(SELECT name FROM {{queues}} WHERE paused_at IS NOT NULL OR rate_starts IS NOT NULL))
+  RETURNING j.id, j.dedupe_until),
+freed AS (DELETE FROM {{dedupe_keys}} WHERE job_id = ANY (ARRAY(SELECT id FROM started WHERE dedupe_until = 1)))
+SELECT count(*) FROM started"""
+
+SUCCEED = f"""
+WITH gone AS (
+  DELETE FROM {{jobs}} j USING unnest($2::text::text[], $3::text::bigint[]) WITH ORDINALITY AS b (id, fence, number)
+  WHERE {_IS_RUN} AND j.state + 0 = 2 AND j.lock_key IS NULL AND j.awaited IS NULL
+  RETURNING number, greatest(0, {_NOW} - started_at) AS duration, j.*),
+freed AS (DELETE FROM {{dedupe_keys}} WHERE job_id = ANY (ARRAY(SELECT id FROM gone WHERE dedupe_until = 0))),
+counted AS (
+  INSERT INTO {{series}} AS s (minute, queue, task, outcome, stripe, n, total_us, max_us)
+  SELECT {_NOW} / 60000000, queue, task, 'succeeded', $4, count(*), sum(duration), max(duration)
+  FROM gone GROUP BY queue, task ORDER BY queue, task
+  ON CONFLICT (minute, queue, task, outcome, stripe) DO UPDATE SET n = s.n + excluded.n,
+    total_us = s.total_us + excluded.total_us, max_us = greatest(s.max_us, excluded.max_us)),
+archived AS (
+  INSERT INTO {{done}} ({", ".join(KEPT)}, finished_at, duration, outcome)
+  SELECT {", ".join(KEPT)}, {_NOW}, duration, 'succeeded' FROM gone)
+SELECT ARRAY(SELECT number FROM gone), (SELECT count(*) FROM gone) < $5 AND (SELECT count(*) FROM gone) < (
+  SELECT count(*) FROM {{jobs}} WHERE id = ANY ($2::text::text[]))"""
+"""Returns the numbers of the archived runs, from 1, and whether others of the `$5` jobs are still active.
+
+It leaves out jobs with a lock or with dependants. What follows their end needs a snapshot from after the row's lock."""

@@ -1,0 +1,147 @@
+"""Reads the records of jobs, attempts, workers and circuit breakers."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import timedelta
+from functools import cache
+
+import sqlalchemy as sa
+from msgspec.structs import replace
+
+from acemq.jobs.stores.rules import ATTEMPTS_KEPT
+from acemq.jobs.stores.saga_reasons import as_read
+from acemq.jobs.stores.sql.fetching import CLOSED
+from acemq.jobs.stores.sql.rates import rate_holds
+from acemq.jobs.stores.sql.rows import (
+    DELAY_VIEWS,
+    LOCKED,
+    PENDING,
+    STATES,
+    WAITING,
+    Row,
+    maybe_time,
+    to_record,
+    to_time,
+)
+from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.stores.transitions import StoredBreaker, Surroundings, view_of
+from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState, JobView, Place, WorkerRecord
+
+BREAKER_COLUMNS = ("generation", "probes", "forced_by", "failures", "ended", "good")
+"""Columns that `StoredBreaker` has with the same name and type."""
+_BLOCKED_VIEWS = {LOCKED: JobView.LOCKED, WAITING: JobView.WAITING}
+_SUCCEEDED, _DEAD = 100, 101
+_ALL_STATES = {**STATES, _SUCCEEDED: JobState.SUCCEEDED, _DEAD: JobState.DEAD}
+
+
+def get(tx: JobTransaction, job_id: str) -> JobRecord | None:
+    tables = tx.tables
+    places = {Place.ACTIVE: tables.jobs, Place.ARCHIVE: tables.done, Place.DEAD: tables.dead}
+    # One statement sees a job that moves exactly once. The place alone is read so, as the tables differ.
+    while True:
+        where = (
+            sa.select(sa.literal_column(f"'{place}'", sa.Text)).where(table.c.id == job_id)
+            for place, table in places.items()
+        )
+        found = tx.connection.scalar(sa.union_all(*where))
+        if found is None:
+            return None
+        table = places[Place(found)]
+        row = tx.first(sa.select(table).where(table.c.id == job_id))
+        if row is not None:  # otherwise it has moved between the two
+            return records(tx, Place(found), [row])[0]
+
+
+def state(tx: JobTransaction, job_id: str) -> JobState | None:
+    jobs, done, dead = tx.tables.jobs, tx.tables.done, tx.tables.dead
+    # One statement sees a job that moves exactly once.
+    found = tx.connection.scalar(
+        sa.union_all(
+            sa.select(jobs.c.state).where(jobs.c.id == job_id),
+            sa.select(sa.literal_column(str(_SUCCEEDED), sa.Integer)).where(done.c.id == job_id),
+            sa.select(sa.literal_column(str(_DEAD), sa.Integer)).where(dead.c.id == job_id),
+        )
+    )
+    return None if found is None else _ALL_STATES.get(found, JobState.PENDING)
+
+
+def attempts(tx: JobTransaction, job_id: str) -> list[AttemptRecord]:
+    t = tx.tables.attempts
+    rows = tx.all(sa.select(t).where(t.c.job_id == job_id).order_by(t.c.fence.desc()).limit(ATTEMPTS_KEPT))
+    same = ("fence", "attempt", "worker", "outcome", "error_type", "traceback")
+    runs = (
+        AttemptRecord(
+            **{name: row[name] for name in same},
+            reason=row["reason"] and DeadReason(row["reason"]),
+            counted=bool(row["counted"]),
+            started_at=maybe_time(row["started_at"]),
+            ended_at=to_time(row["ended_at"]),
+            text=row["error"],
+            retry_at=maybe_time(row["retry_at"]),
+        )
+        for row in reversed(rows)
+    )
+    return [as_read(run) for run in runs]
+
+
+def records(tx: JobTransaction, place: Place, rows: Sequence[Row]) -> list[JobRecord]:
+    if place is not Place.ACTIVE:
+        return [to_record(place, row) for row in rows]
+    surroundings = cache(lambda: _surroundings(tx))
+
+    def record(row: Row) -> JobRecord:
+        job = to_record(place, row)
+        if row["state"] > PENDING:
+            return job
+        stored = _BLOCKED_VIEWS.get(row["state"]) or DELAY_VIEWS.get(row["waiting"])
+        view, until = view_of(job, stored, to_time(tx.now), surroundings)
+        return replace(job, view=view, until=until)
+
+    return [record(row) for row in rows]
+
+
+def _surroundings(tx: JobTransaction) -> Surroundings:
+    q = tx.tables.queues
+    return Surroundings(
+        breakers=open_breakers(tx),
+        held_until=rate_holds(tx),
+        paused=set(tx.connection.scalars(sa.select(q.c.name).where(q.c.paused_at.is_not(None)))),
+        live_workers=live_workers(tx),
+    )
+
+
+def live_workers(tx: JobTransaction) -> list[WorkerRecord]:
+    return workers(tx, tx.tables.workers.c.alive_until > tx.now)
+
+
+def workers(tx: JobTransaction, *conditions: sa.ColumnElement[bool]) -> list[WorkerRecord]:
+    w = tx.tables.workers
+    same = ("id", "node", "host", "pid", "version", "concurrency", "in_flight", "state")
+    return [
+        WorkerRecord(
+            **{name: row[name] for name in same},
+            queues=tuple(row["queues"].split("\n")) if row["queues"] else (),
+            tasks=tuple(row["tasks"].split("\n")) if row["tasks"] else (),
+            started_at=to_time(row["started_at"]),
+            heartbeat_at=to_time(row["heartbeat_at"]),
+            longest_block=timedelta(microseconds=row["longest_block"]),
+        )
+        for row in tx.all(sa.select(w).where(*conditions).order_by(w.c.id))
+    ]
+
+
+def open_breakers(tx: JobTransaction) -> dict[str, StoredBreaker]:
+    """Return the breakers that are open or half-open, by task."""
+    b = tx.tables.breakers
+    return {row["task"]: to_breaker(row) for row in tx.all(sa.select(b).where(b.c.state != CLOSED))}
+
+
+def to_breaker(row: Row) -> StoredBreaker:
+    return StoredBreaker(
+        task=row["task"],
+        is_open=row["state"] != CLOSED,
+        until=maybe_time(row["until"]),
+        window_since=to_time(row["window_at"]),
+        **{name: row[name] for name in BREAKER_COLUMNS},
+    )

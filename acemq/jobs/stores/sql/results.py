@@ -1,0 +1,59 @@
+"""Kept results of jobs, and their recorded steps. Each has a table of its own, which other jobs never touch."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import sqlalchemy as sa
+from msgspec.structs import asdict
+
+from acemq.jobs.stores.sql.rows import RUNNING, Row, sorted_ids
+from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
+from acemq.jobs.values import EncodedResult, FencedId, TaskResult
+
+MAX_SHARED_STEPS = 100
+"""Of one transaction. Each may have 64 KiB."""
+
+
+class NewStep(NamedTuple):
+    job: FencedId
+    name: str
+    result: EncodedResult
+
+
+def read_results(tx: JobTransaction, ids: Sequence[str]) -> dict[str, TaskResult]:
+    t = tx.tables.results
+    return {
+        row["job_id"]: TaskResult(row["task"], _encoded(row))
+        for chunk in chunks(ids)
+        for row in tx.all(sa.select(t).where(tx.by_id(t, chunk, "job_id")))
+        if row["expires_at"] > tx.now
+    }
+
+
+def record_steps(tx: JobTransaction, steps: Sequence[NewStep], *, skip_locked: bool) -> list[bool]:
+    """Return for each step whether its run has the job. With `skip_locked`, it is false for a locked job too."""
+    j = tx.tables.jobs
+    running = sa.select(j.c.id, j.c.fence, j.c.state).where(tx.by_id(j, sorted_ids([each.job.id for each in steps])))
+    # The lock keeps recovery away until the commit, so that the next run reads these steps.
+    rows = tx.lock(tx.through_key(running), skip=True) if skip_locked else tx.lock(running)
+    runs = {FencedId(row["id"], row["fence"]) for row in rows if row["state"] == RUNNING}
+    new = [{"job_id": job.id, "name": name, **asdict(result)} for job, name, result in steps if job in runs]
+    tx.insert_missing(tx.tables.steps, new)
+    return [each.job in runs for each in steps]
+
+
+def have_steps(tx: JobTransaction, ids: Sequence[str]) -> list[bool]:
+    t = tx.tables.steps
+    found = {row["job_id"] for row in tx.all(sa.select(t.c.job_id).distinct().where(tx.by_id(t, ids, "job_id")))}
+    return [job_id in found for job_id in ids]
+
+
+def read_steps(tx: JobTransaction, job_id: str) -> dict[str, EncodedResult]:
+    t = tx.tables.steps
+    return {row["name"]: _encoded(row) for row in tx.all(sa.select(t).where(t.c.job_id == job_id))}
+
+
+def _encoded(row: Row) -> EncodedResult:
+    return EncodedResult(row["payload"], row["content_type"])

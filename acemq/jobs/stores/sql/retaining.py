@@ -1,0 +1,120 @@
+"""Deletes what is older than the retention."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import timedelta
+from typing import Any
+
+import sqlalchemy as sa
+
+from acemq.jobs.stores.half_done import HALF_DONE_FAULT
+from acemq.jobs.stores.rules import WORKER_KEPT, describe_keep
+from acemq.jobs.stores.sql.controls import lock_queue, write_audit
+from acemq.jobs.stores.sql.dead import delete_ended
+from acemq.jobs.stores.sql.ending import MINUTE
+from acemq.jobs.stores.sql.rows import maybe_microseconds, to_microseconds
+from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.values import Actor, Purged, Retention
+from acemq.jobs.values.schedules import NODE_KEPT, Scope
+
+MAX_DETAILS_PER_TRANSACTION = 5_000
+"""Steps, attempts and waits of deleted jobs, each. A transaction that exceeds its time limit would delete nothing."""
+
+
+def keep(tx: JobTransaction, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
+    q = tx.tables.queues
+    lock_queue(tx, queue)
+    keep_done, keep_dead = (None if kept is None else to_microseconds(kept) for kept in (done, dead))
+    tx.change(sa.update(q).where(q.c.name == queue).values(keep_done=keep_done, keep_dead=keep_dead))
+    write_audit(tx, actor, "keep", queue, detail=describe_keep(done, dead))
+
+
+def take_lease(tx: JobTransaction, worker: str, lease: timedelta) -> timedelta:
+    """Return zero, or the time that the lease of another worker has left."""
+    m = tx.tables.maintenance
+    own = {"name": "retention", "worker": worker, "lease_until": tx.now + to_microseconds(lease)}
+    tx.upsert(m, own, {"name": own["name"]})  # creates the row, or only locks it
+    row = tx.lock(sa.select(m).where(m.c.name == own["name"]))[0]
+    if row["worker"] != worker and row["lease_until"] > tx.now:
+        return timedelta(microseconds=row["lease_until"] - tx.now)
+    tx.upsert(m, own)
+    return timedelta()
+
+
+def purge_expired(tx: JobTransaction, retention: Retention, most: int) -> Purged:
+    """Delete at most `most` rows of each kind."""
+    tables = tx.tables
+    t = tables.claims.c
+    is_orphan = t.expires_at.is_(None) & ~sa.exists().where(tables.jobs.c.id == t.job_id)
+    ticks = tables.ticks.c
+    is_gone_node = (ticks.scope != Scope.CLUSTER.value) & (ticks.checked_until <= tx.now - to_microseconds(NODE_KEPT))
+    old = (
+        (tables.audit, tables.audit.c.at, retention.audit),
+        (tables.occurrences, tables.occurrences.c.made_at, retention.occurrences),
+        (tables.workers, tables.workers.c.heartbeat_at, WORKER_KEPT),
+        (tables.results, tables.results.c.expires_at, timedelta()),
+        (tables.starts, tables.starts.c.expires_at, timedelta()),
+    )
+    done, after_done = _purge_ended(tx, tables.done.c.finished_at, tables.queues.c.keep_done, retention.done, most)
+    dead, after_dead = _purge_ended(tx, tables.dead.c.dead_at, tables.queues.c.keep_dead, retention.dead, most)
+    return Purged(
+        done=done,
+        dead=dead,
+        is_cut_short=after_done or after_dead,
+        keys=_purge(tx, tables.dedupe_keys, tables.dedupe_keys.c.expires_at, timedelta(), most)
+        + _purge(tx, tables.claims, t.expires_at, timedelta(), most)
+        + _delete(tx, tables.claims, is_orphan, most),
+        other=sum(_purge(tx, table, at, kept, most) for table, at, kept in old)
+        + _delete(tx, tables.ticks, is_gone_node, most)
+        + _purge(tx, tables.series, tables.series.c.minute, retention.series, most, unit=MINUTE),
+    )
+
+
+def _purge_ended(tx: JobTransaction, at: Any, own_time: Any, kept: timedelta | None, most: int) -> tuple[int, bool]:
+    """Delete jobs that have ended. Returns how many, and whether some were left for their many details."""
+    table: sa.Table = at.table
+    ids: list[str] = []
+    may_go = [sa.func.coalesce(table.c.fault, "") != HALF_DONE_FAULT] if table is tx.tables.dead else []
+    for is_expired in _expired(tx, at, own_time, maybe_microseconds(kept)):
+        old = sa.select(table.c.id).where(is_expired, *may_go).order_by(at).limit(most - len(ids))
+        ids += [row["id"] for row in tx.lock(old, skip=True)]  # another worker may delete at the same time
+        if len(ids) >= most:
+            break
+    chosen = _within_detail_limit(tx, sorted(ids))
+    delete_ended(tx, table, chosen)
+    return len(chosen), len(chosen) < len(ids)
+
+
+def _expired(tx: JobTransaction, at: Any, own_time: Any, kept: int | None) -> Iterator[sa.ColumnElement[bool]]:
+    """Return ranges of an index, so that no job is read that its queue keeps for longer than the others."""
+    special = tx.all(sa.select(tx.tables.queues.c.name, own_time.label("kept")).where(own_time.is_not(None)))
+    if not special:
+        if kept is not None:
+            yield at <= tx.now - kept
+        return
+    times, queue, name = {row["name"]: row["kept"] for row in special}, at.table.c.queue, ""
+    oldest_of_next = sa.select(queue, at).where(queue > sa.bindparam("after")).order_by(queue, at).limit(1)
+    while rows := tx.all(oldest_of_next, {"after": name}):
+        name, oldest = rows[0].values()
+        if (time := times.get(name, kept)) is not None and oldest <= tx.now - time:
+            yield (queue == name) & at.between(oldest, tx.now - time)
+
+
+def _within_detail_limit(tx: JobTransaction, ids: list[str]) -> list[str]:
+    """Return the first of these sorted jobs, until the one whose details pass the limit."""
+    for t in (tx.tables.steps, tx.tables.attempts, tx.tables.waits):
+        details = sa.select(t.c.job_id).where(tx.by_id(t, ids, "job_id")).order_by(t.c.job_id)
+        if ids and (last := tx.connection.scalar(details.offset(MAX_DETAILS_PER_TRANSACTION).limit(1))):
+            ids = ids[: ids.index(last) + 1]
+    return ids
+
+
+def _purge(tx: JobTransaction, table: sa.Table, at: Any, kept: timedelta | None, most: int, *, unit: int = 1) -> int:
+    return 0 if kept is None else _delete(tx, table, at <= (tx.now - to_microseconds(kept)) // unit, most)
+
+
+def _delete(tx: JobTransaction, table: sa.Table, where: sa.ColumnElement[bool], most: int) -> int:
+    rows = tx.lock(sa.select(*table.primary_key).where(where).limit(most), skip=True)
+    tx.delete_each(table, rows)
+    return len(rows)

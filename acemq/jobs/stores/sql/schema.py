@@ -1,0 +1,114 @@
+"""Creates and checks the tables."""
+
+from __future__ import annotations
+
+from uuid import uuid4
+
+import msgspec
+import sqlalchemy as sa
+
+from acemq._drivers.sql.ddl import create_schema
+from acemq._drivers.sql.install_lock import install_lock, lock_of
+from acemq._drivers.sql.statements import decode_text
+from acemq.errors import SchemaMissingError
+from acemq.jobs.stores.sql.tables import MYSQL, JobTables
+
+VERSION = 2
+"""No release has had tables of version 1."""
+_VERSION, _INSTALLATION = "version", "installation"
+"""Names in the table `job_meta`."""
+VERSION_ROW = {"name": _VERSION, "value": str(VERSION)}
+
+
+class Found(msgspec.Struct, frozen=True):
+    """What a database has of the tables."""
+
+    missing: list[sa.Table]
+    installation: str | None
+    """Random id, made when the tables are first opened."""
+    place: str
+    """Database and schema of the tables, in the server's words."""
+
+    @property
+    def is_complete(self) -> bool:
+        return not self.missing and self.installation is not None
+
+    @property
+    def identity(self) -> tuple[str, str] | None:
+        """Tells these tables from all others. A copy has the same id, and another server may have the same names."""
+        return None if self.installation is None else (self.installation, self.place)
+
+    def check(self, dialect: str) -> None:
+        """Raise `SchemaMissingError` if a table is missing."""
+        if self.missing:
+            names = ", ".join(repr(table.fullname) for table in self.missing[:3])
+            more = f" and {len(self.missing) - 3} more" if len(self.missing) > 3 else ""
+            raise SchemaMissingError(f"there is no table {names}{more} in this database. {create_advice(dialect)}")
+
+
+def create_advice(dialect: str) -> str:
+    return (
+        "Create the tables: run `acemq tables create --only jobs`, or call `await store.create()` once. "
+        f"`acemq jobs schema {dialect}` prints their SQL"
+    )
+
+
+def find(connection: sa.Connection, tables: JobTables) -> Found:
+    """Look for the tables. Raises `SchemaMissingError` if they belong to another version of acemq."""
+    columns = _columns(connection, tables)
+    there = {table: place for (table, _), place in columns.items()}
+    rows = connection.execute(sa.select(tables.meta)) if tables.meta.name in there else ()
+    meta: dict[str, str] = {row.name: row.value for row in rows}
+    if (version := int(meta.get(_VERSION, VERSION))) > VERSION:
+        raise SchemaMissingError(
+            f"the tables of {tables.jobs.fullname!r} have version {version}, and this acemq knows {VERSION}; upgrade it"
+        )
+    for column in (column for table in tables.all if table.name in there for column in table.c):
+        if (column.table.name, column.name) not in columns:
+            raise SchemaMissingError(
+                f"the table {column.table.fullname!r} has no column {column.name!r}, so no release of acemq has made "
+                "it. Generate a migration from `store.tables()`, or create new tables under another prefix"
+            )
+    missing = [table for table in tables.all if table.name not in there]
+    return Found(missing, meta.get(_INSTALLATION), there.get(tables.jobs.name, ""))
+
+
+def _columns(connection: sa.Connection, tables: JobTables) -> dict[tuple[str, str], str]:
+    """Return the place of each table and column. SQLAlchemy's reflection would take several statements for each."""
+    if connection.dialect.name == "sqlite":
+        text = "SELECT t.name, c.name, '' FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.name IN :names"
+    elif connection.dialect.name in MYSQL:
+        text = """SELECT table_name, column_name, table_schema FROM information_schema.columns
+            WHERE table_name IN :names AND table_schema = COALESCE(:schema, DATABASE())"""
+    else:
+        text = """SELECT relname, attname, current_database() || '.' || nspname
+            FROM pg_class t JOIN pg_attribute ON attrelid = t.oid JOIN pg_namespace n ON n.oid = relnamespace
+            WHERE relname IN :names AND COALESCE(nspname = :schema, pg_table_is_visible(t.oid))"""
+    names: sa.BindParameter[list[str]] = sa.bindparam("names", [table.name for table in tables.all], expanding=True)
+    rows = connection.execute(sa.text(text).bindparams(names), {"schema": tables.meta.schema})
+    return {(decode_text(row[0]), decode_text(row[1])): decode_text(row[2]) for row in rows}
+
+
+def create(connection: sa.Connection, tables: JobTables) -> bool:
+    """Create what is missing, while other processes wait. Returns whether a table was."""
+    with install_lock(connection, *lock_of(tables.meta.fullname)):
+        found = find(connection, tables)
+        if found.is_complete:
+            return False
+        _create_tables(connection, tables, found)
+        if found.installation is None:  # last, so that the next process completes a creation that was interrupted
+            connection.execute(sa.delete(tables.meta))
+            connection.execute(sa.insert(tables.meta), [{"name": _INSTALLATION, "value": str(uuid4())}, VERSION_ROW])
+        if connection.dialect.name in MYSQL:
+            connection.exec_driver_sql("COMMIT")  # its lock does not last until the end of the transaction
+        return bool(found.missing)
+
+
+def _create_tables(connection: sa.Connection, tables: JobTables, found: Found) -> None:
+    create_schema(connection, tables.meta.schema)
+    for table in tables.all:
+        if table in found.missing:
+            table.create(connection)
+        else:  # MySQL commits each statement, and a process may have died between two
+            for index in table.indexes:
+                index.create(connection, checkfirst=True)

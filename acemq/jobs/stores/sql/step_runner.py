@@ -1,0 +1,260 @@
+"""Opens the database of a job store, and runs its steps."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Sequence
+from datetime import timedelta
+from functools import partial
+from typing import TypeVar
+from weakref import WeakSet
+
+import sqlalchemy as sa
+from sqlalchemy.exc import DBAPIError
+from sqlalchemy.ext.asyncio import AsyncEngine
+
+from acemq._drivers.sql.commits import Committer
+from acemq._drivers.sql.database import abort_idle, retry_transaction
+from acemq._drivers.sql.dialects import SQLITE, ErrorKind
+from acemq._drivers.sql.joining import GIVEN, AsyncTransaction, CallerTransactions, SyncTransaction, is_same_database
+from acemq._drivers.sql.sqlite_file import Durability, SqliteFile
+from acemq.core.clock import Clock
+from acemq.errors import AcemqError, ConfigurationError, StoreUnavailableError, WrongDatabaseError
+from acemq.jobs.stores.deaths import Deaths
+from acemq.jobs.stores.sql import followups, schema
+from acemq.jobs.stores.sql import schema as versions
+from acemq.jobs.stores.sql.connecting import check_server
+from acemq.jobs.stores.sql.database import JobDatabase
+from acemq.jobs.stores.sql.errors import kind_of, passing_driver_errors, translate
+from acemq.jobs.stores.sql.notifications import Notifications
+from acemq.jobs.stores.sql.postgresql import FastSteps, can_use
+from acemq.jobs.stores.sql.rows import to_microseconds
+from acemq.jobs.stores.sql.tables import JobTables, shared_tables
+from acemq.jobs.stores.sql.transaction import JobTransaction
+
+R = TypeVar("R")
+
+
+class Runner:
+    def __init__(
+        self,
+        engine: AsyncEngine | sa.Engine,
+        *,
+        is_own: bool,
+        schema: str | None,
+        prefix: str,
+        create_schema: bool | None,
+        durability: Durability,
+        listen: bool,
+        clock: Clock | None,
+        deaths: Deaths,
+    ) -> None:
+        for option, value in (("create_schema", create_schema), ("listen", listen)):
+            if value not in (True, False, None):  # the text "false" would count as true
+                raise ConfigurationError(f"{option}={value!r} must be True or False")
+        self.database = JobDatabase(engine, durability, is_own=is_own)
+        self.dialect = self.database.dialect
+        self.tables = shared_tables(self.dialect, prefix, schema)
+        self.notifications = Notifications(self.database, self.tables, clock, listen=listen)
+        self.fast: FastSteps | None = None
+        """The frequent steps, where there is a faster way for them."""
+        if can_use(self.database.engine):
+            self.fast = FastSteps(self.database, self.tables, is_own=is_own, channel=self.notifications.channel)
+        self._creates = self.dialect == "sqlite" if create_schema is None else create_schema
+        self._deaths = deaths
+        self._callers = CallerTransactions()
+        self._caller_check = CallerCheck(self.database.sync_engine, self.tables, creates=self._creates)
+        self._clock = clock
+        self._is_open = self._is_closed = False
+
+    # Opening
+
+    async def open(self) -> None:
+        if self._is_open:
+            return
+        self._is_closed = False
+        await self._transact(lambda tx: check_server(tx.connection), read_only=True)
+        found = await self._find()
+        if not self._creates:
+            found.check(self.dialect)
+        if (writer := self.database.writer) is not None:
+            await self._retry(lambda: writer.call(SqliteFile.use_write_ahead_log))
+        if not found.is_complete:
+            await self.create()
+            found = await self._find()
+        self._caller_check.identity = found.identity
+        self._is_open = not self._is_closed
+
+    async def close(self) -> None:
+        self._is_open, is_closed, self._is_closed = False, self._is_closed, True
+        if not is_closed:
+            await self.notifications.close()
+            await self.database.close()
+            if self.fast is not None:
+                await self.fast.close()
+
+    async def create(self) -> bool:
+        return await self._transact(lambda tx: versions.create(tx.connection, tx.tables))
+
+    async def check(self) -> None:
+        (await self._find()).check(self.dialect)
+
+    async def _find(self) -> versions.Found:
+        return await self._transact(lambda tx: versions.find(tx.connection, tx.tables), read_only=True)
+
+    # Steps
+
+    async def run(self, work: Callable[[JobTransaction], R]) -> R:
+        """Run `work` in a transaction."""
+        await self._ensure_open()
+        return await self._transact(work)
+
+    async def read(self, work: Callable[[JobTransaction], R]) -> R:
+        """Run `work`, which changes and locks nothing."""
+        await self._ensure_open()
+        return await self._transact(work, read_only=True)
+
+    def run_apart(self, work: Callable[[JobTransaction], R]) -> R:
+        """Run `work` once on a new connection, in a thread without an event loop."""
+        self._check_not_closed()
+        try:
+            return asyncio.run(self.database.run_apart(partial(self._work, work)))[0]
+        except (DBAPIError, OSError) as error:
+            raise translate(self.dialect, error) from error
+
+    async def wait(self, queues: Sequence[str], timeout: timedelta, since: int | None) -> bool:
+        await self._ensure_open()
+        self._check_not_closed()
+        return await self.notifications.wait(queues, timeout, since)
+
+    async def run_fast(self, step: Callable[[int | None], Awaitable[R]]) -> R:
+        """Run a step of `fast`. It gets the time, if that is not the database's."""
+        await self._ensure_open()
+        return await self._retry(lambda: step(self.given_now()))
+
+    async def _ensure_open(self) -> None:
+        if not self._is_open and not self._is_closed:
+            await self.open()
+
+    def _check_not_closed(self) -> None:
+        if self._is_closed:
+            raise StoreUnavailableError("the job store is closed; open it again", transient=False)
+
+    async def _transact(self, work: Callable[[JobTransaction], R], *, read_only: bool = False) -> R:
+        result, tx = await self._retry(lambda: self.database.run(partial(self._work, work), read_only=read_only))
+        self.notifications.changes.notify(tx.wakes)
+        self._deaths.announce(tx.deaths)
+        return result
+
+    def _work(
+        self, work: Callable[[JobTransaction], R], connection: sa.Connection, *, is_callers: bool = False
+    ) -> tuple[R, JobTransaction]:
+        tx = JobTransaction(connection, self.tables, self.given_now(), is_callers=is_callers)
+        result = work(tx)
+        if tx.followups:
+            followups.conclude(tx)
+        self.notifications.send(tx)
+        return result, tx
+
+    async def _retry(self, step: Callable[[], Awaitable[R]]) -> R:
+        """Run a step, and again if the database has undone it for the sake of another. Raises errors of the port."""
+
+        def attempt() -> Awaitable[R]:
+            self._check_not_closed()
+            return step()
+
+        try:
+            return await retry_transaction(attempt, self._is_transient, self.database.engine)
+        except AcemqError:
+            raise
+        except Exception as error:
+            if isinstance(error, TimeoutError):
+                await abort_idle(self.database.engine)
+            raise translate(self.dialect, error) from error
+
+    def _is_transient(self, error: Exception) -> bool:
+        return kind_of(self.dialect, error) is ErrorKind.TRANSIENT
+
+    def given_now(self) -> int | None:
+        """Return the time of the clock that replaces the database's, if there is one."""
+        return None if self._clock is None else to_microseconds(self._clock.now())
+
+    # In the caller's transaction
+
+    async def join(self, within: AsyncTransaction, work: Callable[[JobTransaction], R]) -> R:
+        join = partial(self._callers.join, within, partial(self._work_for_caller, work))
+        with passing_driver_errors(self.dialect):
+            try:
+                return await join()
+            except WrongDatabaseError:
+                if not await self._learn_identity():
+                    raise
+            return await join()
+
+    def join_sync(self, within: SyncTransaction, work: Callable[[JobTransaction], R]) -> R:
+        with passing_driver_errors(self.dialect):
+            return self._callers.join_sync(within, partial(self._work_for_caller, work))
+
+    async def _learn_identity(self) -> bool:
+        """Ask the server which tables the store has: two addresses may lead to one database."""
+        if self.dialect == "sqlite":
+            return False
+        try:
+            await self._ensure_open()
+        except StoreUnavailableError as error:
+            if error.transient:
+                raise
+            return False
+        return True
+
+    def _work_for_caller(
+        self, work: Callable[[JobTransaction], R], connection: sa.Connection, committer: Committer
+    ) -> R:
+        self._caller_check.prepare(connection)
+        result, tx = self._work(work, connection, is_callers=True)
+        if tx.wakes:
+            self.notifications.commits.notify_after_commit(committer)
+        return result
+
+
+class CallerCheck:
+    """Uses the caller's connection alone: a second one could wait for the caller's locks, or for room in the pool."""
+
+    def __init__(self, engine: sa.Engine, tables: JobTables, *, creates: bool) -> None:
+        self._engine, self._tables, self._creates = engine, tables, creates
+        self._checked: WeakSet[sa.Pool] = WeakSet()
+        """Pools that lead to the store's database."""
+        self.identity: tuple[str, str] | None = None
+        """Of the store's tables, once the store was open. Until then, the addresses of the engines are compared."""
+
+    def prepare(self, connection: sa.Connection) -> None:
+        """Raise `WrongDatabaseError` or `SchemaMissingError` if the store cannot write through this connection."""
+        is_file = connection.dialect.name == "sqlite"
+        if is_file:
+            self._lock_file(connection)
+        if connection.engine.pool in self._checked:
+            return
+        found = schema.find(connection, self._tables)
+        if not self._is_same_database(connection.engine, found):
+            raise WrongDatabaseError(
+                f"{GIVEN} is on another database than that of the job store; one transaction cannot be on "
+                "both. Create the store with the engine of the session"
+            )
+        if is_file and self._creates and self.identity is None:
+            schema.create(connection, self._tables)  # not remembered, as the caller may roll back
+        else:
+            found.check(connection.dialect.name)
+            self._checked.add(connection.engine.pool)
+
+    def _is_same_database(self, engine: sa.Engine, found: schema.Found) -> bool:
+        if self.identity is None or engine.dialect.name == "sqlite":  # the copy of a file has the same id
+            return is_same_database(engine, self._engine)
+        return engine.pool is self._engine.pool or found.identity == self.identity
+
+    def _lock_file(self, connection: sa.Connection) -> None:
+        """Begin with a write that changes nothing. After a read, SQLite would refuse at once instead of waiting."""
+        try:
+            connection.execute(sa.delete(self._tables.meta).where(sa.false()))
+        except DBAPIError as error:
+            if SQLITE.error_kind(error) is not ErrorKind.SCHEMA:
+                raise

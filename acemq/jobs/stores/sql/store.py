@@ -1,0 +1,483 @@
+"""A job store in a database."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from copy import deepcopy
+from datetime import datetime, timedelta
+from functools import partial
+
+import sqlalchemy as sa
+from msgspec.structs import replace
+from sqlalchemy.ext.asyncio import AsyncEngine
+
+from acemq._drivers.sql.address import endpoint_of
+from acemq._drivers.sql.borrowed_connection import is_borrowed
+from acemq._drivers.sql.caught_errors import refuse_commit_after_rollback
+from acemq._drivers.sql.database import drop_idle
+from acemq._drivers.sql.ddl import TableLocation
+from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+from acemq._drivers.sql.own_pool import with_own_pool
+from acemq._drivers.sql.sqlite_file import Durability
+from acemq.core.clock import SYSTEM, Clock
+from acemq.core.security import CredentialsSource, Tls
+from acemq.errors import ConfigurationError
+from acemq.jobs.stores.changes import ANY_QUEUE
+from acemq.jobs.stores.deaths import Deaths
+from acemq.jobs.stores.rules import check_new_jobs, check_page, details_of
+from acemq.jobs.stores.shared_calls import SharedCalls, SharedInserts
+from acemq.jobs.stores.sql import (
+    breakers,
+    controls,
+    dead,
+    fetching,
+    followups,
+    frozen,
+    inserting,
+    leases,
+    listing,
+    reading,
+    retaining,
+    schedules,
+    settling,
+    start_permits,
+    subqueues,
+)
+from acemq.jobs.stores.sql.ddl import job_tables_sql
+from acemq.jobs.stores.sql.rates import UsedUpLimits
+from acemq.jobs.stores.sql.results import MAX_SHARED_STEPS, NewStep, have_steps, read_results, read_steps, record_steps
+from acemq.jobs.stores.sql.rows import to_time
+from acemq.jobs.stores.sql.snapshots import latest_rows
+from acemq.jobs.stores.sql.step_runner import Runner
+from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.values import (
+    Acted,
+    Actor,
+    AttemptRecord,
+    AuditRecord,
+    BreakerReport,
+    BreakerState,
+    CancelResult,
+    Count,
+    Cursor,
+    EncodedResult,
+    Fault,
+    FencedId,
+    Fetched,
+    FetchedJob,
+    Heartbeat,
+    HeartbeatResult,
+    Inserted,
+    JobClaim,
+    JobEdit,
+    JobFetchRequest,
+    JobFilter,
+    JobOutcome,
+    JobRecord,
+    JobState,
+    JobStoreCapabilities,
+    NewJob,
+    Page,
+    Place,
+    Point,
+    Purged,
+    QueueView,
+    Rate,
+    Recovered,
+    Requeue,
+    Retention,
+    Start,
+    Succeed,
+    TaskResult,
+    Watched,
+    WorkerRecord,
+)
+from acemq.jobs.values.schedules import NewOccurrence, Occurrence, Overlap, ScheduleChange, ScheduleRecord, Tick
+from acemq.stores.sql.source import EngineSource
+
+
+class DbJobStore:
+    """Keeps jobs in PostgreSQL, MariaDB, MySQL or a SQLite file.
+
+        store = DbJobStore("sqlite:///jobs.db")
+
+    From a URL the store makes its own connections, and closes them. An engine stays the caller's.
+    """
+
+    def __init__(
+        self,
+        engine: AsyncEngine | sa.Engine | str,
+        *,
+        schema: str | None = None,
+        prefix: str = "acemq_",
+        create_schema: bool | None = None,
+        durability: Durability = "power",
+        listen: bool = True,
+        clock: Clock | None = None,
+        tls: Tls | None = None,
+        credentials: CredentialsSource | None = None,
+    ) -> None:
+        """`create_schema`: whether `open` creates missing tables. Default: only in a SQLite file.
+
+        `durability`: on SQLite `"process"` is faster, and may lose the last jobs when the power fails.
+
+        `listen`: on PostgreSQL, whether workers are notified of new jobs. Otherwise they poll. Behind PgBouncer in
+        transaction mode it must be false.
+
+        `clock`: replaces the clock of the database, for tests.
+
+        `tls` and `credentials`: those of `connect()`, if `engine` is a URL.
+        """
+        source = EngineSource(
+            engine,
+            tls,
+            credentials,
+            schema=schema,
+            prefix=prefix,
+            create_schema=create_schema,
+            durability=durability,
+            listen=listen,
+        )
+        self.deaths = Deaths()
+        self._make_runner = partial(Runner, is_own=source.is_own, clock=clock, deaths=self.deaths, **source.options)
+        self._first_engine, self._process = source.engine, os.getpid()
+        self._use(source.engine)
+        self._prefix: str = source.options["prefix"]
+        self.location = TableLocation(
+            source.engine.url, source.options["schema"], self._runner.tables.jobs.name, source.engine
+        )
+        self._used_up = UsedUpLimits(clock or SYSTEM)
+        self._next_repair = 0
+        self.name = self._runner.dialect
+        self.capabilities = JobStoreCapabilities(
+            durable=True,
+            shared=True,
+            transactional=True,
+            push=self._notifications.hears_other_processes,
+            starts_at_fetch=self._runner.fast is not None or self.name == "sqlite",
+            expiry=True,
+            debounce=True,
+        )
+
+    @property
+    def display_address(self) -> str:
+        """The database and the table of the jobs, without secrets."""
+        url, schema, table, _ = self.location
+        return f"{endpoint_of(url)} (table {'.'.join(filter(None, (schema, table)))})"
+
+    def _use(self, engine: AsyncEngine | sa.Engine) -> None:
+        self._runner = self._make_runner(engine=engine)
+        self._insert = SharedInserts(self._insert_now)
+        self._record_steps = SharedCalls(partial(self._record_steps_now, skip_locked=True), MAX_SHARED_STEPS)
+        self._have_steps = SharedCalls(self._have_steps_now, MAX_SHARED_STEPS)
+        self._notifications = self._runner.notifications
+
+    # Setup
+
+    async def open(self) -> None:
+        """Connect, and check the tables."""
+        await self._runner.open()
+
+    async def close(self) -> None:
+        await self._runner.close()
+        if (engine := self._runner.database.engine) is not self._first_engine:
+            await drop_idle(engine)
+
+    def forget_connections(self) -> None:
+        """Forget all connections without closing them, as they belong to another event loop or process.
+
+        The same holds for those of a given engine, so the store goes on with a pool of its own.
+        """
+        engine = self._first_engine
+        self._use(with_own_pool(engine) if isinstance(engine, AsyncEngine) or os.getpid() != self._process else engine)
+
+    async def create(self) -> bool:
+        """Create the tables that are missing. Safe from many processes at once."""
+        return await self._runner.create()
+
+    async def check(self) -> None:
+        await self._runner.check()
+
+    def create_table_sql(self) -> str:
+        """Return the SQL that creates the tables."""
+        return job_tables_sql(self.name, prefix=self._prefix, schema=self.location.schema)
+
+    def tables(self, metadata: sa.MetaData) -> list[sa.Table]:
+        """Add the tables to your metadata, for Alembic."""
+        return self._runner.tables.add_to(metadata)
+
+    async def now(self) -> datetime:
+        return to_time(await self._runner.read(lambda tx: tx.now))
+
+    # Enqueueing
+
+    async def insert(self, jobs: Sequence[NewJob], *, repeated: bool = False) -> list[Inserted]:
+        check_new_jobs(jobs, self.capabilities.max_payload)
+        if repeated:
+            return await self._runner.run(partial(inserting.insert_and_wake, jobs=jobs, repeated=True))
+        return await self._insert(jobs) if jobs else []
+
+    async def _insert_now(self, jobs: Sequence[NewJob]) -> list[Inserted]:
+        fast = self._runner.fast
+        done = None if fast is None else await self._runner.run_fast(partial(fast.insert, jobs=jobs))
+        if done is None:
+            return await self._runner.run(partial(inserting.insert_and_wake, jobs=jobs))
+        self._notifications.changes.notify({job.queue for job in jobs})
+        return done
+
+    async def insert_in(self, within: AsyncTransaction, jobs: Sequence[NewJob]) -> list[Inserted]:
+        """Store jobs that exist once the caller's transaction is committed."""
+        check_new_jobs(jobs, self.capabilities.max_payload)
+        return await self._runner.join(within, partial(inserting.insert_and_wake, jobs=jobs))
+
+    def insert_in_sync(self, within: SyncTransaction, jobs: Sequence[NewJob]) -> list[Inserted]:
+        check_new_jobs(jobs, self.capabilities.max_payload)
+        return self._runner.join_sync(within, partial(inserting.insert_and_wake, jobs=jobs))
+
+    # Running
+
+    async def fetch(self, request: JobFetchRequest) -> Fetched:
+        seen = self._notifications.changes.latest
+        if (fetched := await self._fetch_fast(request)) is None:
+            fetched = await self._runner.run(partial(fetching.fetch, request=request))
+            self._used_up.note(fetched)
+        return replace(fetched, seen=seen)
+
+    async def _fetch_fast(self, request: JobFetchRequest) -> Fetched | None:
+        if (fast := self._runner.fast) is None or request.most <= 0:
+            return None
+        asked = self._used_up.leave_out(request)
+        found = await self._runner.run_fast(partial(fast.fetch, request=asked))
+        return found if asked is request or (found and found.jobs) else None  # a worker waits only after a full look
+
+    async def wait(self, queues: Sequence[str], timeout: timedelta, *, since: int | None = None) -> bool:
+        return await self._runner.wait(queues, timeout, since)
+
+    async def fetched(self, fetch_id: str) -> list[FetchedJob]:
+        return await self._runner.run(partial(fetching.fetched, fetch_id=fetch_id))
+
+    async def start(self, starts: Sequence[Start]) -> list[bool]:
+        fast = self._runner.fast if starts else None
+        done = None if fast is None else await self._runner.run_fast(partial(fast.start, starts=starts))
+        return await self._runner.run(partial(leases.start, starts=starts)) if done is None else done
+
+    async def undo_starts(self, worker: str, fetch_id: str) -> None:
+        await self._runner.run(partial(start_permits.undo_starts, worker=worker, fetch_id=fetch_id))
+
+    async def release(self, jobs: Sequence[FencedId]) -> list[bool]:
+        return await self._runner.run(partial(_release, jobs=jobs))
+
+    async def heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:
+        return await self._runner.run(partial(leases.heartbeat, heartbeat=heartbeat))
+
+    def standby_heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:
+        return self._runner.run_apart(partial(leases.standby_heartbeat, heartbeat=heartbeat))
+
+    async def watch(self, worker: str, queues: Sequence[str]) -> Watched:
+        return await self._runner.read(partial(leases.watch, worker=worker, queues=queues))
+
+    async def unregister(self, worker: str) -> None:
+        await self._runner.run(partial(leases.unregister, worker=worker))
+
+    # Results and steps
+
+    async def results(self, ids: Sequence[str]) -> dict[str, TaskResult]:
+        return await self._runner.read(partial(read_results, ids=ids))
+
+    async def record_step(self, job: FencedId, name: str, result: EncodedResult) -> bool:
+        step = [NewStep(job, name, result)]
+        # A caller's open transaction may lock the job. Only this step waits for that.
+        return all(await self._record_steps(step)) or all(await self._record_steps_now(step, skip_locked=False))
+
+    async def _record_steps_now(self, steps: Sequence[NewStep], *, skip_locked: bool) -> list[bool]:
+        return await self._runner.run(partial(record_steps, steps=steps, skip_locked=skip_locked))
+
+    async def steps(self, job_id: str) -> dict[str, EncodedResult]:
+        if not any(await self._have_steps([job_id])):  # as for most runs, which can share the question
+            return {}
+        return await self._runner.read(partial(read_steps, job_id=job_id))
+
+    async def _have_steps_now(self, ids: Sequence[str]) -> list[bool]:
+        return await self._runner.read(partial(have_steps, ids=ids))
+
+    # Ends of runs
+
+    async def settle(self, outcomes: Sequence[JobOutcome]) -> list[bool]:
+        fast = self._runner.fast if outcomes else None
+        if fast is None:
+            settled = await self._runner.run(partial(settling.settle, outcomes=outcomes))
+        else:
+            done = await self._runner.run_fast(partial(fast.settle, outcomes=outcomes))
+            left = [outcome for outcome, each in zip(outcomes, done, strict=True) if each is None]
+            rest = iter(await self._runner.run(partial(settling.settle, outcomes=left)) if left else ())
+            settled = [next(rest) if each is None else each for each in done]
+        self._notifications.wake()  # a cap or a half-open breaker has room again
+        return settled
+
+    async def finish_in(self, within: AsyncTransaction, done: Succeed) -> bool:
+        """Record a job as succeeded together with the work in the caller's transaction.
+
+        `False`: the run has lost the job, and the transaction should be rolled back.
+        """
+        return await self._runner.join(within, partial(_finish, done=done))
+
+    def finish_in_sync(self, within: SyncTransaction, done: Succeed) -> bool:
+        return self._runner.join_sync(within, partial(_finish, done=done))
+
+    async def recover(self, most: int) -> Recovered:
+        if self.name == "postgresql":
+            await self._runner.read(lambda tx: frozen.end_transactions(tx.connection))
+        return await self._runner.run(partial(settling.recover, most=most))
+
+    async def claim(self, task: str, key: str, job: FencedId) -> JobClaim:
+        return await self.claim_with_aliases(task, (), key, job)
+
+    async def claim_with_aliases(self, task: str, aliases: Sequence[str], key: str, job: FencedId) -> JobClaim:
+        return await self._runner.run(partial(settling.claim, names=(task, *aliases), key=key, job=job))
+
+    async def report(self, reports: Sequence[BreakerReport]) -> list[BreakerState]:
+        return await self._runner.run(partial(breakers.report, reports=reports))
+
+    # Schedules
+
+    async def schedule(self, name: str, node: str = "") -> ScheduleRecord | None:
+        return await self._runner.read(partial(schedules.get, name=name, node=node))
+
+    async def schedules(self, after: str | None, most: int, node: str = "") -> list[ScheduleRecord]:
+        check_page(most)
+        return await self._runner.read(partial(schedules.page, after=after, most=most, node=node))
+
+    async def save_schedule(self, change: ScheduleChange) -> bool:
+        return await self._runner.run(partial(schedules.save, change=change))
+
+    async def remove_schedule(self, name: str, revision: int, actor: Actor) -> bool:
+        return await self._runner.run(partial(schedules.remove, name=name, revision=revision, actor=actor))
+
+    async def tick(self, tick: Tick) -> list[Occurrence] | None:
+        return await self._runner.run(partial(schedules.tick, tick=tick))
+
+    async def trigger(self, run: NewOccurrence, overlap: Overlap, actor: Actor) -> None:
+        await self._runner.run(partial(schedules.trigger, run=run, overlap=overlap, actor=actor))
+
+    async def occurrences(self, name: str, after: Cursor | None, most: int) -> Page[Occurrence]:
+        check_page(most)
+        return await self._runner.read(partial(schedules.occurrences, name=name, after=after, most=most))
+
+    # Readers
+
+    async def get(self, job_id: str) -> JobRecord | None:
+        return await self._runner.read(partial(reading.get, job_id=job_id))
+
+    async def state_of_job(self, job_id: str) -> JobState | None:
+        return await self._runner.read(partial(reading.state, job_id=job_id))
+
+    async def attempts(self, job_id: str) -> list[AttemptRecord]:
+        return await self._runner.read(partial(reading.attempts, job_id=job_id))
+
+    async def page(self, place: Place, match: JobFilter, after: Cursor | None, most: int) -> Page[JobRecord]:
+        return await self._runner.read(partial(listing.page, place=place, match=match, after=after, most=most))
+
+    async def count(self, place: Place, match: JobFilter, ceiling: int) -> Count:
+        return await self._runner.read(partial(listing.count, place=place, match=match, ceiling=ceiling))
+
+    async def queues(self) -> list[QueueView]:
+        return await self._runner.read(listing.queues)
+
+    async def faults(self, match: JobFilter, newest: int) -> list[Fault]:
+        return await self._runner.read(partial(listing.faults, match=match, newest=newest))
+
+    async def series(self, since: datetime, step: timedelta, queue: str | None) -> list[Point]:
+        return await self._runner.read(partial(listing.series, since=since, step=step, queue=queue))
+
+    async def breakers(self) -> list[BreakerState]:
+        return await self._runner.read(breakers.breakers)
+
+    async def workers(self) -> list[WorkerRecord]:
+        return await self._runner.read(reading.workers)
+
+    async def live_workers(self) -> list[WorkerRecord]:
+        return await self._runner.read(reading.live_workers)
+
+    async def audit(self, after: Cursor | None, most: int, target: str | None = None) -> Page[AuditRecord]:
+        return await self._runner.read(partial(listing.audit, after=after, most=most, target=target))
+
+    # Operators
+
+    async def pause(self, queue: str, actor: Actor, note: str = "") -> bool:
+        is_new = await self._runner.run(partial(controls.pause, queue=queue, actor=actor, note=note))
+        if self._runner.dialect == "postgresql":  # where a fetch from before the pause may still start jobs
+            # One at a time: while this waits for one worker, it must not block the heartbeats of others.
+            for worker in await self._runner.read(partial(start_permits.holders, queue=queue)):
+                await self._runner.run(partial(start_permits.revoke, worker=worker))
+        await self._runner.run(partial(controls.release_fetched, queue=queue))
+        return is_new
+
+    async def resume(self, queue: str, actor: Actor) -> bool:
+        return await self._runner.run(partial(controls.resume, queue=queue, actor=actor))
+
+    async def cap(self, queue: str, most: int | None, revision: int, actor: Actor) -> int:
+        return await self._runner.run(partial(controls.cap, queue=queue, most=most, revision=revision, actor=actor))
+
+    async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
+        return await self._runner.run(partial(controls.limit, queue=queue, rate=rate, actor=actor))
+
+    async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult:
+        return await self._runner.run(partial(controls.cancel, job_id=job_id, actor=actor, note=note))
+
+    async def edit(self, edit: JobEdit, actor: Actor) -> JobRecord:
+        return await self._runner.run(partial(controls.edit, edit=edit, actor=actor))
+
+    async def force_breaker(self, task: str, open_: bool, actor: Actor) -> BreakerState:
+        return await self._runner.run(partial(breakers.force, task=task, open_=open_, actor=actor))
+
+    async def edit_dead(self, edit: JobEdit, actor: Actor) -> JobRecord:
+        return await self._runner.run(partial(dead.edit_dead, edit=edit, actor=actor))
+
+    async def requeue(self, ids: Sequence[str], how: Requeue, actor: Actor) -> Acted:
+        return await self._runner.run(partial(dead.requeue, ids=ids, how=how, actor=actor))
+
+    async def purge(self, place: Place, ids: Sequence[str], actor: Actor) -> Acted:
+        return await self._runner.run(partial(dead.purge, place=place, ids=ids, actor=actor))
+
+    async def reveal(self, job_id: str, actor: Actor) -> JobRecord | None:
+        if (record := await self.get(job_id)) is not None:
+            await self._runner.run(lambda tx: controls.write_audit(tx, actor, "reveal", job_id, affected=[job_id]))
+        return record
+
+    async def record_act(self, actor: Actor, action: str, target: str, acted: Acted, detail: str = "") -> None:
+        await self._runner.run(lambda tx: controls.write_audit(tx, actor, action, target, **details_of(acted, detail)))
+
+    # Retention
+
+    async def keep(self, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
+        await self._runner.run(partial(retaining.keep, queue=queue, done=done, dead=dead, actor=actor))
+
+    async def lease_retention(self, worker: str, lease: timedelta) -> timedelta:
+        return await self._runner.run(partial(retaining.take_lease, worker=worker, lease=lease))
+
+    async def purge_expired(self, retention: Retention, most: int) -> Purged:
+        purged = await self._runner.run(partial(retaining.purge_expired, retention=retention, most=most))
+        if (now := await self._runner.read(lambda tx: tx.now)) >= self._next_repair:
+            self._next_repair = now + subqueues.REPAIR_INTERVAL
+            used = await self._runner.read(subqueues.in_use)  # apart, so that SQLite's writers need not wait
+            await self._runner.run(partial(subqueues.repair, used=used))
+            if missed := await self._runner.read(followups.find_missed):
+                await self._runner.run(lambda tx: tx.followups.update(deepcopy(missed)))  # a try uses its sets up
+        return purged
+
+
+def _finish(tx: JobTransaction, done: Succeed) -> bool:
+    if is_borrowed(tx.connection.engine):
+        raise ConfigurationError(
+            "finish_in cannot see whether a connection of a driver commits; give a SQLAlchemy session or connection"
+        )
+    with latest_rows(tx.connection):
+        if is_done := settling.finish(tx, done):
+            refuse_commit_after_rollback(tx.connection)  # or the job would succeed without its work
+        return is_done
+
+
+def _release(tx: JobTransaction, jobs: Sequence[FencedId]) -> list[bool]:
+    tx.wakes.add(ANY_QUEUE)
+    return fetching.release(tx, jobs)

@@ -1,0 +1,186 @@
+"""One transaction on the tables of a job store, on any database."""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
+from itertools import islice
+from typing import Any, Literal, TypeAlias, TypeVar, cast
+
+import sqlalchemy as sa
+from sqlalchemy.dialects import mysql, postgresql, sqlite
+
+from acemq._drivers.sql.dialects import find_dialect
+from acemq.jobs.stores.deaths import Death
+from acemq.jobs.stores.rules import FENCE_EPOCH, FENCE_TICK
+from acemq.jobs.stores.sql.mysql_batches import change_rows
+from acemq.jobs.stores.sql.rows import Row, Values, to_text
+from acemq.jobs.stores.sql.tables import MYSQL, JobTables
+
+T = TypeVar("T")
+Followup: TypeAlias = Literal["lock", "parent", "dependant"]
+"""What has to be looked at: a lock, the waits for a job, or the waits of a job."""
+
+ROWS_PER_STATEMENT = 999
+"""Databases limit the parameters of a statement. MariaDB turns a list of 1,000 into a join."""
+_BY_PRIMARY_KEY = "FORCE INDEX (PRIMARY)"
+"""MySQL would rather read all of a small table, and then wait for each row of a caller's open transaction."""
+
+
+class JobTransaction:
+    """Runs statements on a connection that is in a transaction. Whoever began that ends it."""
+
+    def __init__(
+        self, connection: sa.Connection, tables: JobTables, now: int | None, *, is_callers: bool = False
+    ) -> None:
+        """`now`: the time, unless that of the database counts."""
+        self.connection, self.tables = connection, tables
+        self.dialect = connection.dialect.name
+        self.wakes: set[str] = set()
+        """Queues whose workers are to fetch after the commit."""
+        self.deaths: list[Death] = []
+        """To be announced after the commit."""
+        self.followups: defaultdict[Followup, set[str]] = defaultdict(set)
+        self.is_callers = is_callers
+        """Whether the application has begun the transaction."""
+        self._given_now = now
+
+    @cached_property
+    def now(self) -> int:
+        """Microseconds since 1970 when the transaction first asked."""
+        if self._given_now is not None:
+            return self._given_now
+        if self.dialect == "sqlite":
+            return time.time_ns() // 1_000
+        return int(self.connection.exec_driver_sql(f"SELECT {find_dialect(self.dialect).statement_now}").scalar_one())
+
+    @property
+    def least_fence(self) -> int:
+        """The smallest fencing token that a fetch may give now. Under the clock of a test, tokens only count."""
+        return 0 if self._given_now is not None else (self.now - FENCE_EPOCH) // FENCE_TICK
+
+    def all(self, statement: sa.Executable, values: Values | None = None) -> Sequence[Row]:
+        result = self.connection.execute(statement, values)
+        names = tuple(map(str, result.keys()))
+        return [dict(zip(names, row, strict=True)) for row in result.all()]
+
+    def first(self, statement: sa.Executable) -> Row | None:
+        return cast("Row | None", self.connection.execute(statement).mappings().first())
+
+    def change(self, statement: sa.Executable, values: Any = None) -> int:
+        """Return how many rows have changed."""
+        return self.connection.execute(statement, values).rowcount
+
+    def insert(self, table: sa.Table, rows: Sequence[Values]) -> None:
+        if rows:
+            self.connection.execute(sa.insert(table), rows)
+
+    def insert_missing(self, table: sa.Table, rows: Sequence[Values]) -> None:
+        """Insert the rows whose key is not there yet."""
+        if not rows:
+            return
+        made, key = self.dialect_insert(table), table.primary_key.columns[0]
+        if self.dialect in MYSQL:  # IGNORE would hide other errors, and its warnings bring the keys into the log
+            self.connection.execute(made.on_duplicate_key_update({key.name: key}), rows)
+        else:
+            self.connection.execute(made.on_conflict_do_nothing(), rows)
+
+    def insert_or_replace(
+        self, table: sa.Table, rows: Sequence[Values], may_replace: Callable[[Any], sa.ColumnElement[bool]]
+    ) -> None:
+        """Insert the rows, or lock those with their keys. `may_replace` gets the columns of the new row.
+
+        MySQL decides anew for each column, in the order of the row: only the last may make the condition false.
+        """
+        if not rows:
+            return
+        made, keys = self.dialect_insert(table), table.primary_key.columns.keys()
+        new = made.inserted if self.dialect in MYSQL else made.excluded
+        changes = {name: new[name] for name in rows[0] if name not in keys}
+        if self.dialect in MYSQL:
+            pairs = [(name, sa.func.if_(may_replace(new), value, table.c[name])) for name, value in changes.items()]
+            # With the time of `has_expired` in its text, the statement never comes again.
+            uncached = {"compiled_cache": None}
+            self.connection.execute(made.on_duplicate_key_update(pairs), rows, execution_options=uncached)
+        else:
+            self.connection.execute(
+                made.on_conflict_do_update(index_elements=keys, set_=changes, where=may_replace(new)), rows
+            )
+
+    def has_expired(self, table: sa.Table) -> sa.ColumnElement[bool]:
+        """On MySQL the time is not bound: its drivers batch an INSERT only if all parameters belong to the rows."""
+        return table.c.expires_at <= (sa.literal_column(str(self.now)) if self.dialect in MYSQL else self.now)
+
+    def dialect_insert(self, table: sa.Table) -> Any:
+        """Return an INSERT with the dialect's own clauses for a key that is there."""
+        dialects = {"postgresql": postgresql, "sqlite": sqlite}
+        return mysql.insert(table) if self.dialect in MYSQL else dialects[self.dialect].insert(table)
+
+    def upsert(self, table: sa.Table, row: Values, changes: Mapping[str, Any] | None = None) -> None:
+        """Insert the row, or change the one with its key."""
+        keys = [column.name for column in table.primary_key]
+        made = self.dialect_insert(table).values(row)
+        given = {name: value for name, value in row.items() if name not in keys} if changes is None else changes
+        if self.dialect in MYSQL:
+            self.connection.execute(made.on_duplicate_key_update(**given))
+        else:
+            self.connection.execute(made.on_conflict_do_update(index_elements=keys, set_=given))
+
+    def lock(self, statement: Any, *, skip: bool = False) -> Sequence[Row]:
+        """Read rows and lock them until the end of the transaction. SQLite locks the whole file instead.
+
+        `skip`: leave out those that another transaction has locked. Without it, the statement must name its rows
+        by their primary key.
+        """
+        return self.all((statement if skip else self.through_key(statement)).with_for_update(skip_locked=skip))
+
+    def through_key(self, select: Any) -> Any:
+        """Make a SELECT that locks find its rows by their primary key."""
+        if self.dialect not in MYSQL:
+            return select
+        return select.with_hint(select.selected_columns[0].table, _BY_PRIMARY_KEY)
+
+    def delete(self, column: sa.Column[Any], values: Iterable[str], *where: sa.ColumnElement[bool]) -> None:
+        """Delete the rows with these values in a column."""
+        table = column.table
+        for chunk in chunks(sorted(values)):
+            if self.dialect not in MYSQL:
+                self.change(sa.delete(table).where(self.by_id(table, chunk, column.name), *where))
+            elif (keys := table.primary_key.columns.keys()) == [column.name]:
+                self.delete_each(table, [{column.name: value} for value in chunk], *where)
+            else:
+                found = sa.select(*table.c[*dict.fromkeys((*keys, column.name))])
+                self.delete_each(table, self.all(found.where(self.by_id(table, chunk, column.name), *where)), *where)
+
+    def delete_each(self, table: sa.Table, rows: Sequence[Row], *where: sa.ColumnElement[bool]) -> None:
+        """Delete the rows with these values, among which is the primary key."""
+        for chunk in chunks(rows):
+            if self.dialect in MYSQL:
+                change_rows(self.connection, table, chunk, (), where)
+            else:
+                same = (table.c[name] == sa.bindparam(name) for name in chunk[0])
+                self.change(sa.delete(table).where(*same, *where), [dict(row) for row in chunk])
+
+    def update_each(self, table: sa.Table, rows: Sequence[Row], *where: sa.ColumnElement[bool]) -> None:
+        """Find each row by its primary key, and give it its other values. All name the same columns."""
+        keys = table.primary_key.columns.keys()
+        for chunk in chunks(rows):
+            if self.dialect in MYSQL:
+                change_rows(self.connection, table, chunk, [name for name in chunk[0] if name not in keys], where)
+            else:
+                same = (table.c[name] == sa.bindparam(f"old_{name}") for name in keys)
+                given = [{f"old_{name}" if name in keys else name: row[name] for name in row} for row in chunk]
+                self.change(sa.update(table).where(*same, *where), given)
+
+    def by_id(self, table: sa.Table, ids: Iterable[str], column: str = "id") -> sa.ColumnElement[bool]:
+        if self.dialect == "sqlite":  # a parameter for each id would take SQLAlchemy longer than the statement runs
+            return table.c[column].in_(sa.select(sa.func.json_each(to_text(list(ids))).table_valued("value")))
+        return table.c[column].in_(sa.bindparam(None, list(ids), expanding=True))
+
+
+def chunks(items: Iterable[T], most: int = ROWS_PER_STATEMENT) -> Iterator[list[T]]:
+    left = iter(items)
+    while chunk := list(islice(left, most)):
+        yield chunk

@@ -1,0 +1,55 @@
+"""Groups dead jobs into faults, and sums the minutes of a series. Every job store uses these functions."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+from datetime import UTC, datetime, timedelta
+from typing import TypeAlias
+
+from msgspec.structs import replace
+
+from acemq.jobs.stores.saga_reasons import as_read
+from acemq.jobs.values import Cursor, DeadReason, Fault, Point
+
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+
+Cause: TypeAlias = tuple[str, str, str | None]
+"""Fault, reason and error type of a dead job."""
+
+
+def group_faults(newest_first: Iterable[tuple[Cause, Cursor]]) -> list[Fault]:
+    """Return the faults of dead jobs, the largest first. They have no text: the store reads that of each sample."""
+    groups: defaultdict[Cause, list[Cursor]] = defaultdict(list)
+    for cause, job in newest_first:
+        groups[cause].append(job)
+    faults = (
+        Fault(
+            fault=fault,
+            reason=DeadReason(reason),
+            error_type=error_type,
+            text=None,
+            count=len(jobs),
+            first=jobs[-1].at,
+            last=jobs[0].at,
+            sample=jobs[0].id,
+        )
+        for (fault, reason, error_type), jobs in groups.items()
+    )
+    return sorted(map(as_read, faults), key=lambda fault: (-fault.count, fault.fault))
+
+
+def sum_series(minutes: Iterable[Point], step: timedelta) -> list[Point]:
+    """Return one point for each step of time, queue, task and outcome, in that order."""
+    points: dict[tuple[datetime, str, str, str], Point] = {}
+    for each in minutes:
+        at = each.at - (each.at - _EPOCH) % step
+        key = at, each.queue, each.task, each.outcome
+        if (known := points.get(key)) is None:
+            points[key] = replace(each, at=at)
+        else:
+            longest = max(known.longest, each.longest)
+            points[key] = replace(
+                known, count=known.count + each.count, total=known.total + each.total, longest=longest
+            )
+    return [points[key] for key in sorted(points)]

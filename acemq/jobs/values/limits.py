@@ -1,0 +1,155 @@
+"""Rate limits, circuit breakers, retention, and the capabilities of a store."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import Literal
+
+import msgspec
+
+from acemq.core.clock import check_duration
+from acemq.errors import ConfigurationError
+
+MAX_STARTS_PER_PERIOD = 1_000_000
+"""A store remembers each start of the last period."""
+SHORTEST_PERIOD, LONGEST_PERIOD = timedelta(milliseconds=1), timedelta(days=366)
+LONGEST_RETENTION = timedelta(days=36_530)
+
+
+class Rate(msgspec.Struct, frozen=True):
+    """A rate limit: all workers together start at most `starts` jobs in any period of the length `per`."""
+
+    starts: int
+    per: timedelta
+
+    def __post_init__(self) -> None:
+        if type(self.starts) is not int or not 0 < self.starts <= MAX_STARTS_PER_PERIOD:
+            advice = "; to start no jobs, pause the queue" if self.starts == 0 else ""
+            raise ConfigurationError(
+                f"starts={self.starts!r} of a rate must be a whole number from 1 to {MAX_STARTS_PER_PERIOD:,}{advice}"
+            )
+        if not SHORTEST_PERIOD <= check_duration("per", self.per) <= LONGEST_PERIOD:
+            raise ConfigurationError(f"per={self.per} of a rate must be from 1 ms to {LONGEST_PERIOD.days} days")
+
+    def __str__(self) -> str:
+        return f"{self.starts} per {self.per.total_seconds():.10g} s"
+
+
+class RateLimit(msgspec.Struct, frozen=True):
+    """A rate, and the key under which a store counts its starts. A task and its aliases have one key."""
+
+    key: str
+    rate: Rate
+
+
+def task_rate_key(task: str) -> str:
+    return f"task:{task}"
+
+
+def queue_rate_key(queue: str) -> str:
+    return f"queue:{queue}"
+
+
+class Breaker(msgspec.Struct, frozen=True, kw_only=True):
+    """Limits of a task's circuit breaker, which all workers share.
+
+    It opens after `failures` failed attempts within the time `within`, if they are at least `ratio` of those that
+    ended. After `open_for`, `probes` jobs may run at once; `successes` of them close it again.
+    """
+
+    failures: int = 5
+    within: timedelta = timedelta(minutes=1)
+    ratio: float = 0.5
+    open_for: timedelta = timedelta(seconds=30)
+    probes: int = 1
+    successes: int = 1
+
+    def __post_init__(self) -> None:
+        for name in ("failures", "probes", "successes"):
+            if not isinstance(count := getattr(self, name), int) or not 0 < count < 2**31:
+                raise ConfigurationError(f"{name}={count!r} must be 1 or more, and a whole number below 2**31")
+        if not 0 < self.ratio <= 1:
+            raise ConfigurationError(f"ratio={self.ratio} must be above 0 and at most 1")
+        check_duration("within", self.within)
+        check_duration("open_for", self.open_for)
+
+
+class BreakerReport(msgspec.Struct, frozen=True, kw_only=True):
+    """How runs of a task have ended since the worker's last report."""
+
+    task: str
+    breaker: Breaker
+    generation: int
+    """Generation of the breaker at the fetch. A report from before the last opening changes nothing."""
+    failed: int = 0
+    succeeded: int = 0
+
+
+class BreakerState(msgspec.Struct, frozen=True, kw_only=True):
+    """The circuit breaker of a task, as the store has it."""
+
+    task: str
+    state: Literal["closed", "open", "half_open"] = "closed"
+    generation: int = 0
+    """Grows with each opening."""
+    until: datetime | None = None
+    """When it becomes half-open. `None` while an operator keeps it open."""
+    forced_by: str | None = None
+
+
+class Retention(msgspec.Struct, frozen=True, kw_only=True):
+    """How long ended jobs and records about them are kept."""
+
+    done: timedelta | None = timedelta(days=7)
+    dead: timedelta | None = timedelta(days=30)
+    audit: timedelta | None = timedelta(days=90)
+    series: timedelta | None = timedelta(days=8)
+    occurrences: timedelta | None = timedelta(days=90)
+    every: timedelta = timedelta(minutes=10)
+
+    def __post_init__(self) -> None:
+        for name in ("done", "dead", "audit", "series", "occurrences"):
+            kept = getattr(self, name)
+            if kept is not None and check_duration(name, kept) > LONGEST_RETENTION:
+                raise ConfigurationError(f"{name}={kept} must be at most 100 years; None keeps rows for ever")
+        check_duration("every", self.every)
+        if self.dead is not None and (self.done is None or self.dead < self.done):
+            raise ConfigurationError(f"dead={self.dead} must not be shorter than done={self.done}; set both")
+
+
+class Purged(msgspec.Struct, frozen=True, kw_only=True):
+    """How many rows one call of `purge_expired` has deleted."""
+
+    done: int = 0
+    dead: int = 0
+    keys: int = 0
+    other: int = 0
+    is_cut_short: bool = False
+    """The store has stopped at a limit of its own, and has more to delete."""
+
+    @property
+    def total(self) -> int:
+        return self.done + self.dead + self.keys + self.other
+
+
+class JobStoreCapabilities(msgspec.Struct, frozen=True, kw_only=True):
+    """The abilities and limits of a job store."""
+
+    durable: bool
+    """Accepted jobs survive the death of every process."""
+    shared: bool
+    """Several processes may use the store at once."""
+    transactional: bool
+    """Jobs can be enqueued and finished in the caller's transaction."""
+    push: bool
+    """The store notifies workers in other processes without polling."""
+    starts_at_fetch: bool = False
+    """A fetch with a `StartPermit` may start its jobs. The store has `undo_starts`."""
+    expiry: bool = False
+    """A fetched job can be buried as `expired`, and a fetch sets `is_requeued`."""
+    debounce: bool = False
+    """`insert` follows `Dedupe.replace`."""
+    max_active: int | None = None
+    """Most jobs that are pending, fetched or running. Beyond it, `insert` raises `StoreFullError`."""
+    max_payload: int = 1_000_000
+    """Most bytes of arguments and headers. Beyond it, `insert` raises `JobRefusedError`."""

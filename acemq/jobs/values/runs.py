@@ -1,0 +1,271 @@
+"""The values with which a worker fetches, starts and settles jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime, timedelta
+from typing import Literal, TypeAlias
+
+import msgspec
+
+from acemq.jobs.values.job import DeadReason
+from acemq.jobs.values.limits import RateLimit
+
+MAX_RESULT_BYTES = 65_536
+"""Before base64, which makes a payload that is not text a third longer."""
+STEP_NAME_LIMIT = 128
+
+
+class FencedId(msgspec.Struct, frozen=True, order=True, gc=False):
+    """One run of a job: its id, and the fencing token of the fetch."""
+
+    id: str
+    fence: int
+
+
+class TaskLimits(msgspec.Struct, frozen=True):
+    """The limits of a task in the worker's program."""
+
+    task: str
+    max_attempts: int | None
+    max_age: timedelta | None
+    retry_after_crash: bool
+
+
+class StartPermit(msgspec.Struct, frozen=True, kw_only=True):
+    """Allows a fetch to start jobs, which saves the call of `start`.
+
+    It covers only starts that can be undone without a trace: first attempts that were stored with the limits in
+    `tasks`, and free no dedupe key. It ends with the worker's next heartbeat, a pause, or `undo_starts`.
+    """
+
+    heartbeat_at: datetime
+    """`now` of the worker's last heartbeat."""
+    lease: timedelta
+    """Of that heartbeat, and of the started jobs."""
+    tasks: frozenset[TaskLimits]
+
+
+class JobFetchRequest(msgspec.Struct, frozen=True, kw_only=True):
+    fetch_id: str
+    """Finds the jobs again if the response is lost."""
+    worker: str
+    node: str = ""
+    queues: tuple[str, ...]
+    tasks: frozenset[str]
+    """Names of the tasks that the worker knows. It never gets a job of another task."""
+    most: int
+    lease: timedelta
+    rotation: int = 0
+    """Index of the queue that comes first among those of equal priority."""
+    rates: Mapping[str, RateLimit] = {}
+    """Rate limits by task name. A fetch takes no more jobs than could start now, but counts none."""
+    start: StartPermit | None = None
+
+
+class FetchedJob(msgspec.Struct, frozen=True, gc=False):
+    job: FencedId
+    task: str
+    queue: str
+    priority: int
+    attempt: int
+    """Number of earlier runs that counted as attempts."""
+    max_attempts: int | None
+    due_at: datetime
+    created_at: datetime
+    scheduled_for: datetime
+    payload: str
+    content_type: str
+    headers: Mapping[str, str]
+    tags: tuple[str, ...]
+    created_by: str | None
+    occurrence: str | None = None
+    after: tuple[str, ...] = ()
+    breaker: int | None = None
+    """Generation of the task's circuit breaker, for the report of how the run ended."""
+    is_started: bool = False
+    """The fetch has started the job."""
+    is_requeued: bool = False
+    """The job was dead once, so its expiry no longer counts."""
+
+
+class Fetched(msgspec.Struct, frozen=True, kw_only=True):
+    jobs: tuple[FetchedJob, ...] = ()
+    next_due: datetime | None = None
+    """When the next job of these queues and tasks is due, or allowed by its rate limit, if the store knows."""
+    used_up: frozenset[str] = frozenset()
+    """Keys of rate limits that allow no start before `next_due`, if the store knows."""
+    contended: bool = False
+    """Another worker is counting the running jobs of a queue with a cap: fetch again in 20 to 60 ms."""
+    now: datetime
+    seen: int = 0
+    """Number of the last notification before the fetch. With it, `wait` misses none that came after."""
+    is_partial: bool = False
+    """The store has not looked at all jobs, and will at `next_due`. Some may be due although it returns none."""
+
+
+class Start(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """A fetched job to be started, with the limits of its task in the worker's program."""
+
+    job: FencedId
+    lease: timedelta
+    max_attempts: int | None
+    max_age: timedelta | None
+    retry_after_crash: bool
+    rate: RateLimit | None = None
+
+
+class Progress(msgspec.Struct, frozen=True):
+    percent: int | None = None
+    note: str | None = None
+
+
+class WorkerRecord(msgspec.Struct, frozen=True, kw_only=True):
+    """A worker as it described itself in its last heartbeat."""
+
+    id: str
+    node: str
+    host: str
+    pid: int
+    version: str
+    queues: tuple[str, ...]
+    tasks: tuple[str, ...]
+    concurrency: int
+    in_flight: int
+    state: Literal["working", "draining"] = "working"
+    started_at: datetime
+    heartbeat_at: datetime | None = None
+    """Set by the store."""
+    longest_block: timedelta = timedelta()
+    """Longest time that a handler has blocked the worker's event loop."""
+
+
+class Heartbeat(msgspec.Struct, frozen=True, kw_only=True):
+    """Says that a worker is alive, and renews the leases of its jobs."""
+
+    worker: WorkerRecord
+    jobs: tuple[FencedId, ...]
+    lease: timedelta
+    progress: Mapping[FencedId, Progress] = {}
+
+
+class HeartbeatResult(msgspec.Struct, frozen=True, kw_only=True):
+    kept: frozenset[FencedId]
+    """The jobs that the worker still has."""
+    cancels: Mapping[FencedId, str] = {}
+    """Who has requested the cancellation of which job."""
+    now: datetime
+
+
+class Watched(msgspec.Struct, frozen=True, kw_only=True):
+    """Cancel requests and pauses, to which a worker must react at once."""
+
+    cancels: Mapping[FencedId, str] = {}
+    paused: frozenset[str] = frozenset()
+
+
+class EncodedResult(msgspec.Struct, frozen=True):
+    payload: str
+    content_type: str
+
+
+class KeptResult(msgspec.Struct, frozen=True):
+    """The result of a job that succeeds, and how long the store is to keep it."""
+
+    value: EncodedResult
+    keep: timedelta
+
+
+class TaskResult(msgspec.Struct, frozen=True):
+    """The result of an archived job, and the task whose annotation decodes it."""
+
+    task: str
+    value: EncodedResult
+
+
+class FailureText(msgspec.Struct, frozen=True, kw_only=True):
+    """A failure as text, cut to the limits."""
+
+    error_type: str
+    text: str
+    traceback: str = ""
+    fault: str = ""
+    """Hash of task, reason, error type and place in the user's code. Failures with one cause have the same."""
+
+
+class CompletedKey(msgspec.Struct, frozen=True):
+    """An idempotency key whose work is done, and how long that is remembered."""
+
+    key: str
+    retention: timedelta
+
+
+class Succeed(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    job: FencedId
+    completed: CompletedKey | None = None
+    duplicate_of: str | None = None
+    """The job that had completed the idempotency key. This one did not run."""
+    note: str = ""
+    result: KeptResult | None = None
+
+
+class Retry(msgspec.Struct, frozen=True, kw_only=True):
+    """Run the job again after `delay`. Beyond its limit of attempts or its maximum age, the store makes it dead."""
+
+    job: FencedId
+    delay: timedelta
+    reason: DeadReason
+    """Why the job is dead if this was its last attempt."""
+    failure: FailureText
+
+
+class GiveBack(msgspec.Struct, frozen=True, kw_only=True):
+    """Return a job that a shutdown has interrupted. The attempt does not count."""
+
+    job: FencedId
+    most: int = 20
+    """After this many interruptions the job is dead."""
+
+
+class Snooze(msgspec.Struct, frozen=True, kw_only=True):
+    """Run the job later. The attempt does not count."""
+
+    job: FencedId
+    delay: timedelta
+
+
+class Bury(msgspec.Struct, frozen=True, kw_only=True):
+    """Make the job dead."""
+
+    job: FencedId
+    reason: DeadReason
+    failure: FailureText | None = None
+    abandoned: bool = False
+    """The handler ignored its cancellation, and may still run."""
+
+
+JobOutcome: TypeAlias = Succeed | Retry | GiveBack | Snooze | Bury
+
+
+class Recovered(msgspec.Struct, frozen=True, kw_only=True):
+    """How many jobs of lost workers one call has recovered, by what happened to them."""
+
+    released: int = 0
+    retried: int = 0
+    zombie: int = 0
+    exhausted: int = 0
+    expired: int = 0
+    cancelled: int = 0
+    node_missing: int = 0
+
+    @property
+    def total(self) -> int:
+        return sum(msgspec.structs.astuple(self))
+
+
+class JobClaim(msgspec.Struct, frozen=True):
+    """Answer to a claim of an idempotency key."""
+
+    answer: Literal["claimed", "duplicate", "in_progress"]
+    job_id: str | None = None
+    """The job that has completed the key, or is working on it."""

@@ -1,0 +1,232 @@
+"""Receives the requests on `acemq.control` in a private queue, and answers them."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+from collections.abc import Sequence
+from contextlib import suppress
+from contextvars import Context
+from datetime import timedelta
+from secrets import token_hex
+
+from acemq import __version__
+from acemq._util.aio import TaskSet
+from acemq._util.urls import without_secrets
+from acemq.core.connection import Runtime
+from acemq.core.retry import Backoff
+from acemq.core.telemetry import text_of
+from acemq.core.transport import (
+    ApplyMode,
+    Blocked,
+    Delivery,
+    LostBy,
+    NotConnected,
+    Phase,
+    Published,
+    Settlement,
+    Subscription,
+    SubscriptionPhase,
+    SubscriptionState,
+    TimedOut,
+    Verb,
+)
+from acemq.errors import AcemqError
+from acemq.patterns.control import messages
+from acemq.patterns.control.acts import act
+from acemq.patterns.control.messages import ActAnswer, Addressed, Process, ProcessStatus, Request, plain
+from acemq.patterns.control.status import status_of
+
+log = logging.getLogger("acemq")
+
+MAX_START_SECONDS = 1.0
+"""Longest time for which the opening of a connection waits for the subscription."""
+NO_CONNECTION_SECONDS = 0.5
+"""Pause between two checks whether the connection is back."""
+FIRST_ANSWER_SECONDS = 0.25
+"""Work that takes longer gets a preliminary answer, as the asker waits only briefly."""
+HEALTH_LIMIT = timedelta(seconds=1.5)
+ANSWER_LIMIT = timedelta(seconds=10)
+"""Time limit for publishing an answer, and the time after which it expires."""
+MAX_REQUESTS_AT_ONCE = 16
+MAX_REMEMBERED_ACTS = 1_000
+WARN_AGAIN_SECONDS = 60.0
+
+_BACKOFF = Backoff()
+
+
+class Listener:
+    """Answers operators until the connection closes. None of its failures reaches the program.
+
+    It subscribes at the transport itself, and so takes no part in health, metrics, interceptors or a drain.
+    """
+
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime, self._transport = runtime, runtime.transport
+        self._process = Process(
+            id=token_hex(8),
+            name=runtime.name,
+            host=plain(runtime.origin.partition("@")[2]),
+            pid=os.getpid(),
+            version=__version__,
+            control=runtime.control,
+        )
+        self._queue = f"{messages.EXCHANGE}.{self._process.id}"
+        self._tasks = TaskSet(lambda name, error: log.critical("%s: ended by a bug in acemq", name, exc_info=error))
+        self._acts: dict[str, asyncio.Task[ActAnswer]] = {}
+        """The last acts by the id of their request. A repeated request gets the same answer."""
+        self._has_tried = asyncio.Event()
+        self._warn_at = 0.0
+
+    async def start(self) -> None:
+        """Listen in the background. With a connection, return when the broker has accepted or refused that."""
+        Context().run(self._runtime.run_background, self._listen(), "listens to operators")
+        if self._is_connected:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(MAX_START_SECONDS):
+                    await self._has_tried.wait()
+
+    @property
+    def _is_connected(self) -> bool:
+        return self._transport.state.phase is Phase.CONNECTED
+
+    # The subscription
+
+    async def _listen(self) -> None:
+        """Subscribe anew after each loss.
+
+        RabbitMQ's transport would take the missing queue for a broker that has lost the program's whole topology.
+        """
+        may_be_refused = True
+        try:
+            while subscription := await self._subscribe(inbox := _Inbox(), may_be_refused=may_be_refused):
+                may_be_refused = False
+                while batch := await inbox.take():
+                    for delivery in batch:
+                        while len(self._tasks) >= MAX_REQUESTS_AT_ONCE:
+                            await asyncio.wait(self._tasks, return_when="FIRST_COMPLETED")
+                        self._tasks.start(self._handle(delivery.body), "answers an operator")
+                    await self._transport.settle([Settlement(each, Verb.ACCEPT) for each in batch])
+                await subscription.close()
+        finally:
+            for task in self._tasks:
+                task.cancel()
+            await self._tasks.wait()
+
+    async def _subscribe(self, inbox: _Inbox, *, may_be_refused: bool) -> Subscription | None:
+        """Try until it succeeds. `None`: the broker refuses.
+
+        After a reconnect, an error is no refusal: the queue may still belong to the old connection.
+        """
+        failures = 0
+        while True:
+            while not self._is_connected:
+                await asyncio.sleep(NO_CONNECTION_SECONDS)
+            try:
+                # Also with `topology=VERIFY`: an operator cannot create a queue whose name is new each time.
+                await self._transport.apply(messages.private_queue(self._queue, messages.REQUEST_KEY), ApplyMode.CREATE)
+                return await self._transport.subscribe(
+                    self._queue, inbox, prefetch=MAX_REQUESTS_AT_ONCE, options={"name": self._queue}
+                )
+            except Exception as error:
+                if may_be_refused and self._is_connected and not isinstance(error, NotConnected | TimedOut | Blocked):
+                    log.warning(
+                        "%s runs without control, so `acemq ordered` and `acemq consumers` do not reach it: %s. "
+                        'Allow it the names that begin with acemq.control, or pass control="off"',
+                        *(self._runtime.name, plain(without_secrets(text_of(error))).rstrip(".")),
+                    )
+                    return None
+            finally:
+                self._has_tried.set()
+            await asyncio.sleep(_BACKOFF.pause(failures))
+            failures += 1
+
+    # One request
+
+    async def _handle(self, body: bytes) -> None:
+        address = None
+        try:
+            if len(body) > messages.MAX_REQUEST_BYTES:
+                raise ValueError(f"it has {len(body):,} bytes, and {messages.MAX_REQUEST_BYTES:,} are allowed")
+            address = messages.decode(body, Addressed)
+            request = messages.decode(body, Request)
+            if request.action != "status" and not request.by:
+                raise ValueError("it names no operator")
+        except ValueError as error:
+            reason = plain(f"acemq {__version__} cannot read the request: {error}")
+            self._warn(reason)
+            if address is not None:
+                await self._answer(address, ActAnswer(self._process, "refused", detail=reason))
+            return
+        await (self._report(request) if request.action == "status" else self._act_once(request))
+
+    async def _report(self, request: Request) -> None:
+        consumers = self._runtime.consumers
+        checks = self._tasks.start(self._runtime.checks.ask(HEALTH_LIMIT), "checks health for an operator")
+        if await _is_slow(checks):
+            await self._answer(request, status_of(self._process, consumers, None))
+        await self._answer(request, status_of(self._process, consumers, await checks))
+
+    async def _act_once(self, request: Request) -> None:
+        acting = self._acts.get(request.id)
+        if acting is None:
+            work = act(request, self._process, self._runtime.consumers)
+            acting = self._acts[request.id] = self._tasks.start(work, "acts for an operator")
+            if len(self._acts) > MAX_REMEMBERED_ACTS:
+                del self._acts[next(iter(self._acts))]
+        elif not acting.done():
+            return  # the first one answers
+        if await _is_slow(acting):
+            await self._answer(request, ActAnswer(self._process, "begun"))
+        await self._answer(request, await acting)
+
+    async def _answer(self, request: Addressed, answer: ActAnswer | ProcessStatus) -> None:
+        """A lost answer is not sent again: the asker may have left, and tells how many have answered."""
+        message = messages.outgoing_answer(request, answer, self._transport.capabilities, ANSWER_LIMIT)
+        with suppress(AcemqError):
+            (result,) = await self._transport.publish([message], within=ANSWER_LIMIT)
+            if result.error is not None and result.outcome is not Published.UNROUTABLE:
+                self._warn(f"an answer was not sent: {plain(without_secrets(str(result.error)))}")
+
+    def _warn(self, text: str) -> None:
+        """Log at most one line a minute, however many requests fail."""
+        now = self._runtime.clock.monotonic()
+        if now >= self._warn_at:
+            self._warn_at = now + WARN_AGAIN_SECONDS
+            log.warning("%s: %s", messages.EXCHANGE, text)
+
+
+async def _is_slow(work: asyncio.Task[object]) -> bool:
+    await asyncio.wait({work}, timeout=FIRST_ANSWER_SECONDS)
+    return not work.done()
+
+
+class _Inbox:
+    """The `Sink` of one subscription."""
+
+    def __init__(self) -> None:
+        self._deliveries: list[Delivery] = []
+        self._changed = asyncio.Event()
+        self._is_lost = False
+
+    async def take(self) -> list[Delivery]:
+        """Wait for deliveries. Returns none when the subscription is lost."""
+        while not (self._deliveries or self._is_lost):
+            self._changed.clear()
+            await self._changed.wait()
+        batch = [] if self._is_lost else list(self._deliveries)
+        self._deliveries.clear()
+        return batch
+
+    def deliver(self, batch: Sequence[Delivery], /) -> None:
+        self._deliveries.extend(batch)
+        self._changed.set()
+
+    def lost(self, batch: Sequence[Delivery], by: LostBy, /) -> None:
+        """A request that comes again is not carried out again."""
+
+    def changed(self, state: SubscriptionState, /) -> None:
+        if state.phase is SubscriptionPhase.RECOVERING:
+            self._is_lost = True
+            self._changed.set()

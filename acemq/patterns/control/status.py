@@ -1,0 +1,85 @@
+"""What a process reports of its consumers, its halted partitions and its health."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from msgspec.structs import asdict, replace
+
+from acemq._util.urls import without_secrets
+from acemq.core.connection import Health, HealthPart
+from acemq.core.consuming import AnyConsumer, ConsumerRegistry, ConsumerState, InternalConsumer
+from acemq.core.transport import SubscriptionPhase
+from acemq.patterns.control.messages import ConsumerStatus, HaltStatus, OrderedStatus, Process, ProcessStatus, plain
+from acemq.patterns.ordered.consumer import PartitionConsumer
+from acemq.patterns.ordered.partition import Halt
+from acemq.patterns.streams.reader import StreamConsumer
+
+
+def status_of(process: Process, consumers: ConsumerRegistry, health: Health | None) -> ProcessStatus:
+    return ProcessStatus(
+        process=process,
+        health=None if health is None else tuple(map(_health_part, health.parts)),
+        consumers=tuple(map(_consumer_status, of_program(consumers))),
+        ordered=tuple(
+            OrderedStatus(name=name, queues=ordered.queues, owned=tuple(sorted(active_partitions(consumers, name))))
+            for name, ordered in consumers.ordered_queues.items()
+        ),
+        halts=tuple(
+            _halt_status(each.head.partition.name, each.halt)
+            for each in consumers
+            if isinstance(each, PartitionConsumer) and each.halt is not None
+        ),
+        stopped_readers=tuple(
+            replace(stop, error=plain(without_secrets(stop.error)))
+            for each in consumers
+            if isinstance(each, StreamConsumer) and (stop := each.entries.stop) is not None
+        ),
+    )
+
+
+def of_program(consumers: Iterable[AnyConsumer]) -> list[AnyConsumer]:
+    """Leave out the consumers of the library's own queues."""
+    return [each for each in consumers if not isinstance(each, InternalConsumer)]
+
+
+def active_partitions(consumers: Iterable[AnyConsumer], name: str) -> dict[int, PartitionConsumer]:
+    """Return the active consumers of an ordered queue, by partition."""
+    return {
+        each.head.partition.number: each
+        for each in consumers
+        if isinstance(each, PartitionConsumer) and each.owns and each.head.partition.name == name
+    }
+
+
+def _health_part(part: HealthPart) -> HealthPart:
+    return HealthPart(plain(part.name), part.status, plain(part.detail))
+
+
+def _consumer_status(consumer: AnyConsumer) -> ConsumerStatus:
+    state: str = consumer.state
+    subscription = consumer.subscription
+    if state is ConsumerState.RUNNING and consumer.halted is not None:
+        state = "halted"
+    elif state is ConsumerState.RUNNING and subscription and subscription.phase is SubscriptionPhase.WAITING:
+        state = "standby"
+    return ConsumerStatus(
+        queue=consumer.queue,
+        name=plain(consumer.name),
+        state=state,
+        in_flight=consumer.in_flight,
+        held=consumer.held,
+        counters=asdict(consumer.counters),
+    )
+
+
+def _halt_status(name: str, halt: Halt) -> HaltStatus:
+    return HaltStatus(
+        name=name,
+        partition=halt.partition,
+        message_id=plain(halt.message_id),
+        key=None if halt.key is None else plain(str(halt.key)),
+        error=plain(without_secrets(halt.error)),
+        attempts=halt.attempts,
+        since=halt.since,
+    )

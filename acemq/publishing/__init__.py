@@ -1,1 +1,0 @@
-"""Publishing: from a payload to a message that the broker has confirmed."""

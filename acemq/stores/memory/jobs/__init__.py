@@ -1,3 +1,0 @@
-"""The job store in memory."""
-
-from acemq.stores.memory.jobs.store import MemoryJobStore as MemoryJobStore

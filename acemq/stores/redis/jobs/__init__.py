@@ -1,3 +1,0 @@
-"""The job store in Redis. `lua/layout.lua` lists its keys, and `lua/storage.lua` explains how a step stays atomic."""
-
-from acemq.stores.redis.jobs.store import RedisJobStore as RedisJobStore

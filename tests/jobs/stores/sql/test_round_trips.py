@@ -1,0 +1,132 @@
+"""A call of the store with a batch takes as many round trips for many jobs as for a few."""
+
+import asyncio
+from contextlib import closing, suppress
+
+import pytest
+import sqlalchemy as sa
+
+from acemq.jobs.values import (
+    Bury,
+    CompletedKey,
+    DeadReason,
+    Dedupe,
+    FailureText,
+    Place,
+    Progress,
+    Requeue,
+    Retention,
+    Retry,
+    Succeed,
+    Until,
+)
+from acemq.testing.conformance.jobs.bench import HOUR, OPERATOR, SECOND
+from tests.jobs.databases import changed
+
+FEW, MANY = 2, 30
+
+
+@pytest.fixture
+async def counted(cluster_url):
+    """The URL of a database, and a list that grows with each round trip. A file has statements instead."""
+    trips, url = [], sa.make_url(cluster_url)
+    if url.get_backend_name() == "sqlite":
+
+        def note(*statement):
+            trips.append(None)
+
+        sa.event.listen(sa.Engine, "before_cursor_execute", note)
+        yield cluster_url, trips
+        sa.event.remove(sa.Engine, "before_cursor_execute", note)
+        return
+
+    async def forward(from_client, to_client):
+        from_server, to_server = await asyncio.open_connection(url.host, url.port)
+        last = None
+
+        async def copy(source, sink):
+            nonlocal last
+            with closing(sink), suppress(OSError):
+                while data := await source.read(1 << 20):
+                    if source is from_client and last is from_server:
+                        trips.append(None)
+                    last = source
+                    sink.write(data)
+
+        with suppress(asyncio.CancelledError):  # by the end of the test
+            await asyncio.gather(copy(from_client, to_server), copy(from_server, to_client))
+
+    server = await asyncio.start_server(forward, "127.0.0.1", 0)
+    yield changed(cluster_url, host="127.0.0.1", port=server.sockets[0].getsockname()[1]), trips
+    server.close()
+
+
+async def trips_of_each_call(bench, trips, size, name):
+    store, used = bench.store, {}
+
+    async def count(step, call):
+        before, result = len(trips), await call
+        used[step] = len(trips) - before
+        return result
+
+    def keyed(until):
+        return [
+            bench.job(dedupe=Dedupe(f"{name} {until} {n}", until), lock=f"{name} {n}", tags=("t",)) for n in range(size)
+        ]
+
+    def failure(run):
+        return FailureText(error_type="OSError", text=run.id, traceback="", fault="f")
+
+    parents = keyed(Until.DONE)
+    ids = [job.id for job in parents]
+    assert all(each.was_new for each in await count("new keys", store.insert(parents)))
+    assert [each.id for each in await count("held keys", store.insert(keyed(Until.DONE)))] == ids
+    children = [bench.job(after=(id,), dedupe=Dedupe(id, Until.STARTED)) for id in ids]
+    await count("dependencies", store.insert(children))
+    fetched = await count("fetch", bench.fetch(size))
+    assert all(await count("release", store.release([each.job for each in fetched])))
+    runs = await count("start", bench.run(size))
+    await count("progress", bench.heartbeat(*runs, progress={run: Progress(1, run.id) for run in runs}))
+    failed = [Retry(job=run, delay=SECOND, reason=DeadReason.TRANSIENT, failure=failure(run)) for run in runs]
+    assert all(await count("retry", store.settle(failed)))
+    await bench.forward(SECOND)
+    buried = [Bury(job=run, reason=DeadReason.FATAL, failure=failure(run)) for run in await bench.run(size)]
+    assert all(await count("bury", store.settle(buried)))
+    assert [(await store.get(id)).last_error for id in ids] == ids
+    assert (await count("requeue", store.requeue(ids, Requeue(per_second=100), OPERATOR))).affected == size
+    await bench.forward(SECOND)
+    done = [Succeed(job=run, completed=CompletedKey(run.id, HOUR)) for run in await bench.run(size)]
+    assert all(await count("succeed", store.settle(done)))
+    await count("results", store.results(ids))
+    await count("start with keys", bench.run(size))
+    await bench.forward(HOUR)
+    assert (await count("recover", store.recover(size))).zombie == size
+    assert (await count("purge", store.purge(Place.DEAD, [job.id for job in children], OPERATOR))).affected == size
+    await count("retention", store.purge_expired(Retention(done=SECOND), 1_000))
+    return used
+
+
+async def test_round_trips_do_not_grow_with_the_batch(counted, opened):
+    url, trips = counted
+    bench = await opened(url)
+    few, many = [await trips_of_each_call(bench, trips, size, size) for size in (FEW, MANY)]
+    # A driver prepares each new statement in a round trip of its own.
+    assert {name: (few[name], many[name]) for name in few if many[name] > few[name] + (MANY - FEW) / 2} == {}
+
+
+async def test_later_calls_add_nothing_to_the_engines_cache_of_statements(cluster_url, opened):
+    """A value in the text of a statement would push the program's own statements out of that cache."""
+    bench, compiled = await opened(cluster_url), []
+
+    def note(connection, cursor, statement, parameters, context, executemany):
+        if context.cache_hit is context.dialect.CACHE_MISS:
+            compiled.append(statement)
+
+    for run in ("first", "second"):
+        await trips_of_each_call(bench, [], FEW, run)
+    sa.event.listen(sa.Engine, "before_cursor_execute", note)
+    try:
+        await trips_of_each_call(bench, [], FEW, "third")
+    finally:
+        sa.event.remove(sa.Engine, "before_cursor_execute", note)
+    assert compiled == []

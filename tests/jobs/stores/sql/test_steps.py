@@ -1,0 +1,243 @@
+"""The frequent steps of the job store on a server: what they read, and whom they wait for."""
+
+import asyncio
+from datetime import UTC, datetime, timedelta
+
+import asyncpg
+import pytest
+import sqlalchemy as sa
+
+from acemq import DbJobStore, WrongDatabaseError
+from acemq.jobs.values import CompletedKey, Dedupe, JobFetchRequest, NewJob, Start, Succeed, Until
+from tests.jobs.databases import async_engine, changed, execute, new_database
+from tests.waiting import until, until_async
+
+LEASE = timedelta(minutes=10)
+on_postgresql = pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+
+
+@pytest.fixture(params=["postgresql", "mariadb"])
+def url(request):
+    return new_database(request, request.param)
+
+
+@pytest.fixture
+async def store(url):
+    store = DbJobStore(url, create_schema=True)
+    await store.open()
+    yield store
+    await store.close()
+
+
+def job(id, task="a", **options):
+    return NewJob(id=str(id), task=task, queue="q", payload="{}", **options)
+
+
+def transaction(url, **options):
+    return async_engine(url, poolclass=sa.NullPool, **options).begin()
+
+
+async def work_off(store, most):
+    request = JobFetchRequest(fetch_id="f", worker="w", queues=("q",), tasks=frozenset("ab"), most=most, lease=LEASE)
+    runs = [each.job for each in (await store.fetch(request)).jobs]
+    terms = {"lease": LEASE, "max_attempts": 1, "max_age": None, "retry_after_crash": False}
+    assert all(await store.start([Start(job=run, **terms) for run in runs]))
+    assert all(await store.settle([Succeed(job=run) for run in runs]))
+    return [run.id for run in runs]
+
+
+async def test_first_job_of_a_task_in_an_open_transaction_delays_no_other(store, url):
+    async with transaction(url) as within:
+        await store.insert_in(within, [job(1)])
+        await store.insert([job(2), job(3)])
+        assert await work_off(store, 1) == ["2"]
+    assert [(view.name, view.pending) for view in await store.queues()] == [("q", 2)]
+    assert sorted(await work_off(store, 5) + await work_off(store, 5)) == ["1", "3"]
+
+
+async def test_insert_that_waits_for_a_dedupe_key_delays_no_other(store, url):
+    key = Dedupe("k", Until.DONE)
+    async with transaction(url) as within:
+        await store.insert_in(within, [job(1, dedupe=key)])
+        waiting = asyncio.create_task(store.insert([job(2, dedupe=key)]))
+        await asyncio.create_task(store.insert([job(3)]))
+    assert [(each.id, each.was_new) for each in await waiting] == [("1", False)]
+
+
+async def test_locked_job_does_not_hide_those_of_other_tasks(store, url):
+    await store.insert([job(1, "a"), job(2, "b")])
+    async with transaction(url) as within:
+        await within.exec_driver_sql("SELECT id FROM acemq_jobs WHERE id = '1' FOR UPDATE")
+        assert await work_off(store, 1) == ["2"]
+
+
+@on_postgresql
+async def test_of_inserts_that_share_a_commit_only_the_refused_one_fails(store):
+    await store.insert([job(2)])
+    results = await asyncio.gather(*(store.insert([job(id)]) for id in (1, 2, 3)), return_exceptions=True)
+    assert [isinstance(each, Exception) for each in results] == [False, True, False]
+
+
+@on_postgresql
+async def test_time_before_1970_means_now(store):
+    await store.insert([job(1, run_at=datetime(1960, 1, 1, tzinfo=UTC))])
+    assert await work_off(store, 1) == ["1"]
+
+
+@on_postgresql
+async def test_job_that_commits_late_is_fetched_while_the_backlog_lasts(store, url):
+    numbers = iter(range(1_000_000))
+
+    async def late_one_is_next():
+        await store.insert([job(next(numbers))])
+        return await work_off(store, 1) == ["late"]
+
+    async with transaction(url) as within:
+        await store.insert_in(within, [job("late")])
+        assert not await late_one_is_next()
+    await until_async(late_one_is_next)
+
+
+@on_postgresql
+async def test_burst_into_empty_tables_beside_an_old_snapshot_is_not_read_again_and_again(store, url, monkeypatch):
+    monkeypatch.setattr("acemq.jobs.stores.sql.bookmarks.BOOKMARK_SECONDS", 600)
+    async with transaction(url, isolation_level="AUTOCOMMIT") as connection:
+        await connection.exec_driver_sql("VACUUM ANALYZE")
+    for number in range(10):
+        await store.insert([job(f"early {number}")])
+        await work_off(store, 2)
+    async with transaction(url, isolation_level="REPEATABLE READ") as old:
+        await old.exec_driver_sql("SELECT 1")
+        await store.insert([job(f"{number:04}", "ab"[number % 2]) for number in range(2_000)])
+        assert [id for _ in range(100) for id in await work_off(store, 20)] == [f"{n:04}" for n in range(2_000)]
+    await store.close()
+
+    def counted(column, view="tables"):
+        return execute(url, f"SELECT sum({column}) FROM pg_stat_user_{view} WHERE relname = 'acemq_jobs'")[0]
+
+    await until(lambda: counted("n_tup_upd + n_tup_del") == 3 * 2_010)
+    assert counted("seq_tup_read") + counted("idx_tup_read", "indexes") < 20 * 2_000
+
+
+@on_postgresql
+@pytest.mark.parametrize("size", [1, 3])
+async def test_pool_of_the_application_never_gets_the_settings_of_the_store(url, size):
+    engine = async_engine(url, pool_size=size, max_overflow=0)
+    store = DbJobStore(engine, create_schema=True)
+    await store.insert([job(1)])
+    assert await work_off(store, 1) == ["1"]
+    await store.close()
+    for connection in [await engine.connect() for _ in range(size)]:
+        assert await connection.scalar(sa.text("SHOW enable_seqscan")) == "on"
+        await connection.close()
+    await engine.dispose()
+
+
+@on_postgresql
+async def test_idle_fetches_beside_an_old_snapshot_skip_finished_jobs_and_still_find_a_late_one(
+    store, url, monkeypatch
+):
+    monkeypatch.setattr("acemq.jobs.stores.sql.bookmarks.SLOW_LOOK_SECONDS", 0)
+    request = JobFetchRequest(fetch_id="f", worker="w", queues=("q",), tasks=frozenset("a"), most=5, lease=LEASE)
+    await store.insert([job(1, delay=LEASE)])
+
+    async def skips_old_entries():
+        found = await store.fetch(request)
+        return found.is_partial and found.next_due - found.now <= timedelta(seconds=1)
+
+    async def finds_a_job():
+        return bool((await store.fetch(request)).jobs)
+
+    await until_async(skips_old_entries)
+    execute(url, "UPDATE acemq_jobs SET due_at = 1")
+    await until_async(finds_a_job)
+
+
+@on_postgresql
+async def test_first_try_of_an_insert_that_arrives_after_the_end_stores_nothing(store, url, monkeypatch):
+    sent, fetch = [], asyncpg.Connection.fetch
+
+    async def note(connection, *call):
+        sent.append(call)
+        return await fetch(connection, *call)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(asyncpg.Connection, "fetch", note)
+        await store.insert([job(1)])
+    assert await work_off(store, 1) == ["1"]
+    async with transaction(url, isolation_level="AUTOCOMMIT") as connection:
+        await (await connection.get_raw_connection()).driver_connection.fetch(*sent[-1])
+    assert await work_off(store, 1) == []
+
+
+@on_postgresql
+async def test_job_that_was_stored_twice_can_end_twice(store, url):
+    await store.insert([job(1)])
+    execute(url, "CREATE TABLE copy AS SELECT * FROM acemq_jobs")
+    assert await work_off(store, 1) == ["1"]
+    execute(url, "INSERT INTO acemq_jobs SELECT * FROM copy")
+    assert await work_off(store, 1) == ["1"]
+    assert execute(url, "SELECT id FROM acemq_jobs") == []
+
+
+@on_postgresql
+async def test_copy_of_the_tables_is_another_database(store, url):
+    copy = DbJobStore(url, schema="copy")
+    await copy.create()
+    await copy.close()
+    execute(url, "DELETE FROM copy.acemq_job_meta", "INSERT INTO copy.acemq_job_meta SELECT * FROM acemq_job_meta")
+    async with transaction(url, connect_args={"server_settings": {"search_path": "copy"}}) as within:
+        with pytest.raises(WrongDatabaseError):
+            await store.insert_in(within, [job(1)])
+
+
+async def test_second_address_of_the_database_is_accepted_before_the_store_is_open(store, url):
+    unopened = DbJobStore(url)
+    async with transaction(changed(url, host="127.1")) as within:
+        await unopened.insert_in(within, [job(1)])
+    await unopened.close()
+    assert await work_off(store, 1) == ["1"]
+
+
+async def test_victim_of_a_deadlock_gets_the_error_of_its_driver(store, url):
+    both = asyncio.Barrier(2)
+
+    async def enqueue(first, second):
+        async with transaction(url) as within:
+            await store.insert_in(within, [job(first * 2, dedupe=Dedupe(first, Until.DONE))])
+            await both.wait()
+            await store.insert_in(within, [job(first + second, dedupe=Dedupe(second, Until.DONE))])
+
+    (error,) = filter(None, await asyncio.gather(enqueue("x", "y"), enqueue("y", "x"), return_exceptions=True))
+    assert isinstance(error, sa.exc.DBAPIError)
+
+
+@pytest.mark.parametrize("url", ["mariadb"], indirect=True)
+async def test_job_is_finished_in_a_snapshot_from_before_it(url, opened):
+    bench = await opened(url)
+    async with transaction(url) as within:
+        await within.exec_driver_sql("/*M!101108 SET innodb_snapshot_isolation = OFF */")
+        await within.exec_driver_sql("SELECT * FROM acemq_jobs")
+        await bench.add(dedupe=Dedupe("k", Until.DONE))
+        assert await bench.store.finish_in(within, Succeed(job=await bench.run_one()))
+    assert execute(url, "SELECT id FROM acemq_jobs UNION SELECT job_id FROM acemq_job_dedupe_keys") == []
+
+
+@pytest.mark.parametrize("url", ["mariadb"], indirect=True)
+async def test_completed_key_stays_out_of_the_log(url, opened, caplog):
+    bench = await opened(url)
+    await bench.add()
+    run = await bench.run_one()
+    await bench.store.claim((await bench.get(run)).task, "amy@example.org", run)
+    assert await bench.store.settle([Succeed(job=run, completed=CompletedKey("amy@example.org", LEASE))]) == [True]
+    assert "amy@" not in caplog.text
+
+
+async def test_jobs_finished_on_one_connection_share_a_row_of_the_series(url, opened):
+    bench = await opened(url)
+    await bench.add(3)
+    async with async_engine(url, poolclass=sa.NullPool).connect() as connection:
+        for run in await bench.run(3):
+            assert await bench.store.finish_in(connection, Succeed(job=run))
+            await connection.commit()
+    assert execute(url, "SELECT n FROM acemq_job_series") == [3]

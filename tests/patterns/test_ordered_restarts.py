@@ -1,0 +1,63 @@
+"""Where a requeue can set a count back in place, orderly restarts do not make a message look like a crash."""
+
+from datetime import timedelta
+
+import pytest
+
+from acemq import PartitionFailure
+from acemq.core.connection import runtime_of
+from acemq.core.transport import Settlement, Verb
+from tests.waiting import until
+
+
+@pytest.fixture(
+    params=["memory", "sqlite", *(pytest.param(each, marks=pytest.mark.slow) for each in ("redis", "postgres"))]
+)
+def url(request, name, tmp_path):
+    if request.param in ("redis", "postgres"):
+        address = request.getfixturevalue(f"{request.param}_url")
+        return address if request.param == "redis" else f"{address}?create_schema=true"
+    return f"memory://{name}" if request.param == "memory" else f"sqlite:///{tmp_path / 'messages.db'}"
+
+
+async def ledger_of(mq, name, mode):
+    ledger = await mq.ordered(name, int).partitions(1).keyed_by(lambda _: "all").on_failure(mode, attempts=1).declare()
+    await ledger.send_many(range(6))
+    return ledger
+
+
+async def test_after_many_restarts_a_halted_message_is_still_tried_and_none_passes_it(mq, name):
+    ledger, handled = await ledger_of(mq, name, PartitionFailure.STOP), []
+
+    async def refuse(message):
+        raise LookupError(f"no account for {message.payload}")
+
+    async def apply(message):
+        handled.append(message.payload)
+
+    for _ in range(20):
+        async with ledger.consume(refuse, prefetch=3):
+            await until(lambda: ledger.halted_partitions)
+            assert ledger.halted_partitions[0].error == "no account for 0"
+    async with ledger.consume(apply, prefetch=3):
+        await until(lambda: len(handled) == 6)
+    assert handled == list(range(6))
+
+
+async def test_a_stop_does_not_get_the_message_behind_one_that_crashes_skipped(mq, name):
+    ledger, handled = await ledger_of(mq, name, PartitionFailure.SKIP), []
+    transport = runtime_of(mq).transport
+    for _ in range(15):  # fetched together, and the first one has crashed the process
+        fetched = await transport.pull(ledger.queues[0], most=6, wait=timedelta(seconds=30))
+        await transport.settle([Settlement(each, Verb.REQUEUE) for each in fetched])
+
+    async def apply(message):
+        handled.append(message.payload)
+        if message.payload == 1:
+            await until(lambda: consumer.partitions[0].state == "draining")
+
+    async with ledger.consume(apply, prefetch=6) as consumer:
+        await until(lambda: handled)
+    async with ledger.consume(apply, prefetch=6):
+        await until(lambda: 5 in handled)
+    assert handled == [1, 2, 3, 4, 5]

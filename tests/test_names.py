@@ -1,0 +1,29 @@
+"""A class name has one meaning in the whole package."""
+
+import ast
+from collections import defaultdict
+from pathlib import Path
+
+import acemq
+
+ROLES = {
+    "Command": ("contrib/django/management/commands/",),  # Django requires the name
+    "DeliveryHandle": ("transports/",),
+    "Reconnector": ("transports/",),
+    "Subqueue": ("jobs/stores/",),
+    "Subscription": ("core/transport.py", "transports/"),
+}
+"""Roles for which each transport or store has a class of its own, and where those classes may be."""
+
+
+def test_no_two_classes_share_a_name_unless_they_have_the_same_role():
+    package, files = Path(acemq.__file__).parent, defaultdict(list)
+    for path in package.rglob("*.py"):
+        for node in ast.parse(path.read_bytes()).body:
+            if isinstance(node, ast.ClassDef):
+                files[node.name].append(path.relative_to(package).as_posix())
+    doubled = {name: paths for name, paths in files.items() if len(paths) > 1}
+
+    assert doubled.keys() == ROLES.keys()
+    for name, paths in doubled.items():
+        assert all(path.startswith(ROLES[name]) for path in paths), paths

@@ -1,0 +1,254 @@
+"""Queues, topics, subscriptions and policies, against the stub."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import time
+from datetime import timedelta
+
+import pytest
+
+from acemq import CapabilityError, DriftError, Topology, TopologyError
+from acemq.core.transport import ApplyMode
+from acemq.testing.conformance.workbench import outgoing
+from acemq.transports.aws import routes
+from tests.transports.aws.client import SECOND, client_of, eventually
+from tests.transports.aws.stub import ACCOUNT, REGION, after, refuse
+
+TOPIC = f"arn:aws:sns:{REGION}:{ACCOUNT}:"
+QUEUE = f"arn:aws:sqs:{REGION}:{ACCOUNT}:"
+FOREIGN = [
+    {"Sid": "audit", "Effect": "Allow", "Principal": {"AWS": "111122223333"}, "Action": "sqs:*", "Resource": "*"},
+    {"Effect": "Deny", "Principal": "*", "Action": "sqs:*", "Condition": {"Bool": {"aws:SecureTransport": "false"}}},
+]
+
+
+def bound(*keys, queue="q", exchange="x", kind="topic"):
+    topology = Topology().exchange(exchange, kind)
+    for key in keys:
+        topology = topology.bind(queue, exchange, key)
+    return topology
+
+
+def event(key, exchange="x", **fields):
+    return outgoing(key, key.encode() or b"empty", exchange=exchange, **fields)
+
+
+def policy(stub, queue="q"):
+    return json.loads(stub.sqs.queues[queue].attributes["Policy"])["Statement"]
+
+
+def changes(stub):
+    return [call.operation for call in stub.calls if not call.operation.startswith(("Get", "List"))]
+
+
+async def test_an_ordered_queue_is_a_fifo_queue_with_standard_queues_for_its_dead_letters(stub, client):
+    findings = await client.declare(Topology().queue("f", ordered=True, dead_letter=True, lease=SECOND * 1.5))
+    assert stub.sqs.queues["f.fifo"].attributes == {
+        **{"FifoQueue": "true", "DeduplicationScope": "messageGroup", "FifoThroughputLimit": "perMessageGroupId"},
+        **{"MessageRetentionPeriod": "1209600", "VisibilityTimeout": "2", "MaximumMessageSize": "1048576"},
+    }
+    assert [name for name, queue in stub.sqs.queues.items() if queue.is_fifo] == ["f.fifo"]
+    assert {each.note.removeprefix("at AWS: ") for each in findings} == set(stub.sqs.queues) - {"q"}
+
+
+async def test_only_the_named_attributes_of_a_queue_of_another_tool_are_compared(stub, client):
+    redrive = {"deadLetterTargetArn": f"{QUEUE}dead", "maxReceiveCount": 5}
+    stub.run(stub.sqs.CreateQueue, "theirs", {"VisibilityTimeout": "90", "RedrivePolicy": json.dumps(redrive)})
+    same = {"RedrivePolicy": {**redrive, "maxReceiveCount": "5"}}
+    for options in ({}, {"lease": 90 * SECOND}, {"native": {"aws": same}}):
+        await client.declare(Topology().queue("theirs", **options), ApplyMode.VERIFY)
+    for options in ({"lease": SECOND}, {"ordered": True}, {"native": {"aws": {"DelaySeconds": 5}}}):
+        with pytest.raises(DriftError, match="theirs"):
+            await client.queue("theirs", **options)
+    can = client.transport.capabilities_of("queue", "theirs")
+    assert (can.delivery_limit, can.retention, can.lease.default) == (5, timedelta(days=4), 90 * SECOND)
+    assert not changes(stub)
+
+
+async def test_a_queue_that_another_program_creates_meanwhile_is_compared(stub, client):
+    async def second(parameters, carry_out):
+        stub.sqs.CreateQueue("raced", {"VisibilityTimeout": "90"})
+        return await carry_out(parameters)
+
+    stub.once("CreateQueue", second)
+    with pytest.raises(DriftError, match="VisibilityTimeout"):
+        await client.queue("raced", lease=SECOND)
+
+
+@pytest.mark.parametrize(
+    ("topology", "words"),
+    [
+        (Topology().queue("new", ttl=SECOND), "ttl"),
+        (Topology().queue("new", auto_delete=True), "exclusive=True"),
+        (Topology().queue("new", ordered=True) | bound("a", queue="new"), "Declare the exchange with ordered=True"),
+        *((bound("fine", key), "between two wildcards") for key in ("*.b.*", "a.*.c.*", "#.b.#")),
+        *((bound("fine", key), "quotes, backslashes") for key in ('a."b"', "a\\b", "a\x01")),
+    ],
+)
+async def test_what_aws_cannot_do_is_refused_before_any_change(stub, client, topology, words):
+    with pytest.raises(CapabilityError, match=words):
+        await client.declare(topology)
+    assert not changes(stub)
+
+
+async def test_an_ordered_exchange_keeps_the_groups(stub, client):
+    topology = Topology().exchange("x", "topic", ordered=True).queue("f", ordered=True)
+    await client.declare(topology.bind("f", "x", "#").bind("q", "x", "#"))
+    assert await client.outcomes(*(event(key, ordering_key="k") for key in "abc")) == ["routed"] * 3
+    assert stub.sqs.queues["f.fifo"].bodies == stub.sqs.queues["q"].bodies == ["a", "b", "c"]
+
+
+async def test_a_new_binding_extends_the_filter_of_the_one_subscription(stub, client):
+    await client.declare(bound("a.*"))
+    _, finding = await client.declare(bound("#.z"))
+    assert (finding.verdict, "15 minutes" in finding.note) == ("created", True)
+    assert await client.outcomes(*map(event, ("a.b", "y.z", "b"))) == ["routed", "routed", "unroutable"]
+    assert stub.sqs.queues["q"].bodies == ["a.b", "y.z"]
+    assert len(stub.sns.topics[f"{TOPIC}x"].subscriptions) == 1
+
+
+async def test_a_filter_that_sns_refuses_names_its_bindings(client):
+    with pytest.raises(TopologyError, match=r"'q' to 'x' on 'k0', .*too complex"):
+        await client.declare(bound(*(f"k{number}" for number in range(151))))
+
+
+async def test_a_policy_that_is_too_large_says_so(stub, client):
+    stub.sqs.queues["q"].attributes["Policy"] = json.dumps({"Statement": [{**FOREIGN[0], "Sid": "s" * 8_000}]})
+    with pytest.raises(TopologyError, match="too large"):
+        await client.declare(bound("#"))
+
+
+@pytest.mark.slow
+async def test_five_programs_bind_one_queue_at_once_and_other_statements_stay(stub, client, monkeypatch):
+    async def slowly(parameters, carry_out):
+        nonlocal writers
+        writers += 1
+        await eventually(lambda: writers >= 5)  # all have read the old policy
+        return await carry_out(parameters)
+
+    writers = 0
+    stub.always["SetQueueAttributes"] = slowly
+    monkeypatch.setattr("acemq.transports.aws.bindings.READ_BACK_SECONDS", 1.0)
+    stub.sqs.queues["q"].attributes["Policy"] = json.dumps({"Version": "2012-10-17", "Statement": FOREIGN})
+    await asyncio.gather(*(client.declare(bound("#", exchange=name)) for name in "abcde"))
+    *others, own = policy(stub)
+    assert others == FOREIGN
+    assert own["Condition"] == {"ArnEquals": {"aws:SourceArn": [TOPIC + name for name in "abcde"]}}
+    await client.publish(*(event(name, name) for name in "abcde"))
+    assert sorted(stub.sqs.queues["q"].bodies) == list("abcde")
+
+
+async def test_a_writer_that_wins_between_write_and_read_is_survived(stub, client):
+    def overwrite_filter():
+        (subscription,) = stub.sns.topics[f"{TOPIC}x"].subscriptions.values()
+        subscription["FilterPolicy"] = json.dumps({"acemq.key": ["theirs"]})
+
+    def overwrite_policy():
+        stub.sqs.queues["q"].attributes["Policy"] = json.dumps({"Statement": FOREIGN})
+
+    stub.once("SetQueueAttributes", after(overwrite_policy))
+    stub.once("Subscribe", after(overwrite_filter))
+    await client.declare(bound("mine"))
+    await client.publish(event("mine"), event("theirs"))
+    assert stub.sqs.queues["q"].bodies == ["mine", "theirs"]
+    assert policy(stub)[:2] == FOREIGN
+
+
+async def test_a_subscription_and_a_policy_of_another_tool_are_a_binding(stub, client):
+    statement = {
+        **{"Effect": "Allow", "Principal": {"Service": "sns.amazonaws.com"}, "Action": ["SQS:SendMessage"]},
+        **{"Resource": f"{QUEUE}q", "Condition": {"ArnLike": {"aws:SourceArn": f"{TOPIC}*"}}},
+    }
+    stub.run(stub.sns.CreateTopic, "x")
+    stub.run(stub.sns.Subscribe, f"{TOPIC}x", "sqs", f"{QUEUE}q")
+    with pytest.raises(TopologyError, match="missing"):  # SNS could not deliver
+        await client.declare(bound("#"), ApplyMode.VERIFY)
+    stub.sqs.queues["q"].attributes["Policy"] = json.dumps({"Statement": statement})
+    await client.declare(bound("#"), ApplyMode.VERIFY)
+
+
+async def test_a_filter_of_another_form_counts_as_a_match_and_is_never_changed(stub, client):
+    stub.run(stub.sns.CreateTopic, "x")
+    theirs = {"RawMessageDelivery": "true", "FilterPolicy": '{"colour": ["red"]}'}
+    stub.run(stub.sns.Subscribe, f"{TOPIC}x", "sqs", f"{QUEUE}q", theirs)
+    with pytest.raises(DriftError, match="cannot extend"):
+        await client.declare(bound("a"))
+    assert await client.outcomes(event("any")) == ["routed"]
+
+
+async def test_subscriptions_are_listed_seldom_and_a_new_one_is_noticed(stub, client, monkeypatch):
+    monkeypatch.setattr(routes, "MAX_AGE_FOR_REFUSAL_SECONDS", 60)
+    await client.declare(bound("known"))
+    for number in range(29):
+        stub.run(stub.sns.Subscribe, f"{TOPIC}x", "sqs", f"{QUEUE}n{number}", subscription_for(f"k{number}"))
+    stub.calls.clear()
+    results = await asyncio.gather(*(client.outcomes(event(key)) for key in ("k28", "new") * 20))
+    assert results == [["routed"], ["unroutable"]] * 20
+    stub.run(stub.sns.Subscribe, f"{TOPIC}x", "sqs", f"{QUEUE}late", subscription_for("new"))
+    assert await client.outcomes(event("new")) == ["unroutable"]
+    assert len(stub.calls_of("ListSubscriptionsByTopic")) == 2  # two pages
+    monkeypatch.setattr(routes, "MAX_AGE_FOR_REFUSAL_SECONDS", 0)
+    assert await client.outcomes(event("new")) == await client.outcomes(event("known")) == ["routed"]
+    assert len(stub.calls_of("ListSubscriptionsByTopic")) == 4
+
+
+def subscription_for(key):
+    return {"RawMessageDelivery": "true", "FilterPolicy": json.dumps({"acemq.key": [key]})}
+
+
+async def test_without_the_right_to_list_a_mandatory_publish_names_the_right(stub, client):
+    await client.declare(bound("#"))
+    stub.always["ListSubscriptionsByTopic"] = refuse("AuthorizationError", 403)
+    mandatory, other = await client.publish(event("a"), event("b", mandatory=False))
+    assert (mandatory.outcome, other.outcome) == ("refused", "routed")
+    assert "sns:ListSubscriptionsByTopic" in str(mandatory.error)
+    assert client.transport.capabilities_of("exchange", "x").unroutable == "unknown"
+
+
+async def test_deleting_a_queue_ends_its_subscriptions(stub, client):
+    await client.declare(bound("#"))
+    assert await client.outcomes(event("a")) == ["routed"]
+    assert await client.transport.delete("q")
+    assert await client.outcomes(event("a")) == ["unroutable"]
+
+
+async def test_exclusive_queues_are_deleted_at_the_end_and_abandoned_ones_a_day_later(stub, client):
+    def leave(name, owner, hours_ago):
+        tags = {"acemq:owner": owner, "acemq:until": str(int(time.time() - hours_ago * 3_600))}
+        stub.run(stub.sqs.CreateQueue, name, tags=tags)
+
+    leave("replies-old", "shop", 25)
+    leave("replies-recent", "shop", 23)
+    leave("replies-other", "billing", 25)
+    stub.run(stub.sqs.CreateQueue, "replies-untagged")
+    async with client_of(stub.url, name="shop@host") as shop:
+        await shop.declare(Topology().queue("replies.1", exclusive=True) | bound("#", queue="replies.1"))
+        await eventually(lambda: "replies-old" not in stub.sqs.queues and len(stub.calls_of("ListQueueTags")) == 4)
+        assert len(stub.sqs.queues) == 5
+        await shop.transport.close(30 * SECOND)
+    assert set(stub.sqs.queues) == {"q", "replies-recent", "replies-other", "replies-untagged"}
+    assert not stub.sns.topics[f"{TOPIC}x"].subscriptions
+
+
+async def test_the_account_is_asked_for_only_if_nothing_tells_it(stub, client):
+    await client.declare(bound("#"))
+    for query, asked in ((f"&account={ACCOUNT}", 0), ("", 1)):
+        async with client_of(stub.url + query) as other:
+            assert await other.outcomes(event("a")) == ["routed"]
+        assert len(stub.calls_of("GetCallerIdentity")) == asked
+
+
+async def test_a_queue_with_lanes_is_created_when_its_lanes_exist(stub, client):
+    found = []
+
+    async def slowly(parameters, carry_out):
+        await asyncio.sleep(0.3)
+        found.append({parameters["QueueName"], *stub.sqs.queues})
+        return await carry_out(parameters)
+
+    stub.once("CreateQueue", slowly)
+    await client.declare(Topology().queue("parcels", priorities="lanes").in_lanes())
+    assert ["parcels" in each for each in found] == [False]
+    assert "parcels" in stub.sqs.queues

@@ -1,0 +1,13 @@
+"""Makes a transport on a SQLite file behave as if its process had been killed."""
+
+from __future__ import annotations
+
+from acemq.core.transport import Transport
+from acemq.transports.sql.port import SqlTransport
+
+
+def simulate_kill(transport: Transport) -> None:
+    assert isinstance(transport, SqlTransport)
+    operations = transport._parts
+    assert operations is not None
+    operations.kill()

@@ -1,0 +1,250 @@
+"""What the server ends because it is idle, and what waits for a lock, is no reason to give up the link."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
+from datetime import timedelta
+from typing import Any
+
+import asyncpg
+import pytest
+
+import acemq
+from acemq import Message, Topology
+from acemq._drivers.sql import notifications as sql_notifications
+from acemq.core.connection import runtime_of
+from acemq.transports.base.events import TimedEvent
+from acemq.transports.sql import reconnector, subscription
+from acemq.transports.sql.database import ServerDatabase
+from acemq.transports.sql.notifications import Debounce, PostgresNotifier
+from acemq.transports.sql.operations import SqlOperations
+from tests.services import Database, MariaDB, PostgreSQL
+from tests.services.databases import with_login
+from tests.transports.sql.test_living import operations_of
+from tests.waiting import until
+
+DRIVERS = {"asyncpg": "postgresql:", "psycopg": "postgresql+psycopg:", "asyncmy": f"{MariaDB.scheme}:"}
+
+
+def end_sessions(server: Database, database: str) -> None:
+    """As `idle_session_timeout` and `wait_timeout` do."""
+    if isinstance(server, PostgreSQL):
+        # With a time limit, it returns only when the session has ended.
+        server.execute(f"SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE datname = '{database}'")
+        return
+    for line in server.execute(f"SELECT id FROM information_schema.processlist WHERE db = '{database}'").splitlines():
+        if line.isdecimal():
+            with suppress(RuntimeError):  # it has ended by itself meanwhile
+                server.execute(f"KILL {line}")
+
+
+def listening(operations: SqlOperations) -> Any:
+    return operations._notifier.listener.connection if isinstance(operations._notifier, PostgresNotifier) else None
+
+
+@asynccontextmanager
+async def locked(url: str) -> AsyncIterator[None]:
+    """While an index is made, say."""
+    connection = await asyncpg.connect(url)
+    async with connection.transaction():
+        await connection.execute("LOCK TABLE acemq_message IN SHARE MODE")
+        yield
+    await connection.close()
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+async def test_idle_connections_that_the_server_ended_are_replaced(
+    driver: str, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(reconnector, "PROBE_AFTER_SECONDS", 60)  # the link would notice by itself
+    is_mariadb = driver == "asyncmy"
+    server: Database = request.getfixturevalue("mariadb" if is_mariadb else "postgresql")
+    url = request.getfixturevalue("mariadb_url" if is_mariadb else "postgres_url").partition(":")[2]
+    got: list[int] = []
+
+    async def take(message: Message[int]) -> None:
+        got.append(message.payload)
+
+    async with acemq.connect(f"{DRIVERS[driver]}{url}?create_schema=true&poll=60") as mq:
+        await mq.declare(Topology().queue("q"))
+        operations = operations_of(mq)
+        async with mq.consume("q", int, take):
+            for number in range(0, 30, 10):
+                await asyncio.gather(*(mq.send("q", number + each) for each in range(10)))
+                await until(lambda count=number + 10: len(got) == count)
+                await operations.settling.wait_idle()
+                await until(lambda: not operations.reconnector._unfinished)
+                listener = listening(operations)
+                # Blocks the loop: a new listener would start a fetch on a connection that is about to end.
+                end_sessions(server, url.rpartition("/")[2])
+                if listener is not None:
+                    await until(lambda old=listener: listening(operations) not in (None, old))
+        assert operations.reconnector.generation == 1
+
+
+async def test_the_listening_connection_is_used_now_and_then(
+    postgres_url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(sql_notifications, "PROBE_SECONDS", 0.01)
+    async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
+        listener: Any = listening(operations_of(mq))
+        asked: list[object] = []
+        listener.add_query_logger(lambda record: asked.append(record.query))
+        await until(lambda: asked.count("SELECT 1") > 2)
+
+
+async def test_a_listening_connection_that_could_not_be_replaced_at_once_is_replaced_later(
+    postgres_url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    refused = asyncio.Event()
+
+    def refuse(server: ServerDatabase) -> None:
+        refused.set()
+        raise OSError("sorry, too many clients already")
+
+    async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
+        operations = operations_of(mq)
+        with monkeypatch.context() as patch:
+            patch.setattr(ServerDatabase, "listener_engine", refuse)
+            listening(operations).terminate()
+            await refused.wait()
+        operations.request_cleanup()
+        await until(lambda: operations.is_notified, within=10)
+
+
+async def test_a_lock_that_all_connections_wait_for_is_no_lost_link(
+    postgres_url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(reconnector, "PROBE_AFTER_SECONDS", 0.05)
+    monkeypatch.setattr(reconnector, "PROBE_TIMEOUT_SECONDS", 0.5)
+    async with acemq.connect(f"{postgres_url}?create_schema=true&pool=2") as mq:
+        await mq.declare(Topology().queue("q"))
+        operations = operations_of(mq)
+        async with locked(postgres_url):
+            sends: list[asyncio.Task[object]] = []
+            while not operations.reconnector._free_connections.locked():
+                sends.append(asyncio.create_task(mq.send("q", 1)))
+                await asyncio.sleep(0.01)
+            answered = operations.reconnector.answered_at
+            await until(lambda: operations.reconnector.answered_at > answered + 1)
+            assert not any(each.done() for each in sends)
+        await asyncio.gather(*sends)
+        assert operations.reconnector.generation == 1
+
+
+async def test_consumers_hear_of_messages_that_another_fetch_locked_and_left(postgres_url: str) -> None:
+    """They passed over these, and would sleep beside them."""
+    url, wake_up = f"{postgres_url}?create_schema=true", TimedEvent()
+    async with acemq.connect(url) as one, acemq.connect(url) as two:
+        await one.declare(Topology().queue("q"))
+        await one.send("q", 1, delay=timedelta(milliseconds=1))
+        await one.send("q", 2)
+        here, there = operations_of(one), operations_of(two)
+        await there.refresh_topology()
+        there.add_waiter(there.queue_id_of("q"), wake_up)
+        await until(lambda: not here._debounce._scheduled and not here._debounce.recent())
+        await there._probe()  # what was said before has arrived
+        wake_up.clear()
+        assert len(await runtime_of(one).transport.pull("q", most=1, wait=timedelta(0))) == 1
+        assert await wake_up.wait(5)
+
+
+async def test_a_word_that_is_owed_for_a_later_commit_is_not_crossed_out() -> None:
+    spoken = list[set[int]]()
+    debounce = Debounce(spoken.append)
+    began = time.monotonic()
+    debounce.schedule({1, 2})  # committed after another write had told of queue 1, whose answer comes only now
+    debounce.sent({1}, began)
+    await until(lambda: spoken == [{1, 2}])
+    debounce.schedule({1, 2})
+    debounce.sent({1}, time.monotonic())
+    await until(lambda: spoken == [{1, 2}, {2}])
+
+
+async def test_a_consumer_that_nobody_wakes_takes_what_others_had_locked_as_soon_as_it_is_free(
+    postgres_url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Another consumer locks more than it takes, for a moment."""
+    monkeypatch.setattr(subscription, "FIRST_POLL_SECONDS", 30.0)
+    take, looks, got = SqlOperations.fetch, list[int](), list[int]()
+
+    async def looked(self: SqlOperations, *given: Any, **options: Any) -> Any:
+        taken = await take(self, *given, **options)
+        looks.append(len(taken.rows))
+        return taken
+
+    monkeypatch.setattr(SqlOperations, "fetch", looked)
+    async with acemq.connect(f"{postgres_url}?create_schema=true&listen=false&poll=30") as mq:
+        await mq.declare(Topology().queue("q"))
+        await mq.send("q", 1)
+        other = await asyncpg.connect(postgres_url)
+        async with other.transaction():
+            await other.execute("SELECT seq FROM acemq_message FOR UPDATE")
+            await mq.consume("q", int, lambda message: got.append(message.payload))
+            await until(lambda: bool(looks))
+        await until(lambda: got == [1], within=15)
+        await other.close()
+    assert looks[0] == 0
+
+
+async def test_connections_are_replaced_with_the_password_that_is_valid_now(mariadb, mariadb_url):
+    database = user = mariadb_url.rpartition("/")[2]
+    account, password = f"{user}@'127.0.0.1'", "first"
+    mariadb.execute(f"CREATE USER {account} IDENTIFIED BY 'first'; GRANT ALL ON {database}.* TO {account}")
+    url = f"{with_login(mariadb_url, '')}?create_schema=true"
+    async with acemq.connect(url, credentials=lambda: acemq.Credentials(user, password)) as mq:
+        await mq.declare(Topology().queue("q"))
+        password = "second"
+        mariadb.execute(f"ALTER USER {account} IDENTIFIED BY 'second'")
+        await asyncio.gather(*(mq.pull("q", int) for _ in range(10)))  # more than the pool has opened so far
+        assert mq.state.generation == 1
+
+
+def listening_tasks():
+    return [task for task in asyncio.all_tasks() if task.get_name() == "acemq listens to PostgreSQL"]
+
+
+async def test_two_starts_of_the_listener_at_once_leave_nothing_after_the_close(postgres_url):
+    """A reconnect may meet the restart of a lost listener."""
+    async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
+        notifier = operations_of(mq)._notifier
+        await notifier.stop()
+        await asyncio.gather(notifier.start(), notifier.start())
+        assert notifier.is_connected
+        assert len(listening_tasks()) == 1
+    assert not listening_tasks()
+
+
+async def test_a_listener_that_starts_during_the_close_ends_with_it(postgres_url):
+    async def start_late():
+        await until(lambda: not notifier.is_connected)
+        await notifier.start()
+
+    async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
+        notifier = operations_of(mq)._notifier
+        operations_of(mq).reconnector.track(start_late())
+    assert not listening_tasks()
+
+
+async def test_a_stop_of_the_listener_ends_its_start_without_a_warning(postgres_url, caplog):
+    async with acemq.connect(f"{postgres_url}?create_schema=true") as mq:
+        notifier = operations_of(mq)._notifier
+        await notifier.stop()
+        await asyncio.gather(notifier.start(), notifier.stop())
+        assert not listening_tasks()
+    assert "LISTEN" not in caplog.text
+
+
+@pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
+async def test_each_stop_of_the_listener_returns_after_its_end_and_logs_nothing(postgres_url, driver, caplog):
+    async with acemq.connect(f"{DRIVERS[driver]}{postgres_url.partition(':')[2]}?create_schema=true") as mq:
+        notifier = operations_of(mq)._notifier
+        first = asyncio.create_task(notifier.stop())
+        await asyncio.sleep(0)
+        await notifier.stop()
+        assert not listening_tasks()
+        await first
+    assert not caplog.text

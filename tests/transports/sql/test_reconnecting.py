@@ -1,0 +1,44 @@
+"""Connecting to a server does not depend on what earlier connections and attempts have left behind."""
+
+import asyncio
+from contextlib import AsyncExitStack, suppress
+from datetime import timedelta
+
+import acemq
+from acemq.core.transport import NotConnected
+from acemq.transports.sql import transport
+from acemq.transports.sql.database import ServerDatabase
+from tests.transports.sql.test_living import operations_of
+
+
+def ask(connection):
+    return connection.exec_driver_sql("SELECT 1 FROM pg_sleep(0.2)").scalar()
+
+
+async def test_connections_that_are_kept_idle_leave_room_to_connect_again(postgres_url):
+    async with acemq.connect(f"{postgres_url}?create_schema=true&pool=2") as mq, AsyncExitStack() as stack:
+        like = operations_of(mq).database
+        database = ServerDatabase(like.address, like.options)
+        stack.push_async_callback(database.close)
+        await database.connect()
+        # As when two late settlements and a probe end during an outage.
+        await asyncio.gather(*(database.run(ask, autocommit=True) for _ in range(3)))
+        await database.connect()
+        assert await database.run(ask) == 1
+
+
+async def test_open_ends_at_its_limit_although_the_driver_drops_a_cancellation(monkeypatch):
+    attempts = 0
+
+    async def connect(_):
+        nonlocal attempts
+        attempts += 1
+        if attempts == 1:
+            with suppress(asyncio.CancelledError):  # as `wait_for` may before Python 3.12
+                await asyncio.Event().wait()
+        raise NotConnected("the server has closed the connection")
+
+    monkeypatch.setattr(ServerDatabase, "connect", connect)
+    opening = asyncio.create_task(transport("mysql://shop@127.0.0.1:1/shop").open(within=timedelta(seconds=0.1)))
+    await asyncio.wait({opening}, timeout=30)
+    assert isinstance(opening.exception(), NotConnected)
