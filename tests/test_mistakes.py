@@ -43,6 +43,7 @@ from acemq import (
 )
 from acemq.core.connection import runtime_of
 from tests.services import PostgreSQL, RabbitMQ
+from tests.waiting import LIMIT_SECONDS, NEVER
 
 lib: Any = acemq
 """Without its types, which would refuse most of what is here."""
@@ -751,6 +752,8 @@ async def test_a_broker_without_an_allowed_tls_version_is_refused_at_once():
         writer.write(b"\x15\x03\x02\x00\x02\x02\x46")  # the alert protocol_version
         writer.close()
 
-    async with await asyncio.start_server(refuse, "127.0.0.1", 0) as server, asyncio.timeout(10):
+    async with await asyncio.start_server(refuse, "127.0.0.1", 0) as server, asyncio.timeout(LIMIT_SECONDS):
         with pytest.raises(ConnectionFailedError, match=r"no TLS version.*Enable TLS 1\.3"):
-            await acemq.connect(f"amqps://guest:secret@127.0.0.1:{server.sockets[0].getsockname()[1]}")
+            await acemq.connect(
+                f"amqps://guest:secret@127.0.0.1:{server.sockets[0].getsockname()[1]}", connect_timeout=NEVER
+            )

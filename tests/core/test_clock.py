@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 
 from acemq.core.clock import SYSTEM, Clock, InterruptibleSleep, MovableClock, check_duration, utc_timestamp
 from acemq.errors import ConfigurationError
+from tests.waiting import LIMIT_SECONDS
 
 SECOND = timedelta(seconds=1)
 
@@ -129,7 +130,7 @@ async def test_the_system_clock_is_aware_and_rings_on_the_loop() -> None:
     assert clock.monotonic() <= clock.monotonic()
     rang = asyncio.Event()
     clock.call_later(0, rang.set)
-    await asyncio.wait_for(rang.wait(), 5)
+    await asyncio.wait_for(rang.wait(), LIMIT_SECONDS)
 
 
 @pytest.mark.parametrize("value", [5, 0.5, "5s", None])

@@ -30,7 +30,8 @@ from acemq import (
     UnroutableError,
 )
 from acemq.core.connection import runtime_of
-from tests.waiting import until
+from tests.virtual_time import is_virtual
+from tests.waiting import LIMIT_SECONDS, until
 
 MIDDLE = 2
 
@@ -389,9 +390,12 @@ async def test_closing_a_batch_consumer_from_a_hook_does_not_wait_for_itself(mq:
         async def before_handle(self, message: Message[Any]) -> None:
             await consumer.close()
 
+    async def ignore(batch: object) -> None:
+        pass
+
     await mq.send(queue, 1)
-    consumer = await mq.consume_batches(queue, int, lambda batch: None, most=1, interceptors=[Closes()])
-    await until(lambda: consumer.state == "closed", within=5)
+    consumer = await mq.consume_batches(queue, int, ignore, most=1, interceptors=[Closes()])
+    await until(lambda: consumer.state == "closed", within=5 if is_virtual() else LIMIT_SECONDS)
 
 
 async def test_a_hook_that_cancels_itself_is_reported_and_ends_no_consumer(

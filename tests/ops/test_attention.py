@@ -2,7 +2,6 @@
 
 import warnings
 from contextlib import AsyncExitStack
-from datetime import timedelta
 
 import pytest
 
@@ -19,13 +18,13 @@ from acemq.ops.sources import Sources
 from tests.jobs.databases import DATABASES, new_database, sync_engine
 from tests.jobs.schedules.conftest import fleet as fleet
 from tests.jobs.schedules.fleet import HOUR, MINUTE, SECOND, on
+from tests.waiting import LIMIT
 
-PATIENT = timedelta(seconds=30)
 EVERY_STORE = on("memory", "sqlite", slow=["redis", "postgresql", "mariadb"])
 
 
 async def entries(**sources):
-    return (await read_overview(Sources(**sources), within=PATIENT)).entries
+    return (await read_overview(Sources(**sources), within=LIMIT)).entries
 
 
 @EVERY_STORE
@@ -94,7 +93,7 @@ async def test_the_list_says_that_it_checks_only_200_schedules(fleet):
     jobs, note = fleet.program()
     for number in range(201):
         await jobs.schedules.save(f"s{number}", "@daily", note.call(), by="amy")
-    found = await read_overview(Sources(jobs=jobs), within=PATIENT)
+    found = await read_overview(Sources(jobs=jobs), within=LIMIT)
     assert len(found.entries) == 200
     assert "first 200 schedules" in found.notes[0]
 
@@ -140,7 +139,7 @@ async def test_a_broker_shows_paused_and_missing_consumers_and_sick_processes(re
         async def connected():
             return mq
 
-        found = await read_overview(Sources(broker=connected, topology=topology, queues=("gone",)), within=PATIENT)
+        found = await read_overview(Sources(broker=connected, topology=topology, queues=("gone",)), within=LIMIT)
     *unserved, paused, sick = found.entries
     assert (paused.what, paused.subject, sick.what) == ("paused", held, "unhealthy")
     assert sick.detail.endswith("disk is degraded: is full")
@@ -165,7 +164,7 @@ async def test_explain_tells_waiting_published_and_discarded_records_apart(reque
     await outbox.failed("given-up", "no queue", token)
     await outbox.discard("given-up", "a mistake")
 
-    found = [(await explain(Sources(outbox=outbox), id, within=PATIENT)).events for id in (*ids, "other")]
+    found = [(await explain(Sources(outbox=outbox), id, within=LIMIT)).events for id in (*ids, "other")]
     assert [{each.kind for each in events} - {"written"} for events in found] == [
         {"published"},
         {"discarded"},
@@ -182,7 +181,7 @@ async def test_explain_finds_a_tracked_message_by_the_task_of_the_program_or_of_
     async def run_import(order: int): ...
 
     async def kinds(asking):
-        return [each.kind for each in (await explain(Sources(jobs=asking), "order 1", within=PATIENT)).events]
+        return [each.kind for each in (await explain(Sources(jobs=asking), "order 1", within=LIMIT)).events]
 
     async with acemq.connect("memory://") as mq:
         await mq.declare(Topology().queue("imports"))
@@ -210,7 +209,7 @@ async def test_unhealthy_processes_are_listed_once_and_only_with_what_no_other_e
             mq = await stack.enter_async_context(acemq.connect(url, control="resume"))
             await stack.enter_async_context(mq.outbox(outbox).relay())
             jobs.add_health_to(runtime_of(mq))
-        answers = (await read_processes(mq, wait=PATIENT, until=have_both_checked)).answers
+        answers = (await read_processes(mq, wait=LIMIT, until=have_both_checked)).answers
 
     def unhealthy(others):
         return [each.detail.partition(" and 1 more: ")[2] for each in unhealthy_entries(answers, others)]

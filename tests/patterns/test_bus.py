@@ -39,10 +39,9 @@ from acemq import (
 )
 from tests.core.also_on_redis import url as url
 from tests.proxy import Proxy
-from tests.waiting import QUICK, until
+from tests.waiting import LIMIT, LIMIT_SECONDS, QUICK, until
 
 TWICE = RetryPolicy.fixed(2, timedelta())
-SOON = timedelta(seconds=10)
 
 
 @dataclass
@@ -200,7 +199,7 @@ async def test_an_unknown_type_is_retried_and_then_dead_lettered_with_the_reason
     queue = routes.commands[0].queue
     async with mq.bus(routes).handle(BookCourier, recorder["book"]).start(retry=TWICE) as running:
         await mq.send(queue, OrderLost("1"), type="order.lost")
-        dead = await mq.pull(f"{queue}.dlq", OrderLost, wait=SOON)
+        dead = await mq.pull(f"{queue}.dlq", OrderLost, wait=LIMIT)
         assert dead is not None
         assert dead.payload == OrderLost("1")
         assert dead.failure is not None
@@ -213,7 +212,7 @@ async def test_a_body_that_does_not_fit_its_class_is_parked(mq: AceMQ, routes: R
     queue = routes.commands[0].queue
     async with mq.bus(routes).handle(BookCourier, recorder["book"]).start():
         await mq.send(queue, {"order": 1}, type="book.courier")
-        parked = await mq.pull(f"{queue}.parked", bytes, wait=SOON)
+        parked = await mq.pull(f"{queue}.parked", bytes, wait=LIMIT)
         assert parked is not None
         assert parked.failure is not None
         assert parked.failure.how == "undecodable"
@@ -325,7 +324,7 @@ def test_a_bus_works_without_an_event_loop(url: str, name: str, recorder: Record
         with handlers.start() as running, mq.subscribe(name, "#", OrderPlaced, book, group=None):
             bus.send(BookCourier("1"))
             bus.publish(OrderPlaced("2"))
-            assert [done.acquire(timeout=20) for _ in range(3)] == [True] * 3
+            assert [done.acquire(timeout=LIMIT_SECONDS) for _ in range(3)] == [True] * 3
             assert set(running.consumers) == {f"{name}.orders", f"{name}.a"}
         assert recorder.got.count(("book", BookCourier("1"))) == 1
         assert recorder.got.count(("book", OrderPlaced("2"))) == 2
@@ -412,7 +411,7 @@ async def test_an_event_without_a_subscriber_is_unroutable(mq: AceMQ, routes: Ro
 
 async def test_an_envelope_keeps_its_id_and_gets_the_type_of_the_routes(mq: AceMQ, routes: Routes) -> None:
     sent = await mq.bus(routes).send(BookCourier("1"), envelope=Envelope.of("anything"))
-    received = await mq.pull(routes.commands[0].queue, BookCourier, wait=SOON)
+    received = await mq.pull(routes.commands[0].queue, BookCourier, wait=LIMIT)
     assert received is not None
     assert (received.id, received.type) == (sent.message_id, "book.courier")
     await received.accept()

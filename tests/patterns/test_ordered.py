@@ -52,7 +52,8 @@ from tests.conftest import StartRabbitMQ
 from tests.core.also_on_redis import url as url
 from tests.core.telemetry.test_telemetry import points, seconds
 from tests.proxy import Proxy
-from tests.waiting import until, until_async
+from tests.virtual_time import is_virtual
+from tests.waiting import LIMIT_SECONDS, until, until_async
 
 A_MOMENT = timedelta(milliseconds=10)
 STOP, RETRY_IN_PLACE, SKIP = PartitionFailure.STOP, PartitionFailure.RETRY_IN_PLACE, PartitionFailure.SKIP
@@ -486,7 +487,7 @@ async def test_closed_in_a_handler_it_returns_when_the_others_have_ended_and_set
     async with ledger.consume(handle) as consuming:
         await ledger.send(Entry("a", 1))
         await ledger.send(Entry("b", 1))
-        async with asyncio.timeout(10):  # less than the time limit of the stop
+        async with asyncio.timeout(10 if is_virtual() else LIMIT_SECONDS):  # less than the time limit of the stop
             await until(lambda: len(events) == 2)
         assert (await consuming.close()).finished
     assert events == ["the other has ended", "closed"]
@@ -501,7 +502,7 @@ async def test_closing_does_not_wait_for_a_delay_between_two_tries(
     consumer = await ledger.consume(book.apply)
     await ledger.send(Entry("a", 1))
     await until(lambda: book.tried["a"] == [1])
-    drained = await asyncio.wait_for(consumer.close(), 5)
+    drained = await asyncio.wait_for(consumer.close(), 5 if is_virtual() else LIMIT_SECONDS)
     assert (drained.finished, drained.given_back) == (True, 1)
     await remove(mq, ledger)
 
@@ -533,6 +534,7 @@ async def test_a_message_that_kills_its_process_halts_its_partition_in_its_place
         assert (await mq.depth(f"{ledger.queues[partition]}.dlq")).ready == 1
 
 
+@pytest.mark.virtual_time
 async def test_a_halted_suspect_holds_up_no_message_with_its_id_in_another_queue(name: str, book: Book) -> None:
     book.fails = lambda entry: True
     async with acemq.connect(f"memory://{name}") as mq:
@@ -610,11 +612,11 @@ async def test_sharing_gives_each_of_two_processes_its_half_though_one_came_firs
         async with acemq.connect(url) as other:
             late = await redeclared(shared, other)
             async with late.consume(book.apply):
-                await until(lambda: len(early.owned_partitions) == len(late.owned_partitions) == 2, within=20)
+                await until(lambda: len(early.owned_partitions) == len(late.owned_partitions) == 2)
                 assert not early.owned_partitions & late.owned_partitions
                 await early.send_many(entries(50))
                 await until(book.has(50, *KEYS))
-            await until(lambda: len(early.owned_partitions) == 4, within=20)
+            await until(lambda: len(early.owned_partitions) == 4)
     await remove(mq, early)
 
 
@@ -709,8 +711,9 @@ async def test_an_offered_partition_waits_for_its_handler_unless_the_connection_
     await asyncio.sleep(0.5)  # longer than `close_timeout`
     assert cancelled == []
     began = time.monotonic()
-    await busy.close()
-    assert time.monotonic() - began < 2
+    await asyncio.wait_for(busy.close(), LIMIT_SECONDS)
+    if is_virtual():
+        assert time.monotonic() - began < 2
     assert sorted(cancelled) == sorted(keys.values())
     await remove(mq, ledger)
 
@@ -1039,7 +1042,7 @@ class TestOnRabbitMQ:
                 tried = list(book.tried["a"])
                 proxy.cut()
                 await until(lambda: not served.owned_partitions)
-                await until(halted(served, partition), within=15)
+                await until(halted(served, partition))
 
                 async def is_in_hand() -> bool:
                     return (await mq.depth(ledger.queues[partition])).ready == 2
@@ -1074,7 +1077,7 @@ class TestOnRabbitMQ:
                 tried = list(book.tried["a"])
                 proxy.cut()
                 await until(lambda: not served.owned_partitions)
-                await until(halted(served, partition), within=15)
+                await until(halted(served, partition))
                 await until_async(is_back)
                 assert book.tried["a"] == tried
                 book.fails = lambda entry: False

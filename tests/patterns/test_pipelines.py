@@ -136,7 +136,7 @@ async def test_a_thousand_runs_of_which_a_third_is_filtered_add_up(mq: AceMQ, na
 
     async with mq.pipeline(name, Order).step("keep", keep).step("store", store).start() as running:
         await asyncio.gather(*(running.send(Order(n)) for n in range(1, 1_001)))
-        await until(lambda: running.counters.in_flight == 0, within=30)
+        await until(lambda: running.counters.in_flight == 0)
         assert running.counters == acemq.PipelineCounters(entered=1_000, completed=667, ended_early=333)
 
 
@@ -424,6 +424,7 @@ async def busy_in_every_step(mq: AceMQ) -> RunningPipeline[int, int]:
     return running
 
 
+@pytest.mark.virtual_time
 async def test_the_steps_of_a_pipeline_close_within_one_budget(name: str) -> None:
     async with acemq.connect(f"memory://{name}") as mq:
         running = await busy_in_every_step(mq)

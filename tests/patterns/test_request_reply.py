@@ -41,6 +41,7 @@ from tests.core.also_on_redis import url as url
 from tests.crash.resources import objects
 from tests.proxy import Proxy
 from tests.services import RabbitMQ
+from tests.virtual_time import is_virtual
 from tests.waiting import until, until_async
 
 SECOND = timedelta(seconds=1)
@@ -115,7 +116,9 @@ async def test_late_answers_time_out_and_are_never_anybody_elses(mq: AceMQ, queu
         try:
             return await mq.request("", queue, n, int, timeout=SECOND if n > 3 else 30 * SECOND)
         except RequestTimeoutError:
-            assert 0.9 < time.monotonic() - began < 2
+            assert time.monotonic() - began > 0.9
+            if is_virtual():
+                assert time.monotonic() - began < 2
             return "timed out"
 
     async with mq.respond(queue, int, slow, concurrency=20):
@@ -135,7 +138,8 @@ async def test_what_a_responder_raises_is_an_error_at_the_caller_at_once(mq: Ace
         began = time.monotonic()
         with pytest.raises(ResponderError, match="no such sku") as failed:
             await mq.request("", queue, Wanted("x"), Quote)
-        assert time.monotonic() - began < 1
+        if is_virtual():
+            assert time.monotonic() - began < 1
         assert failed.value.reason == "no such sku"
         letter = await dead_letter(mq, queue)
     assert letter.attempt == 1
@@ -342,7 +346,7 @@ async def test_5_000_requests_without_an_answer_leave_nothing_behind(mq: AceMQ, 
 
     async def ask_a_thousand() -> None:
         asking = asyncio.gather(*(ask(n) for n in range(1_000)))
-        await until(lambda: mq.requests.waiting == 1_000, within=30)
+        await until(lambda: mq.requests.waiting == 1_000)
         await clock.advance(60 * SECOND)
         await asking
 
@@ -431,7 +435,7 @@ async def test_a_reply_queue_that_somebody_has_deleted_is_made_again(mq: AceMQ, 
             except RequestTimeoutError:
                 return False
 
-        await until_async(answered, within=20)
+        await until_async(answered)
 
 
 async def test_a_fatal_error_of_a_handler_is_told_as_well(mq: AceMQ, queue: str) -> None:

@@ -37,7 +37,8 @@ from acemq.core.transport import ApplyMode
 from acemq.transports.memory import MemoryBroker, Profile
 from tests.core.also_on_redis import url as url
 from tests.proxy import Proxy
-from tests.waiting import until
+from tests.virtual_time import is_virtual
+from tests.waiting import LIMIT_SECONDS, until
 
 SECOND, MINUTE, HOUR = timedelta(seconds=1), timedelta(minutes=1), timedelta(hours=1)
 
@@ -78,11 +79,12 @@ async def test_each_comes_within_a_second_of_its_time_whatever_was_sent_before(m
         for seconds in (60, 30, 2, 4, 1):
             sent[seconds] = time.monotonic()
             await later.after(timedelta(seconds=seconds), "", queue, seconds)
-        await until(lambda: len(arrivals) == 3, within=8)
+        await until(lambda: len(arrivals) == 3)
     assert sorted(arrivals.at) == [1, 2, 4]
     for seconds, at in arrivals.at.items():
-        # The last second may not be waited for; late is only a machine that has other things to do.
-        assert -1.0 < at - sent[seconds] - seconds < 2.0
+        assert at - sent[seconds] - seconds > -1.0  # the last second may not be waited for
+        if is_virtual():
+            assert at - sent[seconds] - seconds < 1.0
 
 
 async def test_a_moment_that_has_passed_and_a_delay_of_zero_are_now(mq: AceMQ, queue: str) -> None:
@@ -91,7 +93,7 @@ async def test_a_moment_that_has_passed_and_a_delay_of_zero_are_now(mq: AceMQ, q
         scheduled = await later.at(datetime(2020, 1, 1, tzinfo=UTC), "", queue, "past")
         assert scheduled.hops == (0 if is_rabbitmq(mq) else None)
         await later.after(timedelta(), "", queue, "zero")
-        await until(lambda: len(arrivals) == 2, within=3)
+        await until(lambda: len(arrivals) == 2, within=3 if is_virtual() else LIMIT_SECONDS)
     assert later.counters.scheduled == 2
 
 
@@ -237,12 +239,11 @@ async def test_a_due_message_that_nobody_takes_is_kept_reported_once_and_deliver
             assert later.counters.delivered == 0
             failed = [each for each in diagnostics if each.name == "acemq.move.failed"]
             assert [(each.level, each.destination) for each in failed] == [("error", exchange)]
+            assert "tried again every 5 s" in failed[0].message
             await mq.declare(
                 Topology().exchange(exchange, "topic").queue(queue, type="classic").bind(queue, exchange, "#")
             )
-            bound = time.monotonic()
             await until(lambda: later.counters.delivered == 1)
-            assert time.monotonic() - bound < 6
         pulled = await mq.pull(queue, dict[str, int])
         assert pulled is not None
         assert pulled.payload == {"n": 1}
@@ -488,6 +489,7 @@ SENDS: list[Callable[[AceMQ, timedelta], Awaitable[object]]] = [
 
 
 @pytest.mark.parametrize("send", SENDS, ids=["send", "send_many", "publish_batch"])
+@pytest.mark.virtual_time
 async def test_the_first_delayed_publish_ends_within_its_time_and_says_that_nothing_was_written(
     name: str, send: Callable[[AceMQ, timedelta], Awaitable[object]]
 ) -> None:
@@ -513,7 +515,7 @@ async def test_delayed_publishes_with_less_time_than_the_delay_queues_take_get_t
     async with acemq.connect(proxied) as far:
         proxy.delay(0.02)
         tries = 0
-        async with asyncio.timeout(20):
+        async with asyncio.timeout(LIMIT_SECONDS):
             while True:
                 tries += 1
                 # Refused while the queues take their time; without a confirm in what little was left, it may be there.

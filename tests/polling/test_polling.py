@@ -32,10 +32,9 @@ from acemq.core.transport import (
 )
 from acemq.errors import CapabilityError, ClosedError, DriftError, FatalError
 from acemq.polling import PollingTransport
-from tests.waiting import until
+from tests.waiting import LIMIT, until
 
 CAN = Capabilities(transport="shelf", durable=False, unroutable="told", topic_patterns="none", depth="exact")
-SOON = timedelta(seconds=5)
 NOW = timedelta()
 
 
@@ -164,10 +163,10 @@ class Seen:
 @pytest.fixture
 async def shelf() -> AsyncIterator[Shelf]:
     shelf = Shelf()
-    await shelf.open(within=SOON)
+    await shelf.open(within=LIMIT)
     await shelf.apply(Topology().queue("q"), ApplyMode.CREATE)
     yield shelf
-    await shelf.close(SOON)
+    await shelf.close(LIMIT)
 
 
 class OnShelf(AceMQ):
@@ -200,7 +199,7 @@ async def test_what_cannot_be_reached_says_why_and_may_be_opened_later() -> None
     shelf = Shelf()
     shelf.fails.add("connect")
     with pytest.raises(NotConnected, match=r"^shelf: connect: the shelf is locked$"):
-        await shelf.open(within=SOON)
+        await shelf.open(within=LIMIT)
     shelf.fails.clear()
     shelf.hangs.add("connect")
     with pytest.raises(TimedOut, match="shelf"):
@@ -208,10 +207,10 @@ async def test_what_cannot_be_reached_says_why_and_may_be_opened_later() -> None
     with pytest.raises(ClosedError, match="not open"):
         await shelf.exists("q")
     shelf.hangs.clear()
-    await shelf.open(within=SOON)
+    await shelf.open(within=LIMIT)
     assert not await shelf.exists("q")
     with pytest.raises(ClosedError, match="is open already"):
-        await shelf.open(within=SOON)
+        await shelf.open(within=LIMIT)
     await asyncio.gather(shelf.close(), shelf.close())
     await shelf.close()
     assert shelf.hung_up == 1
@@ -220,7 +219,7 @@ async def test_what_cannot_be_reached_says_why_and_may_be_opened_later() -> None
 async def test_close_ends_an_open_that_is_still_connecting() -> None:
     shelf = Shelf()
     shelf.hangs.add("connect")
-    opening = asyncio.create_task(shelf.open(within=SOON))
+    opening = asyncio.create_task(shelf.open(within=LIMIT))
     await until(lambda: shelf.state.phase is Phase.CONNECTING)
     with pytest.raises(ClosedError, match="not open"):
         await shelf.exists("q")
@@ -235,7 +234,7 @@ async def test_a_subclass_keeps_its_own_private_attributes() -> None:
     own = {name: object() for name in ("_name", "_log", "_clock", "_parts", "_opening", "_life_cycle", "_phase")}
     shelf = Shelf()
     vars(shelf).update(own)
-    await shelf.open(within=SOON)
+    await shelf.open(within=LIMIT)
     assert not await shelf.exists("q")
     await shelf.close()
     assert {name: getattr(shelf, name) for name in own} == own
@@ -245,13 +244,13 @@ async def test_a_subscription_that_polls_without_a_pause_lets_other_tasks_run(sh
     sink = Seen()
     shelf.poll = NOW
     await shelf.subscribe("q", sink, prefetch=1)
-    await shelf.publish([message()], within=SOON)
+    await shelf.publish([message()], within=LIMIT)
     await until(lambda: len(sink.deliveries) == 1)
 
 
 async def test_what_could_not_be_put_is_not_known_to_be_there(shelf: Shelf) -> None:
     shelf.fails.add("put")
-    first, second = await shelf.publish([message(1), message(2, routing_key="nowhere")], within=SOON)
+    first, second = await shelf.publish([message(1), message(2, routing_key="nowhere")], within=LIMIT)
     assert (first.outcome, second.outcome) == (Published.FAILED, Published.FAILED)
     assert isinstance(first.error, NotConnected)
     shelf.fails.clear()
@@ -264,7 +263,7 @@ async def test_what_could_not_be_put_is_not_known_to_be_there(shelf: Shelf) -> N
 
 
 async def test_who_stops_waiting_for_a_pull_leaves_nothing_taken(shelf: Shelf) -> None:
-    await shelf.publish([message()], within=SOON)
+    await shelf.publish([message()], within=LIMIT)
     shelf.hangs.add("take")
     pulling = asyncio.create_task(shelf.pull("q", most=1, wait=NOW))
     await until(lambda: len(shelf.out) == 1)
@@ -278,21 +277,21 @@ async def test_who_stops_waiting_for_a_pull_leaves_nothing_taken(shelf: Shelf) -
 
 
 async def test_a_settlement_that_fails_comes_again_and_a_late_one_changes_nothing(shelf: Shelf) -> None:
-    await shelf.publish([message()], within=SOON)
+    await shelf.publish([message()], within=LIMIT)
     (delivery,) = await shelf.pull("q", most=5, wait=NOW)
     shelf.fails |= {"remove", "put_back"}
     assert await shelf.settle([Settlement(delivery, Verb.ACCEPT)]) == [Settled.FAILED]
     assert await shelf.settle([Settlement(delivery, Verb.ACCEPT)]) == [Settled.STALE]
     shelf.fails.clear()
-    (again,) = await shelf.pull("q", most=5, wait=SOON)
-    assert await shelf.settle([Settlement(again, Verb.REQUEUE, delay=SOON)]) == [Settled.FAILED]
+    (again,) = await shelf.pull("q", most=5, wait=LIMIT)
+    assert await shelf.settle([Settlement(again, Verb.REQUEUE, delay=LIMIT)]) == [Settled.FAILED]
     assert await shelf.settle([Settlement(again, Verb.ACCEPT)]) == [Settled.DONE]
     assert await shelf.count("q") == (0, 0)
 
 
 @pytest.mark.parametrize("fails", [False, True])
 async def test_settlements_whose_caller_is_cancelled_are_carried_out_or_come_again(shelf: Shelf, fails: bool) -> None:
-    await shelf.publish([message(1), message(2)], within=SOON)
+    await shelf.publish([message(1), message(2)], within=LIMIT)
     first, second = await shelf.pull("q", most=2, wait=NOW)
     shelf.hangs |= {"remove", "put_back"}
     settling = asyncio.create_task(shelf.settle([Settlement(first, Verb.REQUEUE), Settlement(second, Verb.ACCEPT)]))
@@ -314,7 +313,7 @@ async def test_a_subscription_outlives_a_broker_that_fails_and_a_sink_that_does(
     await until(lambda: subscription.state.phase is SubscriptionPhase.RECOVERING)
     assert "the shelf is locked" in (subscription.state.error or "")
     shelf.fails.clear()
-    await shelf.publish([message(number) for number in range(5)], within=SOON)
+    await shelf.publish([message(number) for number in range(5)], within=LIMIT)
     await until(lambda: len(sink.deliveries) == 2)
     assert sink.phases == [SubscriptionPhase.RECOVERING, SubscriptionPhase.ACTIVE]
     assert subscription.state.error is None
@@ -333,7 +332,7 @@ async def test_a_subscription_outlives_a_broker_that_fails_and_a_sink_that_does(
 @pytest.mark.parametrize("end", ["pause", "stop", "close"])
 async def test_what_is_taken_while_it_ends_is_given_back_and_not_delivered(shelf: Shelf, end: str) -> None:
     sink = Seen()
-    await shelf.publish([message()], within=SOON)
+    await shelf.publish([message()], within=LIMIT)
     shelf.hangs.add("take")
     subscription = await shelf.subscribe("q", sink, prefetch=2)
     await until(lambda: len(shelf.out) == 1)
@@ -360,7 +359,7 @@ async def _end(subscription: Any, how: str) -> None:
 
 async def test_a_close_of_a_subscription_that_is_cut_short_gives_back_all_the_same(shelf: Shelf) -> None:
     sink = Seen()
-    await shelf.publish([message()], within=SOON)
+    await shelf.publish([message()], within=LIMIT)
     subscription = await shelf.subscribe("q", sink, prefetch=2)
     await until(lambda: len(sink.deliveries) == 1)
     shelf.hangs.add("put_back")
@@ -371,9 +370,10 @@ async def test_a_close_of_a_subscription_that_is_cut_short_gives_back_all_the_sa
     await until(lambda: len(shelf.rows["q"]) == 1)
 
 
+@pytest.mark.virtual_time
 @pytest.mark.parametrize("verb", ["put_back", "take"])
 async def test_a_close_is_bounded_and_leaves_nothing_that_runs_on(shelf: Shelf, verb: str) -> None:
-    await shelf.publish([message(1), message(2)], within=SOON)
+    await shelf.publish([message(1), message(2)], within=LIMIT)
     await shelf.pull("q", most=1, wait=NOW)
     shelf.hangs.add(verb)
     await shelf.subscribe("q", Seen(), prefetch=2)
@@ -384,18 +384,18 @@ async def test_a_close_is_bounded_and_leaves_nothing_that_runs_on(shelf: Shelf, 
     assert shelf.hung_up == 1
     await until(lambda: not [task for task in before if task is not asyncio.current_task() and not task.done()])
     with pytest.raises(ClosedError):
-        await shelf.publish([message()], within=SOON)
+        await shelf.publish([message()], within=LIMIT)
     shelf.hangs.clear()
-    await shelf.open(within=SOON)
+    await shelf.open(within=LIMIT)
     sink = Seen()
     await shelf.subscribe("q", sink, prefetch=1)
-    await shelf.publish([message(3)], within=SOON)
+    await shelf.publish([message(3)], within=LIMIT)
     await until(lambda: len(sink.deliveries) == 1)
 
 
 async def test_what_it_cannot_do_is_refused_by_name(shelf: Shelf) -> None:
-    for asking in (message(delay=SOON), message(expires_in=SOON), message(priority=1)):
-        (refused,) = await shelf.publish([asking], within=SOON)
+    for asking in (message(delay=LIMIT), message(expires_in=LIMIT), message(priority=1)):
+        (refused,) = await shelf.publish([asking], within=LIMIT)
         assert refused.outcome is Published.REFUSED
         assert isinstance(refused.error, CapabilityError)
     with pytest.raises(CapabilityError, match="wait=False"):
@@ -403,9 +403,9 @@ async def test_what_it_cannot_do_is_refused_by_name(shelf: Shelf) -> None:
     with pytest.raises(CapabilityError, match="exclusive"):
         await shelf.subscribe("q", Seen(), prefetch=1, exclusive=True)
     beyond = {
-        "ttl": Topology().queue("r", ttl=SOON),
+        "ttl": Topology().queue("r", ttl=LIMIT),
         "ordered": Topology().queue("r", ordered=True),
-        "lease": Topology().queue("r", lease=SOON),
+        "lease": Topology().queue("r", lease=LIMIT),
         "exclusive": Topology().queue("r", exclusive=True),
         "auto_delete": Topology().queue("r", auto_delete=True),
     }

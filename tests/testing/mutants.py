@@ -41,6 +41,7 @@ from acemq.errors import ClosedError, DriftError
 from acemq.testing.conformance.hooks import ZERO
 from acemq.testing.conformance.memory import MemoryConformance
 from acemq.transports.memory import MemoryBroker
+from tests.waiting import LIMIT
 
 
 class ForwardingTransport:
@@ -388,7 +389,7 @@ class DeadLettersADrop(ForwardingTransport):
                     message_id=got.message_id or "",
                     content_type=got.content_type,
                 )
-                await self.inner.publish([dead_letter], within=timedelta(seconds=1))
+                await self.inner.publish([dead_letter], within=LIMIT)
         return await self.inner.settle(batch)
 
 

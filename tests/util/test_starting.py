@@ -28,6 +28,7 @@ async def test_work_that_never_waits_has_ended_on_return():
     assert asyncio.current_task() is caller is not task
 
 
+@pytest.mark.virtual_time
 async def test_work_that_waits_goes_on_in_the_same_task_and_context():
     seen = []
 

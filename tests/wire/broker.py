@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from typing import Any, Literal, TypeAlias
 
 from pamqp import frame, header
@@ -19,6 +19,7 @@ from acemq.core.topology import Declaration, Topology
 from acemq.core.transport import ApplyMode, Delivery, Outgoing, Settlement
 from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.rabbitmq.frames import PublishFrames
+from tests.waiting import LIMIT
 
 
 @dataclass(frozen=True)
@@ -61,7 +62,7 @@ class Bench:
         """A message as another library may have left it there: these headers and no others. It is not `seen`."""
         fields = {"headers": {}, "message_id": None, "content_type": "application/json", **fields}
         await runtime_of(self.mq).transport.publish(
-            [Outgoing(exchange="", routing_key=queue, body=body, **fields)], within=timedelta(seconds=1)
+            [Outgoing(exchange="", routing_key=queue, body=body, **fields)], within=LIMIT
         )
         self.seen.clear()
 

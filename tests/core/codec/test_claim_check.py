@@ -31,7 +31,7 @@ from acemq import (
     Topology,
 )
 from acemq.core.codec import INLINE, STORED
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT_SECONDS, until, until_async
 
 AGAIN = RetryPolicy.fixed(3, timedelta())
 BIG = "x" * 1_048_576
@@ -101,7 +101,7 @@ async def test_a_store_that_is_down_for_two_attempts_is_asked_a_third_time(mq: A
     await mq.send(queue, BIG)
     store.down = 2
     async with mq.consume(queue, str, handled.put, retry=AGAIN) as consumer:
-        message = await asyncio.wait_for(handled.get(), 5)
+        message = await asyncio.wait_for(handled.get(), LIMIT_SECONDS)
     assert (message.payload, message.attempt) == (BIG, 3)
     assert consumer.counters.retried == 2
 
@@ -243,7 +243,7 @@ async def test_batches_pulls_and_receiving_have_their_payloads(mq: AceMQ, queue:
         await got.put([len(message.payload) for message in batch])
 
     async with mq.consume_batches(queue, str, batch, most=3):
-        assert sorted(await asyncio.wait_for(got.get(), 5)) == sizes
+        assert sorted(await asyncio.wait_for(got.get(), LIMIT_SECONDS)) == sizes
     await mq.send(queue, "x" * 200)
     async with mq.receive(queue, str) as receiving:
         pulled = await anext(receiving)
@@ -309,7 +309,7 @@ async def test_a_receiver_that_is_cancelled_while_it_waits_for_the_store_loses_n
         with pytest.raises(TimeoutError):
             await asyncio.wait_for(anext(receiving), 0.2)
         store.hangs = False
-        pulled = await asyncio.wait_for(anext(receiving), 5)
+        pulled = await asyncio.wait_for(anext(receiving), LIMIT_SECONDS)
         assert pulled.payload == BIG
         await pulled.accept()
 
@@ -325,7 +325,7 @@ async def test_patterns_carry_what_is_stored(mq: AceMQ, queue: str, store: Store
 
     async with mq.pipeline(name, str).step("double", double).step("end", end).start() as running:
         await running.send("x" * 90)
-        assert await asyncio.wait_for(ended.get(), 5) == 180
+        assert await asyncio.wait_for(ended.get(), LIMIT_SECONDS) == 180
     async with mq.respond(queue, str, lambda message: message.payload * 2):
         assert await mq.request("", queue, "y" * 200, str) == "y" * 400
     async with mq.scheduler() as later:
@@ -445,6 +445,6 @@ async def test_an_ordered_queue_has_its_payloads_and_waits_for_a_store_that_is_d
         await ledger.send(f"{number}" + "x" * 200)
     store.down = 1
     async with ledger.consume(book):
-        await until(lambda: got == ["0", "1", "2"], within=15)
+        await until(lambda: got == ["0", "1", "2"])
     for suffix in (".0", ".0.dlq", ".0.parked"):
         await mq.delete(f"{name}{suffix}")

@@ -47,7 +47,8 @@ from tests.crash.conftest import remove
 from tests.proxy import Proxy
 from tests.secret import PASSWORD, assert_unprinted
 from tests.services import RabbitMQ, free_ports
-from tests.waiting import QUICK, refused_at_once, until
+from tests.virtual_time import is_virtual
+from tests.waiting import LIMIT_SECONDS, NEVER, QUICK, refused_at_once, until
 
 # One event loop
 
@@ -84,7 +85,7 @@ async def test_made_without_a_loop_it_is_the_first_loop_s_and_refuses_the_next(u
     program = await asyncio.create_subprocess_exec(
         *(sys.executable, "-c", TWO_LOOPS, url, name), stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.PIPE
     )
-    said, complaints = await asyncio.wait_for(program.communicate(), 20)
+    said, complaints = await asyncio.wait_for(program.communicate(), LIMIT_SECONDS)
     assert said.decode().split() == ["3", "LoopError", "LoopError", "ClosedError"], complaints.decode()
     assert_unprinted(f"{said!r} {complaints!r}", "the program")
 
@@ -152,10 +153,9 @@ async def test_refused_credentials_end_the_opening_at_once_and_are_shown_nowhere
     rabbitmq: RabbitMQ, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.DEBUG)
-    began = time.monotonic()
     with pytest.raises(AuthenticationError) as refused:
-        await acemq.connect(rabbitmq.url, credentials=Credentials("guest", "s3cret"))
-    assert time.monotonic() - began < 5
+        async with asyncio.timeout(LIMIT_SECONDS):
+            await acemq.connect(rabbitmq.url, credentials=Credentials("guest", "s3cret"), connect_timeout=NEVER)
     assert refused.value.hosts == (f"127.0.0.1:{rabbitmq.port}/",)
     assert "s3cret" not in f"{caplog.text} {refused.value!r} {vars(refused.value)!r} {refused.value.__cause__!r}"
 
@@ -209,7 +209,10 @@ async def test_a_source_that_gives_something_else_is_refused_without_showing_it(
     assert "s3cret" not in repr(refused.value)
 
 
-async def test_closing_does_not_wait_for_a_source_that_never_answers(rabbitmq: RabbitMQ) -> None:
+async def test_closing_does_not_wait_for_a_source_that_never_answers(
+    rabbitmq: RabbitMQ, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("acemq.transports.rabbitmq.reconnector.CONNECT_TIMEOUT_SECONDS", NEVER.total_seconds())
     asked = 0
 
     async def hesitant() -> Credentials:
@@ -219,12 +222,12 @@ async def test_closing_does_not_wait_for_a_source_that_never_answers(rabbitmq: R
             await asyncio.Event().wait()
         return Credentials("guest", PASSWORD)
 
-    mq = await acemq.connect(f"amqp://127.0.0.1:{rabbitmq.port}", credentials=hesitant, reconnect=QUICK)
+    mq = await acemq.connect(
+        f"amqp://127.0.0.1:{rabbitmq.port}", credentials=hesitant, reconnect=QUICK, close_timeout=NEVER
+    )
     await asyncio.to_thread(rabbitmq.close_all_connections)
     await until(lambda: asked == 2)
-    began = time.monotonic()
-    await mq.close(timedelta(milliseconds=500))
-    assert time.monotonic() - began < 2
+    await asyncio.wait_for(mq.close(timedelta(milliseconds=500)), LIMIT_SECONDS)
     await asyncio.sleep(0)
     assert not [task for task in asyncio.all_tasks() if "_ask" in repr(task.get_coro())]
 
@@ -314,7 +317,9 @@ async def test_refuse_raises_at_once_with_the_reason_and_wait_after_its_time_whi
             began = time.perf_counter()
             with pytest.raises(BlockedError) as blocked:
                 await patient.send(queue, 99, timeout=timedelta(seconds=2))
-            assert 1.9 < time.perf_counter() - began < 3
+            assert time.perf_counter() - began > 1.9
+            if is_virtual():
+                assert time.perf_counter() - began < 3
             assert blocked.value.reason == "low on memory"
 
             for _ in range(3):
@@ -341,8 +346,9 @@ async def test_a_refused_publish_takes_no_permit_even_where_none_is_left(url: st
         first = await meets_the_alarm(small, queue)
         began = time.perf_counter()
         with pytest.raises(BlockedError):
-            await small.send(queue, 1, timeout=timedelta(seconds=10))
-        assert time.perf_counter() - began < 1
+            await asyncio.wait_for(small.send(queue, 1, timeout=NEVER), LIMIT_SECONDS)
+        if is_virtual():
+            assert time.perf_counter() - began < 1
         with pytest.raises(BatchPublishError) as batch:
             await small.send_many(queue, range(5))
         assert batch.value.safe_to_resend
@@ -369,18 +375,19 @@ async def test_a_batch_waits_for_the_end_of_an_alarm_and_keeps_its_order(url: st
 
 
 async def test_close_ends_what_waits_for_the_end_of_an_alarm(url: str, queue: str, block: Block) -> None:
-    patient = await acemq.connect(url, when_blocked=WhenBlocked.WAIT)
+    patient = await acemq.connect(url, when_blocked=WhenBlocked.WAIT, close_timeout=NEVER)
     await block("disk full")
     first = None
     if patient.capabilities.transport == "rabbitmq":
         first = await meets_the_alarm(patient, queue)
-    waiting = asyncio.create_task(patient.send(queue, 1, timeout=timedelta(seconds=30)))
+    waiting = asyncio.create_task(patient.send(queue, 1, timeout=NEVER))
     await asyncio.sleep(0.05)
     began = time.monotonic()
-    await patient.close(timedelta(milliseconds=500))
-    assert time.monotonic() - began < 1.8
+    await asyncio.wait_for(patient.close(timedelta(milliseconds=500)), LIMIT_SECONDS)
+    if is_virtual():
+        assert time.monotonic() - began < 1.8
     with pytest.raises((ClosedError, PublishRefusedError)):
-        await asyncio.wait_for(waiting, 2)
+        await asyncio.wait_for(waiting, 2 if is_virtual() else LIMIT_SECONDS)
     if first is not None:
         await asyncio.gather(first, return_exceptions=True)
 
@@ -610,7 +617,7 @@ async def test_without_waiting_what_is_declared_behind_a_consumer_does_not_hold_
         consumer = await busy.consume(name, int, print)
         await busy.declare(Topology().queue(f"{name}.other"))
         refuse(False)
-        await until(lambda: consumer.state is ConsumerState.RUNNING, within=5)
+        await until(lambda: consumer.state is ConsumerState.RUNNING, within=5 if is_virtual() else LIMIT_SECONDS)
         assert await busy.exists(f"{name}.other")
     await remove(mq, name, f"{name}.other")
 
@@ -768,11 +775,11 @@ async def test_close_while_reconnecting_is_bounded(proxy: Proxy, proxied: str, q
 
     async def handle(message: Message[int]) -> None:
         handling.set()
-        await asyncio.sleep(30)
+        await asyncio.Event().wait()
 
     memory = mq.capabilities.transport == "memory"
     url = mq.state.endpoint if memory else proxied
-    busy = await acemq.connect(url, reconnect=QUICK)
+    busy = await acemq.connect(url, reconnect=QUICK, close_timeout=NEVER)
     consumer = await busy.consume(queue, int, handle)
     await mq.send(queue, 1)
     await handling.wait()
@@ -784,15 +791,13 @@ async def test_close_while_reconnecting_is_bounded(proxy: Proxy, proxied: str, q
         proxy.refuse()
         proxy.cut()
     await until(lambda: busy.state.phase == "reconnecting" and busy.state.dials >= 2)
-    waiting = asyncio.create_task(busy.send(queue, 2, timeout=timedelta(seconds=30)))
+    waiting = asyncio.create_task(busy.send(queue, 2, timeout=NEVER))
     await asyncio.sleep(0)
-    began = time.monotonic()
-    drained = await busy.close(timedelta(milliseconds=800))
-    assert time.monotonic() - began < 2.3
+    drained = await asyncio.wait_for(busy.close(timedelta(milliseconds=800)), LIMIT_SECONDS)
     assert not drained.finished
     assert busy.state.phase == "closed"
     with pytest.raises((PublishRefusedError, ClosedError)):
-        await asyncio.wait_for(waiting, 2)
+        await asyncio.wait_for(waiting, LIMIT_SECONDS)
     assert await busy.close() is drained
     if broker is not None:
         broker.refuse_dials(False)

@@ -29,7 +29,7 @@ from acemq.transports.memory import MemoryBroker
 from tests.proxy import Proxy
 from tests.secret import assert_unprinted
 from tests.services import RabbitMQ
-from tests.waiting import at_once, until, until_async
+from tests.waiting import LIMIT_SECONDS, at_once, until, until_async
 
 SOON = timedelta(milliseconds=200)
 
@@ -116,11 +116,13 @@ async def test_a_classic_queue_says_that_max_deliveries_has_no_effect(mq: AceMQ,
     assert ("keeps no count of deliveries" in found.detail) == (mq.capabilities.transport == "rabbitmq")
 
 
+@pytest.mark.virtual_time
+@pytest.mark.parametrize("url", ["memory"], indirect=True)
 async def test_one_that_raises_or_hangs_is_down_by_name_and_the_others_are_there(mq: AceMQ) -> None:
     async def hangs() -> HealthPart:
         while True:  # it swallows its cancellation, too
             try:
-                await asyncio.wait_for(done.wait(), 30)
+                await asyncio.wait_for(done.wait(), LIMIT_SECONDS)
                 return HealthPart("", "up")
             except asyncio.CancelledError:
                 continue

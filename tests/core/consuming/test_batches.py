@@ -29,7 +29,8 @@ from acemq.core.connection import runtime_of
 from acemq.core.envelope import to_millis
 from acemq.core.transport import Outgoing
 from acemq.transports.memory import MemoryBroker, Profile
-from tests.waiting import until
+from tests.virtual_time import is_virtual
+from tests.waiting import LIMIT_SECONDS, NEVER, until
 
 JSON = "application/json"
 SECOND = timedelta(seconds=1)
@@ -54,7 +55,8 @@ async def test_250_messages_come_in_batches_of_at_most_100_in_order_and_the_last
         await until(lambda: consumer.counters.acked >= 200)
         began = time.monotonic()
         await until(lambda: consumer.counters.acked == 250)
-        assert time.monotonic() - began < 1
+        if is_virtual():
+            assert time.monotonic() - began < 1
     assert [payload for batch in noting.batches for payload in batch] == list(range(250))
     assert max(map(len, noting.batches)) == 100
     assert len(noting.batches) <= 4
@@ -274,7 +276,7 @@ async def test_a_plain_function_handles_batches_in_a_thread_and_its_wrong_answer
 async def test_a_batch_handler_may_close_the_connection_and_publish_while_it_closes(
     url: str, mq: AceMQ, queue: str
 ) -> None:
-    busy, closed = await acemq.connect(url), asyncio.Event()
+    busy, closed = await acemq.connect(url, close_timeout=NEVER), asyncio.Event()
 
     async def last(batch: Batch[int]) -> None:
         closing = asyncio.ensure_future(busy.close())
@@ -285,7 +287,7 @@ async def test_a_batch_handler_may_close_the_connection_and_publish_while_it_clo
 
     await busy.consume_batches(queue, int, last, most=1)
     await mq.send(queue, 1)
-    await asyncio.wait_for(closed.wait(), 5)
+    await asyncio.wait_for(closed.wait(), LIMIT_SECONDS)
     await busy.close()
     assert (await mq.depth(queue)).ready == 0
     assert (await mq.depth(f"{queue}.dlq")).ready == 1

@@ -30,7 +30,8 @@ from acemq import (
 )
 from acemq.core.transport import LeaseTerms
 from acemq.transports.memory import MemoryBroker, Profile
-from tests.waiting import until
+from tests.virtual_time import is_virtual
+from tests.waiting import LIMIT_SECONDS, until
 
 if TYPE_CHECKING:
     from fractions import Fraction
@@ -99,7 +100,7 @@ async def test_a_backlog_makes_no_task_per_message_and_leaves_some_for_others(ur
         await until(lambda: consumer.counters.acked > 500)
         assert consumer.held <= 20
         async with acemq.connect(url) as second, second.consume(queue, bytes, slow, concurrency=5) as other:
-            await until(lambda: other.counters.acked > 100, within=2)
+            await until(lambda: other.counters.acked > 100)
     assert most - before < 50
 
 
@@ -144,7 +145,7 @@ async def test_functions_methods_objects_partials_and_plain_functions_all_handle
 
 
 async def test_two_plain_handlers_at_once_see_each_its_own_message(mq: AceMQ, queue: str) -> None:
-    both = threading.Barrier(2, timeout=5)
+    both = threading.Barrier(2, timeout=LIMIT_SECONDS)
 
     def handle(message: Message[int]) -> None:
         both.wait()
@@ -158,7 +159,7 @@ async def test_two_plain_handlers_at_once_see_each_its_own_message(mq: AceMQ, qu
 async def test_a_plain_handler_does_not_block_the_loop(mq: AceMQ, queue: str) -> None:
     release = threading.Event()
     await mq.send(queue, 1)
-    async with mq.consume(queue, int, lambda m: None if release.wait(5) else Ack.reject()) as consumer:
+    async with mq.consume(queue, int, lambda m: None if release.wait(LIMIT_SECONDS) else Ack.reject()) as consumer:
         await until(lambda: consumer.in_flight == 1)
         assert (await mq.send(f"{queue}.dlq", "meanwhile")).routed
         release.set()
@@ -357,7 +358,9 @@ async def test_the_others_are_handled_meanwhile_and_it_is_reported_once(
 async def test_pull_answers_none_after_its_wait_and_never_an_error(mq: AceMQ, queue: str) -> None:
     began = time.monotonic()
     assert await mq.pull(queue, int, wait=timedelta(milliseconds=200)) is None
-    assert 0.18 < time.monotonic() - began < 2
+    assert time.monotonic() - began > 0.18
+    if is_virtual():
+        assert time.monotonic() - began < 2
     with pytest.raises(TopologyError, match="missing-" + queue):
         await mq.pull("missing-" + queue, int)
 

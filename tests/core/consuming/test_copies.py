@@ -26,7 +26,7 @@ from acemq.core.connection import runtime_of
 from acemq.core.headers import HeaderValue
 from acemq.core.transport import Outgoing, Published
 from acemq.transports.memory import MemoryBroker, raises
-from tests.waiting import until
+from tests.waiting import LIMIT, until
 
 TWICE = RetryPolicy.fixed(2, timedelta(milliseconds=1))
 LARGEST = 2**63 - 1
@@ -37,7 +37,7 @@ async def put(mq: AceMQ, queue: str, headers: dict[str, HeaderValue], body: byte
     message = Outgoing(
         exchange="", routing_key=queue, body=body, headers=headers, message_id="", content_type="application/json"
     )
-    (result,) = await runtime_of(mq).transport.publish([message], within=timedelta(seconds=10))
+    (result,) = await runtime_of(mq).transport.publish([message], within=LIMIT)
     assert result.outcome is Published.ROUTED
 
 

@@ -229,7 +229,7 @@ async def crash_until_done(url, count, fatal, **options):
         has_crashed.clear()
         mq = await acemq.connect(url)
         await mq.consume("q", int, handle, **options)
-        await until_async(has_ended, within=10)
+        await until_async(has_ended)
         if not has_crashed.is_set():
             await mq.close()
             return handled, crashes
@@ -268,7 +268,7 @@ async def crash_often(url, start, times=40):
             await asyncio.Event().wait()
 
         has_ended = await start(mq, crash_now)
-        await until(lambda: has_crashed.is_set() or has_ended(), within=10)  # noqa: B023
+        await until(lambda: has_crashed.is_set() or has_ended())  # noqa: B023
         if not has_crashed.is_set():
             return await mq.close()
         await crash(mq)
@@ -508,7 +508,8 @@ async def test_two_processes_keep_the_order_through_cuts_stops_and_crashes(url, 
         await process.close()
     assert done == list(range(12))
     assert not any(isinstance(each, AssertionError) for each in failures)
-    assert await mq.exists("ledger.0.head")
+    async with acemq.connect(url) as fresh:  # after so many cuts, `mq` may pause for 30 s before it connects again
+        assert await fresh.exists("ledger.0.head")
 
 
 async def test_crashes_at_several_messages_of_a_partition_take_none_behind_them(url, mq):

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack
-from datetime import timedelta
 from typing import cast
 
 import pytest
@@ -27,10 +26,12 @@ from acemq.core.transport import (
 )
 from acemq.transports.memory import MemoryBroker, Profile
 from acemq.transports.rabbitmq.delivery_channel import ConsumerChannel
+from acemq.transports.rabbitmq.subscription import ACQUIRE_RETRY_SECONDS
 from tests.proxy import WAYS, Proxy
 from tests.services import RabbitMQ
 from tests.transports.rabbitmq.helpers import suspend_leader
-from tests.waiting import QUICK, until, until_async
+from tests.virtual_time import is_virtual
+from tests.waiting import LIMIT_SECONDS, NEVER, QUICK, until, until_async
 
 
 class Watched:
@@ -78,7 +79,7 @@ async def test_of_two_exclusive_consumers_one_delivers_and_the_other_takes_over_
         assert second.in_flight == second.held == 0
         await first.close()
         await mq.send_many(queue, range(30))
-        await until(lambda: watched.handled("second") == 30, within=5)
+        await until(lambda: watched.handled("second") == 30, within=5 if is_virtual() else LIMIT_SECONDS)
         await until(lambda: first.counters.acked == second.counters.acked == 30)
     assert watched.most == 1
 
@@ -90,7 +91,7 @@ async def test_two_of_one_connection_exclude_each_other_as_well(mq: AceMQ, queue
         await until(lambda: watched.handled("first") == 30)
         await first.close()
         await mq.send_many(queue, range(30))
-        await until(lambda: watched.handled("second") == 30, within=5)
+        await until(lambda: watched.handled("second") == 30, within=5 if is_virtual() else LIMIT_SECONDS)
     assert watched.most == 1
 
 
@@ -108,11 +109,14 @@ async def test_a_paused_owner_keeps_its_queue(url: str, mq: AceMQ, queue: str, w
 
 
 async def test_one_that_stands_by_opens_pauses_and_closes_at_once(url: str, mq: AceMQ, queue: str) -> None:
-    async with acemq.connect(url) as other, mq.consume(queue, int, lambda m: None, exclusive=True) as owner:
+    async with (
+        acemq.connect(url, close_timeout=NEVER) as other,
+        mq.consume(queue, int, lambda m: None, exclusive=True) as owner,
+    ):
         standby = await other.consume(queue, int, lambda m: None, exclusive=True)
         standby.pause()
         standby.resume()
-        drained = await asyncio.wait_for(standby.close(), 2)
+        drained = await asyncio.wait_for(standby.close(), 2 if is_virtual() else LIMIT_SECONDS)
         assert drained.finished
         await mq.send(queue, 1)
         await until(lambda: owner.counters.acked == 1)
@@ -230,9 +234,10 @@ class TestOnRabbitMQ:
     def url(self, rabbit_url: str) -> str:
         return rabbit_url
 
-    async def test_the_first_closed_by_force_the_second_delivers_within_five_seconds_and_never_both(
+    async def test_the_first_closed_by_force_the_second_delivers_and_never_both(
         self, url: str, mq: AceMQ, queue: str, proxy: Proxy, proxied: str, watched: Watched
     ) -> None:
+        assert max(ACQUIRE_RETRY_SECONDS) < 5, "the longest pause before a standby asks again"
         async with AsyncExitStack() as stack:
             first = await stack.enter_async_context(acemq.connect(proxied))
             second = await stack.enter_async_context(acemq.connect(url))
@@ -243,11 +248,11 @@ class TestOnRabbitMQ:
             proxy.cut()  # the first may dial again at once, and does
             await mq.send_many(queue, range(20, 40))
             # What the first accepted last may come again: the cut took the acceptance with it.
-            await until(lambda: {n for who, n in watched.by if who == "second"} >= set(range(20, 40)), within=5)
+            await until(lambda: {n for who, n in watched.by if who == "second"} >= set(range(20, 40)))
             assert watched.handled("first") == 20
             await standby.close()
             await mq.send_many(queue, range(40, 60))
-            await until(lambda: watched.handled("first") == 40, within=5)
+            await until(lambda: watched.handled("first") == 40)
         assert watched.most == 1
 
     async def test_an_owner_that_lost_its_link_and_has_no_rival_goes_on(
@@ -257,7 +262,7 @@ class TestOnRabbitMQ:
             await alone.consume(queue, int, watched.of("alone"), exclusive=True)
             proxy.cut()
             await mq.send_many(queue, range(10))
-            await until(lambda: watched.handled("alone") == 10, within=8)
+            await until(lambda: watched.handled("alone") == 10)
 
     @pytest.mark.slow
     async def test_while_the_broker_takes_a_dead_line_for_the_owner_one_alone_is_active_and_soon_one_is(
@@ -280,10 +285,10 @@ class TestOnRabbitMQ:
                 one.refuse()  # old lines hang, new ones pass
                 two.refuse(False)
                 await mq.send_many(queue, range(10, 20))
-                await until(lambda: first.state.generation == 2, within=5 * heartbeat)
+                await until(lambda: first.state.generation == 2)
                 assert owner.subscription is not None
                 assert owner.subscription.phase != "closed", "it waits, and has not failed"
-                await until(lambda: {n for _, n in watched.by} == set(range(20)), within=5 * heartbeat)
+                await until(lambda: {n for _, n in watched.by} == set(range(20)))
         assert watched.most == 1
 
     async def test_others_that_consume_are_waited_for(self, url: str, mq: AceMQ, queue: str, watched: Watched) -> None:
@@ -294,7 +299,7 @@ class TestOnRabbitMQ:
             await until(lambda: watched.handled("plain") == 20)
             await plain.close()
             await mq.send_many(queue, range(20))
-            await until(lambda: watched.handled("exclusive") == 20, within=3)
+            await until(lambda: watched.handled("exclusive") == 20)
         assert watched.most == 1
 
     async def test_others_that_a_silent_queue_does_not_tell_of_are_waited_for(
@@ -374,6 +379,6 @@ class TestOnRabbitMQ:
             await mq.delete(name)
             await mq.declare(topology)
             await mq.send(name, 1)
-            await until(lambda: watched.handled("owner") == 1, within=timedelta(seconds=15).total_seconds())
+            await until(lambda: watched.handled("owner") == 1)
         for each in (name, f"{name}.dlq", f"{name}.parked"):
             await mq.delete(each)

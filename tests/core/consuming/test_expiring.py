@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import AsyncIterator
 from datetime import timedelta
 from typing import Any
@@ -306,6 +307,7 @@ async def test_on_a_rung_the_expiry_is_first_seen_and_the_time_that_was_given(wi
 
     async with mq.consume(queue, str, fail, retry=policy):
         await mq.send(queue, "x", expires_in=timedelta(hours=1))
+        sent_by = time.time_ns() // 1_000_000
 
         async def waits() -> bool:
             return (await mq.depth(f"{queue}.retry.1m.quorum")).ready == 1
@@ -313,5 +315,5 @@ async def test_on_a_rung_the_expiry_is_first_seen_and_the_time_that_was_given(wi
         await until_async(waits)
     (waiting,) = await letters(mq, f"{queue}.retry.1m.quorum")
     lives = h.integer(waiting.wire_headers[h.EXPIRES_AT]) or 0
-    assert 3_600_000 <= lives - to_millis(waiting.envelope.first_seen) < 3_601_000, "from the publish, just after that"
+    assert to_millis(waiting.envelope.first_seen) <= lives - 3_600_000 <= sent_by + 1, "from the publish"
     assert waiting.delivery.expires_in is None, "a copy on its way through a rung carries no expiration"

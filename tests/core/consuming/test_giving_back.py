@@ -43,7 +43,7 @@ async def handled_by_another(url: str, queue: str, *, all_fail: bool) -> list[tu
         await until(lambda: (stops.in_flight, stops.held, stops.waiting) == (1, 9, 0 if all_fail else 9))
         stopping = asyncio.create_task(stops.drain(timedelta(hours=1)))
         async with other.consume(queue, int, quick):
-            await until(lambda: len(got) >= 9, within=10)
+            await until(lambda: len(got) >= 9)
             assert not stopping.done()
             may_end.set()
             drained = await stopping

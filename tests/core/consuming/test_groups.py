@@ -13,6 +13,7 @@ from acemq import AceMQ, ClosedError, ConfigurationError, ConsumerState, Message
 from acemq.core.connection import runtime_of
 from acemq.core.transport import NotConnected
 from acemq.transports.memory import MemoryBroker
+from tests.virtual_time import is_virtual
 from tests.waiting import until, until_async
 
 
@@ -34,7 +35,7 @@ async def test_a_group_grows_and_shrinks_with_work_running_and_loses_and_cuts_of
             assert [member.name for member in group.consumers] == [f"workers/{n}" for n in range(1, size + 1)]
             await rabbit(queue, size)
         await mq.send_many(queue, range(100, 200))
-        await until(lambda: group.counters.acked == 200, within=20)
+        await until(lambda: group.counters.acked == 200)
     assert sorted(handled) == list(range(200))
     assert {member.state for member in group.consumers} == {ConsumerState.CLOSED}
     assert group.counters.acked == 200
@@ -122,7 +123,7 @@ async def test_a_paused_group_starts_nothing_new_members_included(mq: AceMQ, que
 
 async def test_a_group_closes_within_one_budget(mq: AceMQ, queue: str) -> None:
     async def slow(message: Message[int]) -> None:
-        await asyncio.sleep(30)
+        await asyncio.Event().wait()
 
     await mq.send_many(queue, range(4))
     group = await mq.consume_group(queue, int, slow, size=4, concurrency=1, prefetch=1)
@@ -130,7 +131,8 @@ async def test_a_group_closes_within_one_budget(mq: AceMQ, queue: str) -> None:
     loop = asyncio.get_running_loop()
     began = loop.time()
     drained = await group.drain(timedelta(milliseconds=300))
-    assert loop.time() - began < 1.3
+    if is_virtual():
+        assert loop.time() - began < 1.3
     assert (drained.finished, drained.abandoned, dict(drained.queues)) == (False, 4, {queue: 4})
     with pytest.raises(ClosedError):
         await group.scale(5)

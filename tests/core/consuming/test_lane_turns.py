@@ -168,6 +168,7 @@ def test_what_lanes_cannot_be_is_one_problem_named(topology: Topology, named: st
     assert named in str(found.value)
 
 
+@pytest.mark.virtual_time
 async def test_who_asks_of_a_queue_together_asks_once_and_holds_up_no_other() -> None:
     asked, answer = list[str](), asyncio.Event()
 

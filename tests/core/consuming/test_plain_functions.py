@@ -11,7 +11,7 @@ import pytest
 import acemq
 from acemq import Ack, Message, RetryPolicy, Topology
 from acemq.core.clock import MovableClock
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT_SECONDS, until, until_async
 
 SECOND = timedelta(seconds=1)
 
@@ -74,7 +74,7 @@ async def test_each_consumer_has_as_many_threads_as_its_concurrency(name: str) -
     together = threading.Barrier(40)
 
     def meet(message: Message[int]) -> None:
-        together.wait(20)
+        together.wait(LIMIT_SECONDS)
 
     async with acemq.connect(f"memory://{name}") as mq:
         queues = [f"q{number}" for number in range(4)]

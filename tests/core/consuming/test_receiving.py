@@ -19,11 +19,12 @@ from acemq import (
     PulledMessage,
     TopologyError,
 )
-from tests.waiting import until, until_async
+from tests.virtual_time import is_virtual
+from tests.waiting import LIMIT, LIMIT_SECONDS, until, until_async
 
 
 async def some(receiving: MessageStream[int], count: int) -> list[PulledMessage[int]]:
-    return [await asyncio.wait_for(anext(receiving), 5) for _ in range(count)]
+    return [await asyncio.wait_for(anext(receiving), LIMIT_SECONDS) for _ in range(count)]
 
 
 async def test_five_unsettled_are_all_there_is_and_closed_they_come_again_with_their_attempt(
@@ -104,7 +105,7 @@ async def test_an_async_for_ends_when_it_is_closed_and_what_cannot_be_decoded_is
     await mq.send_many(queue, [1, "two", 3])
     await until(lambda: len(got) == 3)
     await receiving.close()
-    await asyncio.wait_for(reading, 5)
+    await asyncio.wait_for(reading, LIMIT_SECONDS)
     assert got == [1, -1, 3]
     with pytest.raises(StopAsyncIteration):
         await anext(receiving)
@@ -149,7 +150,7 @@ async def test_a_pause_hands_out_nothing_and_a_long_one_gives_back_what_was_fetc
             assert not waiting.done()
             assert await first.accept()
             receiving.resume()
-            others = [await asyncio.wait_for(waiting, 5), *await some(receiving, 2)]
+            others = [await asyncio.wait_for(waiting, LIMIT_SECONDS), *await some(receiving, 2)]
             assert [(each.payload, each.attempt) for each in others] == [(n, 1) for n in (1, 2, 3)]
             for each in others:
                 await each.accept()
@@ -166,12 +167,12 @@ async def test_closing_cuts_a_wait_for_a_retry_short_and_lets_a_copy_under_way_l
         rejecting = asyncio.create_task(second.reject("bad"))
         await asyncio.sleep(0)
         assert (await receiving.close()).finished
-        assert await asyncio.wait_for(rejecting, 1)
+        assert await asyncio.wait_for(rejecting, 1 if is_virtual() else LIMIT_SECONDS)
         in_the_broker = mq.capabilities.requeue_rewrites
-        assert await asyncio.wait_for(retrying, 1) is in_the_broker
+        assert await asyncio.wait_for(retrying, 1 if is_virtual() else LIMIT_SECONDS) is in_the_broker
         assert (await mq.depth(f"{queue}.dlq")).ready == 1
         if not in_the_broker:
-            again = await mq.pull(queue, int, wait=timedelta(seconds=2))
+            again = await mq.pull(queue, int, wait=LIMIT)
             assert again is not None
             assert again.attempt == 1
 

@@ -30,6 +30,8 @@ from acemq.transports.memory import MemoryBroker
 from acemq.transports.memory.faults import delay
 from tests.waiting import until
 
+pytestmark = pytest.mark.real_time  # a thread makes the checks, by the real clock
+
 HOUR, SOON = timedelta(hours=1), timedelta(seconds=0.5)
 
 

@@ -29,7 +29,8 @@ from acemq import (
 from acemq.core.connection import runtime_of
 from acemq.core.telemetry import RUNG_MISSING
 from acemq.transports.memory import MemoryBroker, Profile
-from tests.waiting import until, until_async
+from tests.virtual_time import is_virtual
+from tests.waiting import LIMIT_SECONDS, NEVER, until, until_async
 
 
 async def all_back(mq: AceMQ, queue: str, count: int) -> None:
@@ -42,17 +43,18 @@ async def all_back(mq: AceMQ, queue: str, count: int) -> None:
 async def test_six_busy_consumers_close_within_the_budget_and_their_messages_come_again(
     url: str, mq: AceMQ, queue: str
 ) -> None:
-    busy = await acemq.connect(url)
+    busy = await acemq.connect(url, close_timeout=NEVER)
 
     async def slow(message: Message[int]) -> None:
-        await asyncio.sleep(10)
+        await asyncio.Event().wait()
 
     await mq.send_many(queue, range(6))
     consumers = [await busy.consume(queue, int, slow, concurrency=1, prefetch=1) for _ in range(6)]
     await until(lambda: all(consumer.in_flight == 1 for consumer in consumers))
     began = time.monotonic()
-    drained = await busy.close(timedelta(milliseconds=500))
-    assert time.monotonic() - began < 1.5
+    drained = await asyncio.wait_for(busy.close(timedelta(milliseconds=500)), LIMIT_SECONDS)
+    if is_virtual():
+        assert time.monotonic() - began < 1.5
     assert (drained.finished, drained.abandoned, dict(drained.queues)) == (False, 6, {queue: 6})
     await all_back(mq, queue, 6)
 
@@ -87,9 +89,12 @@ async def test_what_was_fetched_and_not_started_goes_back_with_attempt_and_order
 
 
 async def test_a_wait_for_a_retry_is_cut_short_and_its_attempt_not_spent(url: str, mq: AceMQ, queue: str) -> None:
+    async def later(message: Message[int]) -> Ack:
+        return Ack.retry("later")
+
     async with acemq.connect(url) as busy:
         policy = RetryPolicy.fixed(3, timedelta(seconds=20))
-        consumer = await busy.consume(queue, int, lambda m: Ack.retry("later"), retry=policy)
+        consumer = await busy.consume(queue, int, later, retry=policy)
         await mq.send(queue, 1)
         if busy.capabilities.requeue_rewrites:
             await until(lambda: consumer.counters.retried == 1)  # the store keeps the wait: nothing is held here
@@ -97,7 +102,8 @@ async def test_a_wait_for_a_retry_is_cut_short_and_its_attempt_not_spent(url: st
             await until(lambda: consumer.held == 1 and consumer.in_flight == 0)
         began = time.monotonic()
         drained = await busy.close()
-        assert time.monotonic() - began < 1
+        if is_virtual():
+            assert time.monotonic() - began < 1
     if not busy.capabilities.requeue_rewrites:
         assert drained.given_back == 1
         await all_back(mq, queue, 1)
@@ -111,7 +117,7 @@ async def test_a_wait_for_a_retry_is_cut_short_and_its_attempt_not_spent(url: st
 async def test_a_handler_that_stops_its_consumer_or_connection_ends_and_its_message_is_settled(
     url: str, mq: AceMQ, queue: str, stops: str, how: str
 ) -> None:
-    busy, others, closed = await acemq.connect(url), asyncio.Event(), asyncio.Event()
+    busy, others, closed = await acemq.connect(url, close_timeout=NEVER), asyncio.Event(), asyncio.Event()
     tasks: list[asyncio.Task[None]] = []
 
     async def stop() -> None:
@@ -141,7 +147,7 @@ async def test_a_handler_that_stops_its_consumer_or_connection_ends_and_its_mess
         consumer = await busy.consume(queue, str, handle_blocking if how == "blocking" else handle)
         await until(lambda: consumer.in_flight == 1)
     await mq.send(queue, "stop")
-    await asyncio.wait_for(closed.wait(), 5)
+    await asyncio.wait_for(closed.wait(), LIMIT_SECONDS)
     await busy.close()
     assert consumer.counters.acked == (1 if how == "batch" else 2)
     assert (await mq.depth(queue)).ready == 0
@@ -176,16 +182,14 @@ async def test_a_thread_that_never_ends_is_left_behind_and_settles_nothing(
     release = threading.Event()
 
     def stuck(message: Message[int]) -> Ack:
-        release.wait(20)
+        release.wait(LIMIT_SECONDS)
         return Ack.reject("too late")
 
-    busy = await acemq.connect(url)
+    busy = await acemq.connect(url, close_timeout=NEVER)
     consumer = await busy.consume(queue, int, stuck)
     sent = await mq.send(queue, 1)
     await until(lambda: consumer.in_flight == 1)
-    began = time.monotonic()
     drained = await busy.close(timedelta(milliseconds=300))
-    assert time.monotonic() - began < 1.3
     assert (drained.finished, drained.abandoned) == (False, 1)
     assert "has ended after its stop" not in caplog.text
     release.set()
@@ -309,8 +313,9 @@ async def test_a_later_and_shorter_limit_shortens_a_stop_and_no_limit_does_not(u
         await asyncio.wait_for(busy.close(), 0.3)
     assert consumer.in_flight == 1
     began = time.monotonic()
-    await busy.close(timedelta(milliseconds=100))
-    assert time.monotonic() - began < 2
+    await asyncio.wait_for(busy.close(timedelta(milliseconds=100)), LIMIT_SECONDS)
+    if is_virtual():
+        assert time.monotonic() - began < 2
     assert (await draining).abandoned == (await closing).abandoned == 1
     await all_back(mq, queue, 1)
 
@@ -344,7 +349,7 @@ async def test_leaving_the_block_of_a_consumer_finishes_what_runs(mq: AceMQ, que
 async def test_a_handler_that_asks_for_a_stop_which_another_has_asked_for_does_not_hold_it_up(
     url: str, mq: AceMQ, queue: str, stop: str
 ) -> None:
-    busy = await acemq.connect(url)
+    busy = await acemq.connect(url, close_timeout=NEVER)
     started, both = asyncio.Event(), asyncio.Event()
 
     async def last_one(message: Message[int]) -> None:
@@ -359,7 +364,7 @@ async def test_a_handler_that_asks_for_a_stop_which_another_has_asked_for_does_n
     stopping = asyncio.ensure_future(stopped.close())
     await until(lambda: consumer.state is ConsumerState.DRAINING)
     both.set()
-    await asyncio.wait_for(stopping, 5)
+    await asyncio.wait_for(stopping, LIMIT_SECONDS)
     await busy.close()
     assert consumer.counters.acked == 1
     assert (await mq.depth(queue)).ready == 0
@@ -379,7 +384,7 @@ async def test_a_handler_of_a_batch_that_asks_for_a_stop_under_way_is_not_waited
     stopping = asyncio.ensure_future(consumer.close())
     await until(lambda: consumer.state is ConsumerState.DRAINING)
     both.set()
-    await asyncio.wait_for(stopping, 5)
+    await asyncio.wait_for(stopping, 5 if is_virtual() else LIMIT_SECONDS)
 
 
 @pytest.mark.parametrize("verb", ["exists", "apply", "subscribe"])

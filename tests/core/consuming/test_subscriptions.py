@@ -216,7 +216,7 @@ async def test_an_instance_that_missed_messages_is_told_and_reloads(
             await change(publisher, "coffee", 100 + cents)
         proxy.refuse(False)
         await until(lambda: own.state is ConsumerState.RUNNING)
-        await until(is_right, within=1)
+        await until(is_right)
         await change(publisher, "tea", 3)
         await until(is_right)
     async with acemq.connect(rabbit_url) as mq:

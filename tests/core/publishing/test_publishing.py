@@ -33,7 +33,8 @@ from acemq import (
 from acemq.core.connection import runtime_of
 from acemq.core.publishing.producer import MAX_WINDOW_BYTES
 from tests.proxy import Proxy
-from tests.waiting import until
+from tests.virtual_time import is_virtual
+from tests.waiting import LIMIT_SECONDS, until
 
 
 async def test_a_receipt_says_that_the_message_is_confirmed_and_routed(mq: AceMQ, queue: str) -> None:
@@ -287,7 +288,10 @@ async def test_cancelled_publishes_give_back_their_permits(mq: AceMQ, queue: str
         task.cancel()
     results = await asyncio.gather(*tasks, return_exceptions=True)
     assert not [r for i, r in enumerate(results) if i % 3 and isinstance(r, BaseException)]
-    await until(lambda: runtime_of(mq).producer.permits.in_use == 0 and mq.state.outstanding == 0, within=2)
+    await until(
+        lambda: runtime_of(mq).producer.permits.in_use == 0 and mq.state.outstanding == 0,
+        within=2 if is_virtual() else LIMIT_SECONDS,
+    )
 
 
 async def test_what_the_target_cannot_do_is_refused_by_name(mq: AceMQ, queue: str) -> None:

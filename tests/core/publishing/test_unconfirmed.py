@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 from datetime import timedelta
 
+import pytest
+
 import acemq
 from acemq import Message, RetryPolicy, Topology
 from acemq.core.connection import runtime_of
@@ -13,6 +15,7 @@ from acemq.transports.memory.faults import delay
 from tests.waiting import until
 
 
+@pytest.mark.virtual_time
 async def test_a_queue_that_confirms_nothing_holds_up_neither_publishes_nor_retries_to_others(name: str) -> None:
     broker = MemoryBroker.named(name)
     broker.faults.next(
