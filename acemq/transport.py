@@ -1,5 +1,6 @@
 """The port to a broker, for the author of a transport. Its code is in `acemq.core.transport`."""
 
+from acemq.core.topology import Queue, Topology
 from acemq.core.transport import (
     FOREVER,
     ROUTED,
@@ -52,7 +53,7 @@ from acemq.core.transport import (
     Verb,
     WrongLoop,
 )
-from acemq.errors import AcemqError
+from acemq.errors import AcemqError, CapabilityError
 
 __all__ = [
     "FOREVER",
@@ -65,6 +66,7 @@ __all__ = [
     "BadHeader",
     "Blocked",
     "Capabilities",
+    "CapabilityError",
     "Claims",
     "DeadLetters",
     "Delivery",
@@ -86,6 +88,7 @@ __all__ = [
     "Phase",
     "PublishResult",
     "Published",
+    "Queue",
     "QueueFull",
     "QueueMissing",
     "Renewal",
@@ -100,6 +103,7 @@ __all__ = [
     "SubscriptionPhase",
     "SubscriptionState",
     "TimedOut",
+    "Topology",
     "Transport",
     "TransportError",
     "TransportState",

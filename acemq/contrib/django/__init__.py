@@ -9,18 +9,19 @@ deck.py       the Deck as URL patterns           testing.py       `TaskHarness`,
 
 from __future__ import annotations
 
+from importlib import import_module
 from typing import TYPE_CHECKING
 
-from acemq.contrib.django.declaring import schedule, task_options, with_options
 from acemq.contrib.django.messages import add_to_outbox, connection, publish_on_commit
 from acemq.contrib.django.old_connections import P as P
 from acemq.contrib.django.old_connections import R as R
 from acemq.contrib.django.old_connections import closing_old_connections
-from acemq.contrib.django.project import enqueue, get_jobs
 
 if TYPE_CHECKING:
     from acemq.contrib.django.backend import TaskBackend as TaskBackend
     from acemq.contrib.django.deck import deck_urls as deck_urls
+    from acemq.contrib.django.declaring import schedule, task_options, with_options
+    from acemq.contrib.django.project import enqueue, get_jobs
 
 __all__ = [
     "add_to_outbox",
@@ -34,14 +35,15 @@ __all__ = [
     "with_options",
 ]
 
+_LAZY = {
+    "TaskBackend": "backend",  # needs Django 6 or the package django-tasks
+    "deck_urls": "deck",  # needs the extra `deck`
+    **dict.fromkeys(("schedule", "task_options", "with_options"), "declaring"),  # an outbox needs no jobs
+    **dict.fromkeys(("enqueue", "get_jobs"), "project"),
+}
+
 
 def __getattr__(name: str) -> object:
-    if name == "TaskBackend":  # which needs Django 6 or the package django-tasks
-        from acemq.contrib.django.backend import TaskBackend
-
-        return TaskBackend
-    if name == "deck_urls":  # which needs the extra `deck`
-        from acemq.contrib.django.deck import deck_urls
-
-        return deck_urls
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    if name not in _LAZY:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return getattr(import_module(f"{__name__}.{_LAZY[name]}"), name)
