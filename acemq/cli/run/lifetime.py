@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import atexit
 import signal
 import threading
 from collections.abc import Callable, Collection, Coroutine
@@ -38,6 +39,7 @@ class Lifetime:
         self._is_for_jobs, self._deadline, self._forced_end = is_for_jobs, Deadline(), ForcedEnd()
         self.signals = StopSignals(self._interrupt_import)
         self.signals.begin()
+        atexit.register(self._ignore_repeated_signal)  # before the program's own, so it runs after them
         self.probes = RunProbes(self.signals, on_turn=self._turned)
         self._leaving: asyncio.Task[None] | None = None
         self._parent = None if socket_of_parent is None else Parent(socket_of_parent, self.signals, self.probes)
@@ -87,6 +89,11 @@ class Lifetime:
     def _turned(self) -> None:
         if self._parent is not None:
             self._parent.tell(TURNED, "" if self.probes.ready()[0] else NOT_READY)
+
+    def _ignore_repeated_signal(self) -> None:
+        """Python removes its handlers while it exits. The same request by a second way would then give the code 143."""
+        if self.signals.count:
+            signal.signal(signal.SIGTERM, signal.SIG_IGN)
 
     def _interrupt_import(self) -> None:
         main = threading.main_thread()
