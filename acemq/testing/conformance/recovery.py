@@ -193,14 +193,17 @@ class RecoveryScenarios(Hooks):
                 results.append(await workbench.publish_one(outgoing(queue, b"blocked"), within=SECOND / 2))
                 assert workbench.now() - began <= 0.5 + workbench.late.total_seconds()
             assert set(outcomes(results)) <= {REFUSED, FAILED}
-            assert workbench.transport.state.blocked
-            assert any(workbench.transport.state.blocked in str(result.error) for result in results)
+            assert (reason := _block_of(workbench))
+            assert any(reason in str(result.error) for result in results)
             sink, _ = await workbench.consume(queue, prefetch=10, accept=True)
             await workbench.wait_for(sink, 50)
             began = workbench.now()
             await other.close(SECOND)
             assert workbench.now() - began <= 2 + workbench.late.total_seconds()
-        await workbench.eventually(
-            lambda: not workbench.transport.state.blocked, "it is free", within=workbench.timing.recovery
-        )
+        await workbench.eventually(lambda: not _block_of(workbench), "it is free", within=workbench.timing.recovery)
         assert (await workbench.publish_one(outgoing(queue, b"after"))).outcome is ROUTED
+
+
+def _block_of(workbench: Workbench) -> str | None:
+    """The client of a cluster knows only of the shards to which it has published."""
+    return workbench.transport.state.blocked or workbench.transport.state.partly_blocked
