@@ -10,7 +10,7 @@ ARGS ?=
 # Tests and benchmarks start hundreds of programs. Without cached bytecode, each would compile acemq again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo demo-jobs deck test test-quick test-slow test-versions fuzz simulate soak check bench bench-quick bench-peers docs docs-update screens clean
+.PHONY: demo demo-jobs deck test test-quick test-full test-slow test-versions fuzz simulate soak check bench bench-quick bench-peers docs docs-update screens clean
 
 # The extra with the driver that ACEMQ_URL needs, if the demo does not install it anyway.
 DEMO_URL := $(value ACEMQ_URL)
@@ -25,23 +25,29 @@ demo-jobs: $(VENV)/demo.stamp
 deck: $(VENV)/deck.stamp
 	@$(BIN)/acemq deck --demo $(ARGS)
 
-# Most of what tests do is wait for servers, so more of them run at once than there are cores. In the order of their
-# names: xdist's own, most tests of a file first, would leave the files of few and long ones to the end, one after another.
-TEST_OPTIONS := -m "not slow" --numprocesses 4 --dist loadscope --no-loadscope-reorder
+# Much of what tests do is wait for servers, so more of them run at once than there are cores. Each process starts with
+# neighbouring tests, which share their servers. tests/README.md says which tests are in which suite.
+PARALLEL := --numprocesses 4 --dist worksteal
+SHORT := not slow and not full
 
+# `ROTATING=1`, as in CI, adds a part of the other tests, chosen by the commit.
 test: $(VENV)/dev.stamp
-	@$(BIN)/python -m pytest $(TEST_OPTIONS) $(ARGS)
+	@$(BIN)/python -m pytest $(PARALLEL) -m "$(SHORT)$(if $(ROTATING), or rotating)" $(ARGS)
 
-# The oldest and the newest supported versions, which micromamba installs. `SET=oldest` or `SET=newest` runs one of them.
-test-versions: | $(BIN)/python
-	@$(BIN)/python -m tests.versions $(if $(SET),--set $(SET)) $(TEST_OPTIONS) $(ARGS)
-
-# In memory and on SQLite, without a server: about two minutes on two cores.
 test-quick: $(VENV)/dev.stamp
-	@$(BIN)/python -m pytest -m "not slow and not services" --numprocesses 3 tests/engine tests/ops tests/unit $(ARGS)
+	@$(BIN)/python -m pytest --numprocesses 2 --dist worksteal -m "$(SHORT) and not services" \
+		tests/core tests/patterns tests/util $(ARGS)
+
+test-full: $(VENV)/dev.stamp
+	@$(BIN)/python -m pytest $(PARALLEL) --timeout 600 --hypothesis-profile full $(ARGS)
 
 test-slow: $(VENV)/dev.stamp
-	@$(BIN)/python -m pytest -m slow $(ARGS)
+	@$(BIN)/python -m pytest $(PARALLEL) --timeout 600 -m slow $(ARGS)
+
+# The oldest and the newest supported versions, which micromamba installs. `SET=oldest` or `SET=newest` runs one of them.
+# Conformance waits more than other tests do.
+test-versions: | $(BIN)/python
+	@$(BIN)/python -m tests.versions $(if $(SET),--set $(SET)) $(PARALLEL) --numprocesses 6 $(ARGS)
 
 # All targets in turn, ten minutes each. `TARGET=cron` runs one, and `ARGS=-max_total_time=60` sets the seconds.
 fuzz: $(VENV)/fuzz.stamp
@@ -64,6 +70,7 @@ check: $(VENV)/dev.stamp
 	$(BIN)/mypy
 	$(BIN)/pyright --pythonpath $(BIN)/python
 	$(BIN)/lint-imports --no-cache --no-logo
+	$(BIN)/python -m tests.time_limits $(filter-out tests/transports/,$(wildcard tests/*/ tests/*.py))
 	$(BIN)/python -m docs.update --check
 	$(BIN)/mkdocs build --strict
 

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from benches.page import table
-from tests.versions.sets import NEWEST, OLDEST, REST, lower_bounds
+from tests.versions.sets import NEWEST, OLDEST, lower_bounds
 
 
 def versions_table() -> str:
-    columns = [{each.name: each.version for each in (of.python, *of.servers)} for of in (OLDEST, REST, NEWEST)]
-    servers = sorted({each.name for each in (*REST.servers, *NEWEST.servers)})
+    # `make test` has the programs of the oldest set, with the latest libraries.
+    columns = [{each.name: each.version for each in (of.python, *of.servers)} for of in (OLDEST, OLDEST, NEWEST)]
+    servers = sorted({each.name for each in (*OLDEST.servers, *NEWEST.servers)})
     rows = [(name, *(column.get(name, "–") for column in columns)) for name in ("Python", *servers)]
     bounds = lower_bounds()
     rows += [(f"`{name}`", bounds[name], "latest", "latest") for name in sorted(bounds, key=str.lower)]

@@ -39,7 +39,9 @@ from tests.services import (
 pytest_plugins = [
     "acemq.testing.conformance.plugin",  # where acemq is installed, pytest finds it by itself
     "tests.connections",
+    "tests.suites",
     "tests.versions.plugin",
+    "tests.virtual_time",
     "tests.wire.counting",
 ]
 
@@ -47,8 +49,10 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     # Run in the background of a shell; the programs that tests start and interrupt would ignore it as well.
     signal.signal(signal.SIGINT, signal.default_int_handler)
 
-settings.register_profile("acemq", deadline=None, suppress_health_check=[HealthCheck.too_slow], derandomize=True)
-settings.load_profile("acemq")
+# The same examples in each run, however busy the machine is. `make fuzz` draws new ones.
+settings.register_profile("full", deadline=None, suppress_health_check=[HealthCheck.too_slow], derandomize=True)
+settings.register_profile("short", settings.get_profile("full"), max_examples=25)
+settings.load_profile("short")
 
 S = TypeVar("S", bound=Server)
 

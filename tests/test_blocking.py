@@ -204,6 +204,7 @@ def test_publishing_can_be_paused(ops: BlockingMQ, orders: str) -> None:
 # Threads
 
 
+@pytest.mark.full
 @pytest.mark.timeout(120)
 def test_eight_threads_lose_nothing_and_no_two_share_an_id(ops: BlockingMQ, orders: str) -> None:
     ids: list[str] = []
@@ -228,6 +229,7 @@ def test_two_of_one_process_do_not_meet(url: str, ops: BlockingMQ, orders: str) 
     assert ops.exists(orders)
 
 
+@pytest.mark.full
 def test_importing_it_starts_no_thread_and_closing_leaves_none() -> None:
     code = (
         "import threading, acemq, acemq.blocking as b; assert threading.active_count() == 1\n"
@@ -531,6 +533,7 @@ sys.exit()
 """
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("kind", "how"), [("rabbitmq", "blocking"), ("sqlite", "blocking"), ("sqlite", "loop in a second thread")]
 )

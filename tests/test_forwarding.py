@@ -76,6 +76,7 @@ async def test_a_method_that_is_set_to_none_is_missing(mq: AceMQ) -> None:
         mq.outbox(Unclaimable(DbOutboxStore(create_async_engine("sqlite+aiosqlite:///never-opened.db"))))
 
 
+@pytest.mark.full
 def test_no_module_asks_isinstance_about_a_protocol() -> None:
     """Since Python 3.12 it does not see what a wrapper forwards. `implements` does."""
     sources = {path: path.read_text() for path in Path(acemq.__file__).parent.rglob("*.py")}

@@ -495,6 +495,7 @@ async def test_a_port_of_another_protocol_is_named_at_once(begins: bytes, step: 
             await acemq.connect(f"amqp://127.0.0.1:{server.sockets[0].getsockname()[1]}")
 
 
+@pytest.mark.full
 async def test_a_right_that_is_missing_on_rabbitmq_is_named_with_who_grants_it(rabbitmq: RabbitMQ, name: str) -> None:
     user, grants = name[-16:], "rabbitmqctl set_permissions"
     url = rabbitmq.url_as(user, "pw")
@@ -639,6 +640,7 @@ async def test_a_topology_whose_verbs_were_taken_for_changes_is_told(caplog: pyt
     assert "an empty topology is declared; its methods return a new one" in caplog.text
 
 
+@pytest.mark.full
 async def test_a_pulled_message_that_is_rejected_without_dead_letters_tells_how_to_have_them(
     caplog: pytest.LogCaptureFixture,
 ) -> None:

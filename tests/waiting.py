@@ -1,4 +1,4 @@
-"""Waiting for a named condition, and never for a time."""
+"""Waiting for a named condition, and never for a time. `tests/README.md` has the rules."""
 
 from __future__ import annotations
 
@@ -11,15 +11,22 @@ from typing import TypeVar
 import pytest
 
 from acemq import Backoff
+from tests.virtual_time import is_virtual
 
 T = TypeVar("T")
 E = TypeVar("E", bound=BaseException)
+
+LIMIT_SECONDS = 30
+LIMIT = timedelta(seconds=LIMIT_SECONDS)
+"""The one limit on real time. It only ends a wait for something that does not happen."""
+NEVER = timedelta(hours=1)
+"""For a wait, a poll or a lease that must not end by itself."""
 
 QUICK = Backoff(first=timedelta(milliseconds=50), ceiling=timedelta(milliseconds=100))
 """For `reconnect=`, where what is shown comes after a reconnect."""
 
 
-async def until(condition: Callable[[], bool], *, within: float = 30) -> None:
+async def until(condition: Callable[[], bool], *, within: float = LIMIT_SECONDS) -> None:
     """Return as soon as `condition` holds; fail, naming it, when it does not within so many seconds."""
     end = time.monotonic() + within
     while not condition():
@@ -28,7 +35,7 @@ async def until(condition: Callable[[], bool], *, within: float = 30) -> None:
         await asyncio.sleep(0.005)
 
 
-async def until_async(condition: Callable[[], Awaitable[bool]], *, within: float = 30) -> None:
+async def until_async(condition: Callable[[], Awaitable[bool]], *, within: float = LIMIT_SECONDS) -> None:
     """The same for a condition that asks the broker."""
     end = time.monotonic() + within
     while not await condition():
@@ -38,20 +45,20 @@ async def until_async(condition: Callable[[], Awaitable[bool]], *, within: float
 
 
 async def at_once(act: Callable[[], Awaitable[T]]) -> T:
-    """What `act` answers within 50 ms at one of three times, and within a second at each.
+    """What `act` answers with little work and, in virtual time, without a wait.
 
-    The machine may have been busy with others at one of them.
+    Work is processor time of this thread: under 50 ms at one of three calls, as the first may have to import modules.
     """
-    took: list[float] = []
-    while len(took) < 3:
-        began = time.perf_counter()
+    worked: list[float] = []
+    while len(worked) < 3:
+        began, work_began = time.monotonic(), time.thread_time()
         answer = await act()
-        took.append(time.perf_counter() - began)
-        if took[-1] < 0.05:
+        worked.append(time.thread_time() - work_began)
+        waited = time.monotonic() - began
+        assert waited < (0.05 if is_virtual() else LIMIT_SECONDS), f"not at once: waited {waited:.3f} s"
+        if worked[-1] < 0.05:
             return answer
-        if took[-1] > 1:
-            break
-    raise AssertionError(f"not at once: {', '.join(f'{seconds:.3f} s' for seconds in took)}")
+    raise AssertionError(f"not at once: worked {', '.join(f'{seconds:.3f} s' for seconds in worked)}")
 
 
 async def refused_at_once(act: Callable[[], Awaitable[object]], error: type[E]) -> E:

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import textwrap
 import time
-from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
+from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from types import TracebackType
@@ -23,10 +23,12 @@ from acemq import AceMQ, Topology
 from tests.crash.recording import Recorder
 from tests.leftovers import nothing_left_behind as nothing_left_behind
 from tests.services import RabbitMQ
-from tests.waiting import until
+from tests.waiting import LIMIT_SECONDS, until
 
 ONE_REQUEST_SECONDS = 0.8
 """Signals within this time count as one."""
+ENDLESS_STOP = ("--close-timeout", "1h")
+"""A process with these words ends only if nothing waits for the limit of its stop."""
 ROOT = Path(__file__).parents[2]
 GREETER = """
 from datetime import timedelta
@@ -40,15 +42,6 @@ app.declare(Topology().queue("greetings"))
 @app.consume("greetings", str)
 async def greet(message): ...
 """
-
-
-def waits_for_processor(pids: Iterable[int]) -> dict[int, float]:
-    """Seconds for which each process was ready to run while others ran. Only Linux tells."""
-    waits = {}
-    for pid in pids:
-        with suppress(OSError):
-            waits[pid] = int(Path(f"/proc/{pid}/schedstat").read_text().split()[1]) / 1e9
-    return waits
 
 
 class Command:
@@ -66,14 +59,14 @@ class Command:
     def output(self) -> str:
         return self._output.read_text(errors="replace")
 
-    async def shows(self, text: str, *, within: float = 20) -> None:
+    async def shows(self, text: str, *, within: float = LIMIT_SECONDS) -> None:
         def shown() -> bool:
             assert self.process.poll() is None or text in self.output, self.output
             return text in self.output
 
         await until(shown, within=within)
 
-    async def ended(self, *, within: float = 20) -> int:
+    async def ended(self, *, within: float = LIMIT_SECONDS) -> int:
         await until(lambda: self.process.poll() is not None, within=within)
         return self.process.returncode
 
@@ -95,18 +88,10 @@ class Command:
         os.kill(self._pid, number)
 
     async def ends_on(self, number: signal.Signals = signal.SIGTERM) -> tuple[int, float]:
-        """Its exit code after this signal, and the seconds that it took, without its wait for a free processor."""
-        before = waits_for_processor([self._pid, *self.children])
-        latest, began = dict(before), time.monotonic()
-
-        def has_ended() -> bool:
-            latest.update(waits_for_processor(before))
-            return self.process.poll() is not None
-
+        """Its exit code after this signal, and the seconds that it took."""
+        began = time.monotonic()
         self.send(number)
-        await until(has_ended, within=20)
-        waited = max((latest[pid] - before[pid] for pid in before), default=0)
-        return self.process.returncode, time.monotonic() - began - waited
+        return await self.ended(), time.monotonic() - began
 
     async def ends_on_second(self, number: signal.Signals) -> tuple[int, float]:
         """The same for a second request, once the process has shown that it has the first."""

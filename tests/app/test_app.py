@@ -17,7 +17,7 @@ import pytest
 import acemq
 from acemq import AceMQ, AcemqError, App, ClosedError, ConfigurationError, Message, Topology, TopologyError
 from tests.services import free_ports
-from tests.waiting import until
+from tests.waiting import LIMIT_SECONDS, until
 
 TENANT = ContextVar("tenant", default="of nobody")
 
@@ -49,6 +49,7 @@ def add_services(app: App, events: list[str], *names: str) -> None:
 # Start and stop
 
 
+@pytest.mark.full
 async def test_everything_starts_in_order_and_stops_in_reverse(events: list[str]) -> None:
     app, stop = app_with("q"), asyncio.Event()
 
@@ -100,7 +101,7 @@ def test_one_app_runs_again_in_another_event_loop() -> None:
     asyncio.run(once(2))
     other = threading.Thread(target=asyncio.run, args=(once(3),))
     other.start()
-    other.join(10)
+    other.join(LIMIT_SECONDS)
     assert handled == [1, 2, 3]
     assert [signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM)] == before
 
@@ -420,6 +421,7 @@ async def test_a_service_that_fails_ends_run_with_its_error(events: list[str]) -
     assert events == ["pool opens", "pool closes"]
 
 
+@pytest.mark.virtual_time
 async def test_a_service_that_fails_in_a_web_application_is_logged_once_and_raised_at_the_end(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
@@ -506,7 +508,7 @@ async def test_without_wait_the_host_serves_while_the_broker_is_away() -> None:
     @app.consume("q", int)
     async def handle(message: Message[int]) -> None: ...
 
-    async with asyncio.timeout(2):
+    async with asyncio.timeout(LIMIT_SECONDS):
         async with app.lifespan(wait=False):
             assert (await app.mq.health()).status != "up"
 

@@ -65,6 +65,7 @@ def document_of(app, **options):
     return describe(program_of(app), title="Shop", version="2.1.0", **options)
 
 
+@pytest.mark.full
 def test_it_names_queues_messages_and_payload_classes():
     document = document_of(APP)
     orders, quotes, prices = document["channels"].values()
@@ -118,12 +119,14 @@ def test_a_class_without_a_schema_is_refused():
         document_of(app)
 
 
+@pytest.mark.full
 def test_the_command_prints_it(tmp_path):
     command = [sys.executable, "-m", "acemq.cli", "asyncapi", f"{__name__}:APP", "--title", "Shop"]
     done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=True)
     assert json.loads(done.stdout)["info"] == {"title": "Shop", "version": "1.0.0"}
 
 
+@pytest.mark.full
 def test_the_command_names_the_place_of_an_error_in_the_program(tmp_path):
     (tmp_path / "shop.py").write_text("\nraise OSError('no licence')\n")
     command = [sys.executable, "-m", "acemq.cli", "asyncapi", "shop:app"]
@@ -154,6 +157,7 @@ def test_a_message_is_described_as_its_consumer_reads_it(payload, key, expected)
     assert [each["summary"] for each in document["operations"].values()] == ["Book a courier."]
 
 
+@pytest.mark.full
 def test_the_output_is_json_whatever_the_program_prints_and_the_terminal_encodes(tmp_path):
     (tmp_path / "shop.py").write_text("""
 import acemq, msgspec

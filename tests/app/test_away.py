@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import time
 from collections.abc import AsyncIterator
-from datetime import timedelta
 from pathlib import Path
 
 import pytest
@@ -16,13 +14,14 @@ import acemq
 from acemq import AceMQ, App, DbOutboxStore, Message, Topology, with_savepoints
 from acemq.app import program_of
 from tests.proxy import Proxy
-from tests.waiting import QUICK, until, until_async
+from tests.waiting import LIMIT, NEVER, QUICK, until, until_async
 
 
+@pytest.mark.full
 async def test_a_host_without_its_broker_is_live_and_ready_and_the_relay_publishes_once_it_is_back(
     proxy: Proxy, proxied: str, rabbit_url: str, name: str, tmp_path: Path
 ) -> None:
-    app = App(proxied, reconnect=QUICK, connect_timeout=timedelta(seconds=1))
+    app = App(proxied, reconnect=QUICK, connect_timeout=NEVER)
     app.declare(Topology().queue(name, type="classic"))
     engine = with_savepoints(create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db"))
     sessions, store = async_sessionmaker(engine), DbOutboxStore(engine)
@@ -34,9 +33,7 @@ async def test_a_host_without_its_broker_is_live_and_ready_and_the_relay_publish
             yield
 
     proxy.refuse()
-    began = time.monotonic()
     async with app.lifespan(wait=False), acemq.connect(rabbit_url) as consumer:
-        assert time.monotonic() - began < 2
         run = program_of(app).current
         assert run is not None
         async with sessions() as session, session.begin():
@@ -47,7 +44,7 @@ async def test_a_host_without_its_broker_is_live_and_ready_and_the_relay_publish
         proxy.refuse(False)
         await until(lambda: app.mq.state.phase == "connected")
         await until_async(lambda: consumer.exists(name))
-        pulled = await consumer.pull(name, str, wait=timedelta(seconds=20))
+        pulled = await consumer.pull(name, str, wait=LIMIT)
         assert pulled is not None
         assert pulled.payload == "o-1"
         await pulled.accept()
@@ -88,7 +85,7 @@ def test_an_event_loop_that_ends_without_a_stop_loses_no_message_and_logs_nothin
 
     async def look() -> list[int]:
         async with app.lifespan(consume=False):
-            return [each.payload for each in await app.mq.pull_many("q", int, wait=timedelta(seconds=20))]
+            return [each.payload for each in await app.mq.pull_many("q", int, wait=LIMIT)]
 
     asyncio.run(serve())
     assert closed == ["pool"]

@@ -54,6 +54,7 @@ async def until_reported(worker, verdict, detail, code):
     await until_async(is_reported, within=60)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("words", [(), ("--processes", "2")], ids=["one process", "two processes"])
 async def test_doctor_names_what_a_stalled_consumer_waits_for(start, words):
     (port,) = free_ports(1)

@@ -27,7 +27,7 @@ from acemq import (
     with_savepoints,
 )
 from acemq.testing import JobsHarness, MessageHarness
-from tests.waiting import until
+from tests.waiting import LIMIT, until
 
 START = datetime(2027, 1, 1, tzinfo=UTC)
 MINUTE, HOUR, DAY = timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
@@ -79,6 +79,7 @@ async def test_one_call_settles_a_chain_of_messages_and_jobs_and_each_test_begin
     assert shop.mailed == ["o-1", "o-2"]
 
 
+@pytest.mark.full
 async def test_retries_delays_and_schedules_of_both_happen_in_the_order_of_time(url):
     app, jobs, events = App(), Jobs(url), []
     app.declare(Topology().queue("orders"))
@@ -161,7 +162,7 @@ async def test_a_fixture_can_hold_the_harness_and_a_thread_can_enqueue(shop, h):
 
 
 async def test_a_test_can_wait_for_a_job_as_in_production(shop, h):
-    assert (await (await shop.mail.enqueue("o-1")).wait(timedelta(seconds=10))).state == "succeeded"
+    assert (await (await shop.mail.enqueue("o-1")).wait(LIMIT)).state == "succeeded"
 
 
 async def test_run_until_idle_leaves_the_jobs_that_are_due_after_its_bound(shop):
@@ -361,6 +362,7 @@ async def test_a_worker_that_the_test_has_started_keeps_its_store_and_is_refused
             await MessageHarness(app).__aenter__()
 
 
+@pytest.mark.full
 async def test_messages_and_jobs_that_cause_each_other_for_ever_fail_the_test(url, monkeypatch):
     monkeypatch.setattr("acemq.testing.stepped_worker.MAX_RUNS_PER_INSTANT", 20)
     app, jobs = App(), Jobs(url)

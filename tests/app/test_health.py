@@ -17,7 +17,7 @@ import pytest
 from acemq.cli.exit_codes import ExitCode
 from tests.app.conftest import Start
 from tests.services import free_ports
-from tests.waiting import until
+from tests.waiting import LIMIT_SECONDS, until
 
 WORKER = """
 import os, time
@@ -62,7 +62,7 @@ async def end(mq):
 def asked(port: int, path: str) -> tuple[int, Any]:
     """Status and answer; 0 while nothing listens."""
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=10) as answer:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=LIMIT_SECONDS) as answer:
             return answer.status, json.load(answer)
     except HTTPError as refusal:
         with refusal:
@@ -78,6 +78,7 @@ def answers(port: int, *expected: int) -> Callable[[], bool]:
     return answers
 
 
+@pytest.mark.full
 async def test_live_and_ready_follow_the_life_of_a_worker(start: Start) -> None:
     (port,) = free_ports(1)
     (start.folder / "shop.py").write_text(WORKER)
@@ -101,6 +102,7 @@ async def test_live_and_ready_follow_the_life_of_a_worker(start: Start) -> None:
     assert "Traceback" not in worker.output
 
 
+@pytest.mark.full
 async def test_a_worker_whose_event_loop_stands_still_is_not_live_until_it_turns_again(start: Start) -> None:
     (port,) = free_ports(1)
     (start.folder / "shop.py").write_text(WORKER)
@@ -113,6 +115,7 @@ async def test_a_worker_whose_event_loop_stands_still_is_not_live_until_it_turns
     await until(answers(port, 200, 200, 200))
 
 
+@pytest.mark.full
 async def test_metrics_count_what_the_worker_has_handled(start: Start) -> None:
     pytest.importorskip("opentelemetry.exporter.prometheus")
     (port,) = free_ports(1)
@@ -123,7 +126,7 @@ async def test_metrics_count_what_the_worker_has_handled(start: Start) -> None:
 
     def counted() -> bool:
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as answer:
+            with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=LIMIT_SECONDS) as answer:
                 text = answer.read().decode()
         except URLError:
             return False
@@ -132,6 +135,7 @@ async def test_metrics_count_what_the_worker_has_handled(start: Start) -> None:
     await until(counted)
 
 
+@pytest.mark.full
 async def test_a_port_in_use_ends_it_before_it_imports(start: Start) -> None:
     (start.folder / "shop.py").write_text("print('imported')")
     with socket.create_server(("", 0)) as taken:

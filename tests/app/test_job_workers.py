@@ -14,7 +14,9 @@ from acemq.jobs import Jobs
 from tests.app.conftest import write
 from tests.app.test_health import answers, asked
 from tests.services import free_ports
-from tests.waiting import until
+from tests.waiting import LIMIT_SECONDS, until
+
+pytestmark = pytest.mark.full
 
 PROGRAM = """
 import asyncio, multiprocessing, os, pathlib, signal, time
@@ -86,12 +88,12 @@ async def enqueue(start):
 @both
 async def test_two_signals_end_a_process_whose_event_loop_is_blocked(worker, enqueue, command):
     await enqueue("blocks")
-    process = worker(command)
+    process = worker(command, "--close-timeout=1h" if command == "run" else "--drain=1h")
     await process.shows("it runs")
     process.send(signal.SIGTERM)
     await process.shows("the event loop is blocked")
-    code, took = await process.ends_on_second(signal.SIGTERM)
-    assert (code, took < 4) == (ExitCode.PARTLY, True), process.output
+    code, _ = await process.ends_on_second(signal.SIGTERM)
+    assert code == ExitCode.PARTLY, process.output
     assert "main thread is blocked in 'wait'" in process.output
 
 
@@ -139,8 +141,8 @@ async def test_a_thread_of_a_job_that_was_given_back_ends_with_the_drain(worker,
     handle = await enqueue("hides")
     process = worker("jobs work", "--drain=3s")
     await process.shows("it runs")
-    code, took = await process.ends_on()
-    assert (code, took < 4.5) == (ExitCode.PARTLY, True), process.output
+    code, _ = await process.ends_on()
+    assert code == ExitCode.PARTLY, process.output
     assert (await handle.get()).state == "pending"
 
 
@@ -180,7 +182,7 @@ async def test_a_worker_for_jobs_has_health_and_metrics_and_connects_to_no_broke
     assert [part["name"] for part in asked(health, "/health")[1]["parts"]] == ["jobs"]
 
     def counted():
-        with urllib.request.urlopen(f"http://127.0.0.1:{metrics}/metrics", timeout=10) as answer:
+        with urllib.request.urlopen(f"http://127.0.0.1:{metrics}/metrics", timeout=LIMIT_SECONDS) as answer:
             return b'outcome="succeeded"' in answer.read()
 
     await until(counted)

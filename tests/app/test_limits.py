@@ -93,6 +93,7 @@ def test_a_size_without_a_clear_meaning_is_refused(text):
         size(text)
 
 
+@pytest.mark.full
 async def test_one_process_takes_exactly_max_jobs_and_lets_a_job_outlast_the_drain(start, jobs):
     handles = await enqueue(jobs, (1, 0), (0, 0), (0, 0))
     worker = work(start, "--max-jobs=2", "--drain=0.2s", "--until-idle")

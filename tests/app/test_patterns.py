@@ -219,6 +219,7 @@ async def test_with_consume_false_replies_private_queues_and_consumers_of_the_ho
     assert sorted(seen) == ["event", "own", "reply"]
 
 
+@pytest.mark.full
 @both_forms
 async def test_with_wait_false_they_wait_for_the_broker_without_a_limit(form, proxy, proxied, rabbit_url, rabbit_host):
     clock = MovableClock()
@@ -243,6 +244,7 @@ async def test_with_wait_false_they_wait_for_the_broker_without_a_limit(form, pr
         await pass_time(lambda: shop.seen == ALL)
 
 
+@pytest.mark.full
 async def test_with_wait_false_a_publish_of_a_service_waits_for_the_broker(proxy, proxied, rabbit_url, rabbit_host):
     short = timedelta(milliseconds=20)
     shop = Registered(rabbit_host.replace(rabbit_url, proxied), reconnect=QUICK, publish_timeout=short)

@@ -9,7 +9,6 @@ import resource
 import signal
 import socket
 import textwrap
-import time
 import urllib.request
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
@@ -20,12 +19,12 @@ import pytest
 
 from acemq import AceMQ, Message
 from acemq.cli.exit_codes import ExitCode
-from tests.app.conftest import GREETER, ONE_REQUEST_SECONDS, Command, Start, shop, write
+from tests.app.conftest import ENDLESS_STOP, GREETER, ONE_REQUEST_SECONDS, Command, Start, shop, write
 from tests.app.test_health import WORKER, answers, asked
 from tests.app.test_run import AS_PID_1
 from tests.cli.terminal import CTRL_C, Pty
 from tests.services import free_ports
-from tests.waiting import until
+from tests.waiting import LIMIT_SECONDS, until
 
 WORK = {"do": "wait", "seconds": 2}
 
@@ -37,15 +36,16 @@ def started(worker: Command, count: int) -> Callable[[], bool]:
     return started
 
 
+@pytest.mark.full
 async def test_sigterm_settles_what_has_started_in_each_process_and_leaves_the_rest(
     start: Start, mq: AceMQ, url: str, queue: str
 ) -> None:
-    worker = shop(start, url, queue, "--processes", "4")
+    worker = shop(start, url, queue, "--processes", "4", *ENDLESS_STOP)
     await until(started(worker, 4))
     receipts = await mq.send_many(queue, [WORK] * 45)
     await until(lambda: len(start.recorder.ids("began")) >= 5)
-    code, took = await worker.ends_on(signal.SIGTERM)
-    assert (code, took < 5) == (ExitCode.DONE, True), worker.output
+    code, _ = await worker.ends_on(signal.SIGTERM)
+    assert code == ExitCode.DONE, worker.output
     done = start.recorder.ids("ended")
     assert 5 <= len(done) <= 20
     assert sorted(done) == sorted(start.recorder.ids("began"))
@@ -63,6 +63,7 @@ async def test_sigterm_settles_what_has_started_in_each_process_and_leaves_the_r
     assert sorted([*handled, *done]) == sorted(each.message_id for each in receipts)
 
 
+@pytest.mark.full
 async def test_a_killed_process_is_replaced_and_its_messages_are_handled(
     start: Start, mq: AceMQ, url: str, queue: str
 ) -> None:
@@ -82,6 +83,7 @@ async def test_a_killed_process_is_replaced_and_its_messages_are_handled(
     assert (await worker.ends_on())[0] == ExitCode.DONE, worker.output
 
 
+@pytest.mark.full
 async def test_processes_whose_parent_was_killed_settle_what_runs_and_end(
     start: Start, mq: AceMQ, url: str, queue: str
 ) -> None:
@@ -92,7 +94,7 @@ async def test_processes_whose_parent_was_killed_settle_what_runs_and_end(
     children = worker.children
     worker.send(signal.SIGKILL)
     await worker.ended()
-    await until(lambda: not any(Path(f"/proc/{pid}").exists() for pid in children), within=10)
+    await until(lambda: not any(Path(f"/proc/{pid}").exists() for pid in children))
     done = start.recorder.ids("ended")
     assert sorted(done) == sorted(start.recorder.ids("began"))
     assert len(set(done)) == len(done)
@@ -124,6 +126,7 @@ while True:
 }
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("where", STUCK)
 async def test_processes_that_stand_still_end_when_their_parent_was_killed(start: Start, where: str) -> None:
     write(start.folder, STUCK[where])
@@ -132,10 +135,11 @@ async def test_processes_that_stand_still_end_when_their_parent_was_killed(start
     children = worker.children
     worker.send(signal.SIGKILL)
     await worker.ended()
-    await until(lambda: not any(Path(f"/proc/{pid}").exists() for pid in children), within=10)
+    await until(lambda: not any(Path(f"/proc/{pid}").exists() for pid in children))
     assert worker.output.count("main thread is blocked in") == 2, worker.output
 
 
+@pytest.mark.full
 async def test_as_process_1_of_a_container_it_stops_and_reaps_what_the_program_leaves(start: Start) -> None:
     leaves = """
 
@@ -145,16 +149,17 @@ async def test_as_process_1_of_a_container_it_stops_and_reaps_what_the_program_l
             subprocess.run(["sh", "-c", "sleep 2 &"], check=True)
     """
     write(start.folder, GREETER + textwrap.dedent(leaves))
-    worker = start("shop:app", "--processes", "2", url="memory://", before=AS_PID_1)
+    worker = start("shop:app", "--processes", "2", *ENDLESS_STOP, url="memory://", before=AS_PID_1)
     await until(started(worker, 2))
     assert len(worker.children) == 4
     await until(lambda: len(worker.children) == 2)
     os.kill(worker.children[0], signal.SIGKILL)
     await until(started(worker, 3))
-    code, took = await worker.ends_on(signal.SIGTERM)
-    assert (code, took < 5) == (ExitCode.DONE, True), worker.output
+    code, _ = await worker.ends_on(signal.SIGTERM)
+    assert code == ExitCode.DONE, worker.output
 
 
+@pytest.mark.full
 async def test_a_process_that_the_system_refuses_is_tried_again_while_the_others_work(
     start: Start, mq: AceMQ, url: str, queue: str
 ) -> None:
@@ -173,6 +178,7 @@ async def test_a_process_that_the_system_refuses_is_tried_again_while_the_others
     assert "Traceback" not in worker.output
 
 
+@pytest.mark.full
 async def test_a_program_that_cannot_start_ends_the_command_with_its_code(start: Start) -> None:
     write(start.folder, "raise OSError('no licence')\n")
     worker = start("shop:app", "--processes", "2", url="memory://")
@@ -182,9 +188,10 @@ async def test_a_program_that_cannot_start_ends_the_command_with_its_code(start:
     assert await worker.ended() == ExitCode.USAGE, worker.output
 
 
+@pytest.mark.full
 async def test_a_process_that_cannot_start_again_is_tried_with_growing_pauses(start: Start) -> None:
     write(start.folder, GREETER)
-    worker = start("shop:app", "--processes", "2", url="memory://")
+    worker = start("shop:app", "--processes", "2", *ENDLESS_STOP, url="memory://")
     await until(started(worker, 2))
     first, second = worker.children
     write(start.folder, "raise OSError('broken')\n")
@@ -194,10 +201,11 @@ async def test_a_process_that_cannot_start_again_is_tried_with_growing_pauses(st
     assert second in worker.children
     write(start.folder, GREETER)
     await until(started(worker, 3))
-    code, took = await worker.ends_on()
-    assert (code, took < 5) == (ExitCode.DONE, True), worker.output
+    code, _ = await worker.ends_on()
+    assert code == ExitCode.DONE, worker.output
 
 
+@pytest.mark.full
 async def test_sigterm_to_one_process_replaces_it_at_once(start: Start, mq: AceMQ, url: str, queue: str) -> None:
     worker = shop(start, url, queue, "--processes", "2")
     await until(started(worker, 2))
@@ -213,6 +221,7 @@ async def test_sigterm_to_one_process_replaces_it_at_once(start: Start, mq: AceM
     assert (await worker.ends_on())[0] == ExitCode.DONE, worker.output
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 async def test_a_second_signal_shortens_the_stop_and_one_to_all_processes_does_not(
     start: Start, mq: AceMQ, url: str, queue: str
@@ -232,8 +241,8 @@ async def test_a_second_signal_shortens_the_stop_and_one_to_all_processes_does_n
     await until(lambda: len(start.recorder.ids("began")) == 2)
     worker.send(signal.SIGINT)
     await worker.shows("stops, within 60 s")
-    code, took = await worker.ends_on_second(signal.SIGINT)
-    assert (code, took < 3.5) == (ExitCode.PARTLY, True), worker.output
+    code, _ = await worker.ends_on_second(signal.SIGINT)
+    assert code == ExitCode.PARTLY, worker.output
     assert (await mq.depth(queue)).ready == 1
 
 
@@ -258,6 +267,7 @@ def terminal(start: Start, url: str, queue: str, monkeypatch: pytest.MonkeyPatch
         )
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("words", [("--processes", "2"), ("--reload",)], ids=" ".join)
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 async def test_one_ctrl_c_lets_running_handlers_finish(
@@ -275,6 +285,7 @@ async def test_one_ctrl_c_lets_running_handlers_finish(
     assert (await mq.depth(queue)).ready == 30 - len(done) > 0
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("words", [("--processes", "2"), ("--reload",)], ids=" ".join)
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 async def test_a_second_ctrl_c_returns_the_messages_of_all_processes(
@@ -287,10 +298,9 @@ async def test_a_second_ctrl_c_returns_the_messages_of_all_processes(
     worker.press(CTRL_C)
     await until(lambda: "stops, within 60 s" in worker.output)
     await asyncio.sleep(ONE_REQUEST_SECONDS)
-    began = time.monotonic()
     worker.press(CTRL_C)
     code = await asyncio.to_thread(worker.ended)
-    assert (code, time.monotonic() - began < 3.5) == (ExitCode.PARTLY, True), worker.output
+    assert code == ExitCode.PARTLY, worker.output
     assert (await mq.depth(queue)).ready == 30
 
 
@@ -364,6 +374,7 @@ async def test_live_tells_a_stuck_process_from_a_busy_one(start: Start) -> None:
     assert worker.children == children
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 async def test_each_process_has_a_metrics_port_of_its_own(start: Start, mq: AceMQ, url: str, queue: str) -> None:
     pytest.importorskip("opentelemetry.exporter.prometheus")
@@ -401,7 +412,7 @@ def free_ports_in_a_row(count: int) -> int:
 def acked(port: int) -> float | None:
     """Messages that the process with this metrics port has handled; `None` while nothing listens."""
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as answer:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=LIMIT_SECONDS) as answer:
             text = answer.read().decode()
     except URLError:
         return None

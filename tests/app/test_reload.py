@@ -43,6 +43,7 @@ def save(path: Path, text: str) -> None:
     new.rename(path)
 
 
+@pytest.mark.full
 async def test_each_change_starts_the_program_again_once_and_an_error_waits_for_the_next(
     start: Start, mq: AceMQ, url: str, name: str
 ) -> None:

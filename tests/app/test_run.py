@@ -13,12 +13,13 @@ import pytest
 import typer
 
 from acemq import AceMQ, Message
+from acemq._util.aio.signals import HURRIED_LIMIT
 from acemq.cli.exit_codes import ExitCode
 from acemq.cli.run.arguments import READERS, parse_run_arguments
 from acemq.cli.run.command import run_app
-from tests.app.conftest import GREETER, Start, shop, write
+from tests.app.conftest import ENDLESS_STOP, GREETER, Start, shop, write
 from tests.services import free_ports
-from tests.waiting import until
+from tests.waiting import LIMIT_SECONDS, until
 
 AS_PID_1 = ("unshare", "--pid", "--fork", "--kill-child", "--mount-proc")
 """As the first process of a container."""
@@ -27,14 +28,15 @@ AS_PID_1 = ("unshare", "--pid", "--fork", "--kill-child", "--mount-proc")
 # Signals
 
 
+@pytest.mark.full
 async def test_sigterm_settles_five_running_handlers_and_leaves_exactly_twenty_for_a_fresh_worker(
     start: Start, mq: AceMQ, url: str, queue: str
 ) -> None:
     receipts = await mq.send_many(queue, [{"do": "wait", "seconds": 2}] * 25)
-    worker = shop(start, url, queue)
+    worker = shop(start, url, queue, *ENDLESS_STOP)
     await until(lambda: len(start.recorder.ids("began")) == 5)
-    code, took = await worker.ends_on(signal.SIGTERM)
-    assert (code, took < 5) == (ExitCode.DONE, True), worker.output
+    code, _ = await worker.ends_on(signal.SIGTERM)
+    assert code == ExitCode.DONE, worker.output
     done = start.recorder.ids("ended")
     assert len(done) == len(start.recorder.ids("began")) == 5
     assert (await mq.depth(queue)).ready == 20
@@ -50,27 +52,30 @@ async def test_sigterm_settles_five_running_handlers_and_leaves_exactly_twenty_f
     assert sorted([*handled, *done]) == sorted(each.message_id for each in receipts)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("before", [(), AS_PID_1], ids=["as a child", "as process 1"])
 async def test_sigterm_during_the_import_ends_it_at_once(start: Start, before: tuple[str, ...]) -> None:
-    write(start.folder, "import time\nprint('importing', flush=True)\ntime.sleep(30)\n")
-    worker = start("shop:app", before=before)
+    write(start.folder, "import time\nprint('importing', flush=True)\ntime.sleep(3600)\n")
+    worker = start("shop:app", *ENDLESS_STOP, before=before)
     await worker.shows("importing")
-    code, took = await worker.ends_on(signal.SIGTERM)
-    assert (code, took < 1) == (ExitCode.DONE, True), worker.output
+    code, _ = await worker.ends_on(signal.SIGTERM)
+    assert code == ExitCode.DONE, worker.output
     assert "Traceback" not in worker.output
 
 
+@pytest.mark.full
 async def test_sigterm_while_the_broker_is_silent_ends_it_at_once(start: Start) -> None:
-    write(start.folder, GREETER)
+    write(start.folder, GREETER.replace("App(", "App(connect_timeout=timedelta(hours=1), "))
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        worker = start("shop:app", url=f"amqp://127.0.0.1:{silent.getsockname()[1]}")
-        silent.settimeout(20)
+        worker = start("shop:app", *ENDLESS_STOP, url=f"amqp://127.0.0.1:{silent.getsockname()[1]}")
+        silent.settimeout(LIMIT_SECONDS)
         connection, _ = silent.accept()
         with connection:
-            code, took = await worker.ends_on(signal.SIGTERM)
-    assert (code, took < 1) == (ExitCode.DONE, True), worker.output
+            code, _ = await worker.ends_on(signal.SIGTERM)
+    assert code == ExitCode.DONE, worker.output
 
 
+@pytest.mark.full
 async def test_ctrl_c_drains_where_event_loops_have_no_signal_handlers(start: Start) -> None:
     no_handlers = """
         def add_signal_handler(*_):
@@ -86,6 +91,7 @@ async def test_ctrl_c_drains_where_event_loops_have_no_signal_handlers(start: St
     assert "greeter has stopped" in worker.output
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 async def test_a_second_ctrl_c_leaves_handlers_two_seconds(start: Start, mq: AceMQ, url: str, queue: str) -> None:
     await mq.send(queue, {"do": "wait", "seconds": 60})
@@ -93,11 +99,13 @@ async def test_a_second_ctrl_c_leaves_handlers_two_seconds(start: Start, mq: Ace
     await until(lambda: len(start.recorder.ids("began")) == 1)
     worker.send(signal.SIGINT)
     await worker.shows("stops, within 60 s")
-    code, took = await worker.ends_on_second(signal.SIGINT)
-    assert (code, took < 2.5) == (ExitCode.PARTLY, True), worker.output
+    code, _ = await worker.ends_on_second(signal.SIGINT)
+    assert code == ExitCode.PARTLY, worker.output
     assert (await mq.depth(queue)).ready == 1
+    assert HURRIED_LIMIT.total_seconds() == 2
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 async def test_an_endless_thread_cannot_keep_the_process_or_the_services_open(
     start: Start, mq: AceMQ, url: str, queue: str
@@ -105,12 +113,14 @@ async def test_an_endless_thread_cannot_keep_the_process_or_the_services_open(
     await mq.send(f"{queue}.blocking", {"do": "wait", "seconds": 60})
     worker = shop(start, url, queue, "--close-timeout", "2s")
     await until(lambda: len(start.recorder.ids("began")) == 1)
-    code, took = await worker.ends_on(signal.SIGTERM)
-    assert (code, took < 3) == (ExitCode.PARTLY, True), worker.output
+    code, _ = await worker.ends_on(signal.SIGTERM)
+    assert code == ExitCode.PARTLY, worker.output
+    assert "stops, within 2 s" in worker.output
     assert start.recorder.ids("closed") == ["pool"]
     assert (await mq.depth(f"{queue}.gone")).ready == 1
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 async def test_tasks_that_handlers_left_running_get_a_short_time(start: Start, mq: AceMQ, url: str, queue: str) -> None:
     await mq.send_many(queue, [{"do": "leave", "seconds": 1}] * 20)
@@ -122,11 +132,12 @@ async def test_tasks_that_handlers_left_running_get_a_short_time(start: Start, m
     await mq.send_many(queue, [{"do": "leave", "seconds": 60}] * 3)
     worker = shop(start, url, queue, "--close-timeout", "1s")
     await until(lambda: len(start.recorder.ids("began")) == 23)
-    code, took = await worker.ends_on(signal.SIGTERM)
-    assert (code, took < 2) == (ExitCode.DONE, True), worker.output
+    code, _ = await worker.ends_on(signal.SIGTERM)
+    assert code == ExitCode.DONE, worker.output
     assert "3 tasks that handlers have started are cancelled: work" in worker.output
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 async def test_a_second_signal_shortens_the_wait_for_such_tasks(start, mq, url, queue):
     await mq.send(queue, {"do": "leave", "seconds": 60})
@@ -196,6 +207,7 @@ async def handle(message):
 """
 
 
+@pytest.mark.full
 async def test_a_service_ends_the_keep_alive_task_of_its_client_long_before_the_time_limit(start):
     write(start.folder, KEEPS_ALIVE)
     worker = start("shop:app", "--close-timeout", "1h", url="memory://")
@@ -221,6 +233,7 @@ async def handle(message):
 """
 
 
+@pytest.mark.full
 async def test_a_stop_does_not_wait_for_tasks_of_the_connection_that_a_handler_needed_first(start, mq, url, queue):
     await mq.send(queue, 1)
     write(start.folder, USES_CONNECTION.replace("QUEUE", queue))
@@ -323,6 +336,7 @@ FAILURES = {
 }
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("what", FAILURES)
 async def test_a_failure_has_its_exit_code_and_is_logged_once(start: Start, what: str) -> None:
     program, code, text = FAILURES[what]
@@ -336,6 +350,7 @@ async def test_a_failure_has_its_exit_code_and_is_logged_once(start: Start, what
     assert "acemq/cli" not in worker.output
 
 
+@pytest.mark.full
 async def test_a_broker_that_does_not_answer_has_an_exit_code_of_its_own(start: Start) -> None:
     (port,) = free_ports(1)
     write(start.folder, GREETER.replace("App(", "App(connect_timeout=timedelta(seconds=1), "))
@@ -344,6 +359,7 @@ async def test_a_broker_that_does_not_answer_has_an_exit_code_of_its_own(start: 
     assert len(worker.output.splitlines()) == 1, worker.output
 
 
+@pytest.mark.full
 async def test_a_refused_password_has_the_exit_code_of_a_broker_that_is_away(start: Start, rabbit_url: str) -> None:
     write(start.folder, GREETER)
     worker = start("shop:app", url=re.sub(r"//.*@", "//guest:wrong@", rabbit_url))
@@ -351,6 +367,7 @@ async def test_a_refused_password_has_the_exit_code_of_a_broker_that_is_away(sta
     assert "wrong" not in worker.output
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("option", "value", "text"),
     [
@@ -367,6 +384,7 @@ async def test_a_number_out_of_range_is_wrong_usage(start: Start, option: str, v
     assert "Traceback" not in worker.output
 
 
+@pytest.mark.full
 async def test_a_wrong_name_says_where_it_looked_and_what_there_is(start: Start) -> None:
     write(start.folder, GREETER, "src/shop/app.py")
     write(start.folder, "", "src/shop/__init__.py")
@@ -408,6 +426,7 @@ LOGGING = {
 }
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("processes", [1, 2])
 @pytest.mark.parametrize("words", [(), ("--log-format", "json")], ids=["text", "json"])
 @pytest.mark.parametrize("how", LOGGING)

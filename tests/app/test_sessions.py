@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import AsyncIterator
 from datetime import timedelta
 
+import pytest
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
 
@@ -15,6 +16,7 @@ POOL, MESSAGES = 5, 300
 OTHERS = "SELECT state FROM pg_stat_activity WHERE datname = current_database() AND pid != pg_backend_pid()"
 
 
+@pytest.mark.full
 async def test_no_session_is_shared_or_left_open_whatever_its_handler_does(postgres_url: str) -> None:
     app = App("memory://")
     app.declare(Topology().queue("orders"))

@@ -37,6 +37,8 @@ from benches.rounds import Measure, Run, run_rounds
 from benches.running import ROOT, Arrivals, Figures, RunFailed, Task, run_client, run_pair
 from benches.targets import Target, judge
 
+pytestmark = pytest.mark.full
+
 OF_PEER = Target(name="speed, of the peer", measure="speed", ours="we", peer="they", at_least=0.9)
 
 

@@ -14,13 +14,14 @@ from types import TracebackType
 from typing import Self
 
 from tests.services import CannotBeHad, install
+from tests.waiting import LIMIT_SECONDS
 
 ROOT = Path(__file__).parents[2]
 COLUMNS, ROWS = 100, 60
 CTRL_C = "\x03"
 
 
-def wait_for(holds: Callable[[str], bool], what: str, shown: Callable[[], str], within: float = 20) -> None:
+def wait_for(holds: Callable[[str], bool], what: str, shown: Callable[[], str], within: float = LIMIT_SECONDS) -> None:
     """Return as soon as it holds of what is shown; fail, showing that, when it does not in time."""
     end = time.monotonic() + within
     while not holds(shown()):
@@ -65,7 +66,7 @@ class Pty:
 
     def ended(self) -> int:
         """Its exit code."""
-        return self._process.wait(20)
+        return self._process.wait(LIMIT_SECONDS)
 
     def __enter__(self) -> Self:
         return self

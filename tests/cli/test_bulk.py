@@ -53,6 +53,7 @@ def steady(ended, as_json):
     return {name: value for name, value in json.loads(out or ended.err).items() if name not in ("at", "took")}
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("form", ["txt", "json"])
 async def test_previews_refusals_and_results_look_as_in_the_golden_files(run, jobs, dead, form, monkeypatch):
     monkeypatch.setattr(bulk_jobs, "MAX_ITEMS", 11)

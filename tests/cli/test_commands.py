@@ -47,6 +47,7 @@ async def test_queues_shows_what_waits_and_what_was_set_aside(run: Run, queue: s
     assert told["items"] == [{"queue": queue, "ready": 0, "dead": 3, "parked": 0}]
 
 
+@pytest.mark.full
 async def test_dlq_ls_shows_where_something_lies(run: Run, queue: str, dead: str) -> None:
     shown = await run("dlq", "ls", queue)
     assert re.search(rf"^{dead} +3  {queue}$", shown.out, re.MULTILINE)
@@ -126,6 +127,7 @@ async def test_replay_puts_back_and_says_how_many(run: Run, mq: AceMQ, queue: st
     assert await ids(mq, dead) == []
 
 
+@pytest.mark.full
 async def test_replay_of_some_leaves_the_rest_in_its_order(run: Run, mq: AceMQ, queue: str, dead: str) -> None:
     told = (await run("replay", dead, "--where", "header.x-tenant=acme", "--limit", "1", "--yes", "--json")).json
     assert (told["kind"], told["affected"], told["skipped"]) == ("acted", 1, {})
@@ -171,6 +173,7 @@ async def test_a_dry_run_says_that_it_needs_no_rate(run: Run, dead: str) -> None
     assert "--rate" not in (await run("replay", dead, "--dry-run")).out
 
 
+@pytest.mark.full
 async def test_one_is_told_as_one(run: Run, mq: AceMQ, queue: str, monkeypatch: pytest.MonkeyPatch) -> None:
     from tests.cli import shop
 
@@ -184,6 +187,7 @@ async def test_one_is_told_as_one(run: Run, mq: AceMQ, queue: str, monkeypatch: 
     assert (asked.code, "Create 1 missing object?" in asked.err) == (ExitCode.REFUSED, True)
 
 
+@pytest.mark.full
 async def test_where_nobody_can_be_asked_nothing_is_done_without_yes(
     run: Run, mq: AceMQ, queue: str, dead: str
 ) -> None:
@@ -194,6 +198,7 @@ async def test_where_nobody_can_be_asked_nothing_is_done_without_yes(
     assert (await ids(mq, dead), await ids(mq, queue)) == (["o-1", "o-2", "o-3"], [])
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("words", "text"),
     [
@@ -281,6 +286,7 @@ async def test_who_names_no_queue_is_told_what_to_do(run: Run) -> None:
     assert (refused.code, "--topology" in refused.err) == (ExitCode.USAGE, True)
 
 
+@pytest.mark.full
 async def test_a_broker_that_does_not_answer_is_a_code_of_its_own(run: Run) -> None:
     (port,) = free_ports(1)
     url = f"amqp://amy:secret@127.0.0.1:{port}/shop"
@@ -341,6 +347,7 @@ async def test_wrong_settings_are_wrong_usage(
     assert (refused.code, text in refused.err) == (ExitCode.USAGE, True), refused.err
 
 
+@pytest.mark.full
 async def test_a_command_that_looks_makes_no_file_and_no_table(run: Run, tmp_path: Path) -> None:
     theirs = tmp_path / "theirs.db"
     with closing(sqlite3.connect(theirs)) as file:
@@ -365,6 +372,7 @@ async def test_a_command_that_looks_makes_no_file_and_no_table(run: Run, tmp_pat
     assert (await run("topology", "apply", *topology, "--yes", "--url", f"sqlite:///{tmp_path}/new.db")).code == 0
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("encoding", ["ascii", "latin-1"])
 async def test_what_the_output_cannot_write_is_escaped(tmp_path: Path, encoding: str) -> None:
     url = f"sqlite:///{tmp_path}/shop.db"
@@ -419,6 +427,7 @@ async def test_a_topology_that_cannot_be_had_is_refused(run: Run, where: str, te
     assert (refused.code, text in refused.err) == (ExitCode.USAGE, True)
 
 
+@pytest.mark.full
 async def test_plan_and_apply_make_what_is_missing_once(run: Run, mq: AceMQ) -> None:
     shop = ("--topology", "tests.cli.shop:topology")
     planned = await run("topology", "plan", *shop)
@@ -465,6 +474,7 @@ async def test_doctor_says_what_this_url_can_do(run: Run, rabbit_url: str) -> No
     assert (told["answered"], told["abilities"]["delivery"]) == (True, "at least once")
 
 
+@pytest.mark.full
 async def test_doctor_finds_what_is_missing_and_what_lies_set_aside(
     run: Run, mq: AceMQ, queue: str, dead: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -506,6 +516,7 @@ async def has_ready(mq: AceMQ, queue: str, count: int) -> bool:
 # Stopped in the middle
 
 
+@pytest.mark.full
 async def test_an_apply_that_is_refused_in_the_middle_says_what_was_made(
     run: Run, mq: AceMQ, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -559,6 +570,7 @@ def command(*words: str, url: str = "", **streams: Any) -> subprocess.Popen[str]
 SHOW = ("topology", "show", "--topology", "tests.cli.shop:many")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("more", [(), ("--json",)], ids=" ".join)
 def test_whoever_reads_it_may_have_enough(more: tuple[str, ...]) -> None:
     """As `acemq … | head -1` does."""
@@ -569,6 +581,7 @@ def test_whoever_reads_it_may_have_enough(more: tuple[str, ...]) -> None:
     assert (ended.returncode, said) == (ExitCode.CLOSED, "")
 
 
+@pytest.mark.full
 def test_whoever_reads_its_error_may_have_enough() -> None:
     """As `acemq … 2>&1 | head -0` does."""
     reading, writing = os.pipe()
@@ -577,6 +590,7 @@ def test_whoever_reads_its_error_may_have_enough() -> None:
         assert ended.wait(30) == ExitCode.CLOSED
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("words", [("topology", "show"), ("doctor",)], ids=" ".join)
 def test_what_is_logged_meanwhile_is_errors_only_and_does_not_steer_the_terminal(words: tuple[str, ...]) -> None:
     noisy = ("--topology", "tests.cli.shop:noisy")
@@ -589,6 +603,7 @@ def test_what_is_logged_meanwhile_is_errors_only_and_does_not_steer_the_terminal
     assert "\x07" not in said
 
 
+@pytest.mark.full
 async def test_programs_find_the_same_keys_for_ever(run: Run, queue: str, dead: str) -> None:
     """Keys are added, never taken away or renamed, while the first of them is 1."""
     shop = ("--topology", "tests.cli.shop:topology")
@@ -616,6 +631,7 @@ async def test_programs_find_the_same_keys_for_ever(run: Run, queue: str, dead: 
     assert set(result.split()) <= acted["replay"].keys()
 
 
+@pytest.mark.full
 def test_without_its_extra_it_says_in_one_line_what_to_install() -> None:
     code = "import sys; sys.modules['typer'] = None; from acemq.cli import main; main()"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False, cwd=ROOT)
@@ -626,12 +642,14 @@ def test_without_its_extra_it_says_in_one_line_what_to_install() -> None:
     ]
 
 
+@pytest.mark.full
 def test_the_library_does_not_import_what_only_the_command_needs() -> None:
     code = "import acemq, sys; print([m for m in ('typer', 'rich', 'acemq.cli', 'acemq.ops') if m in sys.modules])"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True, cwd=ROOT)
     assert done.stdout.strip() == "[]"
 
 
+@pytest.mark.full
 def test_the_console_script_is_installed() -> None:
     script = Path(sys.executable).parent / "acemq"
     done = subprocess.run([script, "--version"], capture_output=True, text=True, check=True, env={**os.environ})

@@ -45,6 +45,7 @@ def browser():
     return httpx.AsyncClient(follow_redirects=True, timeout=30, trust_env=False)
 
 
+@pytest.mark.full
 async def test_the_link_signs_in_and_a_signal_ends_the_command(start, store):
     deck = start("--port=0", "--by", "amy", "--title", "shop", name="deck", ACEMQ_DATABASE_URL=store)
     link = await link_of(deck)

@@ -89,6 +89,7 @@ async def fault(jobs, dead):
     return (await jobs.dead.faults())[0].fault
 
 
+@pytest.mark.full
 async def test_all_jobs_of_a_fault_are_requeued_after_a_preview_and_at_a_rate(jobs, dead, fault):
     dry = (await acemq(f"requeue --fault {fault} --dry-run --json")).json
     assert (dry["affected"], dry["dry"]) == (120, True)
@@ -106,6 +107,7 @@ async def test_all_jobs_of_a_fault_are_requeued_after_a_preview_and_at_a_rate(jo
     assert HOUR <= due[0] <= due[-1] - timedelta(seconds=1_190)
 
 
+@pytest.mark.full
 async def test_a_requeue_that_loses_its_store_says_how_far_it_came(jobs, fault, monkeypatch):
     requeue = DbJobStore.requeue
 
@@ -126,6 +128,7 @@ async def test_a_requeue_that_loses_its_store_says_how_far_it_came(jobs, fault, 
     assert (await acemq(f"requeue --fault {fault} --yes --json")).json["affected"] == 20
 
 
+@pytest.mark.full
 async def test_the_beginning_of_an_id_is_enough_to_read_a_job_but_not_to_change_it(jobs, dead):
     await jobs.task("other")(lambda: None).enqueue()
     assert dead.id in (await acemq(f"show {dead.id[:20]}")).out
@@ -201,6 +204,7 @@ async def test_create_makes_the_tables_that_check_asks_for(tmp_path):
     assert (checked.code, f"at sqlite:///{tmp_path}/new.db (table acemq_" in checked.out) == (ExitCode.DONE, True)
 
 
+@pytest.mark.full
 async def test_wrong_usage_changes_nothing_and_says_what_to_do(jobs, dead):
     advice = {
         "edit ID": "changes nothing",

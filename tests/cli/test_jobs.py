@@ -100,6 +100,7 @@ async def test_the_printed_schema_is_all_that_a_store_needs(tmp_path):
     assert (listed.out, listed.err) == ("There are no such jobs. --done and --dead list those that have ended.\n", "")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("stubborn", "code", "left"),
     [(False, ExitCode.DONE, ("pending", 0, 1)), (True, ExitCode.PARTLY, ("running", 1, 0))],
@@ -119,6 +120,7 @@ async def test_ctrl_c_at_a_terminal_ends_the_worker_whatever_its_handler_does(
     assert (job.state, job.attempt, job.interruptions) == left
 
 
+@pytest.mark.full
 async def test_a_drain_that_would_outlast_the_kill_is_refused_before_the_store_opens(tmp_path, monkeypatch):
     """JC-19"""
     (tmp_path / "shop.py").write_text(PROGRAM)

@@ -72,6 +72,7 @@ async def shop(
 # Looking
 
 
+@pytest.mark.full
 async def test_status_says_how_much_waits_and_that_somebody_should_look(run: Run, shop: Shop) -> None:
     shown = await run("outbox", "status")
     assert shown.code == ExitCode.ATTENTION
@@ -82,6 +83,7 @@ async def test_status_says_how_much_waits_and_that_somebody_should_look(run: Run
     assert isinstance(line["oldest"], float)
 
 
+@pytest.mark.full
 async def test_status_of_an_outbox_that_is_well_is_done(run: Run, shop: Shop) -> None:
     for id in ("o-1", "o-2"):
         assert await shop.store.discard(id, "test")
@@ -91,6 +93,7 @@ async def test_status_of_an_outbox_that_is_well_is_done(run: Run, shop: Shop) ->
     assert re.search(r"^acemq_outbox +0 +0  –$", (await run("outbox", "status")).out, re.MULTILINE)
 
 
+@pytest.mark.full
 async def test_retired_says_what_failed_and_why(run: Run, shop: Shop) -> None:
     shown = await run("outbox", "retired")
     assert shown.code == ExitCode.DONE
@@ -107,6 +110,7 @@ async def test_retired_says_what_failed_and_why(run: Run, shop: Shop) -> None:
     assert await shop.retired() == ["o-1", "o-2"]
 
 
+@pytest.mark.full
 async def test_retired_of_one_record_has_its_headers_and_body(run: Run, shop: Shop) -> None:
     shown = await run("outbox", "retired", "o-2")
     assert '{\n  "order": "o-2"\n}' in shown.out
@@ -115,6 +119,7 @@ async def test_retired_of_one_record_has_its_headers_and_body(run: Run, shop: Sh
     assert (refused.code, "it has not failed" in refused.err) == (ExitCode.USAGE, True)
 
 
+@pytest.mark.full
 async def test_a_failing_record_is_shown_and_can_be_discarded_before_it_is_retired(run: Run, shop: Shop) -> None:
     store = DbOutboxStore(shop.place.engine, "young", backoff=timedelta(minutes=5))
     await store.create()
@@ -140,6 +145,7 @@ async def test_a_failing_record_is_shown_and_can_be_discarded_before_it_is_retir
 # Acting
 
 
+@pytest.mark.full
 async def test_released_records_are_published(run: Run, shop: Shop) -> None:
     shown = await run("outbox", "release", "--all", "--yes")
     assert (shown.code, shown.out) == (ExitCode.DONE, "2 of 2 released\n")
@@ -149,12 +155,14 @@ async def test_released_records_are_published(run: Run, shop: Shop) -> None:
     assert (again.code, again.out) == (ExitCode.DONE, "0 of 0 released\n")
 
 
+@pytest.mark.full
 async def test_one_is_released_by_the_beginning_of_its_id(run: Run, shop: Shop) -> None:
     told = (await run("outbox", "release", "o-2", "--yes", "--json")).json
     assert (told["kind"], told["affected"], told["skipped"], told["outbox"]) == ("acted", 1, {}, "acemq_outbox")
     assert await shop.retired() == ["o-1"]
 
 
+@pytest.mark.full
 async def test_a_discarded_record_is_never_published_and_what_waited_behind_it_is(run: Run, shop: Shop) -> None:
     shown = await run("outbox", "discard", "o-1", "--reason", "made by mistake", "--yes")
     assert (shown.code, shown.out) == (ExitCode.DONE, "1 of 1 discarded\n")
@@ -211,6 +219,7 @@ async def test_a_database_that_goes_away_in_the_middle_says_how_far_it_came(
     assert (failed.code, failed.out) == (ExitCode.UNREACHABLE, "")
 
 
+@pytest.mark.full
 @SQLITE
 async def test_a_database_with_job_tables_keeps_the_audit(
     run: Run, shop: Shop, monkeypatch: pytest.MonkeyPatch
@@ -228,6 +237,7 @@ async def test_a_database_with_job_tables_keeps_the_audit(
 # At a terminal
 
 
+@pytest.mark.full
 @SQLITE
 @pytest.mark.parametrize(
     ("keys", "code", "left"),
@@ -249,6 +259,7 @@ async def test_at_a_terminal_it_asks_before_it_gives_up(
 # What is refused
 
 
+@pytest.mark.full
 async def test_a_table_that_is_missing_or_somebody_elses_is_named(run: Run, shop: Shop) -> None:
     await shop.place.execute("CREATE TABLE shop_outbox (id INTEGER PRIMARY KEY, payload TEXT)")
     for words in (("status",), ("retired",), ("release", "--all", "-y"), ("discard", "o-1", "--reason", "r", "-y")):
@@ -261,6 +272,7 @@ async def test_a_table_that_is_missing_or_somebody_elses_is_named(run: Run, shop
     assert (no_name.code, "not a plain identifier" in no_name.err) == (ExitCode.USAGE, True)
 
 
+@pytest.mark.full
 async def test_an_unknown_id_among_several_leaves_all_as_they_are(run: Run, shop: Shop) -> None:
     for words in (("release", "o-1", "o-9"), ("discard", "o-1", "o-9", "--reason", "test")):
         refused = await run("outbox", *words, "--yes")
@@ -270,6 +282,7 @@ async def test_an_unknown_id_among_several_leaves_all_as_they_are(run: Run, shop
     assert await shop.retired() == ["o-1", "o-2"]
 
 
+@pytest.mark.full
 @SQLITE
 @pytest.mark.parametrize(
     ("words", "text"),
@@ -332,6 +345,7 @@ async def test_a_database_that_does_not_answer_is_a_code_of_its_own(run: Run, ki
         assert "127.0.0.1" in failed.err
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
 async def test_a_schema_and_a_driver_may_be_named(run: Run, shop: Shop) -> None:
     await shop.place.execute("CREATE SCHEMA messages")
@@ -346,6 +360,7 @@ async def test_a_schema_and_a_driver_may_be_named(run: Run, shop: Shop) -> None:
 # As a program
 
 
+@pytest.mark.full
 @SQLITE
 async def test_programs_find_the_same_keys_for_ever(run: Run, shop: Shop) -> None:
     """Keys are added, never taken away or renamed, while the first of them is 1."""

@@ -18,7 +18,7 @@ from acemq import App, DbJobStore, DbOutboxStore, Envelope, FatalError, Jobs, Mo
 from acemq.cli.output import Output
 from tests.jobs.databases import execute, sync_engine
 from tests.patterns.control.ledger import Ledger
-from tests.waiting import until
+from tests.waiting import LIMIT, until
 
 GOLDEN = Path(__file__).parent / "golden"
 TOPOLOGY = Topology().queue("orders", dead_letter=True)
@@ -67,7 +67,7 @@ async def shop(mq, acemq_url, database, tmp_path):
         for each in ("orders", "orders.dlq", "orders.parked"):
             stack.push_async_callback(mq.delete, each)
         await mq.send("orders", {}, message_id="o-1", type="order.placed")
-        await (await mq.pull("orders", bytes, wait=timedelta(seconds=5))).reject("[red]no street\x1b[2J")
+        await (await mq.pull("orders", bytes, wait=LIMIT)).reject("[red]no street\x1b[2J")
 
         ledger = await stack.enter_async_context(Ledger(tmp_path, acemq_url, control="resume").running())
         await ledger.halt(1)
@@ -114,6 +114,7 @@ async def paste(run, line, *more):
     return ended
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "acemq_url",
     ["memory", *(pytest.param(each, marks=pytest.mark.slow) for each in ("rabbit_url", "redis_url"))],
@@ -140,6 +141,7 @@ async def test_each_trouble_is_solved_by_the_command_that_is_printed(run, shop, 
     assert set(await steps_of(run, *shop.options)) == {"dead jobs", "schedule unserved", "unserved"}
 
 
+@pytest.mark.full
 async def test_text_and_json_are_those_of_the_golden_files(run, shop, acemq_url, tmp_path):
     for name, words, code in (
         ("overview", ["overview"], 1),
@@ -162,6 +164,7 @@ async def test_text_and_json_are_those_of_the_golden_files(run, shop, acemq_url,
             assert (ended.code, text, ended.err) == (code, file.read_text(), "")
 
 
+@pytest.mark.full
 async def test_explain_fetches_no_message_for_a_job_that_a_slow_store_finds(run, shop, monkeypatch):
     check = DbJobStore.check
 
@@ -174,6 +177,7 @@ async def test_explain_fetches_no_message_for_a_job_that_a_slow_store_finds(run,
     assert ended.json["looked"] == ["outbox acemq_outbox", "jobs and tracked messages"]
 
 
+@pytest.mark.full
 async def test_a_silent_source_is_shown_beside_the_others_without_its_password(run, database):
     async def silent(reader, writer):
         await reader.read()
@@ -194,6 +198,7 @@ async def test_a_silent_source_is_shown_beside_the_others_without_its_password(r
     assert "Replace ***" in ended.json["notes"][-1]
 
 
+@pytest.mark.full
 async def test_a_database_counts_as_the_stores_whose_tables_it_has(run, database, monkeypatch):
     assert "no broker, job store or database is named" in (await run("overview")).err
     monkeypatch.setenv("ACEMQ_DATABASE_URL", database)
@@ -211,6 +216,7 @@ async def test_a_database_counts_as_the_stores_whose_tables_it_has(run, database
     assert await steps_of(run) == {"no answer": "acemq jobs check"}
 
 
+@pytest.mark.full
 async def test_an_app_names_its_sources_and_is_not_started(run, mq, acemq_url, database, monkeypatch):
     app, jobs = App(acemq_url), Jobs(DbJobStore(database))
     outbox = DbOutboxStore(database, "shop_outbox", max_attempts=1)
@@ -241,6 +247,7 @@ async def test_an_app_names_its_sources_and_is_not_started(run, mq, acemq_url, d
     assert await steps_of(run, "--app", "shop:jobs") == {"unserved": "acemq jobs work shop:jobs default"}
 
 
+@pytest.mark.full
 async def test_the_steps_of_an_app_start_a_missing_worker_and_repeat_no_url_of_a_variable(run, database, monkeypatch):
     app, jobs, outbox = App(), Jobs(DbJobStore(database)), DbOutboxStore(sync_engine(database), max_attempts=1)
     app.work(jobs, "default")
@@ -272,6 +279,7 @@ async def test_the_steps_of_an_app_start_a_missing_worker_and_repeat_no_url_of_a
     outbox.location.engine.dispose()
 
 
+@pytest.mark.full
 async def test_a_narrow_terminal_does_not_break_a_next_step(run, database, monkeypatch):
     async with Jobs(DbJobStore(database)) as jobs:
         await jobs.breakers.open("mail", by="amy")

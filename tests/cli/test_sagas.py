@@ -41,6 +41,7 @@ async def ids(operator):
     return {reason: handle.id for reason, handle in handles.items()}
 
 
+@pytest.mark.full
 async def test_show_and_explain_have_the_steps_and_what_was_undone(operator, ids):
     printed = (await run("show", ids["compensated"])).out
     assert "a undone, b undone, c failed" in printed
@@ -52,6 +53,7 @@ async def test_show_and_explain_have_the_steps_and_what_was_undone(operator, ids
     assert (last.kind, last.detail) == ("saga", "half done: a undone, b unresolved, c failed")
 
 
+@pytest.mark.full
 async def test_the_attention_list_has_half_done_sagas_and_no_compensated_ones(operator, ids):
     other = operator.task("other")(lambda: None)
     for handle in await operator.enqueue_many([other.call()] * 50):  # these must not hide the sagas
@@ -71,6 +73,7 @@ async def test_the_attention_list_has_a_saga_that_an_older_version_has_just_canc
     assert [each.subject for each in entries] == [ids["unresolved"], ids["cancelled"]]
 
 
+@pytest.mark.full
 async def test_a_purge_deletes_a_half_done_saga_only_by_its_id(operator, ids):
     done = await run("purge", "--all", "--yes")
     assert "neither done nor undone" in done.out + done.err

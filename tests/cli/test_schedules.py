@@ -35,6 +35,7 @@ async def jobs(tmp_path, monkeypatch):
         yield jobs
 
 
+@pytest.mark.full
 async def test_schedules_are_shown_with_their_next_times():
     _, leap, local = (await run("ls")).out.splitlines()
     assert "0 2 29 2 *  Asia/Tokyo" in leap
@@ -70,6 +71,7 @@ async def test_only_a_schedule_per_node_is_triggered_for_a_node(jobs):
     assert (await jobs.get(job)).node == "web-2"
 
 
+@pytest.mark.full
 async def test_changes_are_audited(jobs):
     changed = [(await run(each, "leap", "--json")).json["affected"] for each in ("disable", "disable", "enable")]
     assert changed == [1, 0, 1]
@@ -86,6 +88,7 @@ async def test_an_unknown_name_is_wrong_usage(command):
     assert "no schedule 'nope'" in (await run(command, "nope", code=ExitCode.USAGE)).err
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "damage", ["zone = 'Mars/' || char(27)", "misfire = 'other'", "job_options = '{'", "tolerance = 'x'"]
 )
@@ -104,6 +107,7 @@ async def test_an_unreadable_schedule_stops_no_worker_and_can_be_seen_and_remove
     assert (await jobs.health()).status == "up"
 
 
+@pytest.mark.full
 async def test_a_schedule_without_a_worker_is_overdue_until_its_times_are_made_up(tmp_path):
     clock = MovableClock(datetime.now(UTC) - timedelta(days=2, minutes=5))
     first = (clock.now() + timedelta(days=1)).replace(second=0, microsecond=0)
@@ -127,6 +131,7 @@ async def test_a_schedule_without_a_worker_is_overdue_until_its_times_are_made_u
     assert "overdue" not in (await run("ls")).out
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("time", ["yesterday", "2024-02-29T02:01", "2096-02-29T02:00", "0001-01-01", "9999-12-31"])
 async def test_a_run_for_another_time_than_a_past_due_one_is_wrong_usage(time):
     assert "time" in (await run("trigger", "leap", "--for", time, code=ExitCode.USAGE)).err

@@ -31,6 +31,7 @@ async def states(run, *words):
     return ended.code, [(each["part"], each["state"]) for each in ended.json["items"]]
 
 
+@pytest.mark.full
 async def test_one_command_creates_all_that_a_program_uses(run, url):
     at = ("--database", url)
     assert await states(run, "check", *at) == (ExitCode.ATTENTION, [(part, "missing") for part in PARTS])
@@ -47,6 +48,7 @@ async def test_one_command_creates_all_that_a_program_uses(run, url):
         assert (await run(*older, *at)).code == ExitCode.DONE
 
 
+@pytest.mark.full
 async def test_the_table_of_schemas_is_created_on_request(run, url):
     at = ("--database", url, "--only", "schemas")
     assert await states(run, "check", *at) == (ExitCode.ATTENTION, [("schemas", "missing")])
@@ -78,6 +80,7 @@ async def test_the_printed_statements_leave_nothing_to_create(run, url):
     assert await states(run, "create", "--database", url) == (ExitCode.DONE, [(part, "ready") for part in PARTS])
 
 
+@pytest.mark.full
 async def test_looking_makes_no_file_and_errors_name_the_command(run, tmp_path):
     url = f"sqlite:///{tmp_path}/shop.db"
     assert "there is no file" in (await run("tables", "check", "--database", url)).out
@@ -146,6 +149,7 @@ async def test_a_failure_has_its_exit_code(run, words, code, says):
     assert (ended.code, says in ended.err, "secret" in ended.err) == (code, True, False), ended.err
 
 
+@pytest.mark.full
 async def test_the_outbox_commands_use_the_driver_that_the_application_has(run, mariadb_url, monkeypatch):
     url = mariadb_url.replace("://", "+pymysql://")
     with monkeypatch.context() as patch:

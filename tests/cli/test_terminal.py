@@ -55,6 +55,7 @@ async def many(mq: AceMQ, queue: str) -> str:
     return f"{queue}.dlq"
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(("answer", "code", "moved"), [("y", ExitCode.DONE, 3), ("n", ExitCode.REFUSED, 0)])
 async def test_at_a_terminal_it_asks_and_does_what_is_answered(
     terminal: Open, foreign: Foreign, queue: str, dead: str, answer: str, code: int, moved: int
@@ -67,6 +68,7 @@ async def test_at_a_terminal_it_asks_and_does_what_is_answered(
     assert (foreign.depth(queue), foreign.depth(dead)) == (moved, 3 - moved)
 
 
+@pytest.mark.full
 async def test_ctrl_c_at_the_question_does_nothing(terminal: Open, foreign: Foreign, queue: str, dead: str) -> None:
     shown = terminal("replay", dead)
     shown.shows("[y/N]: ")
@@ -76,6 +78,7 @@ async def test_ctrl_c_at_the_question_does_nothing(terminal: Open, foreign: Fore
     assert (foreign.depth(queue), foreign.depth(dead)) == (0, 3)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("more", [(), ("--batch", "20"), ("--rate", "40"), ("--where", "body~1")], ids=" ".join)
 async def test_a_replay_interrupted_by_sigint_counts_what_a_foreign_client_finds(
     terminal: Open, foreign: Foreign, mq: AceMQ, queue: str, many: str, more: tuple[str, ...]
@@ -113,6 +116,7 @@ async def test_a_replay_interrupted_by_sigint_counts_what_a_foreign_client_finds
     assert "may be in both queues" not in shown.output
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("started", ["by a service manager", "in the background of a script"])
 async def test_a_replay_ended_by_sigterm_says_how_far_it_came(
     foreign: Foreign, rabbit_url: str, queue: str, many: str, started: str
@@ -123,7 +127,7 @@ async def test_a_replay_ended_by_sigterm_says_how_far_it_came(
     environment = {**os.environ, "ACEMQ_URL": rabbit_url}
     replay = await asyncio.create_subprocess_exec(*command, env=environment, stdout=PIPE, stderr=PIPE)
     try:
-        await until(lambda: foreign.depth(queue) >= 3, within=20)
+        await until(lambda: foreign.depth(queue) >= 3)
     finally:
         replay.terminate()
         out, err = await replay.communicate()
@@ -143,6 +147,7 @@ async def test_ctrl_c_while_it_dials_ends_at_once(terminal: Open) -> None:
     assert "Traceback" not in shown.output
 
 
+@pytest.mark.full
 async def test_an_apply_interrupted_by_sigint_says_what_was_made(terminal: Open, foreign: Foreign, mq: AceMQ) -> None:
     shown = terminal("topology", "apply", "--topology", "tests.cli.shop:many", "--yes", "--json")
     try:
@@ -163,6 +168,7 @@ async def test_an_apply_interrupted_by_sigint_says_what_was_made(terminal: Open,
         await mq.delete("cli-many", "exchange")
 
 
+@pytest.mark.full
 async def test_a_detail_that_does_not_fit_is_broken_into_lines_and_not_cut(terminal: Open) -> None:
     for more in ((), ("--wide",)):
         shown = terminal("doctor", "--topology", "tests.cli.shop:long", *more)
@@ -173,6 +179,7 @@ async def test_a_detail_that_does_not_fit_is_broken_into_lines_and_not_cut(termi
         assert "is missing; `acemq topology apply` creates it" in " ".join(" ".join(detail).split())
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("columns", [60, 80])
 async def test_no_word_is_broken_at_a_narrow_terminal(terminal: Open, dead: str, columns: int) -> None:
     for words in (
@@ -191,6 +198,7 @@ def _shown(terminal: Pty) -> str:
     return re.sub(r"\d+", "0", re.sub(r"\x1b\[[\d;]*m", "", terminal.output))
 
 
+@pytest.mark.full
 @pytest.mark.timeout(400)
 def test_the_screens_in_the_documentation_are_what_the_commands_show(rabbitmq: RabbitMQ) -> None:
     try:

@@ -18,7 +18,7 @@ from acemq import Ack, ConfigurationError, Message, PublishFailedError, PublishR
 from acemq.contrib.aio_pika import connect
 from tests.conftest import StartRabbitMQ
 from tests.services import RabbitMQ
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT, LIMIT_SECONDS, until, until_async
 
 RETRY = RetryPolicy.exponential(5, first=timedelta(milliseconds=50))
 
@@ -32,7 +32,7 @@ async def no_task_left_behind() -> AsyncIterator[None]:
     yield
     left = asyncio.all_tasks() - {asyncio.current_task()}
     if left:
-        _, left = await asyncio.wait(left, timeout=0.5)
+        _, left = await asyncio.wait(left, timeout=LIMIT_SECONDS)
     assert not left
     gc.collect()  # so that a warning belongs to this test
 
@@ -41,6 +41,7 @@ async def program(url: str) -> AbstractRobustConnection:
     return await aio_pika.connect_robust(url, reconnect_interval=0.1)
 
 
+@pytest.mark.full
 async def test_two_programs_share_a_queue_with_retries_and_dead_letters(
     rabbitmq: RabbitMQ, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -114,6 +115,7 @@ def _plain(arguments):
     return arguments if isinstance(arguments, dict) else {name: value for name, _, value in arguments}
 
 
+@pytest.mark.full
 async def test_publishes_end_in_time_while_the_broker_is_away(start_rabbitmq: StartRabbitMQ) -> None:
     broker = start_rabbitmq()
     owner = await program(broker.url)
@@ -125,15 +127,15 @@ async def test_publishes_end_in_time_while_the_broker_is_away(start_rabbitmq: St
             got.append(incoming.body)
 
     async with connect(owner, publish_timeout=timedelta(seconds=2)) as bridge:
-        await bridge.send("orders", 1)
+        await bridge.send("orders", 1, timeout=LIMIT)
         await asyncio.to_thread(broker.stop)
         began = time.monotonic()
         results = await asyncio.gather(*(bridge.send("orders", 2) for _ in range(50)), return_exceptions=True)
-        assert time.monotonic() - began < 3
+        assert time.monotonic() - began < LIMIT_SECONDS, "they wait together, not one after another"
         assert {type(each) for each in results} <= {PublishRefusedError, PublishFailedError}
         await asyncio.to_thread(broker.start)
         await until_async(lambda: _is_up(bridge))
-        await bridge.send("orders", 3)
+        await bridge.send("orders", 3, timeout=LIMIT)
         await queue.consume(receive)
         await until(lambda: b"3" in got)
     await (await owner.channel()).default_exchange.publish(aio_pika.Message(b"4"), "orders")

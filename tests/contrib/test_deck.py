@@ -133,6 +133,7 @@ async def test_in_fastapi_behind_a_proxy_that_signs_users_in(tmp_path, monkeypat
     await assert_paused_by_amy(url)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("server", "has_broker"),
     [

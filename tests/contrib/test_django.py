@@ -7,7 +7,6 @@ import os
 import subprocess
 import sys
 from collections.abc import Callable
-from datetime import timedelta
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -20,7 +19,7 @@ from tests.app.conftest import start as start
 from tests.contrib.test_fastapi import Uvicorn
 from tests.contrib.test_fastapi import uvicorn as uvicorn
 from tests.services import PostgreSQL, RabbitMQ
-from tests.waiting import until
+from tests.waiting import LIMIT, until
 
 ROOT = Path(__file__).parents[2]
 PROJECT = ROOT / "docs" / "snippets" / "django_project"
@@ -73,6 +72,7 @@ async def pulled(mq: acemq.AceMQ, queue: str) -> list[object]:
     return [each.payload for each in await mq.pull_many(queue, object, most=1000)]
 
 
+@pytest.mark.full
 async def test_the_example_ships_what_a_request_has_committed(
     django: Django, environment: dict[str, str], uvicorn: Uvicorn, start: Start, postgresql: PostgreSQL
 ) -> None:
@@ -91,6 +91,7 @@ async def test_the_example_ships_what_a_request_has_committed(
     assert (await web.ends_on())[0] in (0, -15)
 
 
+@pytest.mark.full
 async def test_a_message_is_published_for_each_commit_and_for_nothing_else(
     django: Django, environment: dict[str, str], postgresql: PostgreSQL
 ) -> None:
@@ -158,6 +159,7 @@ with transaction.atomic():
     assert sorted(map(int, rows)) == committed
 
 
+@pytest.mark.full
 async def test_a_forked_web_process_publishes_on_a_connection_of_its_own(
     django: Django, environment: dict[str, str]
 ) -> None:
@@ -210,6 +212,7 @@ with transaction.atomic():
 """
 
 
+@pytest.mark.full
 async def test_a_message_in_the_outbox_shares_the_transaction_of_django(
     django: Django, environment: dict[str, str], start: Start
 ) -> None:
@@ -219,12 +222,13 @@ async def test_a_message_in_the_outbox_shares_the_transaction_of_django(
     worker = start("shop.messages:app", **environment)
     async with acemq.connect(environment["ACEMQ_URL"]) as mq:
         await worker.shows("shop has started")
-        got = [await mq.pull("newsletter", str, wait=timedelta(seconds=20)) for _ in range(2)]
+        got = [await mq.pull("newsletter", str, wait=LIMIT) for _ in range(2)]
         assert (await mq.depth("newsletter")).ready == 0
     await worker.ends_on()
     assert sorted(each.payload for each in got if each) == ["100 %", "twice"]
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("database", ["sqlite", "mariadb"])
 def test_the_outbox_works_on_other_databases(database: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     if database == "sqlite":
@@ -296,6 +300,7 @@ async def count(message):
 """
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("persistent", [False, True])
 async def test_handlers_get_connections_that_work_after_the_database_has_closed_them(
     persistent: bool, django: Django, environment: dict[str, str], start: Start, postgresql: PostgreSQL

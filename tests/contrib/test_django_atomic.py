@@ -44,6 +44,7 @@ for wrong in (connection.connection, connection):
 """
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("database", DATABASES)
 def test_a_job_exists_if_the_atomic_block_commits(database, request):
     url = new_database(request, database)

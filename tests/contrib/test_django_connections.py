@@ -12,6 +12,7 @@ from tests.contrib.test_django_tasks import manage, shell
 SETTINGS = {"NAME": "shop", "USER": "", "PASSWORD": "", "HOST": "", "PORT": "", "OPTIONS": {}}
 
 
+@pytest.mark.full
 def test_each_run_keeps_a_connection_that_works_and_replaces_a_broken_one(postgres_url):
     program = f"from depot.connections import main; main({postgres_url!r})"
     seen = json.loads(manage(postgres_url, "shell", "-v0", "-c", program).splitlines()[-1])

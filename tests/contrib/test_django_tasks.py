@@ -37,6 +37,7 @@ def labels(url):
     return sorted(execute(url, "SELECT label FROM depot_parcel"))
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("database", ["sqlite", *(pytest.param(each, marks=pytest.mark.slow) for each in SERVERS)])
 def test_the_backend_and_the_harness_pass_the_tests_of_the_project(database, request):
     output = manage(new_database(request, database), "test", "--noinput")
@@ -44,6 +45,7 @@ def test_the_backend_and_the_harness_pass_the_tests_of_the_project(database, req
     assert f"Ran {written} tests" in output
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("database", DATABASES)
 def test_a_job_exists_exactly_when_its_row_does_and_a_worker_runs_it(database, request):
     url = new_database(request, database)

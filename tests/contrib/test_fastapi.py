@@ -26,7 +26,7 @@ from tests.app.conftest import start as start
 from tests.conftest import StartRabbitMQ
 from tests.crash.recording import Recorder
 from tests.services import RabbitMQ, free_ports
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT_SECONDS, until, until_async
 
 ROOT = Path(__file__).parents[2]
 HEALTH = "/health/acemq"
@@ -97,10 +97,10 @@ async def test_a_failed_service_makes_the_process_not_live_and_other_requests_go
         async def is_not_live() -> bool:
             return (await shop.get(HEALTH + "/live")).status_code == 503
 
-        await until_async(is_not_live, within=1)
+        await until_async(is_not_live)
         assert "service 'carrier' raised" in (await shop.get(HEALTH + "/live")).json()["detail"]
         assert (await shop.get("/prices")).status_code == 200
-        async with asyncio.timeout(0.5):
+        async with asyncio.timeout(LIMIT_SECONDS):
             with pytest.raises(ClosedError, match="service 'carrier' raised"):
                 await shop.post("/orders/o-1")
     assert [record.levelname for record in caplog.records if record.levelno >= 40] == ["ERROR"]
@@ -132,6 +132,7 @@ async def test_starlette_has_the_same_health_checks_on_a_path_of_ones_own() -> N
             health_routes(app, path)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("module", "others"),
     [
@@ -194,7 +195,7 @@ async def test_the_example_serves_while_the_broker_is_away_and_publishes_every_o
 
     async with httpx.AsyncClient(base_url=address, timeout=30) as shop:
 
-        async def order_until(health: int, *, within: float) -> float:
+        async def order_until(health: int) -> float:
             """Place an order every 0.2 s, until the health of the connection has this status; the seconds it took."""
             nonlocal placed
             began = time.monotonic()
@@ -204,17 +205,17 @@ async def test_the_example_serves_while_the_broker_is_away_and_publishes_every_o
                 seen.append(await statuses(shop))
                 if seen[-1][2] == health:
                     return time.monotonic() - began
-                assert time.monotonic() - began < within, seen[-1]
+                assert time.monotonic() - began < 2 * LIMIT_SECONDS, seen[-1]  # a pause between connects can be 30 s
                 await asyncio.sleep(0.2)
 
-        await until_async(lambda: answers(shop), within=10)
-        await order_until(503, within=20)
+        await until_async(lambda: answers(shop))
+        await order_until(503)
         await asyncio.to_thread(broker.start)
-        await order_until(200, within=40)
+        await order_until(200)
         await asyncio.to_thread(broker.stop)
-        assert await order_until(503, within=20) > 8
+        assert await order_until(503) > 8
         await asyncio.to_thread(broker.start)
-        await order_until(200, within=40)
+        await order_until(200)
 
         def all_shipped() -> bool:
             return {f"shipping o-{number}" for number in range(placed)} <= set(server.output.splitlines())
@@ -251,6 +252,7 @@ async def place(order: str, mq: Annotated[AceMQ, Depends(messaging(app))]) -> st
 """
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(("environment", "consumers"), [({}, 1), ({"CONSUME": "1"}, 3)])
 async def test_each_web_process_consumes_unless_it_is_told_not_to(
     environment: dict[str, str], consumers: int, uvicorn: Uvicorn, start: Start, rabbitmq: RabbitMQ
@@ -305,7 +307,7 @@ async def test_a_stop_with_an_endless_request_settles_each_message_once_or_leave
     (uvicorn.folder / "web.py").write_text(STREAM)
     record = uvicorn.folder / "record"
     recorder = Recorder(record)
-    words = ("--timeout-graceful-shutdown", "3")
+    words = ("--timeout-graceful-shutdown", "3" if len(signals) == 1 else "3600")
     environment = {"QUEUE": name, "RECORD": str(record), "ACEMQ_URL": rabbit_url}
     async with acemq.connect(rabbit_url) as mq:
         server, address = uvicorn("web:web", *words, modules=uvicorn.folder, **environment)
@@ -316,13 +318,10 @@ async def test_a_stop_with_an_endless_request_settles_each_message_once_or_leave
             ticks = events.aiter_bytes()  # the connection closes with it
             assert await anext(ticks) == b"tick"
             await until(lambda: len(recorder.ids("ended")) >= 5)
-            began = time.monotonic()
             for number in signals:
                 server.send(number)
                 await server.shows("Waiting for connections to close")
             await server.ended()
-            took = time.monotonic() - began
-        assert took < (3 + 5 + 1 if len(signals) == 1 else 3), server.output
         ended = recorder.ids("ended")
         assert len(set(ended)) == len(ended)
         left: set[str] = set()

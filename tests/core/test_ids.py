@@ -63,6 +63,7 @@ def test_a_forked_child_makes_other_ids_than_its_parent() -> None:
     assert not set(theirs) & {new_id() for _ in range(300)}
 
 
+@pytest.mark.full
 def test_another_process_makes_other_ids() -> None:
     program = "from acemq.core.envelope import new_id; print(new_id())"
     runs = [

@@ -17,10 +17,10 @@ import msgspec
 from tests.crash.recording import Recorder
 from tests.crash.worker import Plan
 from tests.secret import assert_unprinted
-from tests.waiting import until
+from tests.waiting import LIMIT_SECONDS, until
 
 ROOT = Path(__file__).parents[2]
-STARTS_WITHIN = 20.0
+STARTS_WITHIN = LIMIT_SECONDS
 
 
 class Worker:
@@ -69,7 +69,7 @@ class Worker:
         assert self._process.stdin is not None
         self._process.stdin.close()
 
-    async def ended(self, *, within: float = 20) -> int:
+    async def ended(self, *, within: float = LIMIT_SECONDS) -> int:
         await until(lambda: not self.is_running, within=within)
         return self.exit_code
 

@@ -14,6 +14,8 @@ from acemq.core.connection import runtime_of
 from tests.services import RabbitMQ
 from tests.waiting import refused_at_once, until
 
+pytestmark = pytest.mark.full
+
 
 async def blocked(mq: AceMQ, queue: str) -> asyncio.Task[Receipt]:
     """A publish that has run into the alarm: it is written, and the broker reads it when the alarm is over.
@@ -100,8 +102,8 @@ async def test_a_backlog_is_worked_off_under_an_alarm_and_what_fails_waits_for_i
         acked = consumer.counters.acked
         gate.set()
         # Every other one is handled and accepted; those that failed are held, and do not spin.
-        await until(lambda: len(runs) == 1_000 and consumer.in_flight == 0, within=20)
-        await until(lambda: consumer.held == len(failing), within=20)
+        await until(lambda: len(runs) == 1_000 and consumer.in_flight == 0)
+        await until(lambda: consumer.held == len(failing))
         assert consumer.counters.acked == 1_000 - len(failing) > acked
         assert mq.state.blocked == "low on memory"
         await asyncio.to_thread(alarm.set_memory_alarm, False)

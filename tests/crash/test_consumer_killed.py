@@ -85,6 +85,7 @@ async def test_kill_9_of_a_consumer_loses_nothing_and_every_attempt_is_counted(
     assert all(line.attempt == 3 for line in recorder.lines("ended") if line.id in failing)
 
 
+@pytest.mark.full
 async def test_kill_9_again_and_again_under_load_loses_nothing(
     rabbit_url: str, mq: AceMQ, queues: dict[Kind, str], workers: Workers
 ) -> None:
@@ -134,6 +135,7 @@ OUTCOMES: dict[str, tuple[Job, dict[str, Any], str]] = {
 }
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("outcome", OUTCOMES)
 async def test_a_crash_between_copy_and_acknowledgement_sends_twice_never_loses(
     rabbit_url: str, foreign: Foreign, mq: AceMQ, queue: str, workers: Workers, outcome: str
@@ -160,6 +162,7 @@ async def test_a_crash_between_copy_and_acknowledgement_sends_twice_never_loses(
     assert [letter.id for letter in foreign.look(target)] == [id, id]
 
 
+@pytest.mark.full
 async def test_a_crash_between_hop_and_acknowledgement_hops_twice_never_loses(
     rabbit_url: str, foreign: Foreign, mq: AceMQ, name: str, workers: Workers
 ) -> None:
@@ -185,6 +188,7 @@ async def test_a_crash_between_hop_and_acknowledgement_hops_twice_never_loses(
     await mq.delete(name, "exchange")
 
 
+@pytest.mark.full
 async def test_a_message_that_kills_its_process_ends_in_the_dead_letters_and_the_others_are_handled(
     rabbit_url: str, foreign: Foreign, mq: AceMQ, queues: dict[Kind, str], workers: Workers
 ) -> None:

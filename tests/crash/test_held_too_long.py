@@ -34,6 +34,7 @@ def limited(rabbitmq: RabbitMQ, name: str) -> Iterator[str]:
     rabbitmq.ctl("clear_policy", name)
 
 
+@pytest.mark.full
 async def test_what_is_held_too_long_comes_again_is_counted_and_ends_and_no_other_waits(
     impatient: RabbitMQ, name: str, diagnostics: list[Diagnostic]
 ) -> None:
@@ -109,6 +110,7 @@ async def test_what_is_released_for_ever_ends_in_the_dead_letters_before_the_bro
         foreign.delete(limited, f"{limited}.dlq", f"{limited}.parked")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("exclusive", [False, True])
 async def test_pauses_of_a_busy_consumer_lose_no_message(rabbit_url, limited, foreign, exclusive):
     may_end, handled = asyncio.Semaphore(0), []

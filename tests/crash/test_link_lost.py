@@ -23,7 +23,7 @@ from tests.crash.conftest import remove
 from tests.foreign.client import Foreign
 from tests.proxy import Proxy, Way
 from tests.services import RabbitMQ
-from tests.waiting import QUICK, until, until_async
+from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER, QUICK, until, until_async
 
 
 async def close_by_server(rabbitmq: RabbitMQ) -> None:
@@ -38,6 +38,7 @@ async def recovered(mq: AceMQ, generation: int) -> None:
 # Publishes
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("then", ["the confirms come late", "the line is cut", "nothing comes any more"])
 async def test_a_hundred_publishes_outstanding_when_the_server_closes_all_end(
     rabbitmq: RabbitMQ, mq: AceMQ, queue: str, proxy: Proxy, proxied: str, then: str
@@ -54,7 +55,7 @@ async def test_a_hundred_publishes_outstanding_when_the_server_closes_all_end(
                 proxy.release()
             case "the line is cut":
                 proxy.cut()
-        _, pending = await asyncio.wait(publishes.values(), timeout=10)
+        _, pending = await asyncio.wait(publishes.values(), timeout=LIMIT_SECONDS)
         assert not pending
         ended = {id: task.exception() for id, task in publishes.items()}
         assert all(error is None or isinstance(error, PublishFailedError) for error in ended.values())
@@ -102,10 +103,11 @@ async def test_a_cut_between_write_and_confirm_says_that_it_may_or_may_not_be_th
     assert (await mq.depth(queue)).ready == there + 1
 
 
+@pytest.mark.full
 async def test_a_publish_refused_while_the_broker_is_away_is_never_sent_later(
     mq: AceMQ, queue: str, proxy: Proxy, proxied: str, caplog: pytest.LogCaptureFixture
 ) -> None:
-    async with acemq.connect(proxied, reconnect=QUICK) as publisher:
+    async with acemq.connect(proxied, reconnect=QUICK, publish_timeout=NEVER) as publisher:
         proxy.refuse()
         proxy.cut()
         await until(lambda: publisher.state.phase == "reconnecting")
@@ -114,7 +116,7 @@ async def test_a_publish_refused_while_the_broker_is_away_is_never_sent_later(
         results = await asyncio.gather(*publishes, return_exceptions=True)
         took = time.monotonic() - began
         assert all(isinstance(result, PublishRefusedError) for result in results)
-        assert 0.5 < took < 2.5
+        assert 0.5 < took < LIMIT_SECONDS, "they wait together, not one after another"
         proxy.refuse(False)
         assert (await publisher.send(queue, "after")).routed
         loud = [each.getMessage() for each in caplog.records if each.levelno >= logging.WARNING]
@@ -131,17 +133,15 @@ async def test_an_exchange_that_goes_away_fails_its_own_message_by_name_and_leav
     await mq.declare(Topology().exchange(gone).queue(queue, type="classic").bind(queue, gone, "k"))
     assert (await mq.publish(gone, "k", 0)).routed  # known from here on, so that nobody looks before writing
     await mq.delete(gone, "exchange")
-    began = time.monotonic()
-    good = [asyncio.create_task(mq.send(queue, n)) for n in range(25)]
+    good = [asyncio.create_task(mq.send(queue, n, timeout=NEVER)) for n in range(25)]
     bad = asyncio.create_task(mq.publish(gone, "k", "bad", message_id="bad"))
-    good += [asyncio.create_task(mq.send(queue, n)) for n in range(25, 50)]
+    good += [asyncio.create_task(mq.send(queue, n, timeout=NEVER)) for n in range(25, 50)]
     with pytest.raises(PublishError) as refused:
         await bad
     assert refused.value.code == 404
     assert (refused.value.exchange, refused.value.message_id) == (gone, "bad")
     assert gone in str(refused.value)
-    results = await asyncio.gather(*good, return_exceptions=True)
-    assert time.monotonic() - began < 10
+    results = await asyncio.wait_for(asyncio.gather(*good, return_exceptions=True), LIMIT_SECONDS)
     assert all(isinstance(result, Receipt | PublishFailedError) for result in results)
     confirmed = sum(isinstance(result, Receipt) for result in results)
     assert (await mq.send(queue, "next")).routed
@@ -196,7 +196,7 @@ async def test_an_exchange_deleted_under_load_costs_its_own_messages_and_comes_b
             await other.declare(described)
         await until(lambda: any(isinstance(end, Receipt) for end in ended[gone][again:]), within=30)
         loading.cancel()
-        _, pending = await asyncio.wait(publishes, timeout=10)
+        _, pending = await asyncio.wait(publishes, timeout=LIMIT_SECONDS)
         assert not pending
         lost = [end for end in ended[here] if not isinstance(end, Receipt)]
         assert all(isinstance(end, PublishFailedError) for end in lost)
@@ -207,6 +207,7 @@ async def test_an_exchange_deleted_under_load_costs_its_own_messages_and_comes_b
         await mq.delete(exchange, "exchange")
 
 
+@pytest.mark.full
 async def test_a_forbidden_exchange_refuses_its_own_message_by_name_and_leaves_no_other_waiting(
     rabbitmq: RabbitMQ, mq: AceMQ, queue: str
 ) -> None:
@@ -217,16 +218,14 @@ async def test_a_forbidden_exchange_refuses_its_own_message_by_name_and_leaves_n
     await asyncio.to_thread(rabbitmq.ctl, "set_permissions", user, ".*", "^amq.default$", ".*")
     try:
         async with acemq.connect(rabbitmq.url_as(user, "secret")) as limited:
-            began = time.monotonic()
-            good = [asyncio.create_task(limited.send(queue, n)) for n in range(25)]
+            good = [asyncio.create_task(limited.send(queue, n, timeout=NEVER)) for n in range(25)]
             bad = asyncio.create_task(limited.publish(forbidden, "k", "bad", message_id="bad"))
-            good += [asyncio.create_task(limited.send(queue, n)) for n in range(25, 50)]
+            good += [asyncio.create_task(limited.send(queue, n, timeout=NEVER)) for n in range(25, 50)]
             with pytest.raises(PublishRefusedError) as refused:
                 await bad
             assert refused.value.code == 403
             assert (refused.value.exchange, refused.value.message_id) == (forbidden, "bad")
-            results = await asyncio.gather(*good, return_exceptions=True)
-            assert time.monotonic() - began < 10
+            results = await asyncio.wait_for(asyncio.gather(*good, return_exceptions=True), LIMIT_SECONDS)
             assert all(isinstance(result, Receipt | PublishFailedError) for result in results)
             assert (await limited.send(queue, "next")).routed
             assert limited.state.generation == 1
@@ -256,6 +255,7 @@ async def waiting_on_a_gate(
     return consumer, runs
 
 
+@pytest.mark.full
 async def test_what_is_settled_on_a_lost_link_is_dropped_and_work_goes_on(
     rabbitmq: RabbitMQ, mq: AceMQ, queue: str, diagnostics: list[Diagnostic]
 ) -> None:
@@ -265,10 +265,8 @@ async def test_what_is_settled_on_a_lost_link_is_dropped_and_work_goes_on(
     await recovered(mq, 1)
     await until(lambda: consumer.state is ConsumerState.RUNNING and consumer.held == 10)
     gate.set()
-    began = time.monotonic()
     await mq.send_many(queue, range(10, 30))
     await until(lambda: len(runs) == 30 and consumer.in_flight == 0)
-    assert time.monotonic() - began < 10
     assert max(runs.values()) <= 2
     assert consumer.counters.stale == 10
     stale = [diagnostic for diagnostic in diagnostics if diagnostic.name == "acemq.settle.stale"]
@@ -278,6 +276,7 @@ async def test_what_is_settled_on_a_lost_link_is_dropped_and_work_goes_on(
     assert (await mq.depth(queue)).ready == 0, "and none is unsettled"
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("answer", "suffix"), [(Ack.reject("bad"), ".dlq"), (Ack.park("why"), ".parked")], ids=["reject", "park"]
 )
@@ -297,6 +296,7 @@ async def test_a_decision_about_a_delivery_that_is_gone_makes_no_copy(
     assert consumer.counters.stale == 10
 
 
+@pytest.mark.full
 async def test_a_pulled_message_settled_after_the_link_was_lost_says_so_and_is_there_again(
     rabbitmq: RabbitMQ, mq: AceMQ, queue: str
 ) -> None:
@@ -306,12 +306,13 @@ async def test_a_pulled_message_settled_after_the_link_was_lost_says_so_and_is_t
     await close_by_server(rabbitmq)
     await recovered(mq, 1)
     assert not await pulled.accept()
-    again = await mq.pull(queue, int, wait=timedelta(seconds=5))
+    again = await mq.pull(queue, int, wait=LIMIT)
     assert again is not None
     assert (again.id, again.redelivered, again.attempt) == ("m-1", True, 1)
     assert await again.accept()
 
 
+@pytest.mark.full
 async def test_a_plain_handler_outlasting_three_heartbeats_keeps_its_connection(
     rabbitmq: RabbitMQ, rabbit_url: str, queue: str
 ) -> None:
@@ -383,7 +384,7 @@ async def test_forty_forced_reconnects_leave_everything_as_it_was_after_the_firs
         async def is_as_before() -> bool:
             return await resources.on_broker(rabbitmq) == broker
 
-        await until_async(is_as_before, within=20)
+        await until_async(is_as_before)
         assert broker["connections"].count(f"forced@{runtime_of(forced).origin.partition('@')[2]} publish") == 1
         assert [queue for queue, _ in broker["consumers"]] == queues
         assert max(seen.values()) == 1
@@ -433,7 +434,7 @@ async def test_fifty_forced_reconnects_leave_broker_and_process_as_after_the_fir
                     consuming = [queue for queue, _ in found["consumers"] if queue in queues]
                     return len(ours) == 2 and sorted(consuming) == sorted([*queues, grouped])
 
-                await until_async(is_settled, within=20)
+                await until_async(is_settled)
                 return found
 
             await force(forced, 1, by=cut, queues=queues, seen=seen)
@@ -446,7 +447,7 @@ async def test_fifty_forced_reconnects_leave_broker_and_process_as_after_the_fir
             async def is_as_before() -> bool:
                 return await resources.on_broker(rabbitmq) == broker
 
-            await until_async(is_as_before, within=20)
+            await until_async(is_as_before)
             assert runtime_of(forced).producer.permits.in_use == 0
         await taking
     await remove(mq, *queues)

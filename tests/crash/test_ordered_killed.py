@@ -92,6 +92,7 @@ def expect_order(recorder: Recorder, most: int, *keys: str) -> None:
         assert done == most
 
 
+@pytest.mark.full
 async def test_the_owner_killed_while_a_partition_is_halted_the_failed_message_comes_first_again(
     rabbit_url: str, mq: AceMQ, ledger: OrderedQueue[Entry], workers: Workers, fault: Fault
 ) -> None:
@@ -102,21 +103,22 @@ async def test_the_owner_killed_while_a_partition_is_halted_the_failed_message_c
     standby = workers.start(rabbit_url, ledger=plan)
     await standby.ready()
     await ledger.send_many(entries(20, *KEYS))
-    await until(lambda: complete(recorder, 20, "b", "c") and bool(recorder.lines("halted")), within=20)
+    await until(lambda: complete(recorder, 20, "b", "c") and bool(recorder.lines("halted")))
     assert not recorder.lines("began", pid=standby.pid)
 
     kill(owner, recorder)
-    await until(lambda: bool(recorder.lines("halted", pid=standby.pid)), within=10)
+    await until(lambda: bool(recorder.lines("halted", pid=standby.pid)))
     begun = {line.id for line in recorder.lines("began", pid=standby.pid)}
     # The last ones of the others may not have been accepted yet when their process died.
     assert begun - {"b/20", "c/20"} == {"a/7"}
     assert numbers(recorder, "ended", "a") == [1, 2, 3, 4, 5, 6]
     fault.mend()
-    await until(lambda: complete(recorder, 20, *KEYS), within=20)
+    await until(lambda: complete(recorder, 20, *KEYS))
     expect_order(recorder, 20, *KEYS)
     assert numbers(recorder, "ended", "a") == list(range(1, 21)), "each once"
 
 
+@pytest.mark.full
 async def test_the_owner_killed_while_it_is_busy_the_other_begins_with_what_was_in_hand(
     rabbit_url: str, mq: AceMQ, ledger: OrderedQueue[Entry], workers: Workers
 ) -> None:
@@ -130,7 +132,7 @@ async def test_the_owner_killed_while_it_is_busy_the_other_begins_with_what_was_
     await until(lambda: len(recorder.lines("began")) > len(recorder.lines("ended")))
     kill(owner, recorder)
     in_hand = {line.id for line in recorder.lines("began")} - {line.id for line in recorder.lines("ended")}
-    await until(lambda: complete(recorder, 15, *KEYS), within=20)
+    await until(lambda: complete(recorder, 15, *KEYS))
     expect_order(recorder, 15, *KEYS)
     begun = [line.id for line in recorder.lines("began", pid=standby.pid)]
     first = {next(id for id in begun if id.startswith(f"{key}/")) for key in KEYS}

@@ -20,7 +20,7 @@ from tests.crash.database import Kept
 from tests.crash.process import Workers
 from tests.services import RIPE
 from tests.stores.places import Sql, place_at, url_for
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT_SECONDS, until, until_async
 
 EACH = pytest.mark.parametrize(
     "place",
@@ -107,6 +107,7 @@ async def test_a_relay_killed_at_each_step_publishes_everything_with_the_same_id
             assert twice == last_batch
 
 
+@pytest.mark.full
 @pytest.mark.timeout(120)
 @EACH
 async def test_a_relay_killed_again_and_again_keeps_the_order_of_each_key(
@@ -125,6 +126,7 @@ async def test_a_relay_killed_again_and_again_keeps_the_order_of_each_key(
         assert [id for id in first_seen if id in of_key] == of_key
 
 
+@pytest.mark.full
 @pytest.mark.timeout(120)
 @EACH
 @pytest.mark.parametrize("step", ["before commit", "after commit", "after acceptance"])
@@ -196,6 +198,7 @@ async def test_a_thousand_messages_delivered_twice_and_twenty_kills_are_one_effe
     await remove(mq, queue)
 
 
+@pytest.mark.full
 @pytest.mark.timeout(120)
 @EACH
 async def test_four_processes_share_a_table_and_publish_each_record_once(
@@ -215,6 +218,7 @@ async def test_four_processes_share_a_table_and_publish_each_record_once(
     assert max(shares) <= 1_800, shares
 
 
+@pytest.mark.full
 @pytest.mark.timeout(120)
 @pytest.mark.parametrize("place", ["sqlite"], indirect=True)
 async def test_a_broker_that_was_away_costs_no_record_an_attempt(
@@ -259,7 +263,7 @@ async def test_a_broker_that_is_away_for_five_minutes_retires_nothing(
             began = time.monotonic()
             await until(lambda: relay.state is RelayState.HELD_UP)
             sweeps = relay.counters.sweeps
-            await until(lambda: time.monotonic() > began + AWAY, within=AWAY + 1)
+            await until(lambda: time.monotonic() > began + AWAY, within=AWAY + LIMIT_SECONDS)
             assert relay.counters.sweeps == sweeps, "it claimed what it cannot publish"
             assert await store.retired() == []
             ((most, left),) = await place.execute(
@@ -274,6 +278,7 @@ async def test_a_broker_that_is_away_for_five_minutes_retires_nothing(
         assert sorted(set(await arrived(mq, name))) == sorted(ids)
 
 
+@pytest.mark.full
 @pytest.mark.timeout(120)
 @EACH
 async def test_a_claim_of_a_killed_process_is_free_after_its_lease_and_the_work_is_done(

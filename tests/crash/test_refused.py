@@ -15,6 +15,7 @@ from tests.proxy import Proxy
 from tests.waiting import QUICK, until
 
 
+@pytest.mark.full
 async def test_a_precondition_that_closes_the_channel_fails_what_is_unanswered_on_it_and_no_consumer(
     start_rabbitmq: StartRabbitMQ, name: str
 ) -> None:

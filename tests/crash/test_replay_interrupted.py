@@ -68,6 +68,7 @@ def check(foreign: Foreign, queue: str, every: list[str], result: ReplayResult) 
 # The link is cut
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("together", [1, 25])
 @pytest.mark.parametrize("holding", [False, True])
 async def test_a_link_that_is_cut_ends_the_run_and_its_counts_are_those_of_both_queues(
@@ -130,6 +131,7 @@ async def _replayed_when_it_is_back(mq: AceMQ, server: RabbitMQ) -> ReplayResult
 # The target goes missing
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("together", [1, 25])
 async def test_a_target_that_goes_missing_ends_the_run_and_the_rest_is_where_it_was(
     mq: AceMQ, foreign: Foreign, queue: str, together: int
@@ -185,6 +187,7 @@ async def test_a_blocking_script_that_is_killed_half_way_loses_none_and_doubles_
     assert len(gone) + len(kept) - COUNT in (0, 1)
 
 
+@pytest.mark.full
 async def test_a_blocking_script_that_is_interrupted_ends_and_its_counts_are_those_of_both_queues(
     rabbit_url: str, mq: AceMQ, foreign: Foreign, queue: str, tmp_path: Path
 ) -> None:
@@ -206,6 +209,7 @@ async def test_a_blocking_script_that_is_interrupted_ends_and_its_counts_are_tho
     assert gone + kept == every
 
 
+@pytest.mark.full
 async def test_a_filter_that_holds_what_the_broker_takes_back_ends_the_run(
     mq: AceMQ, queue: str, rabbitmq: RabbitMQ
 ) -> None:

@@ -26,6 +26,7 @@ def check(foreign: Foreign, queue: str, every: set[str], *, doubled: tuple[int, 
     assert max(found.values()) <= 2
 
 
+@pytest.mark.full
 async def test_a_replay_killed_between_copy_and_acknowledgement_doubles_that_one_and_loses_none(
     rabbit_url: str, foreign: Foreign, mq: AceMQ, queue: str, workers: Workers
 ) -> None:
@@ -53,6 +54,7 @@ async def test_a_replay_in_batches_that_is_killed_doubles_at_most_a_batch_and_lo
     check(foreign, queue, every, doubled=(8,))
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("moved", [20, 150])
 async def test_a_replay_killed_at_any_moment_doubles_at_most_one_and_loses_none(
     rabbit_url: str, foreign: Foreign, mq: AceMQ, queue: str, workers: Workers, moved: int

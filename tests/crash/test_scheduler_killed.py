@@ -19,6 +19,8 @@ from tests.foreign.client import Foreign
 from tests.proxy import Proxy
 from tests.waiting import until
 
+pytestmark = pytest.mark.full
+
 DUE = "acemq.schedule.due"
 
 
@@ -87,10 +89,10 @@ async def test_a_link_that_is_lost_while_messages_are_moved_on_loses_none(
         every = put_due(foreign, queue, 200)
         while later.counters.delivered < 200 and foreign.depth(queue) < 200:
             proxy.cut()
-            await until(lambda before=later.counters.delivered: later.counters.delivered > before, within=20)
+            await until(lambda before=later.counters.delivered: later.counters.delivered > before)
             await asyncio.sleep(0)
-        await until(lambda: arrived(foreign, queue).keys() == every, within=20)
-        await until(lambda: foreign.depth(DUE) == 0, within=20)
+        await until(lambda: arrived(foreign, queue).keys() == every)
+        await until(lambda: foreign.depth(DUE) == 0)
 
 
 async def test_what_was_scheduled_before_a_kill_comes_after_it(
@@ -105,4 +107,4 @@ async def test_what_was_scheduled_before_a_kill_comes_after_it(
     assert foreign.depth(queue) == 0
 
     workers.start(rabbit_url, schedules=True)
-    await until(lambda: foreign.depth(queue) == 1, within=20)
+    await until(lambda: foreign.depth(queue) == 1)

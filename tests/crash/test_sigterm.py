@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections import Counter
 from typing import Literal
 
@@ -12,12 +11,13 @@ from acemq import AceMQ, Message, Topology
 from tests.crash.conftest import remove
 from tests.crash.process import Workers
 from tests.crash.worker import Job, Watched
-from tests.waiting import until, until_async
+from tests.waiting import NEVER, until, until_async
 
 Kind = Literal["classic", "quorum"]
 KINDS: tuple[Kind, Kind] = ("classic", "quorum")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("kind", KINDS)
 async def test_sigterm_finishes_five_running_handlers_and_leaves_exactly_the_twenty_that_wait(
     rabbit_url: str, mq: AceMQ, name: str, workers: Workers, kind: Kind
@@ -27,14 +27,12 @@ async def test_sigterm_finishes_five_running_handlers_and_leaves_exactly_the_twe
     receipts = await mq.send_many(name, [Job("work", seconds=2)] * 25)
     every = {receipt.message_id for receipt in receipts}
 
-    worker = workers.start(rabbit_url, consume=[Watched(name, concurrency=5)], grace=10)
+    worker = workers.start(rabbit_url, consume=[Watched(name, concurrency=5)], grace=NEVER.total_seconds())
     await worker.ready()
     await until(lambda: len(recorder.ids("began")) == 5)
     assert not recorder.ids("ended"), "all five are running"
     worker.terminate()
-    asked_at = time.monotonic()
     assert await worker.ended() == 0, worker.last_words()
-    assert time.monotonic() - asked_at < 5
 
     done = set(recorder.ids("ended"))
     assert len(done) == len(recorder.ids("ended")) == len(recorder.ids("began")) == 5

@@ -52,6 +52,7 @@ def broker(request: pytest.FixtureRequest, name: str) -> tuple[str, Callable[[],
     return f"{url}?create_schema=true", queues
 
 
+@pytest.mark.full
 async def test_a_command_is_handled_by_one_process_and_an_event_by_each_group_and_instance(
     workers: Workers, broker: tuple[str, Callable[[], set[str]]], name: str
 ) -> None:
@@ -86,6 +87,7 @@ async def test_a_command_is_handled_by_one_process_and_an_event_by_each_group_an
         await remove(mq, queues(), name)
 
 
+@pytest.mark.full
 async def test_events_that_only_the_new_version_knows_survive_a_deployment(
     workers: Workers, rabbit_url: str, rabbitmq: RabbitMQ, name: str
 ) -> None:

@@ -75,6 +75,7 @@ async def state_of(shop):
     )
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("act", ACTS)
 async def test_an_act_needs_its_role_and_the_decks_own_page_and_is_audited(shop, act):
     await shop.jobs.queues.pause("mail", by="ben")
@@ -99,6 +100,7 @@ async def test_an_act_needs_its_role_and_the_decks_own_page_and_is_audited(shop,
     assert [(each.by, each.action) for each in await shop.audit()] == [("amy", action)]
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("role", ROLES)
 async def test_each_view_needs_an_operator_and_offers_only_the_acts_of_the_role(shop, role):
     visitor, offered = Visitor(shop.deck(), role), set()

@@ -31,6 +31,7 @@ async def confirm(visitor, preview, words, **form):
     return await visitor.press(preview, words.capitalize(), confirm=words, **form)
 
 
+@pytest.mark.full
 async def test_each_trouble_has_its_cause_and_next_step_one_click_away_and_then_disappears(shop, amy):
     shop.is_failing = False
     shop.ledger.closed.write_text("")
@@ -114,6 +115,7 @@ async def test_of_40_previewed_messages_5_are_gone_and_25_are_new_and_35_are_cha
     assert sorted(each.id for each in left) == sorted(new)
 
 
+@pytest.mark.full
 async def test_ticked_rows_change_alone_and_only_while_they_are_as_in_the_preview(shop, amy):
     preview = await amy.press(await amy.open("jobs", place="dead"), "Purge…", id=[*shop.dead[:2], shop.pending])
     await shop.jobs.dead.requeue(shop.dead[0], by="ben")
@@ -179,6 +181,7 @@ async def test_an_act_that_is_refused_half_way_reports_its_numbers_and_continues
     assert await dead_count(calm_shop) == 0
 
 
+@pytest.mark.full
 async def test_a_replay_is_stopped_and_continued_by_another_deck(calm_shop, url, monkeypatch):
     count = 60
     monkeypatch.setattr(bulk, "SLICE", timedelta(seconds=0.25))
@@ -228,6 +231,7 @@ async def test_a_replay_of_5_000_is_continued_by_another_process(tmp_path, redis
     assert (sum(audited), all(audited)) == (5_000, True)
 
 
+@pytest.mark.full
 async def test_arguments_are_checked_and_redacted_ones_stay_secret(shop, amy):
     job = await amy.open(f"jobs/{shop.dead[0]}")
     form = await amy.press(job, "Edit")
@@ -264,6 +268,7 @@ def acemq_url(any_url):
     return any_url
 
 
+@pytest.mark.full
 @pytest.mark.usefixtures("one_process")
 async def test_a_halt_is_resumed_by_the_command_and_skipped_once_from_the_page(any_url, tmp_path, name, run):
     shop = Shop(tmp_path, any_url, queue=f"orders-{name[-8:]}", ordered=f"ledger-{name[-8:]}")
@@ -287,6 +292,7 @@ async def test_a_halt_is_resumed_by_the_command_and_skipped_once_from_the_page(a
         assert "account a is closed" in (await amy.open(f"dead/{ledger.name}.{PARTITION}.dlq/m-2")).text
 
 
+@pytest.mark.full
 async def test_operators_who_open_the_dead_letters_at_once_each_see_all(shop, amy, monkeypatch):
     pull_many = acemq.AceMQ.pull_many
 

@@ -9,12 +9,12 @@ from importlib.resources import files
 import pytest
 
 from acemq import App, Envelope, Jobs, MemoryOutboxStore, MovableClock, OutboxRecord, RetryPolicy
-from acemq.deck import Deck, readings, routes
+from acemq.deck import Deck, readings
 from acemq.jobs import Breaker, Rate
 from acemq.ops import dead_letters
 from tests.deck.shop import Shop, Visitor, by_header
 from tests.proxy import Proxy
-from tests.waiting import until_async
+from tests.waiting import LIMIT_SECONDS, until_async
 
 ODD = '/../%2F?a#"><script>\u202e\x1b[2J' + "W" * 20_000
 REFRESH = {"Acemq-Refresh": "1"}
@@ -31,6 +31,7 @@ async def each_page(visitor):
             waiting += [each["url"] for each in page.links]
 
 
+@pytest.mark.full
 @pytest.mark.usefixtures("one_process")
 async def test_script_control_characters_and_long_text_are_text_on_each_page(tmp_path, url):
     async with Shop(tmp_path, url, text=ODD, queue="or/ders<i>%41").running() as shop:
@@ -49,6 +50,7 @@ async def test_script_control_characters_and_long_text_are_text_on_each_page(tmp
         assert "1 purged" in (await amy.press(await amy.press(message, "Purge it"), "Purge 1", confirm="purge 1")).text
 
 
+@pytest.mark.full
 @pytest.mark.usefixtures("one_process")
 async def test_a_password_in_a_stored_error_is_on_no_page(tmp_path, url):
     async with Shop(tmp_path, url, cause="at postgresql://shop:hunter2@db/shop").running() as shop:
@@ -68,6 +70,7 @@ def test_the_static_files_are_small():
     assert sum(sizes.values()) < 30_000
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "value",
     ["%00", "%ff", "-1", "9" * 5_000, "0001-01-01T00:00%2B23:00~x", "2027-01-01~%00", "%3Cb%3E"],
@@ -206,7 +209,7 @@ async def test_sources_that_stop_for_30_seconds_cause_no_500_and_come_back(tmp_p
             while loop.time() < end:
                 began = loop.time()
                 assert await statuses() == {200, 503}
-                assert loop.time() - began < routes.REQUEST_SECONDS
+                assert loop.time() - began < LIMIT_SECONDS
             overview = (await amy.open()).text
             assert "no answer broker" in overview
             assert "no answer job store" in overview

@@ -30,6 +30,7 @@ async def lose_a_job(store, task):
     await store.start([Start(job=job.job, lease=timedelta(), max_attempts=1, max_age=None, retry_after_crash=False)])
 
 
+@pytest.mark.full
 def test_each_death_is_one_event_in_sentry_and_one_line_of_the_log():
     environment = {name: value for name, value in os.environ.items() if not name.startswith("SENTRY")}
     command = [sys.executable, "-m", "tests.docs.sentry_program"]  # Sentry patches its whole process
@@ -67,6 +68,7 @@ def keda_query(url):
     return execute(url, trigger["metadata"]["query"])[0]
 
 
+@pytest.mark.full
 async def test_the_backlog_counts_the_jobs_that_need_a_worker(url):
     endpoint = runpy.run_path(str(RECIPES / "backlog.py"))["backlog"]
 
@@ -114,6 +116,7 @@ async def test_a_worker_on_a_queue_without_jobs_ticks_the_schedules_of_the_other
             await until_async(has_a_job)
 
 
+@pytest.mark.full
 async def test_tenants_take_turns_on_a_server_too(url):
     async with Jobs(job_store(url, create_schema=True)) as jobs:
         done = []

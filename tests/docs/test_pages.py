@@ -25,7 +25,7 @@ from acemq.cli.exit_codes import ExitCode
 from acemq.core import telemetry
 from acemq.core.consuming.outcomes import OUTCOMES
 from docs import tables
-from docs.api import SUBJECTS, definition
+from docs.api import PACKAGES, SUBJECTS, definition
 from docs.explained import DIAGNOSTICS, ERRORS
 from docs.hooks import INTERNAL, TEST
 from docs.messages import LOG, said
@@ -38,6 +38,7 @@ DOCS = ROOT / "docs"
 SNIPPETS = DOCS / "snippets"
 PAGES = sorted(DOCS.rglob("*.md"))
 README = ROOT / "README.md"
+ARCHITECTURE = ROOT / "ARCHITECTURE.md"
 EXTRAS = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["optional-dependencies"]
 
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -76,6 +77,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
+@pytest.mark.full
 def test_the_site_shows_what_is_made_from_the_code(site: Path) -> None:
     shown = _text(site / "reference" / "outcomes" / "index.html")
     for row in OUTCOMES.values():
@@ -105,6 +107,7 @@ def test_the_site_holds_no_sources_of_ours(site: Path) -> None:
     assert not (site / "screens").exists()
 
 
+@pytest.mark.full
 def test_the_search_finds_each_error_and_log_text_under_its_explanation(site: Path) -> None:
     index = json.loads((site / "search" / "search_index.json").read_text())["docs"]
     sections = [(each["title"], _words(each["text"])) for each in index if "reference/error-texts" in each["location"]]
@@ -119,6 +122,7 @@ def test_the_search_finds_each_error_and_log_text_under_its_explanation(site: Pa
         assert _words(re.sub(r"\]\([^)]*\)", "", meaning)) in text
 
 
+@pytest.mark.full
 @pytest.mark.timeout(900)  # a thousand searches take all the processor time that they get
 def test_a_pasted_line_finds_its_explanation(site: Path) -> None:
     lines = [each.text.replace("…", "'orders'") for each in said()]
@@ -153,6 +157,7 @@ SUBJECTS_OF_PAGES = {
 }
 
 
+@pytest.mark.full
 def test_lines_of_programs_and_subjects_find_their_pages(site: Path) -> None:
     wanted = LINES | SUBJECTS_OF_PAGES
     found = dict(zip(wanted, _searched(site, *wanted), strict=True))
@@ -227,6 +232,7 @@ def test_the_table_of_errors_has_each_below_its_parent() -> None:
         parents.append(name)
 
 
+@pytest.mark.full
 def test_the_facts_of_errors_are_attributes() -> None:
     for name, facts in re.findall(
         r"^\| (?:·\u2002)*\[`(\w+)`\].*\| (.*) \|$", page("reference/errors.md"), re.MULTILINE
@@ -301,10 +307,24 @@ def test_every_diagnostic_is_explained_with_its_level() -> None:
         assert f"### {name}\n\nLevel: " in shown
 
 
-def test_the_files_that_contributors_are_shown_exist() -> None:
-    files = re.findall(r"`((?:acemq|docs|tests)/[\w/.]+)`", page("reference/contributing.md"))
+@pytest.mark.parametrize("path", [ARCHITECTURE, DOCS / "reference" / "contributing.md"], ids=called)
+def test_the_files_that_contributors_are_shown_exist(path: Path) -> None:
+    files = re.findall(r"`((?:acemq|docs|tests)/[\w/.]+)`", path.read_text())
     assert len(files) > 15
     assert [file for file in files if not (ROOT / file).exists()] == []
+
+
+def test_the_maps_for_contributors_show_every_package_and_only_parts_that_exist() -> None:
+    ((_, tree),) = blocks(ARCHITECTURE)
+    parents: list[str] = []
+    parts: set[Path] = set()
+    for indent, name in re.findall(r"^( *)(\S+)", tree, re.MULTILINE):
+        parents[len(indent) // 2 :] = [name]
+        parts.add(ROOT.joinpath(*parents))
+    packages = {file.parent for file in ROOT.glob("acemq/*/__init__.py")}
+    assert [part for part in parts if not part.exists()] == []
+    assert packages <= parts
+    assert sorted(PACKAGES.split()) == sorted(package.name for package in packages)
 
 
 def test_the_tests_that_pages_link_to_exist() -> None:
@@ -339,6 +359,7 @@ def test_a_page_that_is_out_of_date_is_named_and_written_anew(tmp_path):
     assert updated(new) == new
 
 
+@pytest.mark.full
 def test_no_page_is_out_of_date():
     assert [called(path) for path in (README, *PAGES) if updated(path.read_text()) != path.read_text()] == []
 
@@ -373,6 +394,7 @@ def test_every_extra_for_users_is_explained_and_part_of_all():
     assert EXTRAS["all"] == [f"acemq[{','.join(name for name in explained if name != 'all')}]"]
 
 
+@pytest.mark.full
 def test_every_command_exists() -> None:
     targets = re.findall(r"^([\w-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE)
     for path in (README, *PAGES):
@@ -433,8 +455,9 @@ def test_every_screen_is_shown() -> None:
     assert {f"screens/{path.name}" for path in (DOCS / "screens").glob("*.txt")} <= shown()
 
 
-def test_the_links_of_the_readme_lead_somewhere() -> None:
-    links = LINK.findall(README.read_text())
+@pytest.mark.parametrize("path", [README, ARCHITECTURE], ids=called)
+def test_the_links_of_the_pages_at_the_root_lead_somewhere(path: Path) -> None:
+    links = LINK.findall(path.read_text())
     assert links
     for link in links:
         file, _, anchor = link.partition("#")

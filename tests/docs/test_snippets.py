@@ -16,6 +16,7 @@ import pytest
 from opentelemetry import metrics
 
 from tests.services import RabbitMQ, free_ports
+from tests.waiting import LIMIT_SECONDS
 
 ROOT = Path(__file__).parents[2]
 SNIPPETS = ROOT / "docs" / "snippets"
@@ -55,6 +56,7 @@ def printed(name: str, *, on: str = "") -> str:
     return (special if special.exists() else SNIPPETS / name.replace(".py", ".txt")).read_text()
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("name", [name for name in PROGRAMS if name not in NEEDS_RABBITMQ])
 def test_it_runs_without_a_server(name: str, run: Run) -> None:
     assert run(name) == printed(name)
@@ -73,16 +75,19 @@ def url_of(rabbitmq: RabbitMQ) -> Callable[[str], str]:
     return lambda name: f"{rabbitmq.url}/{hosts[name]}"
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("name", ON_ANY_BROKER)
 def test_it_runs_on_rabbitmq(name: str, run: Run, url_of: Callable[[str], str]) -> None:
     assert run(name, url_of(name)) == printed(name, on="rabbitmq")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("name", [name for name in ON_ANY_BROKER if name not in NEEDS_RABBITMQ])
 def test_it_runs_on_redis(name: str, run: Run, redis_url: str) -> None:
     assert run(name, redis_url) == printed(name, on="redis")
 
 
+@pytest.mark.full
 def test_the_service_answers_health_checks_and_ends_on_sigterm() -> None:
     (port,) = free_ports(1)
     environment = {**os.environ, "ACEMQ_URL": "memory://"}
@@ -92,15 +97,16 @@ def test_the_service_answers_health_checks_and_ends_on_sigterm() -> None:
             assert service.stderr is not None
             assert "shipping has started and consumes orders" in service.stderr.readline()
             for path in ("live", "ready", "health"):
-                with urllib.request.urlopen(f"http://127.0.0.1:{port}/{path}", timeout=10) as answer:
+                with urllib.request.urlopen(f"http://127.0.0.1:{port}/{path}", timeout=LIMIT_SECONDS) as answer:
                     assert json.load(answer)["status"] == "up"
             service.terminate()
             assert "shipping has stopped" in service.stderr.read()
-            assert service.wait(timeout=10) == 0
+            assert service.wait(timeout=LIMIT_SECONDS) == 0
         finally:
             service.kill()
 
 
+@pytest.mark.full
 def test_the_tests_shown_pass() -> None:
     command = [sys.executable, "-m", "pytest", "--quiet", "-p", "no:cacheprovider"]
     done = subprocess.run(

@@ -41,6 +41,7 @@ async def test_a_caller_that_does_not_wait_gets_the_last_error_until_a_reset():
     assert await attempts.run(server.connect) == "connection"
 
 
+@pytest.mark.full
 async def test_an_attempt_that_hangs_does_not_keep_others_out():
     attempts, server, began = ConnectAttempts(lambda _: False), Server(), asyncio.Event()
 

@@ -59,6 +59,7 @@ async def take_next_step(airline, entry):
             await airline.jobs.schedules.trigger(*step.arguments, by=AMY, scheduled_for=due)
 
 
+@pytest.mark.full
 async def test_each_next_step_ends_its_trouble(airline):
     entries = await attention(airline)
     assert [each.what for each in entries] == ["halted", "dead letters", "dead jobs", "dead jobs", "missed"]
@@ -90,6 +91,7 @@ async def test_it_goes_on_in_real_time(airline):
         await asyncio.sleep(0.05)
 
 
+@pytest.mark.full
 async def test_the_first_load_of_each_view_has_under_150_kb_and_names_no_other_host(airline):
     deck = Deck(airline.app, jobs=airline.jobs, authorize=lambda _: Operator("amy", "purge"))
     job = (await airline.jobs.dead.page()).rows[0]

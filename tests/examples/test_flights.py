@@ -23,6 +23,7 @@ from examples.flights.flights import Row
 from examples.flights.ledger import Kept, by_aircraft
 from tests.secret import assert_unprinted
 from tests.services import RabbitMQ
+from tests.waiting import LIMIT_SECONDS
 
 pytestmark = pytest.mark.timeout(400)  # the demo has a time limit of its own, which says what is missing
 
@@ -56,10 +57,12 @@ def spoilt(tmp_path: Path) -> Spoilt:
     return spoil
 
 
+@pytest.mark.full
 def test_every_departure_is_recorded_ended_early_or_dead_and_replay_brings_the_dead_back() -> None:
     expect_the_whole_story(run())
 
 
+@pytest.mark.full
 async def test_the_very_same_on_rabbitmq_where_an_earlier_run_left_messages(rabbitmq: RabbitMQ) -> None:
     async with acemq.connect(rabbitmq.url) as mq:
         await mq.declare(acemq.Topology().queue("flights.parse").queue("flights.enrich.dlq", type="classic"))
@@ -75,6 +78,7 @@ def test_the_very_same_on_redis(redis_url: str) -> None:
     expect_the_whole_story(run(url=redis_url))
 
 
+@pytest.mark.full
 def test_a_departure_too_few_is_exit_code_1(spoilt: Spoilt) -> None:
     done = run("--data", str(spoilt(FLIGHTS, lambda lines: lines[:-1])))
     assert done.returncode == 1
@@ -97,6 +101,7 @@ def test_dead_letters_that_fail_again_are_exit_code_1(spoilt: Spoilt) -> None:
     assert "dead letters: 2, expected 0" in done.stderr
 
 
+@pytest.mark.full
 def test_at_the_time_limit_it_names_what_is_missing_with_exit_code_1() -> None:
     done = run("--limit", "0")
     assert done.returncode == 1
@@ -104,6 +109,7 @@ def test_at_the_time_limit_it_names_what_is_missing_with_exit_code_1() -> None:
     assert re.search(r"^missing: [\d,]+, \w\w \d+ of 2013-01-0[12], ", done.stderr, re.MULTILINE)
 
 
+@pytest.mark.full
 def test_a_bad_url_is_one_line_and_exit_code_1_and_shows_no_password() -> None:
     done = run(url="amqp://user:secret@localhost:no-port")
     assert done.returncode == 1
@@ -111,6 +117,7 @@ def test_a_bad_url_is_one_line_and_exit_code_1_and_shows_no_password() -> None:
     assert "secret" not in done.stderr
 
 
+@pytest.mark.full
 def test_interrupting_it_ends_it_in_order() -> None:
     with subprocess.Popen(
         command(), cwd=ROOT, env=environment(), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
@@ -119,7 +126,7 @@ def test_interrupting_it_ends_it_in_order() -> None:
         assert child.stdout.readline().startswith("The messages are in ")
         assert child.stdout.readline().startswith("Connected to sqlite:///")
         child.send_signal(signal.SIGINT)
-        _, told = child.communicate(timeout=20)
+        _, told = child.communicate(timeout=LIMIT_SECONDS)
     assert (child.returncode, told) == (130, "Stopped.\n")
 
 
@@ -168,7 +175,7 @@ def test_stopped_in_the_middle_it_goes_on_where_it_was(tmp_path: Path) -> None:
                 assert time.monotonic() < deadline
                 time.sleep(0.01)
             child.send_signal(signal.SIGINT)
-            child.communicate(timeout=20)
+            child.communicate(timeout=LIMIT_SECONDS)
     done = run(*file)
     expect_the_whole_story(done)
     assert "An earlier run was stopped" in done.stdout

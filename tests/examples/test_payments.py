@@ -23,6 +23,7 @@ APP = "examples.payments.app:app"
 QUEUES = ("received", "clearing.screen", "clearing.post", "ledger.0", "ledger.1")
 
 
+@pytest.mark.full
 def test_the_example_passes_its_own_test():
     command = [sys.executable, "-m", "pytest", "--quiet", "-p", "no:cacheprovider", "examples/payments"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=100, check=False)

@@ -145,6 +145,7 @@ def shop(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Shop]:
         yield Shop(tmp_path, broker, database, processes)
 
 
+@pytest.mark.full
 async def test_an_order_that_is_placed_is_shipped(shop: Shop) -> None:
     await shop.create_tables()
     worker = shop.start_worker()
@@ -211,7 +212,7 @@ async def test_no_session_is_shared_or_left_open_by_failed_handlers(shop: Shop) 
         states = await shop.column(CONNECTIONS)
         return len(states) <= POOL and "idle in transaction" not in states
 
-    await until_async(only_the_pool_is_left, within=1)
+    await until_async(only_the_pool_is_left)
     assert (await worker.ends_on())[0] == 0, worker.output
     failed = re.findall(r"acemq\.message\.retried: attempt .*", worker.output)
     assert sum("the first attempt fails" in each for each in failed) == 24
@@ -222,6 +223,7 @@ async def test_no_session_is_shared_or_left_open_by_failed_handlers(shop: Shop) 
     await shop.engine.dispose()
 
 
+@pytest.mark.full
 def test_a_copy_of_the_example_passes_its_own_tests(tmp_path: Path) -> None:
     copy = shutil.copytree(SERVICE, tmp_path / "copy", ignore=shutil.ignore_patterns("__pycache__"))
     command = [sys.executable, "-m", "pytest", "--quiet"]

@@ -20,6 +20,8 @@ from pika.adapters.blocking_connection import BlockingChannel
 from pika.exceptions import ChannelClosedByBroker
 from pika.spec import BasicProperties
 
+from tests.waiting import LIMIT_SECONDS
+
 F = TypeVar("F", bound=base.Frame)
 
 PROPERTIES = (
@@ -178,7 +180,7 @@ class Wire:
         where = urlsplit(url)
         assert where.hostname is not None
         assert where.port is not None
-        self._socket = socket.create_connection((where.hostname, where.port), timeout=10)
+        self._socket = socket.create_connection((where.hostname, where.port), timeout=LIMIT_SECONDS)
         self._file = self._socket.makefile("rb")
         self._socket.sendall(b"AMQP\x00\x00\x09\x01")
         self._await(commands.Connection.Start)

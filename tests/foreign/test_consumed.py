@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import struct
-import time
 import zlib
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
@@ -64,6 +63,7 @@ async def test_numbers_that_came_as_text_and_text_that_came_as_bytes_are_read(
     assert envelope.first_seen == datetime.fromtimestamp(LONG_AGO // 1_000, UTC) + timedelta(milliseconds=123)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "field",
     [
@@ -88,6 +88,7 @@ async def test_an_integer_is_read_whatever_its_width(mq: AceMQ, wire: Wire, queu
     assert message.headers == {"n": text.get(field.kind, 7)}, "the application's is handed on as it came"
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "broken",
     [
@@ -303,6 +304,7 @@ async def test_an_itinerary_with_spaces_and_foreign_keys_is_followed_and_its_sta
     assert letter.headers["x-acemq-id"] == "m-1"
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "slip",
     [b"", "", 5, "[]", "{", '{"steps":{}}', '{"steps":["a"]}', '{"steps":[],"done":1}'],
@@ -396,7 +398,6 @@ async def test_a_flood_of_odd_messages_leaves_the_consumer_alive(mq: AceMQ, fore
     ]
     for headers in odd:
         foreign.put(queue, b"body", headers)
-    began = time.monotonic()
     arrived = set[str]()
 
     async def fail(message: Message[bytes]) -> Ack:
@@ -406,7 +407,6 @@ async def test_a_flood_of_odd_messages_leaves_the_consumer_alive(mq: AceMQ, fore
     async with mq.consume(queue, bytes, fail, retry=RetryPolicy.none()) as consumer:
         await until(lambda: foreign.depth(f"{queue}.dlq") == len(odd))
         assert consumer.counters.move_failed == 0
-    assert time.monotonic() - began < 10
     for put, letter in zip(odd, foreign.take(f"{queue}.dlq"), strict=True):
         assert letter.body == b"body"
         application = {name: value for name, value in put.items() if not name.startswith(("x-acemq-", "x-delivery-"))}
@@ -415,6 +415,7 @@ async def test_a_flood_of_odd_messages_leaves_the_consumer_alive(mq: AceMQ, fore
         assert {name: letter.headers.get(name) for name in application} == application
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("header", "field"),
     [

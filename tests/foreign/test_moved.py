@@ -18,7 +18,7 @@ import pytest
 import acemq
 from acemq import AceMQ, Ack, Itinerary, Message, RetryPolicy, RoutingSlip, SlipForm, Topology
 from tests.foreign.client import Field, Foreign, Wire
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT, until, until_async
 
 ORIGIN = f"shop@{socket.gethostname()}"
 RUN_ID = re.compile(r"[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
@@ -180,7 +180,7 @@ async def test_a_count_of_deliveries_does_not_follow_a_message_into_another_queu
     await mq.declare(Topology().queue(name))
     await mq.send(name, 1)
     for _ in range(20):
-        pulled = await mq.pull(name, int, wait=timedelta(seconds=5))
+        pulled = await mq.pull(name, int, wait=LIMIT)
         assert pulled is not None
         await pulled.release()
     handled: list[int | None] = []
@@ -223,6 +223,7 @@ async def test_an_expiry_goes_through_a_rung_as_a_header_and_never_as_an_expirat
     assert letter.headers["x-acemq-expires-at"] == seen + 600_000
 
 
+@pytest.mark.full
 async def test_a_copy_comes_home_from_its_rung(mq: AceMQ, foreign: Foreign, queue: str) -> None:
     seen: list[tuple[int, bytes, object, int | None]] = []
 
@@ -294,6 +295,7 @@ async def ready(mq: AceMQ, queue: str, count: int) -> bool:
     return (await mq.depth(queue)).ready == count
 
 
+@pytest.mark.full
 async def test_a_message_that_has_expired_before_is_replayed_and_comes_home_from_its_next_retry(
     mq: AceMQ, foreign: Foreign, name: str
 ) -> None:
@@ -343,7 +345,7 @@ async def test_a_message_that_is_passed_on_leaves_behind_what_the_broker_wrote(
 ) -> None:
     theirs = {"tenant": "acme", "price": Decimal("1.5"), "n" * 200: 1}  # of these we write none ourselves but the first
     foreign.put(queue, b"1", {"x-death": [{"queue": queue}], "x-delivery-count": 7, **theirs})
-    message = await mq.pull(queue, bytes, wait=timedelta(seconds=5))
+    message = await mq.pull(queue, bytes, wait=LIMIT)
     assert message is not None
     if passing == "envelope":
         await mq.send(queue, 1, envelope=message.envelope)
@@ -365,7 +367,7 @@ async def test_a_second_queue_named_by_the_sender_gets_one_message_whatever_beco
     async with mq.consume(queue, bytes, lambda message: Ack.retry("not yet"), retry=policy) as consumer:
         await until(lambda: consumer.counters.dead_lettered == 1)
     await mq.replay(f"{queue}.dlq").run()
-    message = await mq.pull(queue, bytes, wait=timedelta(seconds=5))
+    message = await mq.pull(queue, bytes, wait=LIMIT)
     assert message is not None
     await mq.forward(RoutingSlip.start_of(queue), 1, message.envelope)
     await message.accept()

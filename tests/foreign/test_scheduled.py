@@ -64,6 +64,7 @@ def rung(millis: int) -> dict[str, Any]:
     }
 
 
+@pytest.mark.full
 async def test_the_ladder_has_the_arguments_of_the_contract_and_no_others(mq: AceMQ, foreign: Foreign) -> None:
     async with mq.scheduler():
         pass
@@ -78,6 +79,7 @@ async def test_the_ladder_has_the_arguments_of_the_contract_and_no_others(mq: Ac
             foreign.depth(absent)
 
 
+@pytest.mark.full
 async def test_what_another_has_declared_is_used_as_it_is(mq: AceMQ, foreign: Foreign, queue: str) -> None:
     names = [f"acemq.schedule.{name}" for name in RUNGS]
     foreign.delete(*names, DUE)
@@ -102,9 +104,10 @@ async def test_a_rung_that_another_has_declared_otherwise_is_refused_by_name(mq:
 
 async def test_another_client_reads_what_waits_and_where_it_is_to_go(mq: AceMQ, foreign: Foreign, queue: str) -> None:
     async with mq.scheduler() as later:
-        before = time.time() * 1000
+        before = int(time.time() * 1000)
         await later.after(timedelta(hours=4), "billing", "invoice.due", {"n": 1})
         await later.after(timedelta(seconds=90), "", queue, "two")
+    passed = time.time() * 1000 - before
     far = foreign.take_one("acemq.schedule.1h")
     assert far.body == b'{"n":1}'
     assert far.properties == {
@@ -114,8 +117,8 @@ async def test_another_client_reads_what_waits_and_where_it_is_to_go(mq: AceMQ, 
     }
     assert (far.exchange, far.routing_key) == ("acemq.schedule", "acemq.schedule.1h")
     due = far.headers.pop("x-schedule-due-at")
-    assert abs(due - before - 4 * 3_600_000) < 2_000
-    assert far.headers.pop("x-acemq-first-seen") >= int(before)
+    assert 0 <= due - before - 4 * 3_600_000 <= passed + 1
+    assert 0 <= far.headers.pop("x-acemq-first-seen") - before <= passed + 1
     assert far.headers == {
         "x-schedule-exchange": "billing",
         "x-schedule-routing-key": "invoice.due",
@@ -131,6 +134,7 @@ async def test_another_client_reads_what_waits_and_where_it_is_to_go(mq: AceMQ, 
     assert (near.headers["x-schedule-exchange"], near.headers["x-schedule-routing-key"]) == ("", queue)
 
 
+@pytest.mark.full
 async def test_another_client_moves_on_what_we_have_scheduled(mq: AceMQ, foreign: Foreign, queue: str) -> None:
     async with mq.scheduler() as later:
         pass

@@ -30,7 +30,7 @@ from acemq.jobs.values import NewJob
 from acemq.testing import JobsHarness
 from tests.jobs.cluster import on
 from tests.jobs.databases import DATABASES, job_store, sync_engine
-from tests.waiting import until
+from tests.waiting import LIMIT, until
 
 START = datetime(2027, 1, 1, tzinfo=UTC)
 SECOND, MINUTE, HOUR, DAY = timedelta(seconds=1), timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
@@ -66,6 +66,7 @@ async def held_up(jobs, h, span):
     await h.advance(timedelta())
 
 
+@pytest.mark.full
 @on(*DATABASES, "redis")
 async def test_each_option_holds_on_each_store(jobs, act, runs, cluster_url):
     clock, seen = MovableClock(), []
@@ -147,7 +148,7 @@ async def test_the_clock_of_the_store_decides_on_the_expiry():
     async with Jobs(MemoryJobStore(clock=MovableClock(START - 900 * DAY))) as jobs:
         handle = await jobs.task("t")(lambda: None).options(expires_in=MINUTE).enqueue()
         async with jobs.work("default"):
-            assert (await handle.wait(10 * SECOND)).state == "succeeded"
+            assert (await handle.wait(LIMIT)).state == "succeeded"
 
 
 async def test_damaged_options_count_as_missing(jobs, h, act, runs):
@@ -287,7 +288,7 @@ async def test_a_call_during_the_run_gets_a_job_of_its_own(jobs):
         await until(lambda: runs)
         second, third = await debounced.enqueue("b"), await debounced.enqueue("c")
         go_on.set()
-        await third.wait(10 * SECOND)
+        await third.wait(LIMIT)
     assert (runs, second.was_new, third.id) == (["a", "c"], True, second.id)
 
 

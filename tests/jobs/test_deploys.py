@@ -4,6 +4,8 @@ import asyncio
 import os
 import signal
 
+import pytest
+
 from acemq import DbJobStore
 from acemq.jobs import Jobs
 from tests.app.conftest import ONE_REQUEST_SECONDS
@@ -47,6 +49,7 @@ async def test_sigterm_ends_each_kind_of_handler_in_its_own_way(cluster):
     assert {await state_of(each) for each in left} == {("zombie", 1)}
 
 
+@pytest.mark.full
 @on("sqlite")
 async def test_a_second_signal_ends_the_process_although_a_thread_never_ends(cluster):
     """JC-17, JC-22"""
@@ -63,6 +66,7 @@ async def test_a_second_signal_ends_the_process_although_a_thread_never_ends(clu
     assert (await state_of(interrupted), await state_of(hanging)) == (("pending", 0), ("running", 1))
 
 
+@pytest.mark.full
 @on("sqlite", slow=SERVERS)
 async def test_a_success_is_archived_at_every_moment_of_a_drain(cluster):
     """JC-15"""
@@ -76,6 +80,7 @@ async def test_a_success_is_archived_at_every_moment_of_a_drain(cluster):
     assert 0 < len(given_back) == 500 - len(archived) < 500
 
 
+@pytest.mark.full
 @on("sqlite")
 async def test_deploys_cost_no_attempt_until_the_21st(cluster):
     """JC-16"""

@@ -123,8 +123,10 @@ async def test_what_ends_loops_is_only_a_failure_of_its_job(jobs):
 
     @jobs.task("limit")
     async def has_own_limit():
-        async with asyncio.timeout(0):
-            await asyncio.Event().wait()
+        with pytest.raises(TimeoutError) as expired:
+            async with asyncio.timeout(0):
+                await asyncio.Event().wait()
+        raise expired.value
 
     errors = [asyncio.CancelledError, SystemExit, GeneratorExit, ExceptionGroup("two", [OSError()]), StopIteration]
     handles = await failing_with(jobs, errors * 10)
@@ -138,6 +140,7 @@ async def test_what_ends_loops_is_only_a_failure_of_its_job(jobs):
     assert await state_of(other) == ("succeeded", 1)
 
 
+@pytest.mark.full
 async def test_a_pause_beyond_the_maximum_age_is_healthy_and_leaves_each_job_one_attempt(jobs, clock):
     """JC-35, JC-66"""
     good = await jobs.enqueue_many([jobs.task("good")(lambda: None).call()] * 50)
@@ -174,6 +177,7 @@ async def test_a_middleware_or_rule_that_breaks_before_the_handler_loses_no_job(
     assert (await state_of(handle), ran, caplog.text.count("the usual rule applies")) == (("pending", 1), [], 1)
 
 
+@pytest.mark.full
 @in_stores("memory", slow=SERVERS)
 async def test_errors_that_are_hard_to_store_are_cut_and_keep_no_local_variable(jobs, caplog):
     """JC-37"""
@@ -208,6 +212,7 @@ async def test_errors_that_are_hard_to_store_are_cut_and_keep_no_local_variable(
     assert "hunter2" not in stored
 
 
+@pytest.mark.full
 @in_stores("sqlite", "postgresql")
 async def test_arguments_of_another_build_cost_no_attempt_and_run_once_edited(jobs):
     """JC-39"""
@@ -233,6 +238,7 @@ async def test_arguments_of_another_build_cost_no_attempt_and_run_once_edited(jo
     assert ran == [0, 7, 7, 7]
 
 
+@pytest.mark.full
 @in_stores("sqlite", slow=SERVERS)
 async def test_a_cancel_frees_an_idempotency_key_and_a_success_keeps_it(jobs):
     """JC-40"""

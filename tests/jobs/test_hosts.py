@@ -170,6 +170,7 @@ async def test_ten_hanging_threads_stop_plain_functions_until_they_return(sim, c
     await until(lambda: worker.health().status == "up")
 
 
+@pytest.mark.full
 async def test_a_blocked_event_loop_is_logged_while_it_is_blocked(sim, caplog):
     """JC-26"""
 

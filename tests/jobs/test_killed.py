@@ -9,6 +9,8 @@ from acemq.jobs import Dedupe, Until
 from tests.jobs.cluster import SERVERS, on, state_of
 from tests.jobs.program import STEPS, times
 
+pytestmark = pytest.mark.full
+
 
 async def kill_one_worker_at_each_step(cluster):
     """Then another worker does what is left."""

@@ -15,6 +15,7 @@ from tests.waiting import until_async
 RARELY = [("sqlite", False), *((kind, fails) for kind in ("postgresql", "mariadb", "redis") for fails in (True, False))]
 
 
+@pytest.mark.full
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(
     ("kind", "fails"), [("sqlite", True), *(pytest.param(*each, marks=pytest.mark.slow) for each in RARELY)]

@@ -29,6 +29,7 @@ def workers(url, tmp_path):
         yield workers
 
 
+@pytest.mark.full
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(
     ("url", "task"),

@@ -113,6 +113,7 @@ async def ends_of_greedy_workers(url, *, workers, seconds, block, options):
             return sum(await asyncio.gather(*map(asyncio.wrap_future, ends)), Counter())
 
 
+@pytest.mark.full
 @on("postgresql", *slow("sqlite", "mariadb", "redis"))
 async def test_handlers_that_use_up_connections_threads_and_loop_keep_their_jobs(url, caplog):
     ends = await ends_of_greedy_workers(url, workers=1, seconds=6, block=0.6, options=SHORT)
@@ -138,7 +139,7 @@ async def test_a_worker_whose_loop_hangs_loses_its_jobs(url):
 
     async def recover(job_id):
         async with Jobs(url) as other, other.work("other", **SHORT):
-            await until_async(lambda: is_zombie(other, job_id), within=20)
+            await until_async(lambda: is_zombie(other, job_id))
         is_dead.set()
 
     async def is_zombie(other, job_id):
@@ -150,6 +151,7 @@ async def test_a_worker_whose_loop_hangs_loses_its_jobs(url):
             await recovering
 
 
+@pytest.mark.full
 async def test_handlers_that_block_do_not_begin_without_a_lease(jobs):
     had_lease = []
 
@@ -181,6 +183,7 @@ async def test_a_synchronous_engine_works_while_the_default_threads_are_busy(url
     engine.dispose()
 
 
+@pytest.mark.full
 @on("postgresql", *slow("mariadb"))
 async def test_one_silent_connection_ends_the_idle_ones(url, monkeypatch):
     async with Proxy("127.0.0.1", urlsplit(url).port) as proxy:
@@ -194,7 +197,7 @@ async def test_one_silent_connection_ends_the_idle_ones(url, monkeypatch):
                 await jobs.store.now()
             monkeypatch.undo()
             proxy.release()
-            await until(lambda: proxy.open_connections == 0, within=10)
+            await until(lambda: proxy.open_connections == 0)
             await jobs.store.now()
             assert proxy.accepted > accepted
         await engine.dispose()
@@ -216,6 +219,7 @@ async def test_the_first_end_of_a_worker_needs_no_new_connection(url):
             assert (await worker.stopped()).is_clean
 
 
+@pytest.mark.full
 async def test_a_step_of_the_stores_clock_buries_no_job_of_a_live_worker():
     clock, may_end = AheadClock(), asyncio.Event()
     jobs = Jobs(MemoryJobStore(clock=clock))
@@ -242,6 +246,7 @@ async def test_a_step_of_the_stores_clock_buries_no_job_of_a_live_worker():
         assert (await handle.wait(PATIENCE)).state == "succeeded"
 
 
+@pytest.mark.full
 @on("mariadb")
 async def test_a_heartbeat_does_not_fail_finish_in_under_snapshot_isolation(url):
     if not execute(url, "SHOW VARIABLES LIKE 'innodb_snapshot_isolation'"):

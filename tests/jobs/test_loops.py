@@ -67,6 +67,7 @@ async def test_callers_of_all_kinds_come_in_any_order(order, tmp_path):
     await until(lambda: "acemq jobs loop" not in [thread.name for thread in threading.enumerate()])
 
 
+@pytest.mark.full
 def test_threads_with_a_loop_for_each_call_store_each_job_once(url):
     """JC-70. In a process of its own: a driver whose loop ends under it leaves garbage, which warns in a later test."""
     assert output_of("makes_a_loop_for_each_call", url, may_log=True) == "True"
@@ -98,6 +99,7 @@ def test_a_loop_that_just_stops_keeps_no_other_from_the_store(is_closed):
     loop.close()
 
 
+@pytest.mark.full
 def test_a_stopped_loop_keeps_the_jobs_that_it_has_entered():
     jobs, take = jobs_and_task(MemoryJobStore())
     with asyncio.Runner() as runner:
@@ -235,6 +237,7 @@ async def test_the_pool_of_the_program_gets_no_connection_of_another_loop(postgr
     await engine.dispose()
 
 
+@pytest.mark.full
 @forks
 @pytest.mark.parametrize(
     "url", ["sqlite", *(pytest.param(each, marks=pytest.mark.slow) for each in SERVERS)], indirect=True
@@ -243,6 +246,7 @@ def test_forked_children_enqueue_while_the_worker_of_the_parent_runs(url):
     assert output_of("forks_in_a_job", url).split() == ["succeeded"] * 3
 
 
+@pytest.mark.full
 @forks
 def test_a_child_loses_no_job_when_its_parent_closes_the_file(tmp_path):
     url = f"sqlite:///{tmp_path}/jobs.db"
@@ -254,11 +258,13 @@ def test_no_fork_waits_out_its_time_limit_for_a_thread_that_the_last_one_has_pau
     assert float(output_of("forks_in_a_row", f"sqlite:///{tmp_path}/jobs.db")) < 10
 
 
+@pytest.mark.full
 @forks
 def test_a_child_does_not_enqueue_into_its_copy_of_a_store_in_memory():
     assert "close the jobs before the fork" in output_of("outlives_its_parent", "memory")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("scenario", ["ends_during_a_job", pytest.param("goes_on_in_a_thread", marks=pytest.mark.slow)])
 def test_a_worker_in_the_background_drains_when_the_program_ends(scenario, tmp_path):
     url = f"sqlite:///{tmp_path}/jobs.db"

@@ -14,6 +14,7 @@ from tests.jobs.program import IN_AN_HOUR, SHORT_LEASES, times
 from tests.waiting import until
 
 
+@pytest.mark.full
 @on("mariadb", slow=("sqlite", "postgresql"))
 async def test_a_cancel_reaches_handlers_in_another_process_without_a_heartbeat(cluster):
     """JC-27"""

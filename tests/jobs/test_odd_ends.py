@@ -6,24 +6,29 @@ import threading
 import time
 from datetime import timedelta
 
+import pytest
 import sqlalchemy as sa
 
 from acemq import DbJobStore, JobContext, Jobs, MemoryJobStore, RetryPolicy
 from acemq.jobs import Breaker
 from acemq.jobs.values import JobFilter, Place
 from tests.jobs.databases import async_engine
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT, until, until_async
 
-LIMIT = timedelta(seconds=20)
 AT_ONCE = RetryPolicy.fixed(2, timedelta(0))
 
 
 async def test_a_plain_function_that_a_middleware_cancels_is_not_retried_while_it_runs(jobs):
-    steps = []
+    steps, expiring = [], []
 
     @jobs.use
     async def impatient(job, proceed):
-        async with asyncio.timeout(0.01):
+        async def expire_once_it_runs(before):
+            await until(lambda: steps.count("begins") > before)
+            limit.reschedule(0)
+
+        async with asyncio.timeout(None) as limit:
+            expiring.append(asyncio.create_task(expire_once_it_runs(steps.count("begins"))))
             await proceed()
 
     @jobs.task("slow", retry=AT_ONCE)
@@ -78,6 +83,7 @@ async def test_a_transaction_that_outlasts_its_handler_delays_no_other_job(postg
         assert (await worker.drain()).is_clean
 
 
+@pytest.mark.full
 async def test_objects_tasks_and_threads_do_not_grow_with_the_number_of_jobs(caplog):
     """JC-52"""
     caplog.set_level("CRITICAL", "acemq")

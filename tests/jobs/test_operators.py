@@ -137,6 +137,7 @@ async def test_a_breaker_that_an_operator_opens_stays_open(sim, send):
     assert await sim.state(handle) == ("succeeded", 1)
 
 
+@pytest.mark.full
 async def test_a_worker_deletes_all_expired_jobs_soon_after_its_start(sim, send):
     await sim.jobs.enqueue_many([send.call("a@b")] * 1_100 + [send.call("dead")])
     async with sim.jobs.work("default", concurrency=500):

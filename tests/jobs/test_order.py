@@ -62,6 +62,7 @@ async def test_a_call_may_wait_for_a_later_one_and_handles_keep_the_order_of_the
     assert names == ["second", "third", "second", "first"]
 
 
+@pytest.mark.full
 async def test_a_chain_of_10_000_dies_and_comes_back(sim, note):
     calls = [note.call(), *(note.options(after=[number]).call() for number in range(9_999))]
     first, *_, last = await sim.jobs.enqueue_many(calls)

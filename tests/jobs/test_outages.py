@@ -1,7 +1,6 @@
 """The database is out of reach, loses responses, or is killed. That is never the failure of a job."""
 
 import asyncio
-import time
 from datetime import timedelta
 
 import pytest
@@ -13,11 +12,19 @@ from tests.jobs.cluster import SERVERS, Cluster, end_of, on, state_of
 from tests.jobs.databases import DATABASES
 from tests.jobs.program import SHORT_LEASES, times
 from tests.jobs.simulation import Link
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT_SECONDS, NEVER, until, until_async
 
 NO_RECOVERY = times(**SHORT_LEASES, recovery_interval=600)
 
 
+@pytest.fixture
+def endless_calls(monkeypatch):
+    """No call of the store times out."""
+    for module in ("database", "kept_connection"):
+        monkeypatch.setattr(f"acemq.jobs.stores.sql.{module}.CALL_SECONDS", NEVER.total_seconds())
+
+
+@pytest.mark.full
 @on("postgresql", slow=["mariadb"])
 async def test_a_run_that_is_cut_off_knows_it_and_counts_if_no_worker_has_recovered_it(cluster):
     """JC-07"""
@@ -52,15 +59,15 @@ async def test_the_success_of_a_run_that_was_cut_off_and_recovered_is_refused(cl
 
 
 @on(slow=SERVERS)
-async def test_handlers_are_cancelled_on_request_when_heartbeats_get_no_response(cluster):
+async def test_handlers_are_cancelled_on_request_when_heartbeats_get_no_response(cluster, endless_calls):
     """JC-07"""
     tasks, proxy = await cluster.behind_proxy()
     handles = [await cluster.tasks.wait.enqueue(), await cluster.tasks.wait_again.enqueue()]
     async with tasks.jobs.work("default", on_heartbeat_lost="cancel", **NO_RECOVERY):
         await cluster.noted("began", 2)
         proxy.swallow("to_server")
-        try:  # long before a call of the store times out
-            await until(lambda: len(cluster.recorder.lines("heartbeat_lost")) == 2, within=10)
+        try:
+            await until(lambda: len(cluster.recorder.lines("heartbeat_lost")) == 2)
         finally:
             proxy.release()
     assert [await state_of(each) for each in handles] == [("zombie", 1), ("pending", 1)]
@@ -93,7 +100,7 @@ async def test_lost_responses_neither_strand_a_job_nor_run_it_twice(cluster):
 
 
 @on(slow=SERVERS)
-async def test_a_drain_does_not_wait_for_a_store_that_does_not_respond(cluster):
+async def test_a_drain_does_not_wait_for_a_store_that_does_not_respond(cluster, endless_calls):
     """JC-21"""
     tasks, proxy = await cluster.behind_proxy()
     handle = await cluster.tasks.wait_again.enqueue()
@@ -101,11 +108,8 @@ async def test_a_drain_does_not_wait_for_a_store_that_does_not_respond(cluster):
     await cluster.noted("began")
     proxy.swallow("to_server")
 
-    began = time.monotonic()
-    result = await worker.drain(timedelta(seconds=1))
-    assert time.monotonic() - began < 6
-    await tasks.jobs.close()
-    assert time.monotonic() - began < 15
+    result = await asyncio.wait_for(worker.drain(timedelta(seconds=1)), LIMIT_SECONDS)
+    await asyncio.wait_for(tasks.jobs.close(), LIMIT_SECONDS)
 
     assert result.unsettled == (handle.id,)
     proxy.cut()

@@ -186,6 +186,7 @@ async def test_the_time_limit_kills_child_and_grandchild_and_does_not_count_the_
     assert "timed out after 2 s" in job.last_error
 
 
+@pytest.mark.full
 async def test_a_cancel_kills_one_child_and_the_end_of_the_drain_the_other(jobs, tmp_path):
     spin = in_child(jobs, child_tasks.spin)
     cancelled, interrupted = [await spin.enqueue(str(tmp_path / name)) for name in "ab"]
@@ -374,6 +375,7 @@ def run_script(tmp_path, source):
     )
 
 
+@pytest.mark.full
 def test_a_task_may_be_defined_in_the_main_script(tmp_path):
     with run_script(tmp_path, SCRIPT + "if __name__ == '__main__':\n    asyncio.run(main())") as script:
         printed, logged = script.communicate(timeout=60)

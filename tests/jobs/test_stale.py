@@ -23,6 +23,7 @@ async def reported_as_lost(cluster, handles):
     await until(lambda: {*ids("acemq.job.conflict"), *ids("acemq.job.lease.lost")} == {each.id for each in handles})
 
 
+@pytest.mark.full
 @on("postgresql", slow=("sqlite", "mariadb"))
 async def test_a_stopped_worker_that_wakes_changes_nothing(cluster):
     """JC-06"""
@@ -70,6 +71,7 @@ async def test_a_worker_stopped_inside_a_transaction_does_not_keep_its_jobs_lock
     assert await end_of(await cluster.tasks.once.enqueue()) == ("succeeded", 1)
 
 
+@pytest.mark.full
 @on("sqlite", slow=["postgresql"])
 async def test_a_blocked_event_loop_loses_its_jobs_and_goes_on_with_new_ones(cluster):
     """JC-26"""

@@ -66,6 +66,7 @@ async def test_a_fetch_that_reaches_the_store_too_late_starts_nothing(bench):
         assert not await starts(bench, permit)
 
 
+@pytest.mark.full
 @on("postgresql")
 async def test_a_pause_waits_for_a_fetch_that_is_starting_jobs(bench, cluster_url):
     def waiting():

@@ -74,6 +74,7 @@ def end_loop_during(handler, store, has_begun):
     return asyncio.run(read(asyncio.run(program())))
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(("returns", "found"), [(True, ("pending", ["a"])), (False, ("running", []))])
 def test_the_end_of_the_event_loop_gives_no_job_back_whose_step_runs_in_a_thread(returns, found):
     has_begun, go_on = threading.Event(), threading.Event()

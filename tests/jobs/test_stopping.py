@@ -14,7 +14,7 @@ import acemq
 from acemq import App, ClosedError, DbJobStore, JobContext, Jobs, MemoryJobStore
 from acemq.contrib.starlette import health_routes
 from tests.jobs.simulation import Link
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT, until, until_async
 
 
 async def for_ever():
@@ -129,6 +129,7 @@ async def test_a_worker_that_opens_while_its_jobs_close_does_not_stay(sim):
         await opening
 
 
+@pytest.mark.full
 async def test_a_success_is_recorded_after_its_handler_has_blocked_the_loop_beyond_the_drain(tmp_path):
     async def blocks():
         try:
@@ -200,7 +201,7 @@ async def test_a_job_gets_replies_while_its_host_stops(jobs, host):
     async def ask():
         begun.set()
         for number in range(20):
-            replies.append(await mq.request("", "echo", number, int, timeout=timedelta(seconds=10)))
+            replies.append(await mq.request("", "echo", number, int, timeout=LIMIT))
 
     if host == "app":
         app.respond("echo", int)(echo)

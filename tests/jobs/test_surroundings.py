@@ -42,6 +42,7 @@ web = FastAPI(lifespan=lifespan)
 """
 
 
+@pytest.mark.full
 @on("sqlite")
 async def test_a_worker_in_a_web_application_drains_with_it_and_leaves_its_signals_alone(cluster, tmp_path):
     """JC-18"""
@@ -58,6 +59,7 @@ async def test_a_worker_in_a_web_application_drains_with_it_and_leaves_its_signa
     assert await state_of(handle) == ("succeeded", 1)
 
 
+@pytest.mark.full
 @on("postgresql", slow=["mariadb"])
 async def test_a_host_with_a_wrong_clock_starts_nothing_early_and_takes_no_live_job(cluster):
     """JC-13"""

@@ -12,8 +12,7 @@ from acemq import ConfigurationError, EncodeError, Failure, FatalError, MsgpackC
 from acemq.errors import CapabilityError, JobRefusedError, StoreUnavailableError, TaskDefinitionError
 from acemq.jobs import Breaker, Dedupe, JobContext, JobIdempotency, JobLimits, Jobs, JobState, Until, current_job
 from acemq.jobs.stores.memory import MemoryJobStore
-
-LIMIT = timedelta(seconds=10)
+from tests.waiting import LIMIT
 
 
 @dataclass

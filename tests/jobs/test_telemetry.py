@@ -7,6 +7,7 @@ from contextvars import ContextVar
 from datetime import timedelta
 from pathlib import Path
 
+import pytest
 from opentelemetry.trace import SpanKind, StatusCode, get_current_span
 
 from acemq import Breaker, Dedupe, JobContext, JobIdempotency, RetryPolicy, Until, current_job
@@ -99,6 +100,7 @@ async def test_a_child_job_has_the_trace_and_correlation_of_its_parent_and_nothi
     assert named(spans, "child enqueue").parent.span_id == named(spans, "parent run").context.span_id
 
 
+@pytest.mark.full
 async def test_each_job_is_cut_at_the_limit_of_its_task_and_reported_under_its_own_queue(reader, sim):
     """JC-30"""
 

@@ -53,6 +53,7 @@ async def programs(request):
         yield consuming, asking
 
 
+@pytest.mark.full
 async def test_another_program_follows_and_cancels_a_message_in_each_state(mq, programs):
     consuming, asking = programs
     run, asked = importing(consuming), importing(asking)

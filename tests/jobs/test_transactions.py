@@ -130,6 +130,7 @@ async def test_a_job_exists_if_its_transaction_and_its_savepoints_are_committed(
     assert [number for number, handle in handles.items() if await handle.get()] == orders(url) == [20, 22]
 
 
+@pytest.mark.full
 @on_servers
 @both_callers
 async def test_after_a_commit_that_was_cut_off_there_are_row_and_job_or_neither(url, jobs, proxy, caller_on):
@@ -163,6 +164,7 @@ async def test_a_job_is_finished_by_the_commit_of_its_work_and_not_by_a_rollback
     assert (record.state, record.attempt, orders(url)) == (JobState.SUCCEEDED, 3, [3])
 
 
+@pytest.mark.full
 @on_servers
 @both_callers
 async def test_work_whose_commits_are_cut_off_is_done_once(url, jobs, proxy, caller_on):

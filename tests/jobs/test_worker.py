@@ -13,9 +13,8 @@ from acemq import Ack, ConfigurationError, RetryPolicy
 from acemq.errors import ThrottledError
 from acemq.jobs import CancelReason, Failure, JobContext, JobIdempotency, JobState, current_job
 from acemq.jobs.values import JobFilter, Place
-from tests.waiting import until
+from tests.waiting import LIMIT, until
 
-LIMIT = timedelta(seconds=10)
 AT_ONCE = RetryPolicy.fixed(2, timedelta(0))
 
 
@@ -139,6 +138,7 @@ async def test_a_plain_function_is_asked_to_stop(jobs):
     assert (record.reason, seen) == ("timeout", [CancelReason.TIMEOUT])
 
 
+@pytest.mark.full
 async def test_a_cancelled_job_ends_its_handler_and_is_not_retried(jobs):
     ended = []
 
@@ -357,6 +357,7 @@ async def test_time_limits_that_do_not_nest_are_refused_before_the_store_opens(s
     assert (await running).is_clean
 
 
+@pytest.mark.full
 async def test_10_000_jobs_leave_nothing_behind(jobs):
     @jobs.task("empty")
     async def empty(): ...

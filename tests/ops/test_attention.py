@@ -65,6 +65,7 @@ async def test_many_cancelled_jobs_hide_no_failure_of_the_last_day(fleet, monkey
     assert await entries(jobs=jobs) == ()
 
 
+@pytest.mark.full
 @EVERY_STORE
 @pytest.mark.parametrize("where", [{}, {"node": "web-1", "scope": Scope.NODE}], ids=["cluster", "node"])
 async def test_missed_occurrences_of_the_last_day_are_listed_until_each_has_a_job(fleet, where):

@@ -289,6 +289,7 @@ async def test_consumers_of_a_bus_pause_and_drain_together(mq: AceMQ, routes: Ro
     assert {str(consumer.state) for consumer in running.consumers.values()} == {"closed"}
 
 
+@pytest.mark.on_each_server
 async def test_a_replay_after_a_failure_concerns_the_group_that_failed_alone(
     mq: AceMQ, routes: Routes, recorder: Recorder, name: str
 ) -> None:
@@ -310,6 +311,7 @@ async def test_a_replay_after_a_failure_concerns_the_group_that_failed_alone(
         await recorder.has(*((group, OrderPlaced(number)) for number in numbers for group in "ab"))
 
 
+@pytest.mark.on_each_server
 def test_a_bus_works_without_an_event_loop(url: str, name: str, recorder: Recorder) -> None:
     done = threading.Semaphore(0)
 
@@ -417,6 +419,7 @@ async def test_an_envelope_keeps_its_id_and_gets_the_type_of_the_routes(mq: AceM
     await received.accept()
 
 
+@pytest.mark.on_each_server
 async def test_only_a_command_with_its_own_queue_is_delayed_where_delays_lose_the_type(
     mq: AceMQ, routes: Routes, recorder: Recorder
 ) -> None:
@@ -431,6 +434,7 @@ async def test_only_a_command_with_its_own_queue_is_delayed_where_delays_lose_th
         await recorder.has(("book", BookCourier("2")))
 
 
+@pytest.mark.on_each_server
 async def test_a_codec_that_is_awaited_decodes_by_type_too(
     mq: AceMQ, url: str, routes: Routes, recorder: Recorder
 ) -> None:

@@ -467,6 +467,7 @@ async def test_skip_reaches_a_message_that_was_given_back(mq: AceMQ, ledger: Ord
         await until(lambda: book.done["a"] == [1, 3])
 
 
+@pytest.mark.on_each_server
 async def test_closed_in_a_handler_it_returns_when_the_others_have_ended_and_settles_that_message(
     mq: AceMQ, ledger: OrderedQueue[Entry]
 ) -> None:
@@ -600,6 +601,7 @@ async def test_of_two_processes_one_serves_and_the_other_takes_over_when_it_clos
     assert sorted(changes) == [f"partition {number} of {ledger.name!r} is consumed here" for number in range(4)]
 
 
+@pytest.mark.full
 async def test_sharing_gives_each_of_two_processes_its_half_though_one_came_first(
     url: str, mq: AceMQ, described: Ordered[Entry], book: Book, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -620,6 +622,7 @@ async def test_sharing_gives_each_of_two_processes_its_half_though_one_came_firs
     await remove(mq, early)
 
 
+@pytest.mark.full
 async def test_sharing_goes_on_with_the_other_partitions_when_one_is_gone_and_says_so_once(
     mq: AceMQ,
     described: Ordered[Entry],
@@ -652,6 +655,7 @@ def quicken(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(consumer, "OFFER_PAUSE_SECONDS", (0.2, 1.0))
 
 
+@pytest.mark.full
 async def test_a_halted_partition_is_not_offered(
     described: Ordered[Entry], mq: AceMQ, book: Book, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -680,6 +684,7 @@ async def test_offers_do_not_let_the_attempts_of_a_message_begin_again() -> None
             assert sorted(ledger.halted_partitions) == [0, 1]
 
 
+@pytest.mark.full
 async def test_an_offered_partition_waits_for_its_handler_unless_the_connection_closes(
     url: str, mq: AceMQ, described: Ordered[Entry], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -1023,6 +1028,7 @@ class TestOnRabbitMQ:
     def url(self, rabbit_url: str) -> str:
         return rabbit_url
 
+    @pytest.mark.full
     async def test_cut_off_while_halted_it_is_held_again_and_not_handled(
         self,
         mq: AceMQ,
@@ -1053,6 +1059,7 @@ class TestOnRabbitMQ:
                 served.resume(partition)
                 await until(book.has(4, "a"))
 
+    @pytest.mark.full
     async def test_cut_off_while_it_was_given_back_it_is_held_again(
         self,
         mq: AceMQ,
@@ -1084,6 +1091,7 @@ class TestOnRabbitMQ:
                 served.resume(partition)
                 await until(book.has(4, "a"))
 
+    @pytest.mark.full
     async def test_a_foreign_consumer_keeps_a_partition_waiting_and_degrades_health(
         self, url: str, mq: AceMQ, ledger: OrderedQueue[Entry], book: Book, monkeypatch: pytest.MonkeyPatch
     ) -> None:
@@ -1101,6 +1109,7 @@ class TestOnRabbitMQ:
                 (part,) = (part for part in (await mq.health()).parts if part.status == "degraded")
                 assert "other consumers" in part.detail
 
+    @pytest.mark.full
     async def test_closing_again_and_again_under_load_keeps_every_place(
         self, ledger: OrderedQueue[Entry], book: Book
     ) -> None:
@@ -1147,6 +1156,7 @@ class TestOnRabbitMQ:
             assert book.tried["b"] == [*[1] * book.tried["b"].count(1), 2, 3]
             assert [each for each in diagnostics if each.name == "acemq.consumer.lost"], "its channel was closed"
 
+    @pytest.mark.full
     async def test_a_copy_that_cannot_land_is_tried_again_and_nothing_passes(
         self, mq: AceMQ, described: Ordered[Entry], ledger: OrderedQueue[Entry]
     ) -> None:

@@ -424,6 +424,7 @@ async def busy_in_every_step(mq: AceMQ) -> RunningPipeline[int, int]:
     return running
 
 
+@pytest.mark.full
 @pytest.mark.virtual_time
 async def test_the_steps_of_a_pipeline_close_within_one_budget(name: str) -> None:
     async with acemq.connect(f"memory://{name}") as mq:

@@ -81,6 +81,7 @@ async def test_a_plain_function_may_answer_and_none_is_an_answer(mq: AceMQ, queu
         assert await mq.request("", queue, 0, list[int]) == [1, 2]
 
 
+@pytest.mark.full
 async def test_requests_that_run_out_of_time_before_there_is_a_reply_queue_leave_one_and_none_when_closed(
     rabbitmq: RabbitMQ, rabbit_url: str, name: str, proxy: Proxy, proxied: str
 ) -> None:
@@ -103,6 +104,7 @@ async def test_requests_that_run_out_of_time_before_there_is_a_reply_queue_leave
     assert not await asyncio.to_thread(reply_queues) - before
 
 
+@pytest.mark.full
 async def test_late_answers_time_out_and_are_never_anybody_elses(mq: AceMQ, queue: str) -> None:
     have_timed_out = asyncio.Event()
 
@@ -335,6 +337,7 @@ async def test_a_request_to_its_own_queue_with_one_handler_times_out(mq: AceMQ, 
             await mq.request("", queue, 1, int)
 
 
+@pytest.mark.full
 async def test_5_000_requests_without_an_answer_leave_nothing_behind(mq: AceMQ, queue: str) -> None:
     with pytest.raises(RequestTimeoutError) as late:
         await mq.request("", queue, 0, int, timeout=timedelta(milliseconds=1))
@@ -475,6 +478,7 @@ async def asker(mq: AceMQ, queue: str) -> AsyncIterator[Asker]:
     await mq.delete(address)
 
 
+@pytest.mark.full
 async def test_a_request_that_was_answered_is_not_handled_and_not_answered_again(
     mq: AceMQ, queue: str, asker: Asker
 ) -> None:
@@ -559,6 +563,7 @@ async def test_what_is_too_large_to_send_is_an_error_at_the_caller_and_the_work_
         assert (await dead_letter(mq, "q")).failure is not None
 
 
+@pytest.mark.on_each_server
 async def test_a_responder_with_a_time_limit_replies_once(mq, name):
     async def double(message):
         return 2 * message.payload

@@ -72,6 +72,7 @@ class Arrivals:
         return len(self.messages)
 
 
+@pytest.mark.full
 async def test_each_comes_within_a_second_of_its_time_whatever_was_sent_before(mq: AceMQ, queue: str) -> None:
     arrivals = Arrivals()
     async with mq.scheduler() as later, mq.consume(queue, int, arrivals):
@@ -151,6 +152,7 @@ async def test_bad_input_is_refused_at_the_call(mq: AceMQ, call: Any, error: typ
         await later.after(SECOND, "", "q", 1)
 
 
+@pytest.mark.full
 async def test_a_delayed_publish_takes_the_ladder_on_rabbitmq_and_comes_as_a_scheduled_message(
     mq: AceMQ, queue: str
 ) -> None:

@@ -48,6 +48,7 @@ def test_a_message_is_handled_once_by_whichever_version_comes_first(released, re
             assert old("once", "orders", "d,e,f") == "orders f"
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "kind", ["sqlite", *(pytest.param(kind, marks=pytest.mark.slow) for kind in DATABASES if kind != "sqlite")]
 )

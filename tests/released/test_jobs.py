@@ -65,6 +65,7 @@ async def test_what_the_release_has_stored_opens_whole(releases, url, shop):
     assert (await jobs.get(ids["later"])).state == "pending"
 
 
+@pytest.mark.full
 async def test_workers_of_both_versions_run_each_job_once(releases, url, shop):
     words = [f"word {number}" for number in range(200)]
     first = await shop.echo.enqueue("first")  # so this version creates the store
@@ -91,6 +92,7 @@ async def test_a_worker_of_the_release_runs_the_last_debounced_call_and_ignores_
         assert await output_of(old) == ["last"]
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "url", ["redis", *(pytest.param(each, marks=pytest.mark.slow) for each in DATABASES)], indirect=True
 )

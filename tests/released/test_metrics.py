@@ -48,6 +48,7 @@ def is_timed(sample):
     return sample.name.endswith(("_seconds_sum", "_seconds_bucket")) and sample.labels.get("le") != "+Inf"
 
 
+@pytest.mark.full
 def test_a_scrape_of_the_metrics_port_has_the_same_series_and_counts(releases):
     before, now = scrapes(releases["f29e087"]), scrapes(ROOT)
 
@@ -107,6 +108,7 @@ def released_exports(releases):
     return exports(releases["f29e087"], "sdk")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("how", ["sdk", "fast"])
 def test_otlp_has_the_same_series_and_counts_cumulative_and_as_deltas(released_exports, how):
     now = exports(ROOT, how)

@@ -38,6 +38,7 @@ def program(version, url, code=ADDING):
         running.stdin.close()
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("kind", WAITING)
 @pytest.mark.parametrize("first", ["old", pytest.param("new", marks=pytest.mark.slow)])
 async def test_records_of_a_key_leave_in_the_order_of_their_commits(kind, first, each_release, request, tmp_path):
@@ -63,6 +64,7 @@ async def test_records_of_a_key_leave_in_the_order_of_their_commits(kind, first,
         assert await place.execute("SELECT id FROM acemq_outbox ORDER BY seq") in ([("a",), ("b",)], [(b"a",), (b"b",)])
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("kind", WAITING)
 async def test_each_record_is_claimed_by_one_of_both_versions(kind, each_release, request, tmp_path):
     url = url_for(kind, request, tmp_path)

@@ -70,6 +70,7 @@ async def is_empty(store):
     return (await store.status()).pending == 0
 
 
+@pytest.mark.full
 async def test_waiting_messages_are_handled_with_what_they_carried(mq):
     seen = await handled(mq, "orders", 5)
 
@@ -84,16 +85,19 @@ async def test_waiting_messages_are_handled_with_what_they_carried(mq):
     assert seen["o-2"].type == "order.placed"
 
 
+@pytest.mark.full
 async def test_messages_of_priority_lanes_are_handled(mq):
     assert (await handled(mq, "urgent", 2)).keys() == {"u-normal", "u-high"}
 
 
+@pytest.mark.full
 async def test_a_retry_goes_on_with_its_next_attempt(mq):
     seen = await handled(mq, "failing", 1)
 
     assert seen["f-retried"].attempt == 2
 
 
+@pytest.mark.full
 async def test_dead_letters_can_be_replayed(mq):
     for source, id in (("failing.dlq", "f-rejected"), ("failing.parked", "f-parked")):
         report = await mq.replay(source).run()
@@ -101,12 +105,14 @@ async def test_dead_letters_can_be_replayed(mq):
         assert id in await handled(mq, "failing", 1)
 
 
+@pytest.mark.full
 async def test_new_messages_reach_the_old_queues_through_the_old_bindings(mq):
     await mq.publish("events", "order.changed", "new", message_id="new")
 
     assert "new" in await handled(mq, "orders", 6)
 
 
+@pytest.mark.full
 @on_databases
 async def test_the_outbox_goes_on_behind_what_is_published(mq, engine):
     store = DbOutboxStore(engine)
@@ -119,6 +125,7 @@ async def test_the_outbox_goes_on_behind_what_is_published(mq, engine):
     assert {id for id in seen if id.startswith("r-")} == {"r-1", "r-2"}
 
 
+@pytest.mark.full
 @on_databases
 async def test_claims_count_until_they_expire(engine):
     store = DbIdempotencyStore(engine)

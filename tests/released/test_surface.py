@@ -199,6 +199,7 @@ def test_urls_are_still_taken(url):
     opening.drop()
 
 
+@pytest.mark.on_each_server
 @pytest.mark.parametrize("url", JOB_URLS)
 async def test_urls_of_job_stores_are_still_taken(url):
     jobs = acemq.Jobs(url)

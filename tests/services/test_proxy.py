@@ -2,12 +2,13 @@ from __future__ import annotations
 
 import asyncio
 import socket
-from collections.abc import AsyncGenerator, AsyncIterator, Callable
+from collections.abc import AsyncGenerator, AsyncIterator
 from contextlib import asynccontextmanager
 
 import pytest
 
 from tests.proxy import WAYS, Proxy, Way
+from tests.waiting import LIMIT_SECONDS, until
 
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
@@ -44,12 +45,6 @@ async def client(proxy: Proxy) -> AsyncGenerator[Streams]:
         yield reader, writer
     finally:
         writer.close()
-
-
-async def until(condition: Callable[[], bool]) -> None:
-    async with asyncio.timeout(30):
-        while not condition():
-            await asyncio.sleep(0.005)
 
 
 async def test_passes_bytes_both_ways_to_the_end_and_counts_them(proxy: Proxy) -> None:
@@ -116,13 +111,13 @@ async def test_delay_holds_bytes_back_each_way_without_holding_up_those_behind(p
 
     loop = asyncio.get_running_loop()
     async with client(proxy) as (reader, writer):
-        proxy.delay(0.1)
+        proxy.delay(0.4)
         begun = loop.time()
-        for number in range(5):
+        for number in range(100):
             writer.write(bytes([number]))
             await taken(number + 1)
-        assert await reader.readexactly(5) == bytes(range(5))
-        assert 0.2 <= loop.time() - begun < 1  # there and back, once and not five times
+        assert await reader.readexactly(100) == bytes(range(100))
+        assert 0.8 <= loop.time() - begun < LIMIT_SECONDS  # there and back, once and not a hundred times
 
 
 @pytest.mark.parametrize("way", WAYS)

@@ -24,6 +24,7 @@ PRINTING = {
 }
 
 
+@pytest.mark.full
 def test_a_test_that_prints_it_fails_whatever_it_asserts(tmp_path: Path) -> None:
     lines = ["import logging, subprocess, sys", f"URL = 'amqp://guest:{PASSWORD}@h'"]
     for number, statement in enumerate(PRINTING.values()):

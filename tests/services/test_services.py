@@ -17,6 +17,7 @@ import pytest
 
 from tests.conftest import StartRabbitMQ
 from tests.services import CannotBeHad, Database, LocalServer, MariaDB, PostgreSQL, RabbitMQ, free_ports, nearest
+from tests.waiting import LIMIT
 
 
 class Sleeper(LocalServer):
@@ -45,7 +46,7 @@ def gone(pid: int) -> bool:
     return Path(f"/proc/{pid}/stat").exists() and Path(f"/proc/{pid}/stat").read_text().split()[2] == "Z"
 
 
-def eventually(condition: Callable[[], bool], *, within: timedelta = timedelta(seconds=5)) -> bool:
+def eventually(condition: Callable[[], bool], *, within: timedelta = LIMIT) -> bool:
     deadline = time.monotonic() + within.total_seconds()
     while not condition():
         if time.monotonic() > deadline:
@@ -94,6 +95,7 @@ def test_a_server_that_never_answers_is_not_waited_for_for_ever() -> None:
     assert not server.is_running()
 
 
+@pytest.mark.full
 def test_servers_end_with_a_test_session_that_is_killed() -> None:
     script = """
         from tests.services.test_services import Sleeper
@@ -130,6 +132,7 @@ def test_free_ports_are_all_different() -> None:
     assert len(set(free_ports(20))) == 20
 
 
+@pytest.mark.full
 def test_rabbitmq_answers_a_client_that_is_not_ours(rabbitmq: RabbitMQ, name: str) -> None:
     with pika.BlockingConnection(pika.URLParameters(rabbitmq.url)) as connection:
         channel = connection.channel()
@@ -139,6 +142,7 @@ def test_rabbitmq_answers_a_client_that_is_not_ours(rabbitmq: RabbitMQ, name: st
         assert rabbitmq.count_connections() == 1
 
 
+@pytest.mark.full
 def test_closing_all_connections_tells_the_client_why(rabbitmq: RabbitMQ) -> None:
     connection = pika.BlockingConnection(pika.URLParameters(rabbitmq.url))
     rabbitmq.close_all_connections("because")
@@ -146,6 +150,7 @@ def test_closing_all_connections_tells_the_client_why(rabbitmq: RabbitMQ) -> Non
         connection.process_data_events(5)
 
 
+@pytest.mark.full
 def test_the_memory_alarm_blocks_publishers_until_it_is_off(rabbitmq: RabbitMQ, name: str) -> None:
     heard: list[str] = []
 
@@ -195,6 +200,7 @@ def test_kill_and_restart_keep_persistent_messages_and_stop_leaves_no_process(
     assert eventually(lambda: not processes_in(server))
 
 
+@pytest.mark.full
 def test_postgresql_keeps_what_was_committed_over_a_kill_and_a_stop(
     start_postgresql: Callable[..., PostgreSQL],
 ) -> None:
@@ -203,6 +209,7 @@ def test_postgresql_keeps_what_was_committed_over_a_kill_and_a_stop(
     check_what_was_committed_stays(server)
 
 
+@pytest.mark.full
 def test_mariadb_keeps_what_was_committed_over_a_kill_and_a_stop(start_mariadb: Callable[..., MariaDB]) -> None:
     server = start_mariadb(max_connections="17")
     assert server.execute("SELECT @@max_connections").strip() == "17"

@@ -93,6 +93,7 @@ def test_the_rules_quote_the_manual():
     assert missing_quotes(checker) == []
 
 
+@pytest.mark.full
 def test_a_seed_has_the_same_history_in_another_process():
     seeds = range(4)
     program = f"from tests.simulation.search import MESSAGES as m; print([m.run(m.draw(seed)) for seed in {seeds}])"

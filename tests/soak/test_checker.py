@@ -9,6 +9,8 @@ from tests.soak.checker import FLOWS, RULES, Checker
 from tests.soak.kills import KINDS, SURVIVOR, draw_kills
 from tests.soak.results import Growth, Result, stored_table
 
+pytestmark = pytest.mark.full
+
 
 def lines(history):
     """`history`: lines between commas, each as `what id`, with a fencing token where it has one."""

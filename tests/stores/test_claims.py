@@ -24,6 +24,7 @@ from acemq.stores import ClaimKey, Fingerprint
 from acemq.stores.sql import idempotency
 from tests.services import MariaDB
 from tests.stores.places import DATABASES, Place, Sql, movable_place
+from tests.waiting import LIMIT_SECONDS
 
 LEASE = timedelta(seconds=30)
 KEPT = timedelta(hours=1)
@@ -176,12 +177,13 @@ async def test_a_claim_in_the_work_holds_when_the_work_is_committed(place: Sql) 
     assert (await store.claim("m", lease=LEASE)).answer == "duplicate"
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("place", ["postgresql", "psycopg", "mariadb"], indirect=True)
 async def test_a_key_in_the_hands_of_another_transaction_is_in_progress(place: Sql) -> None:
     store = await place.claims()
     async with place.session() as one, place.session() as other:
         assert (await store.claim_within("m", one)).answer == "claimed"
-        async with asyncio.timeout(5):
+        async with asyncio.timeout(LIMIT_SECONDS):
             assert (await store.claim_within("m", other)).answer == "in_progress"
         # Its transaction goes on, and so does its own time limit of locks.
         if place.name == "mariadb":
@@ -258,7 +260,7 @@ async def test_a_purge_waits_for_no_work_that_has_a_claim_in_hand(place: Sql) ->
     async with place.session() as session:
         for key in ("old", "new"):
             assert (await store.claim_within(key, session)).answer == "claimed"
-        async with asyncio.timeout(20):
+        async with asyncio.timeout(LIMIT_SECONDS):
             assert await store.purge() == 1
 
 

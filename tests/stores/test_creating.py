@@ -87,6 +87,7 @@ async def test_tables_that_eight_processes_make_at_once(place: Sql) -> None:
                 await process.wait()
 
 
+@pytest.mark.full
 async def test_many_that_make_the_tables_at_once_wait_for_one_another(place: Sql) -> None:
     """Also on an engine that its application has set to commit each statement: the lock outlives that."""
     engine = place.engine.execution_options(isolation_level="AUTOCOMMIT")
@@ -120,6 +121,7 @@ async def indexes(place: Sql) -> set[str]:
     return {name for name in names if name.rpartition("_")[2] in ("pending", "order", "published", "expiry")}
 
 
+@pytest.mark.full
 async def test_the_text_makes_what_create_makes(place: Sql) -> None:
     store, claims = DbOutboxStore(place.engine), DbIdempotencyStore(place.engine)
     for statement in (store.create_table_sql() + claims.create_table_sql()).split(";\n"):
@@ -131,6 +133,7 @@ async def test_the_text_makes_what_create_makes(place: Sql) -> None:
     assert len((await store.claim(10)).records) == 2
 
 
+@pytest.mark.full
 async def test_the_table_for_alembic_makes_it_too(place: Sql) -> None:
     store, claims = DbOutboxStore(place.engine, "orders_outbox"), DbIdempotencyStore(place.engine, "orders_inbox")
     metadata = MetaData()
@@ -143,6 +146,7 @@ async def test_the_table_for_alembic_makes_it_too(place: Sql) -> None:
     assert await place.add(store, record("m", key="k")) == [True]
 
 
+@pytest.mark.full
 async def test_a_name_that_is_a_word_of_the_language_and_one_with_capitals(place: Sql) -> None:
     for name in ("order", "OrdersOutbox"):
         store = await place.outbox(table=name)
@@ -175,6 +179,7 @@ async def test_texts_for_other_databases_need_none_of_them(place: Sql) -> None:
         store.create_table_sql("oracle")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("place", ["sqlite", "postgresql", "mariadb"], indirect=True)
 async def test_autogenerate_finds_nothing_to_change(place: Sql) -> None:
     metadata = MetaData()
@@ -212,6 +217,7 @@ def test_the_lock_of_a_long_name_fits_on_mysql() -> None:
     assert len(install_lock.lock_of("s" * 48 + "." + "t" * 48)[1]) <= 64
 
 
+@pytest.mark.full
 @pytest.mark.timeout(300)
 async def test_a_binary_log_of_statements_is_named() -> None:
     server = await asyncio.to_thread(MariaDB.obtain, log_bin="bin", binlog_format="STATEMENT")

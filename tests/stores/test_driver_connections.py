@@ -42,6 +42,7 @@ async def call(handle, owner, method, *arguments):
 def ship(order: int) -> None: ...
 
 
+@pytest.mark.full
 async def test_jobs_records_and_claims_exist_if_the_transaction_commits(url, handle):
     engine = async_engine(url, poolclass=sa.NullPool)
     outbox, claims, store = DbOutboxStore(engine), DbIdempotencyStore(engine), DbJobStore(engine)

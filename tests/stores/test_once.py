@@ -72,6 +72,7 @@ async def bill(message: Message[int], unit: UnitOfWork) -> Ack | None:
     return None
 
 
+@pytest.mark.full
 async def test_a_second_delivery_changes_nothing(shop: Shop) -> None:
     mq = shop.mq
     async with mq.consume("orders", int, shop.once(bill), retry=AT_ONCE) as consumer:
@@ -109,6 +110,7 @@ async def test_a_commit_that_sqlite_refuses_does_not_make_the_next_attempt_a_dup
     assert (consumer.counters.duplicates, consumer.counters.dead_lettered) == (0, 1)
 
 
+@pytest.mark.full
 async def test_an_event_for_two_queues_is_one_unit_in_each(shop: Shop) -> None:
     mq, topology = shop.mq, Topology().exchange("placed", "fanout").queue("orders").queue("invoices")
     await mq.declare(topology.bind("orders", "placed").bind("invoices", "placed"))
@@ -126,6 +128,7 @@ async def test_an_event_for_two_queues_is_one_unit_in_each(shop: Shop) -> None:
     assert await shop.found() == (2, 0)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "answer", [Ack.reject("no"), Ack.park("look"), Ack.retry("later"), ValueError("boom"), "nonsense"]
 )
@@ -151,6 +154,7 @@ async def test_whatever_is_not_accepted_leaves_nothing(shop: Shop, answer: Any) 
     assert await shop.found() == (1, 1)
 
 
+@pytest.mark.full
 async def test_a_retry_is_a_whole_new_unit(shop: Shop) -> None:
     async def fails_twice(message: Message[int], unit: UnitOfWork) -> None:
         await bill(message, unit)
@@ -163,6 +167,7 @@ async def test_a_retry_is_a_whole_new_unit(shop: Shop) -> None:
     assert await shop.found() == (1, 1)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("how", ["commit", "commit, and hide it", "rollback and go on"])
 async def test_a_handler_that_ends_its_transaction_is_dead_lettered_with_nothing_written(shop: Shop, how: str) -> None:
     async def meddle(message: Message[int], unit: UnitOfWork) -> None:
@@ -284,6 +289,7 @@ async def test_a_handler_that_has_caught_a_deadlock_runs_again(shop: Shop) -> No
     assert await shop.place.execute("SELECT n FROM account") == [(2,), (2,)]
 
 
+@pytest.mark.full
 async def test_a_stop_in_the_middle_leaves_nothing_and_the_next_delivery_does_it(shop: Shop) -> None:
     began = asyncio.Event()
 
@@ -303,6 +309,7 @@ async def test_a_stop_in_the_middle_leaves_nothing_and_the_next_delivery_does_it
     assert await shop.found() == (1, 1)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
 async def test_two_at_once_are_one_run_and_the_other_waits_outside(shop: Shop) -> None:
     gate, runs = asyncio.Event(), list[str]()
@@ -320,10 +327,10 @@ async def test_two_at_once_are_one_run_and_the_other_waits_outside(shop: Shop) -
         async def three_wait() -> bool:
             return consumer.counters.in_progress == 3
 
-        await until_async(three_wait, within=20)
+        await until_async(three_wait)
         assert runs == ["m-7"]
         gate.set()
-        await until(lambda: consumer.counters.acked == 4, within=20)
+        await until(lambda: consumer.counters.acked == 4)
         assert consumer.counters.duplicates == 3
     assert await shop.found() == (1, 1)
 
@@ -376,6 +383,7 @@ async def test_a_session_of_another_database_found_late_leaves_nothing(shop: Sho
     await elsewhere.dispose()
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("where", ["handler", "task group"])
 @pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
 async def test_units_that_the_database_undoes_for_each_other_use_no_attempt(shop: Shop, where: str) -> None:
@@ -411,11 +419,12 @@ async def test_units_that_the_database_undoes_for_each_other_use_no_attempt(shop
     async with shop.mq.consume("orders", int, shop.once(count), retry=RetryPolicy.none()) as consumer:
         for n in range(2):
             await shop.mq.send("orders", n)
-        await until(lambda: consumer.counters.acked == 2, within=20)
+        await until(lambda: consumer.counters.acked == 2)
         assert consumer.counters.retried == consumer.counters.dead_lettered == 0
     assert await shop.place.execute("SELECT n FROM stock") == [(2,)]
 
 
+@pytest.mark.full
 async def test_a_claim_that_waited_in_vain_uses_no_attempt_where_the_server_then_undoes_all(
     start_mariadb: Callable[..., MariaDB], mq: AceMQ
 ) -> None:
@@ -432,6 +441,6 @@ async def test_a_claim_that_waited_in_vain_uses_no_attempt_where_the_server_then
         handler = mq.once(work, session=sessions, inbox=inbox)
         async with mq.consume("orders", int, handler, retry=RetryPolicy.none()) as consumer:
             await mq.send("orders", 7, message_id="m-7")
-            await until(lambda: consumer.counters.in_progress + consumer.counters.dead_lettered == 1, within=20)
+            await until(lambda: consumer.counters.in_progress + consumer.counters.dead_lettered == 1)
             assert consumer.counters.in_progress == 1
     await engine.dispose()

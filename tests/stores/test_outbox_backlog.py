@@ -28,6 +28,7 @@ async def fill(engine, name, count, published_at):
         )
 
 
+@pytest.mark.full
 @POSTGRES
 @pytest.mark.parametrize("published", [0, 10_000])
 async def test_a_burst_after_an_idle_analysis_is_fetched_without_reading_it_for_each_record(place, published):

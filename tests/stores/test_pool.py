@@ -25,6 +25,7 @@ async def use_job_store(url, engine):
     await DbJobStore(engine).create()
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("use", "level"), [(use_outbox, "SERIALIZABLE"), (use_transport, "SERIALIZABLE"), (use_job_store, "AUTOCOMMIT")]
 )

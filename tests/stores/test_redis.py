@@ -55,6 +55,7 @@ async def until_reconnected(claims):
     await until_async(answers)
 
 
+@pytest.mark.full
 async def test_two_consumers_with_their_own_connections_handle_each_id_once(mq, url):
     handled = []
 
@@ -248,6 +249,7 @@ def test_bad_input_is_refused_without_connecting(store_class, address, options, 
         store_class(address, **options)
 
 
+@pytest.mark.full
 def test_without_the_extra_only_the_use_of_a_store_fails():
     program = "import sys; sys.modules['redis'] = None; from acemq import *; "
     program += "print('imported'); from acemq import RedisPayloadStore"

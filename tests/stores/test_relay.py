@@ -26,7 +26,7 @@ from acemq.transports.memory import MemoryBroker
 from tests.services import MariaDB
 from tests.stores.places import DATABASES, Place, Sql, engine_for, place_at, url_for
 from tests.transports.sql.engines import explain_on
-from tests.waiting import until, until_async
+from tests.waiting import NEVER, until, until_async
 
 QUICK = timedelta(milliseconds=50)
 SERVERS = pytest.mark.parametrize("place", ["postgresql", "mariadb"], indirect=True)
@@ -74,6 +74,7 @@ async def drained(store: Any) -> None:
 # Several relays
 
 
+@pytest.mark.full
 @SERVERS
 async def test_four_relays_share_a_table_and_publish_each_record_once(place: Sql, name: str) -> None:
     store = await place.outbox()
@@ -95,6 +96,7 @@ async def test_four_relays_share_a_table_and_publish_each_record_once(place: Sql
     assert sum(relay.counters.lease_lost for relay in relays) == 0
 
 
+@pytest.mark.full
 @EACH
 async def test_a_relay_that_stood_still_for_longer_than_its_lease_changes_nothing(
     place: Sql, mq: AceMQ, log: Log
@@ -143,6 +145,7 @@ async def test_a_mark_under_an_old_token_changes_nothing(place: Sql) -> None:
     assert await store.published(["m"], new.token) == 0
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("place", ["mariadb"], indirect=True)
 async def test_claims_that_meet_other_transactions_under_snapshot_isolation_do_not_fail(place: Sql) -> None:
     """It is on by default from MariaDB 11.6.2 on."""
@@ -174,6 +177,7 @@ async def test_claims_that_meet_other_transactions_under_snapshot_isolation_do_n
 # Order per key
 
 
+@pytest.mark.full
 @EACH
 async def test_a_retired_record_holds_its_key_and_what_is_behind_spends_no_attempt(
     place: Sql, mq: AceMQ, log: Log, diagnostics: list[Diagnostic]
@@ -202,6 +206,7 @@ async def test_a_retired_record_holds_its_key_and_what_is_behind_spends_no_attem
     assert await store.pending_count() == 0
 
 
+@pytest.mark.full
 @EACH
 async def test_a_retired_record_is_released_once_its_target_is_there(place: Sql, mq: AceMQ, log: Log) -> None:
     store = await place.outbox()
@@ -224,6 +229,7 @@ async def test_a_retired_record_is_released_once_its_target_is_there(place: Sql,
     assert "outbox acemq_outbox" not in {part.name for part in (await mq.health()).parts}
 
 
+@pytest.mark.full
 @EACH
 async def test_an_exchange_that_nothing_is_bound_to_takes_nothing_until_something_is(
     place: Sql, mq: AceMQ, log: Log
@@ -355,6 +361,7 @@ async def test_what_was_refused_between_claim_and_publish_is_given_back_uncounte
     assert [each.attempts for each in (await store.claim(10)).records] == [0] * 5
 
 
+@pytest.mark.full
 @EACH
 async def test_a_relay_goes_on_when_its_store_was_away(
     place: Sql, mq: AceMQ, log: Log, diagnostics: list[Diagnostic]
@@ -382,6 +389,7 @@ async def test_a_relay_goes_on_when_its_store_was_away(
     assert log.ids == ["m"]
 
 
+@pytest.mark.full
 @EACH
 async def test_a_mark_that_fails_is_tried_again_while_the_lease_runs(place: Sql, mq: AceMQ, log: Log) -> None:
     store: Any = await place.outbox()
@@ -464,17 +472,18 @@ async def test_a_close_lets_a_purge_end(mq: AceMQ, tmp_path: Path) -> None:
 # Being woken
 
 
+@pytest.mark.full
 @POSTGRES
 async def test_a_commit_wakes_the_relay_and_a_lost_listener_comes_back(place: Sql, mq: AceMQ, log: Log) -> None:
     store = await place.outbox()
-    async with mq.outbox(store).relay(interval=timedelta(seconds=30)):
+    async with mq.outbox(store).relay(interval=NEVER):
         await until_async(lambda: listening(place))
         await place.add(store, record("first"))
-        await until(lambda: log.ids == ["first"], within=2)
+        await until(lambda: log.ids == ["first"])
         await place.execute(f"SELECT pg_terminate_backend(pid) {LISTENING}")
-        await until_async(lambda: listening(place), within=10)
+        await until_async(lambda: listening(place))
         await place.add(store, record("second"))
-        await until(lambda: log.ids == ["first", "second"], within=2)
+        await until(lambda: log.ids == ["first", "second"])
 
 
 async def listening(place: Sql) -> bool:
@@ -488,18 +497,19 @@ async def test_a_pool_of_one_connection_is_enough(place: Sql, mq: AceMQ, log: Lo
     engine = engine_for(place.engine.url.render_as_string(hide_password=False), pool_size=1, max_overflow=0)
     store = DbOutboxStore(engine)
     await store.create()
-    async with mq.outbox(store).relay(interval=timedelta(seconds=30)):
+    async with mq.outbox(store).relay(interval=NEVER):
         await until_async(lambda: listening(place))
         await place.add(store, record("m"))
-        await until(lambda: log.ids == ["m"], within=2)
+        await until(lambda: log.ids == ["m"])
     await engine.dispose()
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("place", ["sqlite", "mariadb"], indirect=True)
 @pytest.mark.parametrize("on", ["session", "connection"])
 async def test_a_commit_in_the_same_process_wakes_the_relay(place: Sql, mq: AceMQ, log: Log, on: str) -> None:
     store = await place.outbox()
-    async with mq.outbox(DbOutboxStore(place.engine)).relay(interval=timedelta(seconds=30)) as relay:
+    async with mq.outbox(DbOutboxStore(place.engine)).relay(interval=NEVER) as relay:
         await until(lambda: relay.counters.sweeps >= 1)
         if on == "session":
             async with place.session() as session, session.begin():
@@ -511,9 +521,10 @@ async def test_a_commit_in_the_same_process_wakes_the_relay(place: Sql, mq: AceM
                 await store.add(record("m"), connection)
                 await store.add(record("n"), connection)
                 await connection.commit()
-        await until(lambda: sorted(log.ids) == ["m", "n"], within=2)
+        await until(lambda: sorted(log.ids) == ["m", "n"])
 
 
+@pytest.mark.full
 @EACH
 async def test_an_idle_relay_asks_at_most_once_a_second(place: Sql, mq: AceMQ) -> None:
     """Once it has begun: to begin is to look, to listen, to look once more at what came before that, and to purge."""
@@ -530,7 +541,7 @@ async def test_an_idle_relay_asks_at_most_once_a_second(place: Sql, mq: AceMQ) -
         sweeps = relay.counters.sweeps
         await until(lambda: relay.counters.sweeps >= sweeps + 2)  # the look that listening asks for is among them
         began, before, sweeps = time.monotonic(), len(statements), relay.counters.sweeps
-        await until(lambda: relay.counters.sweeps >= sweeps + 4, within=15)
+        await until(lambda: relay.counters.sweeps >= sweeps + 4)
         asked = [statement for statement in statements[before:] if not statement.startswith("BEGIN")]
         assert len(asked) <= time.monotonic() - began + 1
 
@@ -571,6 +582,7 @@ async def test_a_backoff_keeps_a_failed_record_back(place: Sql, mq: AceMQ, log: 
     assert (await outbox.sweep()).failed == 1
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("kind", DATABASES)
 async def test_an_event_waits_for_a_queue_that_a_later_deploy_declares(
     kind: str, mq: AceMQ, log: Log, request: pytest.FixtureRequest, tmp_path: Path
@@ -626,6 +638,7 @@ BY_OTHERS = {
 }
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("written", BY_OTHERS)
 @EACH
 async def test_a_record_that_no_relay_can_read_is_retired_and_the_others_leave(
@@ -766,6 +779,7 @@ async def test_a_claim_takes_no_longer_for_what_waits_behind_a_retired_record(pl
     assert took[1] < 8 * took[0]
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("place", ["mariadb"], indirect=True)
 async def test_a_claim_reads_no_keys_of_published_records_while_hundreds_wait_behind_a_retired_one(place: Sql) -> None:
     store = await place.outbox(max_attempts=1)
@@ -785,6 +799,7 @@ async def test_a_claim_reads_no_keys_of_published_records_while_hundreds_wait_be
         assert sum(int(count) for _, count in read) < 10_000
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("place", ["mariadb"], indirect=True)
 @pytest.mark.parametrize(("keys", "published", "has_statistics"), [(100, 0, True), (10, 0, True), (100, 20_000, False)])
 async def test_a_claim_reads_as_many_rows_with_a_long_backlog_as_with_a_short_one(
@@ -880,6 +895,7 @@ async def test_a_payload_that_is_checked_in_is_fetched_by_its_reader(name: str, 
         await pulled.accept()
 
 
+@pytest.mark.full
 async def test_closing_lets_a_cancelled_statement_be_cleaned_up_by_its_driver(
     mq: AceMQ, tmp_path: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:

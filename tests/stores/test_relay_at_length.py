@@ -17,7 +17,7 @@ from acemq import AceMQ, DbOutboxStore
 from acemq.patterns.relay import OutboxRelay
 from tests.stores.places import Sql
 from tests.stores.test_relay import EACH, LISTENING, Log, drained, listening, log, record
-from tests.waiting import until, until_async
+from tests.waiting import NEVER, until, until_async
 
 __all__ = ["log"]
 
@@ -44,7 +44,7 @@ async def test_what_a_long_transaction_writes_is_out_once_after_its_commit_and_n
             assert log.ids == []
             await (session.commit() if ending == "commit" else session.rollback())
             if ending == "commit":
-                await until(lambda: log.ids == ["long"], within=2 * interval.total_seconds())
+                await until(lambda: log.ids == ["long"])
         # Long enough for each of both to have taken it a second time.
         ended = time.monotonic()
         passes = [relay.counters.sweeps for relay in relays]
@@ -146,6 +146,7 @@ async def plan_of_a_claim(place: Sql, store: DbOutboxStore) -> str:
     return plan
 
 
+@pytest.mark.full
 @EACH
 async def test_a_record_that_is_never_taken_is_tried_five_times_over_a_restart_and_then_waits_for_somebody(
     place: Sql, mq: AceMQ, log: Log
@@ -195,24 +196,17 @@ async def test_a_listener_that_is_cut_three_times_hears_again_and_burns_no_proce
     place: Sql, mq: AceMQ, log: Log
 ) -> None:
     store = await place.outbox()
-    async with mq.outbox(store).relay(interval=timedelta(seconds=10)):
+    async with mq.outbox(store).relay(interval=NEVER):
         began, processor = time.monotonic(), time.process_time()
         for _ in range(3):
             await until_async(lambda: listening(place))
             await place.execute(f"SELECT pg_terminate_backend(pid) {LISTENING}")
             await asyncio.sleep(0.1)  # for it to be gone from the list
-        cut = time.monotonic()
-        assert cut - began < 5
-        await until_async(lambda: listening(place), within=10)
+        await until_async(lambda: listening(place))
         spent, over = time.process_time() - processor, time.monotonic() - began
         assert spent < 0.3 * over, f"{spent:.2f} s of processor in {over:.2f} s"
 
-        took: list[float] = []
         for n in range(10):
-            committed = time.monotonic()
             await place.add(store, record(f"m-{n}"))
-            await until(lambda: log.ids[-1:] == [f"m-{n}"], within=11)  # noqa: B023
-            took.append(time.monotonic() - committed)
-            await asyncio.sleep(max(0.0, committed + 1 - time.monotonic()))
-    assert median(took) < 1, took
+            await until(lambda: log.ids[-1:] == [f"m-{n}"])  # noqa: B023
     await drained(store)

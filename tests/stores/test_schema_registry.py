@@ -70,6 +70,7 @@ async def test_texts_that_a_database_would_cut_or_refuse_are_refused(registry):
             await registry.register(*call)
 
 
+@pytest.mark.full
 async def test_different_schemas_at_once_get_different_ids(registry):
     schemas = await asyncio.gather(*(registry.register("s", "avro", str(number % 4)) for number in range(8)))
     assert schemas[:4] == schemas[4:]
@@ -124,6 +125,7 @@ async def test_a_missing_table_says_how_to_create_it(place):
         await AvroCodec.registered(registry, "s", '"int"').encode(1)
 
 
+@pytest.mark.full
 async def test_the_table_of_its_sql_is_the_one_that_alembic_expects(place):
     registry, metadata = DbSchemaRegistry(place.engine, "shop_schemas"), MetaData()
     await place.execute(registry.create_table_sql())

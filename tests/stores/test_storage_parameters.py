@@ -27,6 +27,7 @@ def migrate(connection, metadata):
     exec(f"if True:\n    {code}", names)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("way", ["create", "statements", "metadata", "alembic"])
 async def test_each_way_to_create_the_tables_sets_them(postgres_url, way):
     engine, metadata = engine_for(postgres_url), sa.MetaData()

@@ -49,6 +49,7 @@ async def published(mq: AceMQ, outbox: Outbox) -> list[int]:
     return sorted([message.payload for message in await mq.pull_many("announced", int, most=1_000)])
 
 
+@pytest.mark.full
 async def test_published_are_exactly_the_committed(place: Sql, mq: AceMQ) -> None:
     async with outbox_at(place, mq) as outbox:
         # (a) a savepoint that was released, and then all of it is rolled back
@@ -118,6 +119,7 @@ async def test_a_commit_that_fails_leaves_nothing(place: Sql, mq: AceMQ) -> None
         assert await published(mq, outbox) == [2]
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("place", ["postgresql", "psycopg", "mariadb"], indirect=True)
 @pytest.mark.parametrize("when", ["before", "during"])
 async def test_a_connection_cut_before_and_during_its_commit(place: Sql, mq: AceMQ, when: str) -> None:
@@ -154,6 +156,7 @@ async def test_a_connection_cut_before_and_during_its_commit(place: Sql, mq: Ace
         assert await published(mq, outbox) == worked
 
 
+@pytest.mark.full
 async def test_a_session_is_not_flushed_and_not_ended(place: Sql, mq: AceMQ) -> None:
     async with outbox_at(place, mq) as outbox, place.session() as session:
         await outbox.bind(session).send("announced", 1)
@@ -162,6 +165,7 @@ async def test_a_session_is_not_flushed_and_not_ended(place: Sql, mq: AceMQ) -> 
         await session.rollback()
 
 
+@pytest.mark.full
 async def test_scoped_sessions_are_sessions(place: Sql, mq: AceMQ) -> None:
     async with outbox_at(place, mq) as outbox:
         scoped = async_scoped_session(async_sessionmaker(place.engine), scopefunc=asyncio.current_task)
@@ -193,6 +197,7 @@ async def test_a_synchronous_engine_serves_writer_and_relay(place: Sql, mq: AceM
 # Bad input
 
 
+@pytest.mark.full
 async def test_an_id_is_taken_once(place: Sql) -> None:
     store = await place.outbox()
     assert await place.add(store, record(1), record(1), record(1, key="k")) == [True, False, False]
@@ -252,6 +257,7 @@ async def test_what_has_no_transaction_is_refused(place: Sql) -> None:
     assert await store.pending_count() == 0
 
 
+@pytest.mark.full
 async def test_a_session_of_another_database_is_refused(place: Sql, tmp_path: Path) -> None:
     store = await place.outbox()
     elsewhere = create_async_engine(f"sqlite+aiosqlite:///{tmp_path / 'elsewhere.db'}")
@@ -370,6 +376,7 @@ async def test_transactions_without_a_common_key_do_not_wait_for_each_other(plac
     assert await store.pending_count() == 50
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("place", ["mariadb"], indirect=True)
 async def test_a_table_with_the_locks_of_the_released_version_serves_until_it_has_more(place: Sql) -> None:
     store = await place.outbox()
@@ -475,6 +482,7 @@ def test_on_sqlite_what_the_driver_takes_for_no_write_begins_the_transaction(fil
         assert other.execute(text("SELECT id FROM orders")).all() == []
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("place", ["postgresql"], indirect=True)
 async def test_a_transaction_with_very_many_keys_takes_no_more_locks_and_keeps_their_order(place: Sql) -> None:
     store = await place.outbox()

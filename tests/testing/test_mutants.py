@@ -14,6 +14,7 @@ from tests.testing.mutants import MUTANTS, MutantConformance
 SCENARIOS = scenarios_of(MutantConformance)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("id", MUTANTS)
 def test_a_mutant_makes_its_scenario_fail(id: str) -> None:
     class Suite(MutantConformance):

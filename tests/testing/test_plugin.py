@@ -57,6 +57,7 @@ def test_without_a_suite(source, tmp_path):
     assert done.returncode == 0, done.stdout
 
 
+@pytest.mark.full
 def test_slow_scenarios_of_a_suite_are_marked(tmp_path):
     done = run(tmp_path, SLOW_SUITE, "-m", "slow")
     assert "1 passed" in done.stdout

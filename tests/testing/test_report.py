@@ -79,6 +79,7 @@ def test_a_known_gap_is_expected_and_fails_the_day_it_passes() -> None:
     assert (passed.outcome, passed.reason) == ("failed", "C-001 passes: take it out of known_gaps")
 
 
+@pytest.mark.full
 def test_what_a_scenario_leaves_behind_fails_it() -> None:
     import asyncio
 
@@ -199,6 +200,7 @@ def test_the_lines_at_the_end_of_a_run(tmp_path: Path) -> None:
     assert json.loads(written[0].read_text()) == report
 
 
+@pytest.mark.full
 def test_a_strangers_suite_is_run_told_and_written(tmp_path: Path) -> None:
     (tmp_path / "test_mine.py").write_text(
         "from acemq.testing.conformance import SmallConformance\n"
@@ -225,6 +227,7 @@ def test_a_strangers_suite_is_run_told_and_written(tmp_path: Path) -> None:
     assert "| exclusive consumers | C-065 C-066 |" in merged.stdout
 
 
+@pytest.mark.full
 def test_a_table_of_reports_is_in_utf_8_whatever_the_output_is() -> None:
     command = [sys.executable, "-m", "acemq.testing.conformance", "table", *map(str, REPORTS)]
     environment = {**os.environ, "PYTHONIOENCODING": "ascii"}
@@ -232,6 +235,7 @@ def test_a_table_of_reports_is_in_utf_8_whatever_the_output_is() -> None:
     assert "–" in done.stdout.decode()
 
 
+@pytest.mark.full
 def test_a_run_in_which_nothing_was_executed_fails(tmp_path: Path) -> None:
     (tmp_path / "test_mine.py").write_text(
         "import pytest\n"

@@ -12,7 +12,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
 STATE = ROOT / ".venv" / "versions"
-"""Holds the virtual environment of each set, and the list of the tests that passed in its last run."""
+"""Holds the virtual environment of each set."""
 
 
 @dataclass(frozen=True)
@@ -32,27 +32,25 @@ class VersionSet:
     python: Program
     servers: tuple[Program, ...]
     has_lowest_dependencies: bool = False
-    tests: tuple[str, ...] = ("tests/",)
-    """Beginnings of test ids. Each set also has the quick tests, and none has the slow ones."""
-
-    @property
-    def passed_file(self) -> Path:
-        return STATE / f"{self.name}.passed"
+    tests: tuple[str, ...] = ()
+    """Beginnings of the ids of tests that it runs, also those with the marker `full`."""
+    tests_without_server: tuple[str, ...] = ()
+    """Folders of which it runs what `make test` runs without a server."""
 
     @property
     def paths(self) -> list[str]:
         """The files and folders that have its tests."""
-        paths = {each.partition("::")[0] for each in (*QUICK, *self.tests)}
+        paths = {each.partition("::")[0] for each in (*self.tests_without_server, *self.tests)}
         outermost = [path for path in paths if not path.startswith(tuple(paths - {path}))]
         return [VERSION_CHECKS, *sorted(outermost)]
 
-    def has(self, test: str, *, needs_server: bool) -> bool:
-        return test.startswith((VERSION_CHECKS, *self.tests)) or (test.startswith(QUICK) and not needs_server)
+    def has(self, test: str, markers: set[str]) -> bool:
+        if test.startswith((VERSION_CHECKS, *self.tests)):
+            return "slow" not in markers
+        return test.startswith(self.tests_without_server) and not markers & {"slow", "full", "services"}
 
 
 VERSION_CHECKS = "tests/versions/test_running.py"
-QUICK = ("tests/engine/", "tests/ops/", "tests/unit/")
-"""`make test-quick` runs the tests of these folders that need no server."""
 
 INSTALLED_SERVERS = (
     Program("RabbitMQ", "3.10"),
@@ -71,23 +69,19 @@ NEWEST = VersionSet(
         Program("Valkey", "9", ("valkey-server",), "ACEMQ_REDIS_BIN"),
     ),
     tests=(
-        "tests/conformance/",
+        "tests/transports/rabbitmq/test_conformance.py",
+        "tests/transports/redis/test_conformance.py",
+        "tests/transports/sql/test_conformance.py::TestMariaDB",
+        "tests/transports/sql/test_conformance.py::TestPostgreSQL",
+        "tests/jobs/stores/redis/test_conformance.py",
+        "tests/jobs/stores/sql/test_conformance.py::TestMariadb",
+        "tests/jobs/stores/sql/test_conformance.py::TestPostgresql",
+        # RabbitMQ 4 counts deliveries in its own way.
+        "tests/core/consuming/test_delivery_limit.py",
         # Django 6 needs Python 3.12.
-        "tests/contrib/test_django_connections.py",
         "tests/contrib/test_django_tasks.py",
-        "tests/examples/test_django_shop.py",
-        "tests/crash/",
-        "tests/engine/",
-        "tests/foreign/",
-        "tests/jobs/",
-        "tests/transports/rabbitmq/",
-        "tests/transports/redis/",
-        "tests/transports/sql/",
-        "tests/stores/",
-        "tests/patterns/streams/",
-        "tests/unit/",
-        "tests/wire/",
     ),
+    tests_without_server=("tests/core/", "tests/jobs/", "tests/patterns/", "tests/util/"),
 )
 
 OLDEST = VersionSet(
@@ -98,8 +92,10 @@ OLDEST = VersionSet(
     tests=(
         "tests/transports/rabbitmq/test_conformance.py",
         "tests/transports/redis/test_conformance.py",
+        "tests/transports/sql/test_conformance.py::TestMariaDB",
         "tests/transports/sql/test_conformance.py::TestSQLite",
         "tests/jobs/stores/redis/test_conformance.py",
+        "tests/jobs/stores/sql/test_conformance.py::TestMariadb",
         "tests/jobs/stores/sql/test_conformance.py::TestSqlite",
         # These cover code that differs between the versions of a library.
         "tests/contrib/test_aio_pika.py",
@@ -111,28 +107,10 @@ OLDEST = VersionSet(
         "tests/transports/redis/test_tls.py",
         "tests/stores/test_storage_parameters.py",
     ),
+    tests_without_server=("tests/core/codec/", "tests/core/telemetry/", "tests/transports/rabbitmq/unit/"),
 )
 
-REST = VersionSet(
-    "rest",
-    python=Program("Python", "3.11"),
-    servers=INSTALLED_SERVERS,
-)
-"""`make test` in CI, on the programs of Debian 12. It runs after the other sets, and leaves out what they cover."""
-
-SETS = {each.name: each for each in (NEWEST, OLDEST, REST)}
-
-ON_BOTH_SERVERS = re.compile(
-    r"^tests/(conformance|rabbitmq|redis|sql)/|conformance\.py|mariadb|test_django_tasks.*project.sqlite", re.IGNORECASE
-)
-"""Tests whose pass on a new server, or on a new Django, says too little about the old one."""
-
-
-def is_covered(test: str, *, needs_server: bool, newest: set[str], oldest: set[str]) -> bool:
-    """Whether `REST` leaves a test out. `newest` and `oldest` have the tests that passed there, not skipped ones."""
-    if test.startswith(VERSION_CHECKS):
-        return False
-    return test in oldest or (test in newest and not (needs_server and ON_BOTH_SERVERS.search(test)))
+SETS = {each.name: each for each in (NEWEST, OLDEST)}
 
 
 def lower_bounds() -> dict[str, str]:

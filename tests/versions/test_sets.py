@@ -7,10 +7,12 @@ import tempfile
 
 import pytest
 
-from tests.versions.sets import NEWEST, OLDEST, QUICK, ROOT, VERSION_CHECKS, is_covered, lower_bounds
+from tests.versions.sets import NEWEST, OLDEST, ROOT, SETS, lower_bounds
 
 
-@pytest.mark.parametrize("beginning", sorted({*QUICK, *NEWEST.tests, *OLDEST.tests}))
+@pytest.mark.parametrize(
+    "beginning", sorted({name for each in SETS.values() for name in (*each.tests, *each.tests_without_server)})
+)
 def test_a_set_names_only_tests_that_exist(beginning):
     path, _, name = beginning.partition("::")
 
@@ -19,22 +21,17 @@ def test_a_set_names_only_tests_that_exist(beginning):
 
 
 @pytest.mark.parametrize(
-    ("test", "needs_server", "passed_in", "is_left_out"),
+    ("test", "markers", "sets"),
     [
-        ("tests/core/consuming/test_retry.py::test[rabbitmq]", True, "newest", True),
-        ("tests/core/consuming/test_retry.py::test[rabbitmq]", True, "", False),
-        ("tests/stores/test_once.py::test[mariadb]", True, "newest", False),
-        ("tests/jobs/stores/sql/test_conformance.py::TestPostgresql::test", True, "newest", False),
-        ("tests/transports/rabbitmq/test_conformance.py::TestQuorum::test", True, "newest", False),
-        ("tests/transports/rabbitmq/test_conformance.py::TestQuorum::test", True, "newest oldest", True),
-        ("tests/transports/memory/test_conformance.py::test", False, "newest", True),
-        (f"{VERSION_CHECKS}::test[python-3.11]", False, "oldest", False),
+        ("tests/core/consuming/test_retry.py::test[memory]", set(), [NEWEST]),
+        ("tests/core/consuming/test_retry.py::test[memory]", {"full"}, []),
+        ("tests/core/consuming/test_retry.py::test[rabbitmq]", {"services"}, []),
+        ("tests/transports/rabbitmq/test_conformance.py::TestQuorum::test", {"services", "full"}, [NEWEST, OLDEST]),
+        ("tests/transports/rabbitmq/test_conformance.py::TestClassic::test", {"services", "slow"}, []),
     ],
 )
-def test_ci_leaves_out_only_what_has_passed(test, needs_server, passed_in, is_left_out):
-    passed = {name: {test} if name in passed_in else set() for name in ("newest", "oldest")}
-
-    assert is_covered(test, needs_server=needs_server, **passed) is is_left_out
+def test_a_set_has_its_named_tests_and_the_short_ones_of_its_folders(test, markers, sets):
+    assert [each for each in SETS.values() if each.has(test, markers)] == sets
 
 
 def test_bounds_are_read_from_the_dependencies_and_the_extras():

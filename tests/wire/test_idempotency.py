@@ -23,6 +23,7 @@ IDEMPOTENCY = Suite("idempotency")
 PLACE: ContextVar[Place] = ContextVar("place")
 
 
+@pytest.mark.on_each_server
 @pytest.mark.parametrize("kind", ["memory", "redis", *DATABASES])
 @IDEMPOTENCY.parametrize
 async def test_idempotency(case: str, kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:

@@ -70,6 +70,7 @@ def red_already() -> dict[str, set[str]]:
     return {}
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("name", [pytest.param(suite.name, id=suite.name) for suite in SUITES])
 async def test_without_a_mutant_every_case_is_green(name: str) -> None:
     assert await Suite.known[name].red() == []
@@ -863,6 +864,7 @@ def a_move_that_failed_is_a_warning(patch: Patch) -> None:
     patch.setattr(telemetry.Reporter, "__call__", mutated)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("name", MUTANTS)
 async def test_some_case_notices_that(name: str, monkeypatch: Patch, red_already: dict[str, set[str]]) -> None:
     suite, apply = MUTANTS[name]

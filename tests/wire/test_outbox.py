@@ -35,6 +35,7 @@ OUTBOX = Suite("outbox")
 PLACE: ContextVar[Place] = ContextVar("place")
 
 
+@pytest.mark.on_each_server
 @pytest.mark.parametrize("kind", ["memory", *DATABASES])
 @OUTBOX.parametrize
 async def test_outbox(case: str, kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:

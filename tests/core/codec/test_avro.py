@@ -308,6 +308,7 @@ async def test_an_id_that_is_unknown_or_not_of_avro_is_refused():
 # Bad input
 
 
+@pytest.mark.full
 async def test_every_truncated_body_is_refused_also_in_fields_that_are_skipped():
     for length in range(len(BODY)):
         with pytest.raises(DecodeError, match=r"ends too early|bytes left"):

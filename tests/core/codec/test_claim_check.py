@@ -432,6 +432,7 @@ async def test_two_services_one_of_which_has_no_store_park_what_they_cannot_read
         await until(lambda: consumer.counters.parked == 1)
 
 
+@pytest.mark.full
 async def test_an_ordered_queue_has_its_payloads_and_waits_for_a_store_that_is_down(
     mq: AceMQ, store: Store, name: str
 ) -> None:

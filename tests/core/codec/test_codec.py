@@ -133,6 +133,7 @@ PLAIN = st.recursive(
 ANYTHING: Any = Any
 
 
+@pytest.mark.full
 @given(PLAIN)
 def test_object_gives_what_the_codec_makes_by_itself(value: Any) -> None:
     for codec in (JsonCodec(), MsgpackCodec()):

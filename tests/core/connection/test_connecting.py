@@ -80,6 +80,7 @@ asyncio.run(second())
 """
 
 
+@pytest.mark.full
 async def test_made_without_a_loop_it_is_the_first_loop_s_and_refuses_the_next(url: str, name: str) -> None:
     """In a process of its own: what the first loop leaves open when it ends is nobody's any more."""
     program = await asyncio.create_subprocess_exec(
@@ -121,6 +122,7 @@ async def user(rabbitmq: RabbitMQ, name: str) -> AsyncIterator[str]:
     await asyncio.to_thread(rabbitmq.ctl, "delete_user", user)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("kind", ["plain", "async"])
 async def test_a_source_is_asked_at_every_dial_and_a_changed_password_needs_no_restart(
     rabbitmq: RabbitMQ, proxy: Proxy, user: str, kind: str, caplog: pytest.LogCaptureFixture
@@ -160,6 +162,7 @@ async def test_refused_credentials_end_the_opening_at_once_and_are_shown_nowhere
     assert "s3cret" not in f"{caplog.text} {refused.value!r} {vars(refused.value)!r} {refused.value.__cause__!r}"
 
 
+@pytest.mark.full
 async def test_credentials_refused_at_a_reconnect_are_tried_again_and_the_state_says_that_waiting_does_not_help(
     rabbitmq: RabbitMQ, user: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -209,6 +212,7 @@ async def test_a_source_that_gives_something_else_is_refused_without_showing_it(
     assert "s3cret" not in repr(refused.value)
 
 
+@pytest.mark.full
 async def test_closing_does_not_wait_for_a_source_that_never_answers(
     rabbitmq: RabbitMQ, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -291,6 +295,7 @@ async def meets_the_alarm(mq: AceMQ, queue: str) -> asyncio.Task[object]:
     return task
 
 
+@pytest.mark.full
 async def test_refuse_raises_at_once_with_the_reason_and_wait_after_its_time_while_a_consumer_goes_on(
     url: str, mq: AceMQ, queue: str, block: Block
 ) -> None:
@@ -584,6 +589,7 @@ ASKED: dict[str, Callable[[AceMQ, str], Awaitable[object]]] = {
 }
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("asked", [*ASKED, "exists", "delete", "receive"])
 async def test_without_waiting_a_question_about_a_queue_comes_after_its_declaration(
     away: tuple[str, Callable[[bool], object]], mq: AceMQ, name: str, asked: str
@@ -769,6 +775,7 @@ async def test_what_is_lost_again_within_thirty_seconds_is_dialled_after_longer_
         assert len(asked) == 4, "one that has lasted begins anew"
 
 
+@pytest.mark.full
 async def test_close_while_reconnecting_is_bounded(proxy: Proxy, proxied: str, queue: str, mq: AceMQ) -> None:
     """In memory as on RabbitMQ; a publish that waits for the link is refused, and nothing is dialled any more."""
     handling = asyncio.Event()

@@ -160,6 +160,7 @@ async def test_a_name_that_is_taken_is_refused(mq: AceMQ) -> None:
             mq.add_health(name, lambda: HealthPart("", "up"))
 
 
+@pytest.mark.full
 async def test_a_consumer_whose_queue_is_gone_is_down_until_the_queue_is_back(mq: AceMQ, queue: str, name: str) -> None:
     other = f"{name}-other"
     await mq.declare(Topology().queue(other, type="classic"))
@@ -186,6 +187,7 @@ async def test_a_consumer_whose_queue_is_gone_is_down_until_the_queue_is_back(mq
         await mq.delete(each)
 
 
+@pytest.mark.full
 async def test_copies_that_do_not_land_degrade_their_consumer(mq: AceMQ, queue: str) -> None:
     async with mq.consume(queue, int, lambda message: Ack.reject("bad")) as consumer:
         await mq.delete(f"{queue}.dlq")
@@ -223,6 +225,7 @@ async def test_a_closed_connection_is_down_and_nothing_is_raised(url: str) -> No
     assert "closed" in health.parts[0].detail
 
 
+@pytest.mark.full
 async def test_a_hundred_checks_leave_nothing_on_the_broker(rabbitmq: RabbitMQ, rabbit_url: str, name: str) -> None:
     def objects() -> tuple[str, ...]:
         kinds = (("list_queues", "name"), ("list_exchanges", "name"), ("list_channels", "number"))
@@ -248,6 +251,7 @@ async def alarm(rabbitmq: RabbitMQ) -> AsyncIterator[RabbitMQ]:
     await asyncio.to_thread(rabbitmq.set_memory_alarm, False)
 
 
+@pytest.mark.full
 async def test_on_a_really_blocked_broker_the_answer_comes_at_once(alarm: RabbitMQ, rabbit_url: str, name: str) -> None:
     async with acemq.connect(rabbit_url) as mq:
         await mq.declare(Topology().queue(name, type="classic"))

@@ -71,6 +71,7 @@ async def test_no_more_handlers_than_concurrency_and_no_more_held_than_prefetch(
     assert most == 10
 
 
+@pytest.mark.on_each_server
 @pytest.mark.parametrize(("prefetch", "concurrency"), [(1, 1), (9, 9), (50, 10)])
 async def test_a_small_prefetch_lowers_the_default_of_concurrency(mq, queue, prefetch, concurrency):
     async with mq.consume(queue, int, lambda message: None, prefetch=prefetch) as consumer:
@@ -502,6 +503,7 @@ async def test_what_is_released_for_ever_is_given_up_and_what_is_behind_it_is_no
     assert seen == [*range(1, 16)]
 
 
+@pytest.mark.full
 async def test_a_handler_that_never_ends_holds_up_no_other_once_its_delivery_is_lost(
     quorum: tuple[MemoryBroker, str],
 ) -> None:

@@ -172,6 +172,7 @@ async def test_a_full_queue_takes_no_copy_so_the_message_is_dead_lettered_instea
     assert "cannot be replaced by a copy in q" in diagnostics[0].message
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(("limit", "max_deliveries"), [(20, 15), (20, 50), (5, 15)])
 async def test_crashes_are_counted_up_to_max_deliveries_whatever_the_limit(url, mq, limit, max_deliveries):
     await mq.declare(Topology().queue("q", native={"rabbitmq": {"x-delivery-limit": limit}}))
@@ -201,6 +202,7 @@ async def test_slow_messages_before_it_do_not_add_crashes(url, mq, max_deliverie
     assert (runs, await left_in(mq, "q.dlq")) == (list(range(1, max_deliveries + 1)), [4])
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("options", [{}, {"exclusive": True}, *({"max_deliveries": most} for most in (1, 2, 3, 4))])
 @pytest.mark.parametrize("profile", [Profile.FULL, Profile.RABBITMQ, Profile.RABBITMQ_4], ids=lambda each: each.name)
 async def test_many_messages_that_crash_take_no_other_with_them(name, profile, options):
@@ -313,6 +315,7 @@ async def test_a_message_in_a_lower_lane_is_not_given_up_for_crashes_in_a_higher
     assert (handled, await left_in(mq, "q.low.dlq")) == ([0], [])
 
 
+@pytest.mark.full
 async def test_a_crash_in_one_consumer_takes_no_message_of_another(url, mq):
     await mq.declare(Topology().queue("fatal").queue("slow"))
     await mq.send_many("fatal", range(3))
@@ -440,6 +443,7 @@ async def test_a_message_from_the_head_queue_is_skipped_into_the_dead_letters_of
     assert (await mq.depth("ledger.0.head")).ready == 0
 
 
+@pytest.mark.full
 async def test_the_head_queue_is_read_while_publishing_is_blocked(mq, broker):
     ledger, handled = await ledger_of(mq), []
     for number in range(3):
@@ -468,6 +472,7 @@ async def test_without_a_head_queue_the_dead_letters_get_a_copy_before_the_broke
     assert any("cannot be replaced by a copy in ledger.0.head" in each.message for each in told)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 12))])
 async def test_two_processes_keep_the_order_through_cuts_stops_and_crashes(url, broker, mq, seed):
     chance, done, may_succeed = random.Random(seed), [], set()

@@ -234,6 +234,7 @@ class TestOnRabbitMQ:
     def url(self, rabbit_url: str) -> str:
         return rabbit_url
 
+    @pytest.mark.full
     async def test_the_first_closed_by_force_the_second_delivers_and_never_both(
         self, url: str, mq: AceMQ, queue: str, proxy: Proxy, proxied: str, watched: Watched
     ) -> None:
@@ -255,6 +256,7 @@ class TestOnRabbitMQ:
             await until(lambda: watched.handled("first") == 40)
         assert watched.most == 1
 
+    @pytest.mark.full
     async def test_an_owner_that_lost_its_link_and_has_no_rival_goes_on(
         self, mq: AceMQ, queue: str, proxy: Proxy, proxied: str, watched: Watched
     ) -> None:
@@ -302,6 +304,7 @@ class TestOnRabbitMQ:
             await until(lambda: watched.handled("exclusive") == 20)
         assert watched.most == 1
 
+    @pytest.mark.full
     async def test_others_that_a_silent_queue_does_not_tell_of_are_waited_for(
         self, rabbitmq: RabbitMQ, url: str, mq: AceMQ, name: str, watched: Watched
     ) -> None:
@@ -321,6 +324,7 @@ class TestOnRabbitMQ:
             await until(lambda: watched.handled("exclusive") > 0)
         await mq.delete(name)
 
+    @pytest.mark.full
     async def test_a_policy_that_deletes_unused_queues_leaves_the_owner_s(
         self, rabbitmq: RabbitMQ, mq: AceMQ, queue: str
     ) -> None:
@@ -340,6 +344,7 @@ class TestOnRabbitMQ:
             assert there == {owners}
         await asyncio.to_thread(rabbitmq.ctl, "clear_policy", queue)
 
+    @pytest.mark.full
     async def test_others_that_go_on_consuming_are_reported(
         self, url: str, mq: AceMQ, queue: str, monkeypatch: pytest.MonkeyPatch
     ) -> None:

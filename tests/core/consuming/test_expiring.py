@@ -279,6 +279,7 @@ async def with_rungs(request: pytest.FixtureRequest, name: str) -> AsyncIterator
             await mq.delete(each)
 
 
+@pytest.mark.full
 async def test_one_that_expires_on_its_rung_is_not_tried_again(with_rungs: tuple[AceMQ, str]) -> None:
     mq, queue = with_rungs
     attempts: list[int] = []

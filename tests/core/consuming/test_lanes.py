@@ -142,6 +142,7 @@ async def watch(mq: AceMQ, consumer: acemq.Consumer, queue: str, most: list[int]
         await asyncio.sleep(0.02)
 
 
+@pytest.mark.full
 @on_every_transport
 async def test_urgent_first_and_nobody_starved(mq: AceMQ, queue: str) -> None:
     await mq.send_many(queue, range(300), priority=LOW)
@@ -178,6 +179,7 @@ async def test_urgent_first_and_nobody_starved(mq: AceMQ, queue: str) -> None:
     assert consumer.counters.retried == 0
 
 
+@pytest.mark.full
 @on_every_transport
 async def test_of_300_low_and_30_high_that_wait_all_high_ones_are_among_the_first_40_starts(
     mq: AceMQ, queue: str
@@ -192,6 +194,7 @@ async def test_of_300_low_and_30_high_that_wait_all_high_ones_are_among_the_firs
     assert high == sorted(high), "each lane keeps its order"
 
 
+@pytest.mark.full
 @on_every_transport
 async def test_a_high_one_that_fails_is_retried_dead_lettered_and_replayed_as_high(mq: AceMQ, queue: str) -> None:
     policy = RetryPolicy.fixed(2, SECOND).wait_in_broker_from(SECOND)
@@ -221,6 +224,7 @@ async def test_a_high_one_that_fails_is_retried_dead_lettered_and_replayed_as_hi
         assert await mq.exists(f"{lane}.retry.1s.quorum") is mq.capabilities.dead_letter_routes
 
 
+@pytest.mark.full
 @on_every_transport
 async def test_a_delayed_one_enters_its_lane_when_it_is_due(place: str, mq: AceMQ, queue: str) -> None:
     if place == "memory, bare":

@@ -253,6 +253,7 @@ async def test_malformed_headers_take_their_defaults_and_the_message_is_handled(
     assert message.id == "foreign-1"
 
 
+@pytest.mark.full
 async def test_a_copy_that_does_not_land_leaves_the_original(
     mq: AceMQ, queue: str, diagnostics: list[Diagnostic]
 ) -> None:

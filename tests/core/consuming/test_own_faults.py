@@ -55,6 +55,7 @@ def mistake(request: pytest.FixtureRequest) -> BaseException:
     return mistake
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("batches", [False, True])
 async def test_a_fault_while_settling_gives_the_delivery_back(
     broker: MemoryBroker, name: str, mistake: BaseException, batches: bool
@@ -82,6 +83,7 @@ async def test_a_fault_while_settling_gives_the_delivery_back(
             await nothing_held(consumer)
 
 
+@pytest.mark.full
 async def test_a_fault_while_moving_gives_the_delivery_back(
     broker: MemoryBroker, name: str, mistake: BaseException
 ) -> None:
@@ -152,6 +154,7 @@ async def test_a_stop_does_not_wait_for_what_is_given_back_after_a_fault(
         assert (await mq.depth("q")).ready == 1
 
 
+@pytest.mark.full
 async def test_a_fault_in_a_partition_that_is_paused_gives_back_and_goes_on_when_it_is_resumed(
     name: str, mistake: BaseException
 ) -> None:
@@ -177,6 +180,7 @@ async def test_a_fault_in_a_partition_that_is_paused_gives_back_and_goes_on_when
             await until(lambda: handled == [1, 1, 2])
 
 
+@pytest.mark.full
 async def test_a_fault_while_partitions_are_shared_does_not_end_the_sharing(
     name: str, mistake: BaseException, monkeypatch: pytest.MonkeyPatch, diagnostics: list[Diagnostic]
 ) -> None:

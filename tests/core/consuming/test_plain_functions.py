@@ -111,6 +111,7 @@ async def test_what_asyncio_cannot_bring_back_from_a_thread_is_a_failed_attempt(
         assert f"exhausted 2 attempts: {type(raised).__name__}" in letter.failure.text
 
 
+@pytest.mark.full
 async def test_a_handler_waits_for_its_thread_on_a_machine_that_has_none_left(name: str) -> None:
     handled: list[int] = []
 

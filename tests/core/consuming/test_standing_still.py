@@ -105,6 +105,7 @@ def for_a_payload(mq: AceMQ, queue: str) -> Opening[Consumer]:
     return mq.consume(queue, int, lambda message: None, codec=in_store(Hangs()))
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("consume", "reason"),
     [
@@ -147,6 +148,7 @@ async def test_a_consumer_that_stands_still_names_what_it_waits_for_and_no_other
     ]
 
 
+@pytest.mark.full
 async def test_a_link_lost_by_a_blocked_event_loop_is_not_blamed_on_the_broker(
     rabbit_url: str, said: Callable[[str], list[str]]
 ) -> None:
@@ -187,6 +189,7 @@ async def test_a_partition_that_waits_without_a_halt_names_its_message(name, sai
             assert (await mq.health()).status == "up"
 
 
+@pytest.mark.full
 async def test_connections_on_one_event_loop_log_each_block_once(said: Callable[[str], list[str]]) -> None:
     told: list[Diagnostic] = []
     async with (

@@ -225,6 +225,7 @@ async def test_an_instance_that_missed_messages_is_told_and_reloads(
         await mq.delete(name, "exchange")
 
 
+@pytest.mark.full
 async def test_an_instance_comes_back_when_the_broker_has_noticed_that_its_old_connection_is_dead(
     rabbit_url: str, proxied: str, proxy: Proxy, name: str, diagnostics: list[Diagnostic]
 ) -> None:

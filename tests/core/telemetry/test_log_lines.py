@@ -67,6 +67,7 @@ def lines(caplog: pytest.LogCaptureFixture, name: str, level: int = logging.WARN
     return [record for record in found if record.__dict__["acemq"].name == name and record.levelno == level]
 
 
+@pytest.mark.full
 async def test_a_failing_handler_is_seen_by_who_has_set_up_nothing(
     mq: AceMQ, url: str, queue: str, tmp_path: Path
 ) -> None:
@@ -111,6 +112,7 @@ async def test_an_exception_without_a_text_is_named_by_its_class(mq: AceMQ, queu
     assert dead.failure.text == "exhausted 1 attempt: TimeoutError"
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["memory"], indirect=True)
 async def test_a_thousand_failures_are_eleven_lines_and_one_traceback(
     caplog: pytest.LogCaptureFixture, mq: AceMQ, queue: str, diagnostics: list[Diagnostic]

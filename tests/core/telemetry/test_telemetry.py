@@ -384,6 +384,7 @@ async def test_metrics_have_the_contracts_names_and_tags(reader: InMemoryMetricR
     assert seen["acemq.consume.in.flight"] == [({}, 0)]
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["memory"], indirect=True)
 async def test_one_senders_types_and_routing_keys_leave_room_for_the_metrics_of_others(
     reader: InMemoryMetricReader, mq: AceMQ, queue: str, name: str
@@ -428,6 +429,7 @@ async def test_histograms_tell_a_millisecond_from_a_second(reader: InMemoryMetri
     assert tuple(bounds["acemq.consume.attempts"]) == (1, 2, 3, 5, 10, 15)
 
 
+@pytest.mark.full
 async def test_a_move_that_fails_is_counted_by_queue_and_target_and_not_as_a_dead_letter(
     reader: InMemoryMetricReader, mq: AceMQ, queue: str
 ) -> None:

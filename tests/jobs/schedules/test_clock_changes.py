@@ -29,6 +29,7 @@ CASES = {
 }
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("case", CASES)
 async def test_jobs_come_at_these_times_and_at_no_others(fleet, case):
     cron, zone, times = CASES[case]
@@ -44,6 +45,7 @@ async def test_jobs_come_at_these_times_and_at_no_others(fleet, case):
     assert fleet.ran() == [each.due_at for each in await fleet.history()] == expected
 
 
+@pytest.mark.full
 @on("memory", slow=["sqlite"])
 @pytest.mark.parametrize(
     ("zone", "change", "repeated_minutes"),

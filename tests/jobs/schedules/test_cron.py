@@ -140,6 +140,7 @@ def compare(expression, after, until):
         assert list(Cron(expression, zone).between(after, until)) == expected, (expression, zone)
 
 
+@pytest.mark.full
 def test_a_year_agrees_with_a_second_implementation():
     for seed in range(30):
         compare(random_expression(random.Random(seed)), utc("2011-01-02"), utc("2012-01-02"))

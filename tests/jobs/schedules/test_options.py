@@ -25,6 +25,7 @@ from tests.waiting import until
 ALL = {"misfire": Misfire.ALL, "overlap": Overlap.ALLOW}
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("options", "back_at", "hours", "missed"),
     [
@@ -61,6 +62,7 @@ async def test_jc56_a_deploy_over_the_due_time_loses_no_run_even_with_a_new_vers
     assert fleet.ran() == [utc("01-01T07:30")]
 
 
+@pytest.mark.full
 @on("memory", "sqlite", slow=["redis"])
 async def test_jc56_a_weekly_schedule_runs_under_daily_restarts(fleet):
     for _ in range(11):
@@ -69,6 +71,7 @@ async def test_jc56_a_weekly_schedule_runs_under_daily_restarts(fleet):
     assert fleet.ran() == [utc("01-03T06:00"), utc("01-10T06:00")]
 
 
+@pytest.mark.full
 async def test_a_year_of_seconds_is_one_record_and_the_window_is_caught_up(fleet):
     await fleet.stop(await fleet.start("* * * * * *", window=249 * SECOND, **ALL))
     await fleet.advance(365 * DAY)
@@ -121,6 +124,7 @@ async def test_jc60_with_overlap_the_cap_of_the_queue_is_the_limit(fleet):
     await until(lambda: len(began) == 5)
 
 
+@pytest.mark.full
 @on("memory", "sqlite", slow=["redis"])
 async def test_jc61_each_node_runs_each_occurrence_once(fleet):
     async def start(node, **more):

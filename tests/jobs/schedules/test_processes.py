@@ -62,6 +62,7 @@ async def stop(fleet, running):
         await fleet.jobs.schedules.remove(each.name, revision=1, by="test")
 
 
+@pytest.mark.full
 @on("sqlite", slow=SERVERS)
 async def test_jc59_killed_before_and_after_each_statement_of_a_tick(fleet, spawn, workers):
     await fleet.stop(await fleet.start("* * * * *", overlap=Overlap.ALLOW))

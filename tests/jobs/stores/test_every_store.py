@@ -2,6 +2,7 @@
 
 from datetime import UTC, datetime, timedelta
 
+import pytest
 from msgspec.structs import asdict
 
 from acemq import FatalError, RetryPolicy
@@ -54,6 +55,7 @@ async def history(make_store):
     return events
 
 
+@pytest.mark.full
 @on(*DATABASES, "redis")
 async def test_delays_retries_keys_and_operators_leave_the_same_history_as_in_memory(cluster_url):
     """JC-68"""

@@ -63,6 +63,7 @@ async def test_a_halt_is_found_and_skipped_from_another_connection(url, mq, tmp_
     assert (await mq.pull(f"{queue}.{PARTITION}.dlq", bytes, wait=timedelta(seconds=5))).id == "m-1"
 
 
+@pytest.mark.full
 async def test_an_app_that_starts_without_its_broker_listens_later(proxy, proxied, rabbit_url, tmp_path, queue, caplog):
     proxy.refuse()
     ledger = Ledger(tmp_path, proxied, queue=queue, reconnect=QUICKLY)

@@ -62,6 +62,7 @@ def golden(request, ask):
     return golden
 
 
+@pytest.mark.full
 async def test_ordered_commands(ledger, golden):
     await ledger.halt(1, 2)
     await golden("ordered-ls", "ordered", "ls", code=1)
@@ -72,6 +73,7 @@ async def test_ordered_commands(ledger, golden):
     await until(lambda: ledger.booked == [2, 3])
 
 
+@pytest.mark.full
 async def test_consumers_commands(ledger, golden):
     await golden("consumers-pause", "consumers", "pause", "ledger-notes")
     await golden("consumers-ls", "consumers", "ls")
@@ -148,6 +150,7 @@ async def test_a_pause_that_one_process_refuses_is_partly_done_and_audited(ledge
     assert (record.affected, record.skipped) == (1, 1)
 
 
+@pytest.mark.full
 async def test_the_id_of_a_message_reaches_the_terminal_as_text_and_the_shell_as_one_word(ledger, ask):
     await ledger.halt(1, ids="$(x) \x1b[2J")
     ended = await ask("ordered", "ls")

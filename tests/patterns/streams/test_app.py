@@ -77,6 +77,7 @@ def acemq_url(rabbit_url):
     return rabbit_url
 
 
+@pytest.mark.full
 async def test_stopped_reader_is_in_the_attention_list_and_its_next_step_works(
     rabbit, rabbit_url, name, run, diagnostics
 ):

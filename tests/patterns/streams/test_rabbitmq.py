@@ -50,6 +50,7 @@ async def test_each_start(rabbit, name):
     assert (await rabbit.depth(name)).ready == 0
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("older", [[], [1, 2]], ids=["empty", "with entries"])
 async def test_restart_before_the_first_entry_skips_nothing(rabbit, name, older):
     stream, seen, offsets = rabbit.stream(name, int), Seen(), acemq.MemoryOffsetStore()

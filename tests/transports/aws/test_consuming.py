@@ -74,6 +74,7 @@ async def test_only_one_of_the_messages_that_crashed_together_gets_the_last_deli
         await consumer.drain(timedelta())
 
 
+@pytest.mark.full
 async def test_leases_are_renewed_for_twelve_hours_and_then_the_handler_is_cancelled(stub, caplog):
     clock, running, cancelled, quick_may_end = MovableClock(), {}, [], asyncio.Event()
 

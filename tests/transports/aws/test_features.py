@@ -44,6 +44,7 @@ async def ignore(message):
     pass
 
 
+@pytest.mark.full
 async def test_what_sqs_lacks_is_refused_by_name(mq):
     await mq.declare(Topology().queue("orders"))
     calls = {

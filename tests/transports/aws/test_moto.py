@@ -14,6 +14,7 @@ from acemq.testing.conformance.workbench import outgoing
 from tests.transports.aws.client import client_of
 
 
+@pytest.mark.full
 async def test_messages_are_sent_published_and_consumed(moto_url):
     got = asyncio.Queue()
     async with acemq.connect(moto_url) as mq:

@@ -5,6 +5,7 @@ import json
 from pathlib import Path
 
 import botocore.session
+import pytest
 from aiobotocore.client import AioBaseClient
 from botocore import xform_name
 
@@ -49,6 +50,7 @@ def test_it_has_exactly_the_actions_of_the_payload_store():
     assert actions_of(calls) == allowed_by("Payloads")
 
 
+@pytest.mark.full
 async def test_a_service_that_declares_nothing_needs_only_the_statements_to_run(moto_url, monkeypatch):
     calls, make_call = set(), AioBaseClient._make_api_call
 

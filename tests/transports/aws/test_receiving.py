@@ -21,6 +21,7 @@ def bodies(deliveries):
     return [each.body for each in deliveries]
 
 
+@pytest.mark.full
 async def test_a_backlog_of_1000_messages_costs_at_most_310_calls(stub, client):
     handled = []
     stub.sqs.longest_poll = 20
@@ -48,6 +49,7 @@ async def test_a_busy_consumer_has_four_polls(stub, client):
     stub.run(stub.sqs.DeleteQueue, "q")  # ends the open polls
 
 
+@pytest.mark.full
 async def test_an_idle_consumer_has_one_long_poll_also_after_a_backlog(stub, client):
     await client.send(*numbered(40))
     sink, _ = await client.subscribe(prefetch=100)
@@ -60,6 +62,7 @@ async def test_an_idle_consumer_has_one_long_poll_also_after_a_backlog(stub, cli
     assert {(call.operation, call.parameters["WaitTimeSeconds"]) for call in stub.calls} == {(RECEIVE, 5)}
 
 
+@pytest.mark.full
 async def test_slow_handlers_do_not_keep_the_little_room_that_is_left_empty(client):
     await client.send(*numbered(11))
     sink, _ = await client.subscribe(prefetch=10)

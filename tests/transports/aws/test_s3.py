@@ -33,6 +33,7 @@ async def test_a_payload_over_the_limit_of_sqs_travels_through_the_bucket(moto_u
         assert (await mq.pull("scans", str, codec=codec)).payload == large
 
 
+@pytest.mark.full
 async def test_payloads_are_objects_under_the_prefix_until_they_are_deleted(moto, bucket, store):
     keys = await asyncio.gather(store.put(b""), store.put(b"\x00\xff"))
     assert [await store.get(key) for key in keys] == [b"", b"\x00\xff"]

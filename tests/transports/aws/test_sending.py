@@ -153,6 +153,7 @@ BODIES = {
 }
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(("body", "headers"), list(zip(BODIES, (0, 3, 15), strict=True)))
 @pytest.mark.parametrize(("exchange", "limit"), [("", 1_048_576 - 8_192), ("x", 262_144)])
 async def test_sizes_are_counted_as_aws_counts_them(stub, client, body, headers, exchange, limit):

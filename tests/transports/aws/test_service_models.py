@@ -73,6 +73,7 @@ def test_the_model_states_it(path, words):
     assert words in documentation(path)
 
 
+@pytest.mark.full
 def test_the_illegal_characters_are_all_that_the_model_does_not_allow():
     allowed = set()
     for first, last in re.findall(r"#x(\w+)(?: to #x(\w+))?", documentation(SEND)):

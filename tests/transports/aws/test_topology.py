@@ -178,6 +178,7 @@ async def test_a_filter_of_another_form_counts_as_a_match_and_is_never_changed(s
     assert await client.outcomes(event("any")) == ["routed"]
 
 
+@pytest.mark.full
 async def test_subscriptions_are_listed_seldom_and_a_new_one_is_noticed(stub, client, monkeypatch):
     monkeypatch.setattr(routes, "MAX_AGE_FOR_REFUSAL_SECONDS", 60)
     await client.declare(bound("known"))

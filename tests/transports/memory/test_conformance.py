@@ -21,10 +21,12 @@ class TestFull(OnMemory):
     lease = timedelta(seconds=30)
 
 
+@pytest.mark.full
 class TestUnleased(OnMemory):
     label = "memory, unleased"
 
 
+@pytest.mark.full
 class TestLikeRabbitMQ(OnMemory):
     label = "memory, as RabbitMQ"
     profile = Profile.RABBITMQ
@@ -35,11 +37,13 @@ class TestLikeRabbitMQ4(OnMemory):
     profile = Profile.RABBITMQ_4
 
 
+@pytest.mark.full
 class TestLikeAWS(OnMemory):
     label = "memory, as AWS"
     profile = Profile.AWS
 
 
+@pytest.mark.full
 class TestBare(OnMemory):
     label = "memory, bare"
     profile = Profile.BARE

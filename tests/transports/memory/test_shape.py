@@ -3,6 +3,8 @@ from __future__ import annotations
 import asyncio
 import time
 
+import pytest
+
 from tests.transports.memory.client import Client
 
 
@@ -27,6 +29,7 @@ async def cost(client: Client, count: int) -> float:
     return (time.process_time() - began) / count
 
 
+@pytest.mark.full
 async def test_the_cost_of_a_message_does_not_grow_with_what_waits(client: Client) -> None:
     costs = [(await cost(client, 1_000), await cost(client, 30_000)) for _ in range(3)]
     small, large = map(min, zip(*costs, strict=True))

@@ -253,6 +253,7 @@ async def test_of_what_is_due_at_one_instant_leases_end_first_then_messages_come
     assert letters.bodies == []
 
 
+@pytest.mark.full
 async def test_a_day_of_two_thousand_messages_is_exact_and_the_same_twice(connect: Connect) -> None:
     """Each is sent with a delay, worked on for longer than its lease, renewed meanwhile, and had again later."""
     count, apart, work = 2_000, 43, LEASE * 1.5

@@ -40,6 +40,7 @@ async def test_pulled_messages_that_were_accepted_do_not_come_again(
     assert await left(rabbit_url, name) == unsettled
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("closes", ["consumer", "connection"])
 async def test_messages_that_were_handled_while_their_consumer_stopped_do_not_come_again(
     rabbit_url: str, name: str, closes: str

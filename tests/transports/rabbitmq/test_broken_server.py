@@ -38,6 +38,7 @@ async def fake_broker() -> AsyncIterator[FakeBroker]:
         yield fake_broker
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("asked", ["the header", "Connection.StartOk", "Connection.Open"])
 @pytest.mark.parametrize("what", GARBAGE)
 async def test_opening_ends_in_clear_words(fake_broker: FakeBroker, asked: str, what: str) -> None:
@@ -87,6 +88,7 @@ async def test_a_live_link_is_given_up_in_clear_words_and_made_again(
     await one.close(timedelta(seconds=1))
 
 
+@pytest.mark.full
 async def test_a_server_that_opens_no_channel_is_named_with_its_silence(
     fake_broker: FakeBroker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -139,6 +141,7 @@ async def test_a_transient_queue_that_the_broker_does_not_make_is_refused_with_w
     await one.close(SOON)
 
 
+@pytest.mark.full
 async def test_a_transient_queue_is_not_made_again_where_that_would_end_every_connection(
     fake_broker: FakeBroker,
 ) -> None:

@@ -18,8 +18,6 @@ from tests.foreign.client import Foreign, Wire
 from tests.secret import PASSWORD
 from tests.services import RabbitMQ
 
-pytestmark = pytest.mark.timeout(150)
-
 HEARTBEAT = 2
 """Seconds; a link is given up after two of them without a byte."""
 
@@ -92,6 +90,7 @@ def node(start_rabbitmq_for_module: StartRabbitMQ) -> RabbitMQ:
     return start_rabbitmq_for_module()
 
 
+@pytest.mark.full
 class TestQuorum(OnRabbitMQ):
     label = "rabbitmq"
     length_slack = 1

@@ -127,6 +127,7 @@ async def test_of_several_hosts_the_one_that_answers_is_found_within_one_round(
     assert one.state.dials == 0
 
 
+@pytest.mark.full
 async def test_a_host_that_never_answers_leaves_time_for_the_others(
     rabbitmq: RabbitMQ, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -138,6 +139,7 @@ async def test_a_host_that_never_answers_leaves_time_for_the_others(
         await one.close()
 
 
+@pytest.mark.full
 async def test_both_connections_carry_the_name_of_the_application(
     open_transport: OpenTransport, rabbitmq: RabbitMQ
 ) -> None:
@@ -250,6 +252,7 @@ async def test_cancelling_open_leaves_nothing(proxy: Proxy, proxied: str) -> Non
     await until(lambda: proxy.taken["to_server"] and one.state.phase is Phase.NEW, "it is as before")
 
 
+@pytest.mark.full
 async def test_close_while_reconnecting_is_bounded_and_dials_no_more(
     open_transport: OpenTransport, proxy: Proxy, proxied: str
 ) -> None:
@@ -269,6 +272,7 @@ async def test_close_while_reconnecting_is_bounded_and_dials_no_more(
     assert proxy.accepted == before
 
 
+@pytest.mark.full
 async def test_close_of_a_silent_link_is_bounded_and_answers_what_is_pending(
     open_transport: OpenTransport, declare: Declare, proxy: Proxy, proxied: str
 ) -> None:
@@ -297,6 +301,7 @@ async def test_close_waits_for_what_is_unconfirmed(
     assert (await pending)[0].outcome is Published.ROUTED
 
 
+@pytest.mark.full
 async def test_close_while_the_broker_is_blocked_is_bounded(
     open_transport: OpenTransport, declare: Declare, rabbitmq: RabbitMQ
 ) -> None:
@@ -313,6 +318,7 @@ async def test_close_while_the_broker_is_blocked_is_bounded(
         await asyncio.to_thread(rabbitmq.set_memory_alarm, False)
 
 
+@pytest.mark.full
 async def test_a_silent_link_is_noticed_after_two_heartbeats_and_found_again(
     open_transport: OpenTransport, declare: Declare, proxy: Proxy, proxied: str
 ) -> None:
@@ -405,6 +411,7 @@ async def test_a_lane_saturated_for_two_minutes_keeps_its_heartbeat_of_five_seco
     assert sink.phases == [] or set(sink.phases) == {SubscriptionPhase.ACTIVE}
 
 
+@pytest.mark.full
 async def test_a_dead_peer_is_noticed_within_three_heartbeats_under_load(
     open_transport: OpenTransport, declare: Declare, proxy: Proxy, proxied: str
 ) -> None:
@@ -444,6 +451,7 @@ async def test_200_forced_reconnects_leave_nothing_behind(
     assert (await send(one, outgoing(queue)))[0].outcome is Published.ROUTED
 
 
+@pytest.mark.full
 async def test_last_contact_moves_while_idle(open_transport: OpenTransport, declare: Declare, rabbit_url: str) -> None:
     one, queue = await open_transport(f"{rabbit_url}?heartbeat=2"), await declare()
     subscription = await one.subscribe(queue, Recorder(), prefetch=1)

@@ -39,6 +39,7 @@ async def round_trips(work: Awaitable[Any]) -> float:
     return (time.perf_counter() - began) / ROUND_TRIP
 
 
+@pytest.mark.full
 async def test_many_messages_share_their_round_trips(queue: str, proxy: Proxy, proxied: str) -> None:
     handled = 0
 
@@ -61,6 +62,7 @@ async def test_many_messages_share_their_round_trips(queue: str, proxy: Proxy, p
         assert await round_trips(consume()) < 110, "22 buffers, and the start and the end of a consumer"
 
 
+@pytest.mark.full
 async def test_acknowledgements_of_what_ends_in_order_go_by_the_handful(
     mq: AceMQ, queue: str, proxy: Proxy, proxied: str
 ) -> None:

@@ -91,6 +91,7 @@ async def test_what_is_accepted_in_one_turn_leaves_as_one_acknowledgement(
             assert proxy.taken["to_server"] - before == ACK
 
 
+@pytest.mark.full
 async def test_handlers_that_end_in_random_order_share_acknowledgements(
     proxy: Proxy, proxied: str, declare: Declare, rabbit_url: str
 ) -> None:

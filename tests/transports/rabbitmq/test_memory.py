@@ -35,6 +35,7 @@ def traced() -> Iterator[None]:
         tracemalloc.stop()
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("kind", ["classic", "quorum"])
 async def test_a_slow_handler_holds_at_most_its_prefetch_of_bodies(
     rabbit_url: str, declare: Declare, open_transport: OpenTransport, kind: str

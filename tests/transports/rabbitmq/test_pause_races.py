@@ -48,6 +48,7 @@ async def test_a_standby_is_still_a_standby_after_a_resume(open_transport, decla
     assert standby.state.phase is WAITING
 
 
+@pytest.mark.full
 async def test_a_standby_that_is_paused_while_it_waits_for_other_consumers_leaves_the_queue_to_others(
     open_transport, declare
 ):

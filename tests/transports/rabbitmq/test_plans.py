@@ -70,6 +70,7 @@ async def listed(server: RabbitMQ, host: str, what: str, *columns: str) -> list[
 # What is there
 
 
+@pytest.mark.full
 async def test_a_queue_with_two_rungs_is_five_queues_two_exchanges_and_three_bindings(
     rabbitmq: RabbitMQ, host: str, mq: AceMQ
 ) -> None:
@@ -165,6 +166,7 @@ async def test_a_delivery_limit_of_ones_own_is_the_one_told(mq: AceMQ, limit: in
     assert any("limit of 5" in sentence for sentence in plan.advice) is told
 
 
+@pytest.mark.full
 async def test_an_ordered_queue_is_told_once_of_a_policy_that_is_one_of_its_partitions(
     rabbitmq: RabbitMQ, host: str, mq: AceMQ
 ) -> None:
@@ -201,6 +203,7 @@ async def halted_at(url: str, name: str) -> str:
             return ledger.halted_partitions[0].message_id
 
 
+@pytest.mark.full
 async def test_a_limit_below_its_consumers_drops_a_halted_message_and_lets_the_next_one_pass(
     rabbitmq: RabbitMQ, host: str, mq: AceMQ
 ) -> None:
@@ -256,6 +259,7 @@ async def all_at_once(processes: list[asyncio.subprocess.Process]) -> list[str]:
     return await answers(processes)
 
 
+@pytest.mark.full
 @pytest.mark.timeout(150)
 async def test_two_processes_that_declare_one_topology_at_the_same_instant_both_succeed_in_20_rounds(
     rabbitmq: RabbitMQ, host: str, mq: AceMQ
@@ -270,6 +274,7 @@ async def test_two_processes_that_declare_one_topology_at_the_same_instant_both_
                 assert await mq.delete(exchange, "exchange")
 
 
+@pytest.mark.full
 @pytest.mark.timeout(150)
 async def test_what_is_applied_is_applied_again_by_8_processes_at_once_and_all_is_present(
     rabbitmq: RabbitMQ, host: str, mq: AceMQ
@@ -314,6 +319,7 @@ async def program(mq: AceMQ) -> None:
             await until(lambda: handled == [7] and running.counters.completed == 1)
 
 
+@pytest.mark.full
 async def test_without_the_right_to_configure_a_program_runs_on_what_declared_has_prepared(
     rabbitmq: RabbitMQ, host: str, mq: AceMQ, powerless: str, name: str
 ) -> None:
@@ -333,6 +339,7 @@ async def test_without_the_right_to_configure_a_program_runs_on_what_declared_ha
         assert "no right to declare it" in str(plan)
 
 
+@pytest.mark.full
 async def test_without_the_right_to_configure_an_empty_broker_is_refused_by_name_and_nothing_is_made(
     rabbitmq: RabbitMQ, host: str, mq: AceMQ, powerless: str
 ) -> None:
@@ -404,6 +411,7 @@ async def run_released(folder: Path, url: str) -> None:
     assert await program.wait() == 0
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("mode", [TopologyMode.CREATE, TopologyMode.VERIFY])
 async def test_without_the_right_to_configure_retries_go_on_in_the_queues_that_the_released_version_has_made(
     rabbitmq: RabbitMQ, host: str, mq: AceMQ, powerless: str, released: Path, mode: TopologyMode
@@ -434,6 +442,7 @@ async def test_without_the_right_to_configure_retries_go_on_in_the_queues_that_t
     assert not (await mq.plan(described)).missing
 
 
+@pytest.mark.full
 async def test_a_classic_queue_is_one_whatever_type_its_virtual_host_has_by_default(
     rabbitmq: RabbitMQ, released: Path, name: str
 ) -> None:

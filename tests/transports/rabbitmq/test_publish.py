@@ -266,6 +266,7 @@ async def test_while_there_is_no_link_publishes_wait_and_are_refused_and_never_w
     assert [found.body for found in await drain(broker, queue)] == [b"patient"]
 
 
+@pytest.mark.full
 async def test_back_pressure_of_the_socket_refuses_what_was_not_written(
     open_transport: OpenTransport, declare: Declare, proxy: Proxy, proxied: str
 ) -> None:
@@ -284,6 +285,7 @@ async def test_back_pressure_of_the_socket_refuses_what_was_not_written(
     await until_depth(broker, queue, 60 - refused + 2)
 
 
+@pytest.mark.full
 async def test_a_blocked_broker_refuses_at_once_with_its_reason_and_is_noticed_free(
     open_transport: OpenTransport, declare: Declare, rabbitmq: RabbitMQ
 ) -> None:

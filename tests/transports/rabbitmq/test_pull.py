@@ -105,6 +105,7 @@ async def test_pulled_and_unsettled_goes_back_when_the_transport_closes(
     assert [found.body for found in await other.pull(queue, most=10, wait=seconds(2))] == [b"1", b"2", b"3", b"4"]
 
 
+@pytest.mark.full
 async def test_thousands_that_are_given_back_can_be_pulled_again_at_once(
     open_transport: OpenTransport, declare: Declare
 ) -> None:
@@ -135,6 +136,7 @@ async def test_an_outage_is_an_error_and_pulling_goes_on_after_it(
     assert await settle(broker, [held]) == [Settled.STALE]
 
 
+@pytest.mark.full
 async def test_a_private_queue_is_made_again_for_a_pull_after_its_connection_was_lost(
     open_transport: OpenTransport, name: str, rabbitmq: RabbitMQ
 ) -> None:
@@ -148,6 +150,7 @@ async def test_a_private_queue_is_made_again_for_a_pull_after_its_connection_was
     assert len(await broker.pull(name, most=1, wait=seconds(2))) == 1
 
 
+@pytest.mark.full
 async def test_many_pulled_queues_do_not_keep_a_channel_each_for_ever(
     open_transport: OpenTransport, name: str, rabbitmq: RabbitMQ
 ) -> None:

@@ -43,6 +43,7 @@ async def arrived(mq: AceMQ, queue: str) -> Counter[int]:
     return found
 
 
+@pytest.mark.full
 async def test_an_outbox_record_that_the_broker_refuses_is_retired_alone(mq: AceMQ, name: str, tmp_path: Path) -> None:
     await mq.declare(Topology().queue(name, type="classic"))
     async with place_at("sqlite", f"sqlite+aiosqlite:///{tmp_path}/shop.db") as place:
@@ -86,6 +87,7 @@ async def test_a_refusal_that_names_nothing_is_traced_to_its_message(mq: AceMQ, 
     assert (await arrived(mq, name)).keys() == set(range(40))
 
 
+@pytest.mark.full
 async def test_a_forbidden_routing_key_refuses_its_own_messages_and_no_other_of_its_exchange(
     mq: AceMQ, strict: RabbitMQ, name: str, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -131,6 +133,7 @@ async def large(strict: RabbitMQ, name: str) -> str:
     return body
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "outcome", [Ack.reject("no"), Ack.retry("no"), Ack.park("no")], ids=["reject", "retry", "park"]
 )
@@ -150,6 +153,7 @@ async def test_a_failed_message_that_has_become_too_large_is_dead_lettered_by_th
         await mq.delete(queue)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("name", ["lowered"])
 async def test_where_the_broker_would_drop_it_such_a_message_stays(mq: AceMQ, name: str, large: str) -> None:
     await mq.declare(Topology().queue(name))

@@ -66,6 +66,7 @@ async def test_a_close_loses_no_settlement_while_the_leader_is_silent(rabbitmq, 
     assert [await fetch_and_leave(transport, queue, 120) for _ in range(2)] == [list(range(100, 220))] * 2
 
 
+@pytest.mark.full
 async def test_a_close_ends_although_its_caller_stops_waiting(open_transport, declare, monkeypatch):
     transport, queue = await open_transport(), await declare(type="quorum")
     await fill(transport, queue, BEYOND_THE_BROKERS_LIMIT)

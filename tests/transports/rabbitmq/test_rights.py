@@ -32,6 +32,7 @@ async def restricted(rabbitmq: RabbitMQ, name: str) -> AsyncIterator[str]:
     await asyncio.to_thread(rabbitmq.ctl, "delete_user", user)
 
 
+@pytest.mark.full
 async def test_a_forbidden_exchange_refuses_its_messages_and_the_others_go_on(
     restricted: str, open_transport: OpenTransport, declare: Declare, name: str, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -63,6 +64,7 @@ async def test_an_exchange_that_may_not_be_looked_at_may_be_written_to(open_tran
         assert result.outcome is Published.ROUTED
 
 
+@pytest.mark.full
 async def test_a_queue_that_may_not_be_read_is_told(
     restricted: str, open_transport: OpenTransport, declare: Declare
 ) -> None:
@@ -73,6 +75,7 @@ async def test_a_queue_that_may_not_be_read_is_told(
         await one.pull(queue, most=1, wait=timedelta())
 
 
+@pytest.mark.full
 async def test_what_is_there_needs_no_right_to_declare_it(
     restricted: str, open_transport: OpenTransport, declare: Declare, name: str
 ) -> None:

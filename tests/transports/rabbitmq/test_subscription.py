@@ -329,6 +329,7 @@ async def test_the_consumer_with_the_higher_priority_is_served_first(
     assert low.got == []
 
 
+@pytest.mark.full
 async def test_deliveries_held_when_the_server_closes_the_link_are_lost_and_come_again(
     open_transport: OpenTransport, declare: Declare, rabbitmq: RabbitMQ, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -374,6 +375,7 @@ async def test_a_queue_deleted_under_a_subscription_is_waited_for(
     await sink.has(3)
 
 
+@pytest.mark.full
 async def test_a_channel_closed_for_holding_too_long_is_replaced_and_others_are_untouched(
     start_rabbitmq: StartRabbitMQ, open_transport: OpenTransport, name: str, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -418,6 +420,7 @@ async def test_a_subscription_that_loses_its_channel_again_and_again_is_made_aga
     assert time.monotonic() - made_at > 2.9
 
 
+@pytest.mark.full
 async def test_a_queue_that_dies_with_its_connection_is_made_again_with_a_gap(
     open_transport: OpenTransport, name: str, rabbitmq: RabbitMQ
 ) -> None:
@@ -522,6 +525,7 @@ async def test_three_subscriptions_that_nobody_holds_return_after_the_server_was
     assert broker.state.generation == 2
 
 
+@pytest.mark.full
 async def test_a_refused_link_does_not_hold_up_the_loop_and_dials_are_spaced(
     open_transport: OpenTransport, declare: Declare, proxy: Proxy, proxied: str
 ) -> None:
@@ -538,6 +542,7 @@ async def test_a_refused_link_does_not_hold_up_the_loop_and_dials_are_spaced(
     await until(lambda: sink.phases[-1] is ACTIVE, "it is subscribed again")
 
 
+@pytest.mark.full
 async def test_cancelled_calls_leave_no_consumer_and_no_channel(
     open_transport: OpenTransport, declare: Declare, rabbitmq: RabbitMQ
 ) -> None:

@@ -71,6 +71,7 @@ async def is_refused_at_once(opening: Opening[AceMQ], setting: str) -> SecurityE
 # The server's certificate
 
 
+@pytest.mark.full
 async def test_plain_text_at_a_port_for_tls_names_the_scheme(secured: Secured) -> None:
     with pytest.raises(ConnectionFailedError, match=r"(port for TLS\? Then|wants TLS:) write amqps://"):
         await acemq.connect(secured.url.replace("amqps:", "amqp:"), connect_timeout=timedelta(seconds=3))
@@ -127,6 +128,7 @@ async def test_unverified_for_testing_takes_any_and_says_so(secured: Secured, ca
     assert len(said) == 1
 
 
+@pytest.mark.full
 async def test_files_are_read_at_every_dial(secured: Secured, tmp_path: Path) -> None:
     ca_file = tmp_path / "ca.pem"
     ca_file.write_bytes(secured.authority.cert_pem.bytes())
@@ -141,6 +143,7 @@ async def test_files_are_read_at_every_dial(secured: Secured, tmp_path: Path) ->
 # Ours
 
 
+@pytest.mark.full
 async def test_a_client_certificate_is_shown_to_the_server(secured: Secured) -> None:
     mine = secured.issued("svc.example")
     async with acemq.connect(secured.url, tls=Tls(ca_file=secured.ca_file, cert_file=mine)):

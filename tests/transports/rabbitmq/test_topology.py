@@ -102,6 +102,7 @@ async def test_the_kind_of_an_exchange_drifts_too(broker: Transport, name: str) 
     assert (drift.argument, drift.wanted, drift.found) == ("type", "fanout", "topic")
 
 
+@pytest.mark.full
 async def test_four_that_declare_the_same_at_once_all_succeed(
     open_transport: OpenTransport, broker: Transport, name: str
 ) -> None:
@@ -191,6 +192,7 @@ async def test_high_priority_overtakes_and_expired_messages_are_gone(broker: Tra
     await until_depth(broker, name, 0)
 
 
+@pytest.mark.full
 async def test_a_filled_quorum_queue_is_not_deleted_as_empty_and_the_link_stays(
     rabbitmq: RabbitMQ, open_transport: OpenTransport, declare: Declare
 ) -> None:

@@ -76,6 +76,7 @@ def faults_of(server: RedisServer) -> TcpFaults:
     )
 
 
+@pytest.mark.full
 class TestRedis(OnRedis):
     label = "redis"
     slow = LONG

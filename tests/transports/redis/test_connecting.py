@@ -85,6 +85,7 @@ async def test_a_silent_source_does_not_delay_the_next(group, request, monkeypat
             assert not await mq.transport.exists("q")
 
 
+@pytest.mark.full
 async def test_callers_of_a_store_share_refused_logins(redis_server):
     asked = []
 

@@ -38,6 +38,7 @@ async def test_t038_concurrent_publishes_and_settlements_share_scripts(client, r
     assert_drained(redis_server)
 
 
+@pytest.mark.full
 async def test_t038_distant_server_costs_few_round_trips(remote, proxy):
     async def consume():
         sink = await remote.consume(prefetch=100)

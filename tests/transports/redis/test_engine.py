@@ -26,10 +26,12 @@ async def test_t067_high_priority_comes_first_and_no_lane_starves(mq):
     await lanes.test_urgent_first_and_nobody_starved(mq, "q")
 
 
+@pytest.mark.full
 async def test_t067_failed_message_stays_in_its_priority_lane(mq):
     await lanes.test_a_high_one_that_fails_is_retried_dead_lettered_and_replayed_as_high(mq, "q")
 
 
+@pytest.mark.full
 async def test_t067_delayed_message_enters_its_priority_lane(mq):
     await lanes.test_a_delayed_one_enters_its_lane_when_it_is_due("redis", mq, "q")
 

@@ -250,6 +250,7 @@ async def test_promotion_in_a_cluster_keeps_the_jobs_that_the_replica_had(own_cl
         await until(lambda: replica.execute("PUBSUB", "CHANNELS") == ["{acemq:jobs}:notify:0"])
 
 
+@pytest.mark.full
 async def test_client_finds_the_replica_of_a_cluster_with_one_primary(redis_server, open_client):
     primary = RedisServer.obtain(cluster_enabled="yes")
     with RedisCluster([primary]) as cluster:

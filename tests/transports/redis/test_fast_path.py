@@ -93,6 +93,7 @@ def test_fast_path_writes_nothing_in_other_situations(redis, name):
     assert run(redis, ONLY_FAST, GENERAL[name]) == run(redis, "return nil", GENERAL[name])
 
 
+@pytest.mark.full
 def test_fast_path_changes_no_outcome(redis):
     for pair in combinations((FAST | GENERAL).values(), 2):
         assert run(redis, WHOLE, *pair) == run(redis, ONLY_GENERAL, *pair), pair

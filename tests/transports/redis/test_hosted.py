@@ -68,6 +68,7 @@ async def test_declaring_ends_with_an_error_if_the_server_keeps_nothing(start_re
         await client.declare("q")
 
 
+@pytest.mark.full
 async def test_exchanges_work_on_shards_behind_one_address(start_redis, open_client, monkeypatch):
     """A cluster of one node that passes for a single server refuses scripts with two slots, as such a service does."""
     node, read_info = start_redis(cluster_enabled="yes"), redis_checks.read_info
@@ -89,6 +90,7 @@ async def test_single_server_takes_a_publish_to_an_exchange_in_one_script(client
     assert calls(redis_server, "eval", "evalsha") - before == 1
 
 
+@pytest.mark.full
 @pytest.mark.usefixtures("quick_probes")
 async def test_nothing_more_is_written_while_the_replica_is_silent(redis_server, start_redis, open_client):
     replica = start_redis(replica_of=redis_server)

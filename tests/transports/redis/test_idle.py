@@ -24,6 +24,7 @@ async def clean_up(client, server):
     return scripts(server) + calls(server, "ttl") - before
 
 
+@pytest.mark.full
 async def test_delayed_message_costs_the_same_with_30_idle_consumers_as_with_2(start_redis, open_client):
     async def cost(consumers, count=15):
         server = start_redis()

@@ -7,11 +7,14 @@ import sys
 from collections import Counter
 from pathlib import Path
 
+import pytest
+
 from acemq.core.transport import ROUTED, Published, Settled, Verb
 from tests.transports.redis.client import SECOND, assert_drained, bodies, key, numbered
 from tests.waiting import until
 
 
+@pytest.mark.full
 async def test_t046_client_killed_after_each_of_its_commands_loses_nothing(redis_url, open_client):
     command = [sys.executable, "-m", "tests.transports.redis.killed_client", redis_url]
     output = await asyncio.to_thread(subprocess.check_output, command, cwd=Path(__file__).parents[3], timeout=120)

@@ -38,6 +38,7 @@ def test_error_says_how_to_write_the_url(use, url, text):
     assert "hunter2" not in str(refusal.value)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("module", "text"), [("VERSION, __version__ = (3, 5, 3), '3.5.3'", "3.5.3 is older"), ("", "acemq[redis]")]
 )

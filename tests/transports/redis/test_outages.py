@@ -39,6 +39,7 @@ async def test_acknowledgement_outlasts_a_server_that_refuses_writes(client, red
     await until(lambda: census(redis_server) == 0)
 
 
+@pytest.mark.full
 @pytest.mark.usefixtures("impatient")
 async def test_settlement_is_given_up_when_its_lease_ends(remote, proxy, caplog):
     await remote.send(b"x")

@@ -87,6 +87,7 @@ async def assert_refused(url, tls, error, text):
                 pass
 
 
+@pytest.mark.full
 async def test_certificate_needs_the_address_that_a_node_announces(group):
     await assert_refused(url_of(group), tls_of(group), SecurityError, f"of {LOOPBACK}:.*mismatch.*server_name")
 
@@ -115,6 +116,7 @@ async def test_plain_url_gets_the_advice_to_use_tls(group):
                 pass
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("endpoint", ["hostname", "unknown-endpoint"])
 async def test_cluster_that_announces_names_or_no_hosts(cluster, endpoint):
     cluster.execute("CONFIG", "SET", "cluster-announce-hostname", "localhost")
@@ -124,6 +126,7 @@ async def test_cluster_that_announces_names_or_no_hosts(cluster, endpoint):
         await check()
 
 
+@pytest.mark.full
 async def test_sentinel_that_announces_names(sentinels):
     for setting in ("resolve-hostnames", "announce-hostnames"):
         sentinels.sentinel.execute("SENTINEL", "CONFIG", "SET", setting, "yes")
@@ -132,6 +135,7 @@ async def test_sentinel_that_announces_names(sentinels):
         await check()
 
 
+@pytest.mark.full
 async def test_failover_with_client_certificates_and_certificates_for_addresses():
     with certified(RedisSentinels, LOOPBACK, tls_auth_clients="yes") as group:
         async with program(group.url, tls_of(group, cert_file=group.primary.cert_file)) as check:

@@ -59,6 +59,7 @@ class Returning:
     def changed(self, state: SubscriptionState) -> None: ...
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
 async def test_what_is_put_back_while_a_claim_is_under_way_keeps_its_place(mq: AceMQ) -> None:
     await mq.send_many("q", range(500))

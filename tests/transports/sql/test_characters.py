@@ -58,6 +58,7 @@ of_postgresql = [f"{encoding} {driver}" for encoding in ENCODINGS for driver in 
 every = pytest.mark.parametrize("url", ["sqlite", "mariadb", *of_postgresql], indirect=True)
 
 
+@pytest.mark.full
 @every
 async def test_any_text_in_headers_and_properties_arrives(mq: AceMQ) -> None:
     await mq.send("q", 1, headers={HARD: HARD, "deep": [{HARD: HARD}]}, reply_to="für €", ordering_key="😀")
@@ -66,6 +67,7 @@ async def test_any_text_in_headers_and_properties_arrives(mq: AceMQ) -> None:
     assert (found.reply_to, found.delivery.ordering_key) == ("für €", "😀")
 
 
+@pytest.mark.full
 @every
 async def test_an_error_of_any_text_is_retried_and_dead_lettered(mq: AceMQ) -> None:
     runs: list[int] = []
@@ -87,6 +89,7 @@ async def has(mq: AceMQ, queue: str, ready: int) -> bool:
     return (await mq.depth(queue)).ready == ready
 
 
+@pytest.mark.full
 @every
 async def test_a_routing_key_that_has_no_place_refuses_its_message_alone(
     mq: AceMQ, request: pytest.FixtureRequest
@@ -205,6 +208,7 @@ async def test_the_outbox_keeps_names_of_any_text_over_any_connection(mq: AceMQ,
     await engine.dispose()
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["mariadb", "UTF8 asyncpg", "LATIN1 asyncpg", "LATIN1 psycopg"], indirect=True)
 async def test_ids_of_any_text_are_claimed_once(mq: AceMQ, url: str) -> None:
     engine = create_async_engine(url.partition("?")[0]) if "+" in url else engine_for(url)
@@ -236,6 +240,7 @@ asyncio.run(main(*sys.argv[1:]))
 """
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["sqlite", "mariadb", "UTF8 asyncpg"], indirect=True)
 async def test_the_released_version_and_this_one_read_each_others_text(mq: AceMQ, url: str, released: Path) -> None:
     async def old(verb: str) -> str:

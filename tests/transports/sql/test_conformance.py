@@ -22,8 +22,6 @@ from tests.services import Database, MariaDB, PostgreSQL
 from tests.services.databases import with_login
 from tests.transports.sql.killed_transport import simulate_kill
 
-pytestmark = pytest.mark.timeout(150)
-
 STEP = timedelta(milliseconds=500)
 """Twice that is the shortest lease."""
 WIPED = ("message", "binding", "exclusive", "owner", "exchange", "queue")
@@ -94,6 +92,7 @@ async def transaction_on(url: str, driver: str) -> AsyncGenerator[Mine]:
     await engine.dispose()
 
 
+@pytest.mark.full
 class TestSQLite(TransportConformance):
     label = "sqlite"
     one_writer = True
@@ -191,6 +190,7 @@ class OnServer(TransportConformance):
         raise Impossible("a database accepts messages as long as there is disk space")
 
 
+@pytest.mark.full
 class TestPostgreSQL(OnServer):
     label = "postgresql"
     driver = "postgresql+asyncpg"
@@ -208,6 +208,7 @@ class TestPostgreSQL(OnServer):
         return postgresql_of_module
 
 
+@pytest.mark.full
 class TestMariaDB(OnServer):
     label = MariaDB.scheme
     driver = f"{MariaDB.scheme}+asyncmy"

@@ -11,6 +11,7 @@ import weakref
 from collections.abc import Callable
 from contextlib import ExitStack
 
+import pytest
 import sqlalchemy as sa
 
 import acemq
@@ -23,6 +24,7 @@ from tests.waiting import until, until_async
 OURS = "SELECT count(*) FROM pg_stat_activity WHERE datname = '{}' AND pid <> pg_backend_pid()"
 
 
+@pytest.mark.full
 async def test_there_are_no_more_than_may_be_whatever_goes_on_at_once(
     postgresql: PostgreSQL, postgres_url: str
 ) -> None:
@@ -67,6 +69,7 @@ async def test_of_one_that_is_closed_nothing_is_kept(postgres_url: str) -> None:
     await until(is_gone, within=3)
 
 
+@pytest.mark.full
 async def test_what_is_kept_in_hand_makes_room_for_transactions(postgres_url: str) -> None:
     def sleeping(seconds: float) -> Callable[[sa.Connection], object]:
         return lambda connection: connection.execute(sa.text(f"SELECT pg_sleep({seconds})"))

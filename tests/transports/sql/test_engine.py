@@ -36,6 +36,7 @@ def made(url: str) -> str:
     return f"{url}?create_schema=true"
 
 
+@pytest.mark.full
 async def test_messages_go_through_it_and_it_works_on_after_the_close(url: str, engine: AsyncEngine) -> None:
     got: list[int] = []
 
@@ -82,6 +83,7 @@ async def test_its_isolation_level_is_as_it_was(url: str) -> None:
     await engine.dispose()
 
 
+@pytest.mark.full
 async def test_on_postgresql_it_is_listened_through_it(postgres_url: str) -> None:
     """The user of the URL is nobody's: whatever connects, connects as the engine does."""
     engine, got = engine_for(postgres_url), list[int]()

@@ -45,6 +45,7 @@ async def renewed_twice(url: str) -> None:
     await engine.dispose()
 
 
+@pytest.mark.full
 async def test_an_idle_exclusive_consumer_renews_its_right_between_two_looks_for_messages(
     mq: AceMQ, url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -83,6 +84,7 @@ async def test_a_consumer_that_is_cancelled_while_it_starts_leaves_its_exclusive
     await until_async(is_free, within=exclusive.EXCLUSIVE_LEASE_SECONDS / 3)
 
 
+@pytest.mark.full
 async def test_what_was_fetched_behind_a_message_waits_for_it_after_a_fault_while_it_is_settled(
     mq: AceMQ, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -101,6 +103,7 @@ async def test_what_was_fetched_behind_a_message_waits_for_it_after_a_fault_whil
     assert handled == [0, 0, 1, 2, 3, 4]
 
 
+@pytest.mark.full
 async def test_what_was_fetched_behind_a_message_waits_for_the_answer_to_its_acknowledgement(
     mq: AceMQ, url: str, name: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -128,6 +131,7 @@ async def test_what_was_fetched_behind_a_message_waits_for_the_answer_to_its_ack
     assert "too late" not in caplog.text
 
 
+@pytest.mark.full
 async def test_after_an_outage_longer_than_its_right_an_exclusive_consumer_keeps_its_message(
     proxied: Proxied, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -167,6 +171,7 @@ async def test_after_an_outage_longer_than_its_right_an_exclusive_consumer_keeps
             assert begun == [1, 2]
 
 
+@pytest.mark.full
 async def test_who_has_lost_its_queue_in_an_outage_stops_its_handlers_at_once(
     proxied: Proxied, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -249,6 +254,7 @@ async def test_a_renewal_that_meets_the_close_of_its_consumer_does_not_keep_the_
     assert not await is_claimed(mq, "q")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("is_silent", [False, pytest.param(True, marks=pytest.mark.slow)])
 async def test_an_exclusive_consumer_that_is_cut_off_starts_no_message(proxied, monkeypatch, is_silent):
     monkeypatch.setattr(exclusive, "EXCLUSIVE_LEASE_SECONDS", 0.5)
@@ -273,6 +279,7 @@ async def test_an_acknowledgement_outlasts_several_lost_connections(proxied, mon
         assert (losses, (await mq.depth("q")).held) == ([], 0)
 
 
+@pytest.mark.full
 async def test_a_consumer_that_gets_its_queue_back_drops_what_another_has_handled_meanwhile(proxied, monkeypatch):
     monkeypatch.setattr(exclusive, "EXCLUSIVE_LEASE_SECONDS", 0.3)
     begun = []
@@ -300,6 +307,7 @@ async def test_a_consumer_that_gets_its_queue_back_drops_what_another_has_handle
         assert begun == [1, 3]
 
 
+@pytest.mark.full
 async def test_what_was_fetched_behind_a_message_waits_for_it_after_its_lease_alone_has_ended(mq, name):
     begun = []
 
@@ -393,6 +401,7 @@ async def test_a_late_undo_of_a_fetch_does_not_touch_the_messages_that_a_takeove
     assert sink.got[0].deliveries == 2
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("moment", ["is still running", "arrives after the next fetch"])
 async def test_a_fetch_without_an_answer_does_not_change_the_order(proxied, monkeypatch, moment):
     sink, ghosts = Recorder(), []

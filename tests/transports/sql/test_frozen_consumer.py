@@ -43,6 +43,7 @@ def short_limits(monkeypatch):
     monkeypatch.setattr(reconnector, "PROBE_AFTER_SECONDS", 600.0)  # a frozen process closes no socket
 
 
+@pytest.mark.full
 @pytest.mark.usefixtures("short_limits")
 @pytest.mark.parametrize(
     ("module", "step"), [(operations, "fetch_messages"), (exclusive, "acquire_lease"), (operations, "settle")]
@@ -77,6 +78,7 @@ async def test_a_standby_follows_a_consumer_whose_commit_does_not_arrive(proxied
             await asyncio.gather(settling, return_exceptions=True)
 
 
+@pytest.mark.full
 @pytest.mark.usefixtures("short_limits")
 async def test_a_standby_follows_a_consumer_that_froze_in_a_renewal(proxied, monkeypatch):
     """On PostgreSQL a renewal is one statement, so only MariaDB needs the limit."""
@@ -100,6 +102,7 @@ async def test_a_standby_follows_a_consumer_that_froze_in_a_renewal(proxied, mon
         await standby_follows(beside, proxied.proxy, renewing)
 
 
+@pytest.mark.full
 @pytest.mark.usefixtures("short_limits")
 async def test_a_standby_follows_a_consumer_that_froze_as_it_left(proxied):
     happened = set()
@@ -177,6 +180,7 @@ async def test_a_replaced_consumer_leaves_without_waiting_for_the_locks_of_its_s
         assert second.is_held
 
 
+@pytest.mark.full
 @pytest.mark.usefixtures("short_limits")
 async def test_standbys_behind_open_fetches_leave_connections_for_other_work(proxied):
     """The transaction outlasts the lease, like one on PostgreSQL that froze within a statement."""

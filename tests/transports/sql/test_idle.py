@@ -55,6 +55,7 @@ async def locked(url: str) -> AsyncIterator[None]:
     await connection.close()
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("driver", DRIVERS)
 async def test_idle_connections_that_the_server_ended_are_replaced(
     driver: str, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
@@ -115,6 +116,7 @@ async def test_a_listening_connection_that_could_not_be_replaced_at_once_is_repl
         await until(lambda: operations.is_notified, within=10)
 
 
+@pytest.mark.full
 async def test_a_lock_that_all_connections_wait_for_is_no_lost_link(
     postgres_url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

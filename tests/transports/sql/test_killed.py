@@ -83,6 +83,7 @@ async def test_a_consumer_killed_at_each_step_loses_nothing(mq: AceMQ, url: str,
     assert counts.total() - total <= PREFETCH * fell.total()
 
 
+@pytest.mark.full
 async def test_a_consumer_asleep_through_its_lease_settles_nothing(mq: AceMQ, url: str, record: Record) -> None:
     await mq.send_many("q", range(5))
     hold = 6.0  # long enough to be stopped within, on a machine as busy as it may be
@@ -276,6 +277,7 @@ asyncio.run(main())
 """
 
 
+@pytest.mark.full
 async def test_what_a_killed_exclusive_consumer_had_in_hand_comes_first_though_its_lease_goes_on(
     mq: AceMQ, url: str
 ) -> None:

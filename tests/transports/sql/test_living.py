@@ -152,6 +152,7 @@ async def test_a_private_queue_is_its_owners_alone_and_goes_with_it(mq: AceMQ, u
         await runtime_of(mq).transport.pull("mine", most=1, wait=timedelta())
 
 
+@pytest.mark.full
 async def test_a_consumer_in_another_process_is_woken(url: str, mq: AceMQ) -> None:
     script = """
         import asyncio, sys, acemq
@@ -173,6 +174,7 @@ async def test_a_consumer_in_another_process_is_woken(url: str, mq: AceMQ) -> No
         await until(lambda: got == list(range(10)))
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("zone", ["America/New_York", "Asia/Kolkata"])
 async def test_the_zone_of_a_process_moves_nothing(url: str, mq: AceMQ, zone: str) -> None:
     script = """
@@ -269,6 +271,7 @@ async def test_no_answer_to_two_fetches_in_a_row_leaves_no_message_to_its_lease(
     assert (fetched, got) == ([1, 2], [1, 2, 3])
 
 
+@pytest.mark.full
 async def test_a_private_queue_comes_back_after_its_owner_was_away_for_long(
     proxied: Proxied, monkeypatch: pytest.MonkeyPatch, sweeps_at_once: None
 ) -> None:
@@ -295,6 +298,7 @@ async def test_a_private_queue_comes_back_after_its_owner_was_away_for_long(
             await until(lambda: got == [1])
 
 
+@pytest.mark.full
 async def test_who_has_just_connected_leaves_private_queues_to_owners_that_may_come_back(
     mq: AceMQ, url: str, monkeypatch: pytest.MonkeyPatch, sweeps_at_once: None
 ) -> None:

@@ -86,6 +86,7 @@ async def by_command(url):
 everywhere = pytest.mark.parametrize("use", [by_transport, by_job_store, by_command])
 
 
+@pytest.mark.full
 @everywhere
 @pytest.mark.parametrize("query", ["", "?allow_public_key_retrieval=true&charset=utf8mb4&ssl=false&local_infile=off"])
 async def test_the_first_login_of_a_user_succeeds_without_a_warning(use, url, outbox, query, caplog):
@@ -129,6 +130,7 @@ async def test_a_login_over_tls_needs_no_public_key(url):
         assert mq.state.phase is Phase.CONNECTED
 
 
+@pytest.mark.full
 @everywhere
 @pytest.mark.parametrize(
     ("query", "says"),
@@ -164,6 +166,7 @@ async def test_the_job_store_of_a_connection_has_the_options_of_its_url(url):
             await mq.jobs().get("none")
 
 
+@pytest.mark.full
 async def test_a_consumer_goes_on_after_a_restart_has_emptied_the_cache_of_logins(start_mariadb):
     server, got = start_mariadb(), []
     server.execute("CREATE USER shop IDENTIFIED BY 'right-one'; GRANT ALL ON test.* TO shop")
@@ -176,6 +179,7 @@ async def test_a_consumer_goes_on_after_a_restart_has_emptied_the_cache_of_login
             await until(lambda: got == [1])
 
 
+@pytest.mark.full
 async def test_refused_logins_of_a_running_connection_show_in_its_state_and_health(url, user, mariadb, monkeypatch):
     monkeypatch.setattr(reconnecting, "PERMANENT_FAILURE_PAUSE_SECONDS", (0.1, 0.2))
     async with acemq.connect(made(url)) as mq:
@@ -207,6 +211,7 @@ async def test_options_for_tls_check_the_certificate_with_each_version_of_the_dr
     assert (context.verify_mode, context.check_hostname) == (ssl.CERT_REQUIRED, True)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("scheme", ["postgresql", "postgresql+psycopg"])
 async def test_busy_connections_outlast_refused_logins(postgresql, postgres_url, scheme):
     role = postgres_url.rpartition("/")[2]
@@ -220,6 +225,7 @@ async def test_busy_connections_outlast_refused_logins(postgresql, postgres_url,
         assert "not permitted to log in" in mq.state.last_error
 
 
+@pytest.mark.full
 async def test_open_connections_outlast_a_change_of_the_password(url, user, mariadb):
     async with acemq.connect(made(url)) as mq:
         await mq.declare(Topology().queue("q"))
@@ -241,6 +247,7 @@ async def test_postgresql_refuses_an_unknown_user_at_once_with_each_driver(use, 
         await use(with_login(postgres_url, "stranger").replace("postgresql:", f"{scheme}:"))
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("use", [partial(by_transport, within=timedelta(seconds=2)), by_job_store])
 async def test_a_connection_that_cannot_be_opened_is_not_blamed_on_a_value(use, nowhere):
     with pytest.raises(acemq.AcemqError, match="no connection could be opened: the driver cannot encode"):

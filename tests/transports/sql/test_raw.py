@@ -118,6 +118,7 @@ async def test_many_messages_of_an_ordered_queue_follow_the_transaction(mq, hand
     assert [receipt.message_id for receipt in receipts] == [ids[number] for number in range(7)]
 
 
+@pytest.mark.full
 async def test_row_and_message_are_both_there_or_both_not(mq: AceMQ, handle: Handle, url: str) -> None:
     async def both(number: int) -> None:
         await handle.say(f"INSERT INTO business VALUES ({number})")
@@ -145,6 +146,7 @@ async def test_row_and_message_are_both_there_or_both_not(mq: AceMQ, handle: Han
     assert await bodies(mq, "q") == []
 
 
+@pytest.mark.full
 async def test_a_consumer_is_woken_by_the_commit(mq: AceMQ, handle: Handle) -> None:
     got: list[int] = []
 
@@ -173,6 +175,7 @@ async def test_a_send_that_begins_a_transaction_waits_for_another_writer(mq, han
     assert await bodies(mq, "q") == [1]
 
 
+@pytest.mark.full
 async def test_a_queue_that_this_process_has_not_heard_of_is_found(mq: AceMQ, handle: Handle, url: str) -> None:
     async with acemq.connect(url) as other:
         await other.declare(Topology().queue("new"))
@@ -182,6 +185,7 @@ async def test_a_queue_that_this_process_has_not_heard_of_is_found(mq: AceMQ, ha
         assert await bodies(other, "new") == [1]
 
 
+@pytest.mark.full
 async def test_without_a_transaction_it_is_refused_and_nothing_is_written(mq: AceMQ, handle: Handle) -> None:
     with pytest.raises(PublishRefusedError, match="no transaction is in progress"):
         await mq.send("q", 1, transaction=handle.raw)

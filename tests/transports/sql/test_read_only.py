@@ -41,6 +41,7 @@ def let_open_connections_only_read(server: PostgreSQL) -> None:
     server.execute("SELECT pg_reload_conf()")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("is_given", [False, True])
 async def test_connections_that_only_read_are_replaced(
     start_postgresql: Callable[..., PostgreSQL], is_given: bool
@@ -85,6 +86,7 @@ async def test_a_store_leaves_connections_that_only_read(start_postgresql: Calla
     await engine.dispose()
 
 
+@pytest.mark.full
 async def test_a_server_that_only_reads_is_not_connected_to(start_mariadb: Callable[..., MariaDB]) -> None:
     server = start_mariadb()
     url = with_login(server.create_database("mine"), "app")

@@ -4,6 +4,8 @@ import asyncio
 from contextlib import AsyncExitStack, suppress
 from datetime import timedelta
 
+import pytest
+
 import acemq
 from acemq.core.transport import NotConnected
 from acemq.transports.sql import transport
@@ -27,6 +29,7 @@ async def test_connections_that_are_kept_idle_leave_room_to_connect_again(postgr
         assert await database.run(ask) == 1
 
 
+@pytest.mark.full
 async def test_open_ends_at_its_limit_although_the_driver_drops_a_cancellation(monkeypatch):
     attempts = 0
 

@@ -137,6 +137,7 @@ async def test_a_consumer_whose_queue_is_not_in_the_backup_gets_it_again_and_no_
                     assert payment.payload == "payment"
 
 
+@pytest.mark.full
 async def test_a_backup_restored_table_by_table_gives_back_every_declared_queue(tmp_path) -> None:
     file = tmp_path / "messages.db"
     async with acemq.connect(f"sqlite:///{file}", reconnect=QUICK) as mq:
@@ -175,6 +176,7 @@ async def test_a_declaration_whose_answer_was_lost_is_not_taken_for_a_restore(
         assert not await one.exists("old")  # deleted on purpose, and not made again
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["mariadb"], indirect=True)
 @pytest.mark.parametrize("last", ["queue", "binding", "exchange"])
 async def test_whichever_table_is_restored_last_each_queue_gets_its_own_messages(url, mariadb, last):

@@ -27,6 +27,7 @@ from tests.transports.sql.engines import engine_for
 from tests.waiting import until, until_async
 
 
+@pytest.mark.full
 async def test_messages_of_one_batch_with_a_copy_each_keep_what_they_differ_in(mq: AceMQ) -> None:
     await mq.declare(Topology().queue("a", type="classic", priorities=3))
     await mq.declare(Topology().exchange("e").queue("b").bind("b", "e", "to b"))

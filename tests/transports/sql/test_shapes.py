@@ -178,6 +178,7 @@ async def test_under_a_report_that_forgot_to_end_claims_stay_quick_and_in_order(
     await report.close()
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
 async def test_a_snapshot_that_is_held_for_long_is_warned_of_once(
     url: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture

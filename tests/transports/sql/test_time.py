@@ -75,6 +75,7 @@ async def test_a_delay_ends_by_the_servers_clock(both: tuple[AceMQ, AceMQ], engi
         assert due[number][0] <= at < due[number][1] + SLACK
 
 
+@pytest.mark.full
 async def test_no_lease_is_cut_short(both: tuple[AceMQ, AceMQ], engine: AsyncEngine) -> None:
     started: list[int] = []
 
@@ -94,6 +95,7 @@ async def test_no_lease_is_cut_short(both: tuple[AceMQ, AceMQ], engine: AsyncEng
     assert sorted(started) == [0, 1]
 
 
+@pytest.mark.full
 async def test_a_message_expires_by_the_servers_clock(both: tuple[AceMQ, AceMQ], engine: AsyncEngine) -> None:
     expires = 0.0
     for number, mq in enumerate(both):

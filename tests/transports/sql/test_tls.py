@@ -114,6 +114,7 @@ async def uses_it(url: str, tls: Tls) -> None:
             await until(lambda: got == [0, 1, 2])
 
 
+@pytest.mark.full
 async def test_with_its_authority_it_is_accepted_and_messages_flow(secured: Secured) -> None:
     await uses_it(secured.url, Tls(ca_file=secured.ca_file))
 
@@ -174,6 +175,7 @@ async def test_without_tls_a_user_who_must_have_it_is_refused(secured_mariadb: S
         await mq.declare(Topology().queue("q"))
 
 
+@pytest.mark.full
 async def test_tls_in_the_url_of_mariadb_serves_the_transport_and_its_job_store(secured_mariadb: Secured) -> None:
     url = with_login(secured_mariadb.url, f"{USER.user}:{USER.password}")  # this user must have TLS
     async with acemq.connect(f"{url}&ssl_ca={secured_mariadb.ca_file}") as mq, mq.jobs() as jobs:
@@ -181,6 +183,7 @@ async def test_tls_in_the_url_of_mariadb_serves_the_transport_and_its_job_store(
     await is_refused_at_once(acemq.connect(f"{url}&ssl=true", connect_timeout=PATIENT), "ca_file")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("kind", ["postgres_url", "mariadb_url"])
 async def test_a_server_without_tls_is_not_spoken_to_in_the_clear(kind: str, request: pytest.FixtureRequest) -> None:
     if kind == "mariadb_url" and MariaDB.scheme == "mysql":  # which makes itself a certificate
@@ -230,6 +233,7 @@ def as_hosters_write(secured: Secured, scheme: str, query: str) -> str:
     return f"{scheme or secured.url.partition('://')[0]}://{rest}&pool=3&{query.format(ca=secured.ca_file)}"
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("server", "scheme", "query"),
     [
@@ -274,6 +278,7 @@ async def test_all_check_the_certificate_as_the_url_asks(server, query, says, re
             await use(url)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(("server", "query"), [("strict_postgres", "sslmode=require"), ("secured_mariadb", "poll=2")])
 async def test_all_take_tls_and_ask_again_for_a_password_that_has_expired(server, query, request) -> None:
     secured = request.getfixturevalue(server)

@@ -169,6 +169,7 @@ _COMMITS_EACH = {"sqlite": {"isolation_level": None}, "mariadb": {"autocommit": 
 """What a driver is told."""
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("by", ["engine", "connection", "driver"])
 async def test_a_session_or_connection_in_autocommit_mode_is_refused(mq: AceMQ, url: str, by: str) -> None:
     database = database_of(url)
@@ -284,6 +285,7 @@ async def test_a_program_without_an_event_loop_commits_row_and_message_together(
     assert await bodies(mq, "q") == [1, 10, 100, 3, 30, 300, 7]
 
 
+@pytest.mark.full
 async def test_a_batch_in_a_transaction_is_written_in_order(mq: AceMQ, engine: AsyncEngine) -> None:
     async with engine.begin() as connection:
         receipts = await mq.send_many("q", range(1200), transaction=connection, delay=timedelta())

@@ -88,6 +88,7 @@ def failing(database: str) -> Iterator[Counter[object]]:
             event.remove(sa.Engine, "before_cursor_execute", fail)
 
 
+@pytest.mark.full
 async def test_what_goes_by_is_done_again_and_reaches_nobody(
     mq: AceMQ, url: str, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -135,6 +136,7 @@ async def test_a_fetch_that_is_done_again_finds_what_it_has_taken_before(mq: Ace
     assert [each.payload for each in pulled] == [1, 2, 3]
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 async def test_a_file_that_another_holds_for_three_seconds_delays_and_does_not_fail(mq: AceMQ, url: str) -> None:
     handled: list[int] = []
@@ -154,6 +156,7 @@ async def test_a_file_that_another_holds_for_three_seconds_delays_and_does_not_f
     assert Counter(handled) == dict.fromkeys(range(200), 1)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 async def test_a_file_that_another_holds_is_waited_for_and_not_taken_for_lost(
     mq: AceMQ, url: str, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch

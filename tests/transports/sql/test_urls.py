@@ -69,6 +69,7 @@ async def test_a_store_takes_create_schema_from_its_url(tmp_path):
             pass
 
 
+@pytest.mark.full
 async def test_the_host_may_stand_in_the_query(postgres_url):
     url = sa.make_url(postgres_url)
     hostless = f"postgres://{url.username}@/{url.database}?host={url.host}&port={url.port}&create_schema=true"

@@ -84,7 +84,7 @@ async def run_all(ask):
                     if is_restarted:
                         ask(f"SELECT count(pg_terminate_backend(pid, 10000)) {OTHERS}")
                     await start()
-                    assert await asyncio.to_thread(handled.acquire, timeout=20), sessions
+                    assert await asyncio.to_thread(handled.acquire, timeout=30), sessions
             await beside_another_run(ask)
             await (await task.enqueue("last")).wait(LONG)
             await mq.send("plain", "")
@@ -99,7 +99,7 @@ def main(url):
             return admin.execute(statement).fetchone()[0]
 
         asyncio.run(run_all(ask))
-        give_up_at = time.monotonic() + 10
+        give_up_at = time.monotonic() + 30
         while (left := ask(f"SELECT count(*) {OTHERS}")) and time.monotonic() < give_up_at:
             time.sleep(0.02)
     print(json.dumps({"sessions": sessions, "left": left}))

@@ -43,6 +43,7 @@ def spawn(redis_url, workers):
     return lambda **plan: workers.run("tests.jobs.schedules.program", Plan(redis_url, workers.record, **plan))
 
 
+@pytest.mark.full
 @cases(
     killed.test_worker_killed_at_each_step_loses_no_job_and_repeats_only_idempotent_ones,
     surroundings.test_a_due_time_is_the_same_instant_in_every_zone_of_the_process,

@@ -27,6 +27,7 @@ async def until_up(jobs):
     await until_async(responds)
 
 
+@pytest.mark.full
 async def test_script_flush_client_kill_and_sigkill_amid_2000_jobs_lose_none_and_repeat_none(cluster, redis_server):
     """JC-05. A handler causes each fault, so that it comes while jobs run."""
     faults = [
@@ -124,6 +125,7 @@ async def test_a_worker_whose_channel_was_cut_misses_no_job_and_listens_again(cl
             assert await end_of(await cluster.tasks.once.enqueue()) == ("succeeded", 1)
 
 
+@pytest.mark.full
 async def test_a_worker_without_the_right_to_the_channel_polls(cluster, redis_server, caplog):
     redis_server.execute("ACL", "SETUSER", "default", "resetchannels")
     async with (await cluster.program()).jobs.work("default", **ONLY_NOTIFICATIONS):
@@ -131,6 +133,7 @@ async def test_a_worker_without_the_right_to_the_channel_polls(cluster, redis_se
         assert await end_of(await cluster.tasks.once.enqueue()) == ("succeeded", 1)
 
 
+@pytest.mark.full
 async def test_probes_of_an_open_breaker_need_no_poll_and_touch_no_other_job(cluster):
     """JC-38"""
     calls = []

@@ -213,6 +213,7 @@ async def test_the_retention_leaves_only_the_records_of_names(bench, redis_serve
     assert left == {"store:layout", "store:counts", "queues", "queue:q", "task:t", "rates", "rate:queue:q"}
 
 
+@pytest.mark.full
 async def test_the_commands_of_a_batch_do_not_grow_with_the_backlog(bench, redis_server):
     async def commands():
         await bench.add(200)
@@ -228,6 +229,7 @@ async def test_the_commands_of_a_batch_do_not_grow_with_the_backlog(bench, redis
     assert await commands() == few < 100
 
 
+@pytest.mark.full
 async def test_a_fetch_of_large_jobs_is_cut_short(bench):
     await bench.add(20, payload="x" * 1_000_000)
     assert [len(await bench.fetch(100)) for _ in range(2)] == [16, 4]

@@ -51,6 +51,7 @@ class OnDatabase(JobStoreConformance):
         return sync_engine(self.url)
 
 
+@pytest.mark.full
 class TestSqlite(OnDatabase):
     label = "jobs on SQLite"
     one_writer = True
@@ -115,6 +116,7 @@ class OnServer(OnDatabase):
         return self.store(faults.url, clock=clock), faults
 
 
+@pytest.mark.full
 class TestPostgresql(OnServer):
     label = "jobs on PostgreSQL"
 
@@ -123,6 +125,7 @@ class TestPostgresql(OnServer):
         self.use(postgresql, on_postgresql)
 
 
+@pytest.mark.full
 class TestMariadb(OnServer):
     label = f"jobs on {MariaDB.title}"
 

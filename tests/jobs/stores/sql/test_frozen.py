@@ -76,6 +76,7 @@ async def test_a_job_is_recovered_from_a_worker_that_froze_after_preparing_a_sta
     await check_that_it_fails(beating, proxy)
 
 
+@pytest.mark.full
 @pytest.mark.usefixtures("no_patience")
 @pytest.mark.parametrize("connection", ["kept", "borrowed"])
 async def test_jobs_are_taken_from_a_worker_that_froze_while_receiving_them(

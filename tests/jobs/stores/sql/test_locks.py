@@ -1,16 +1,13 @@
 """Transactions of the application that stay open beside a worker."""
 
 import asyncio
-from datetime import timedelta
 
 import pytest
 import sqlalchemy as sa
 
 from acemq import DbJobStore, Dedupe, JobContext, Jobs, Until
 from tests.jobs.databases import async_engine, new_database
-from tests.waiting import until, until_async
-
-LIMIT = timedelta(seconds=20)
+from tests.waiting import LIMIT, until, until_async
 
 
 @pytest.fixture(params=["postgresql", "mariadb"])
@@ -28,6 +25,7 @@ def transaction(url):
     return async_engine(url, poolclass=sa.NullPool, isolation_level="READ COMMITTED").begin()
 
 
+@pytest.mark.full
 async def test_one_locked_job_does_not_stop_the_heartbeats_of_its_worker(url, jobs):
     runs, may_end = [], asyncio.Event()
 

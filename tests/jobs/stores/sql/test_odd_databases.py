@@ -59,6 +59,7 @@ async def test_a_database_that_cannot_store_each_error_is_refused(encoded):
     assert "ENCODING 'UTF8'" in await refusal_of(encoded("LATIN1"))
 
 
+@pytest.mark.full
 async def test_a_database_without_an_encoding_stores_each_character(encoded):
     assert await errors_of(DbJobStore(encoded("SQL_ASCII"), create_schema=True), ["5 € 😀"]) == ["5 € 😀"]
 
@@ -108,6 +109,7 @@ def test_a_missing_driver_names_its_extra(monkeypatch):
         DbJobStore("postgresql://host/shop")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("database", ["sqlite", "postgresql"])
 async def test_rows_that_were_edited_by_hand_stop_neither_their_queue_nor_its_list(request, database):
     url = new_database(request, database)

@@ -34,6 +34,7 @@ async def engine(cluster_url):
     await engine.dispose()
 
 
+@pytest.mark.full
 @on(*SERVERS)
 async def test_a_job_that_ends_during_an_open_enqueue_waits_for_nothing_and_strands_nothing(bench, engine):
     """JC-41."""
@@ -54,6 +55,7 @@ async def test_a_job_that_ends_during_an_open_enqueue_waits_for_nothing_and_stra
         await work_off(bench)
 
 
+@pytest.mark.full
 @on(*SERVERS)
 async def test_jobs_that_are_enqueued_during_an_open_finish_run_after_its_commit(bench, engine):
     """JC-10."""
@@ -74,6 +76,7 @@ async def test_jobs_that_are_enqueued_during_an_open_finish_run_after_its_commit
         assert await work_off(bench) == [ids]
 
 
+@pytest.mark.full
 async def test_one_transaction_finishes_a_job_and_enqueues_its_successors(bench, engine):
     (first,) = await bench.add(lock="a")
     (waiting,) = await bench.add(after=(first,))
@@ -90,6 +93,7 @@ async def test_one_transaction_finishes_a_job_and_enqueues_its_successors(bench,
     assert await work_off(bench) == [[waiting, second.id], [third.id]]
 
 
+@pytest.mark.full
 @on(*SERVERS)
 async def test_a_dependency_is_refused_only_if_the_transaction_could_see_it(bench, engine):
     orphan = bench.job(after=("unknown",))
@@ -105,6 +109,7 @@ async def test_a_dependency_is_refused_only_if_the_transaction_could_see_it(benc
     await bench.store.purge(Place.DEAD, [orphan.id], OPERATOR)
 
 
+@pytest.mark.full
 async def test_plain_jobs_cause_no_statement_for_locks_or_dependencies(bench):
     def note(connection, cursor, statement, *rest):
         statements.append(statement)
@@ -122,6 +127,7 @@ async def test_plain_jobs_cause_no_statement_for_locks_or_dependencies(bench):
     assert all("job_subqueues" in each for each in statements if "job_followups" in each)
 
 
+@pytest.mark.full
 async def test_the_repair_releases_the_jobs_behind_one_that_was_deleted_by_hand(bench, cluster_url):
     first, second = await bench.add(2, lock="a")
     (waiting,) = await bench.add(after=(first,), after_end=True)
@@ -185,6 +191,7 @@ async def requeue_and_work_off(bench):
     assert await rows_of(bench, Place.DEAD) == []
 
 
+@pytest.mark.full
 @on("sqlite", slow=SERVERS)
 async def test_random_steps_have_the_same_effect_as_in_memory(bench):
     """JC-68."""
@@ -264,6 +271,7 @@ async def test_concurrent_steps_of_every_kind_strand_no_job(bench, engine):
     assert (await bench.store.count(Place.ARCHIVE, JobFilter(), 100_000)).value == len(jobs)
 
 
+@pytest.mark.full
 @on(*SERVERS)
 async def test_a_job_whose_dependency_was_committed_too_late_runs_after_a_requeue(bench, engine):
     parent = bench.job()

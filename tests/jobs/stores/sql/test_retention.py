@@ -1,5 +1,6 @@
 """Each transaction of the retention does a bounded amount of work."""
 
+import pytest
 import sqlalchemy as sa
 
 from acemq import Jobs, Place, Retention
@@ -9,6 +10,7 @@ from tests.jobs.cluster import on
 from tests.jobs.databases import execute
 
 
+@pytest.mark.full
 async def test_jobs_with_many_steps_are_deleted_in_several_transactions(opened, cluster_url, monkeypatch):
     monkeypatch.setattr("acemq.jobs.stores.sql.retaining.MAX_DETAILS_PER_TRANSACTION", 3)
     bench = await opened(cluster_url)

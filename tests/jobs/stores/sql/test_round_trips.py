@@ -106,6 +106,7 @@ async def trips_of_each_call(bench, trips, size, name):
     return used
 
 
+@pytest.mark.full
 async def test_round_trips_do_not_grow_with_the_batch(counted, opened):
     url, trips = counted
     bench = await opened(url)
@@ -114,6 +115,7 @@ async def test_round_trips_do_not_grow_with_the_batch(counted, opened):
     assert {name: (few[name], many[name]) for name in few if many[name] > few[name] + (MANY - FEW) / 2} == {}
 
 
+@pytest.mark.full
 async def test_later_calls_add_nothing_to_the_engines_cache_of_statements(cluster_url, opened):
     """A value in the text of a statement would push the program's own statements out of that cache."""
     bench, compiled = await opened(cluster_url), []

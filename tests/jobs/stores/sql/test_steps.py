@@ -46,6 +46,7 @@ async def work_off(store, most):
     return [run.id for run in runs]
 
 
+@pytest.mark.full
 async def test_first_job_of_a_task_in_an_open_transaction_delays_no_other(store, url):
     async with transaction(url) as within:
         await store.insert_in(within, [job(1)])
@@ -55,6 +56,7 @@ async def test_first_job_of_a_task_in_an_open_transaction_delays_no_other(store,
     assert sorted(await work_off(store, 5) + await work_off(store, 5)) == ["1", "3"]
 
 
+@pytest.mark.full
 async def test_insert_that_waits_for_a_dedupe_key_delays_no_other(store, url):
     key = Dedupe("k", Until.DONE)
     async with transaction(url) as within:
@@ -64,6 +66,7 @@ async def test_insert_that_waits_for_a_dedupe_key_delays_no_other(store, url):
     assert [(each.id, each.was_new) for each in await waiting] == [("1", False)]
 
 
+@pytest.mark.full
 async def test_locked_job_does_not_hide_those_of_other_tasks(store, url):
     await store.insert([job(1, "a"), job(2, "b")])
     async with transaction(url) as within:
@@ -78,12 +81,14 @@ async def test_of_inserts_that_share_a_commit_only_the_refused_one_fails(store):
     assert [isinstance(each, Exception) for each in results] == [False, True, False]
 
 
+@pytest.mark.full
 @on_postgresql
 async def test_time_before_1970_means_now(store):
     await store.insert([job(1, run_at=datetime(1960, 1, 1, tzinfo=UTC))])
     assert await work_off(store, 1) == ["1"]
 
 
+@pytest.mark.full
 @on_postgresql
 async def test_job_that_commits_late_is_fetched_while_the_backlog_lasts(store, url):
     numbers = iter(range(1_000_000))
@@ -98,6 +103,7 @@ async def test_job_that_commits_late_is_fetched_while_the_backlog_lasts(store, u
     await until_async(late_one_is_next)
 
 
+@pytest.mark.full
 @on_postgresql
 async def test_burst_into_empty_tables_beside_an_old_snapshot_is_not_read_again_and_again(store, url, monkeypatch):
     monkeypatch.setattr("acemq.jobs.stores.sql.bookmarks.BOOKMARK_SECONDS", 600)
@@ -133,6 +139,7 @@ async def test_pool_of_the_application_never_gets_the_settings_of_the_store(url,
     await engine.dispose()
 
 
+@pytest.mark.full
 @on_postgresql
 async def test_idle_fetches_beside_an_old_snapshot_skip_finished_jobs_and_still_find_a_late_one(
     store, url, monkeypatch
@@ -153,6 +160,7 @@ async def test_idle_fetches_beside_an_old_snapshot_skip_finished_jobs_and_still_
     await until_async(finds_a_job)
 
 
+@pytest.mark.full
 @on_postgresql
 async def test_first_try_of_an_insert_that_arrives_after_the_end_stores_nothing(store, url, monkeypatch):
     sent, fetch = [], asyncpg.Connection.fetch
@@ -170,6 +178,7 @@ async def test_first_try_of_an_insert_that_arrives_after_the_end_stores_nothing(
     assert await work_off(store, 1) == []
 
 
+@pytest.mark.full
 @on_postgresql
 async def test_job_that_was_stored_twice_can_end_twice(store, url):
     await store.insert([job(1)])
@@ -180,6 +189,7 @@ async def test_job_that_was_stored_twice_can_end_twice(store, url):
     assert execute(url, "SELECT id FROM acemq_jobs") == []
 
 
+@pytest.mark.full
 @on_postgresql
 async def test_copy_of_the_tables_is_another_database(store, url):
     copy = DbJobStore(url, schema="copy")
@@ -191,6 +201,7 @@ async def test_copy_of_the_tables_is_another_database(store, url):
             await store.insert_in(within, [job(1)])
 
 
+@pytest.mark.full
 async def test_second_address_of_the_database_is_accepted_before_the_store_is_open(store, url):
     unopened = DbJobStore(url)
     async with transaction(changed(url, host="127.1")) as within:
@@ -199,6 +210,7 @@ async def test_second_address_of_the_database_is_accepted_before_the_store_is_op
     assert await work_off(store, 1) == ["1"]
 
 
+@pytest.mark.full
 async def test_victim_of_a_deadlock_gets_the_error_of_its_driver(store, url):
     both = asyncio.Barrier(2)
 
@@ -212,6 +224,7 @@ async def test_victim_of_a_deadlock_gets_the_error_of_its_driver(store, url):
     assert isinstance(error, sa.exc.DBAPIError)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["mariadb"], indirect=True)
 async def test_job_is_finished_in_a_snapshot_from_before_it(url, opened):
     bench = await opened(url)
@@ -223,6 +236,7 @@ async def test_job_is_finished_in_a_snapshot_from_before_it(url, opened):
     assert execute(url, "SELECT id FROM acemq_jobs UNION SELECT job_id FROM acemq_job_dedupe_keys") == []
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("url", ["mariadb"], indirect=True)
 async def test_completed_key_stays_out_of_the_log(url, opened, caplog):
     bench = await opened(url)
@@ -233,6 +247,7 @@ async def test_completed_key_stays_out_of_the_log(url, opened, caplog):
     assert "amy@" not in caplog.text
 
 
+@pytest.mark.full
 async def test_jobs_finished_on_one_connection_share_a_row_of_the_series(url, opened):
     bench = await opened(url)
     await bench.add(3)

@@ -37,6 +37,7 @@ async def check_that_jobs_run(bench):
     assert [await bench.state(job) for job in jobs] == [JobState.SUCCEEDED] * 2
 
 
+@pytest.mark.full
 async def test_missing_tables_are_named_and_newer_ones_are_refused(url, opened):
     with pytest.raises(SchemaMissingError, match=r"'acemq_jobs'.*acemq jobs schema"):
         await opened(url, create_schema=False)
@@ -52,6 +53,7 @@ async def test_missing_tables_are_named_and_newer_ones_are_refused(url, opened):
             await call()
 
 
+@pytest.mark.full
 async def test_a_migration_by_alembic_makes_tables_that_work(url, opened):
     metadata = sa.MetaData()
     DbJobStore(url).tables(metadata)
@@ -63,6 +65,7 @@ async def test_a_migration_by_alembic_makes_tables_that_work(url, opened):
     await check_that_jobs_run(await opened(url, create_schema=False))
 
 
+@pytest.mark.full
 async def test_the_printed_statements_make_tables_that_work(url, opened):
     execute(url, *job_tables_sql(sa.make_url(url).get_backend_name()).split(";")[:-1])
     await check_that_jobs_run(await opened(url, create_schema=False))
@@ -73,6 +76,7 @@ def test_the_printed_statements_create_their_schema_first(dialect, quoted):
     assert job_tables_sql(dialect, schema="order").startswith(f"CREATE SCHEMA IF NOT EXISTS {quoted};")
 
 
+@pytest.mark.full
 @on("postgresql")
 async def test_a_reserved_word_is_a_schema_and_the_longest_prefix_fits_with_each_driver(url, opened):
     engines = (url, changed(url, drivername="postgresql+psycopg"), sync_engine(url, poolclass=sa.NullPool))
@@ -124,6 +128,7 @@ async def test_a_full_file_refuses_the_whole_batch_and_works_again_with_room(url
     await check_that_jobs_run(bench)
 
 
+@pytest.mark.full
 @on("postgresql")
 async def test_notifications_come_again_after_their_connection_was_lost(url, opened):
     worker, producer = await opened(url, clock=None), await opened(url)
@@ -136,6 +141,7 @@ async def test_notifications_come_again_after_their_connection_was_lost(url, ope
     assert await worker.store.wait(["q"], MINUTE, since=seen)
 
 
+@pytest.mark.full
 @on("postgresql")
 async def test_the_rights_to_read_and_write_rows_are_enough(url, opened):
     await opened(url)
@@ -174,6 +180,7 @@ async def test_the_jobs_of_a_worker_that_stopped_inside_a_transaction_are_recove
     assert lost.value.transient
 
 
+@pytest.mark.full
 @on("mariadb")
 async def test_a_connection_of_the_application_keeps_its_settings(url, opened):
     engine = sync_engine(url, pool_size=1, max_overflow=0)
@@ -186,6 +193,7 @@ async def test_a_connection_of_the_application_keeps_its_settings(url, opened):
     engine.dispose()
 
 
+@pytest.mark.full
 async def test_tables_that_lack_a_column_are_refused_and_not_changed(url, opened):
     store = (await opened(url)).store
     execute(url, "ALTER TABLE acemq_jobs_done DROP COLUMN lock_key")

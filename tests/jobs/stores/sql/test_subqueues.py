@@ -24,6 +24,7 @@ def tasks_after(bench, cluster_url):
     return tasks_after
 
 
+@pytest.mark.full
 async def test_unused_rows_are_deleted_and_missing_ones_restored(bench, cluster_url, tasks_after):
     for task in ("done", "running", "t"):
         await bench.add(task=task)
@@ -38,6 +39,7 @@ async def test_unused_rows_are_deleted_and_missing_ones_restored(bench, cluster_
     assert await bench.fetch()
 
 
+@pytest.mark.full
 @on(*SERVERS)
 async def test_a_job_that_commits_after_its_subqueue_seemed_unused_is_fetched(bench, cluster_url, tasks_after):
     await bench.add()

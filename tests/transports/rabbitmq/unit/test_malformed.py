@@ -306,6 +306,7 @@ async def test_confirms_of_what_was_never_published_change_nothing() -> None:
 # Memory
 
 
+@pytest.mark.full
 async def test_a_frame_that_comes_byte_by_byte_is_kept_once() -> None:
     rig = Rig()
     whole = b"".join(content(HANDLED, deliver(), b"x" * 100_000, split=100_000))
@@ -322,6 +323,7 @@ async def test_a_frame_that_comes_byte_by_byte_is_kept_once() -> None:
     assert rig.ours.seen[-1][1] == b"x" * 100_000
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("part", [b"", b"x"])
 async def test_bodies_in_the_smallest_pieces_cost_their_bytes_and_no_more(part: bytes) -> None:
     rig = Rig()

@@ -135,6 +135,7 @@ def test_the_schema_of_postgresql_qualifies_tables_and_no_index() -> None:
     assert 'CREATE INDEX acemq_message_ready ON "shop".acemq_message' in printed
 
 
+@pytest.mark.full
 def test_the_tables_are_printed_by_a_command() -> None:
     command = [sys.executable, "-W", "error", "-m", "acemq.transports.sql.schema"]
     done = subprocess.run([*command, "postgresql"], capture_output=True, text=True, check=True)

@@ -1,0 +1,33 @@
+"""What a part of the package loads. The import contracts in `pyproject.toml` check what it names."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import acemq
+
+OUTBOX = """
+import asyncio, sys, acemq
+
+async def main():
+    async with acemq.connect("memory://") as mq:
+        await mq.declare(acemq.Topology().queue("orders"))
+        async with mq.outbox(acemq.MemoryOutboxStore()).relay():
+            acemq.DbOutboxStore, acemq.DbIdempotencyStore, acemq.RedisIdempotencyStore
+
+asyncio.run(main())
+print(*(module.__name__ for module in list(sys.modules.values())))
+"""
+
+
+def test_an_outbox_loads_no_code_of_jobs():
+    loaded = subprocess.run([sys.executable, "-c", OUTBOX], capture_output=True, text=True, check=True).stdout.split()
+
+    assert "acemq.stores.sql.outbox" in loaded
+    assert [name for name in loaded if name.startswith("acemq.jobs")] == []
+
+
+def test_the_top_of_the_package_stays_short():
+    entries = [path for path in Path(acemq.__file__).parent.iterdir() if path.name not in ("__pycache__", "py.typed")]
+
+    assert len(entries) <= 22
