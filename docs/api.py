@@ -83,14 +83,23 @@ def api(subject: str) -> str:
     return table(("name", "what it is"), rows)
 
 
+PACKAGES = "core patterns jobs transports polling stores app ops cli deck contrib testing _drivers _util"
+"""The folders of `acemq` in the order of the design: the core, what builds on it, its backends, tools and helpers."""
+
+
 def packages() -> str:
-    """The folders of the package with the first sentence of their docstrings."""
-    found = sorted((ROOT / "acemq").glob("[a-z_]*/__init__.py"))
-    rows = (
-        (f"`acemq/{file.parent.name}`", first_sentence(ast.get_docstring(ast.parse(file.read_text())) or ""))
-        for file in found
-    )
-    return table(("package", "contains"), rows)
+    """The folders of the package with their sizes and the first sentence of their docstrings."""
+    rows = []
+    for name in PACKAGES.split():
+        docstring = ast.get_docstring(_parsed(f"acemq/{name}/__init__.py")) or ""
+        rows.append((f"`acemq/{name}`", _size(ROOT / "acemq" / name), first_sentence(docstring)))
+    return table(("package", "lines of Python", "contains"), rows)
+
+
+def _size(folder: Path) -> str:
+    """Lines of Python, rounded to thousands, so that a small change seldom makes the page out of date."""
+    lines = sum(file.read_bytes().count(b"\n") for file in folder.rglob("*.py"))
+    return "under 1,000" if lines < 1000 else f"{round(lines, -3):,}"
 
 
 def definition(name: str) -> tuple[str, str]:
