@@ -171,6 +171,7 @@ async def test_ten_hanging_threads_stop_plain_functions_until_they_return(sim, c
 
 
 @pytest.mark.full
+@pytest.mark.real_time
 async def test_a_blocked_event_loop_is_logged_while_it_is_blocked(sim, caplog):
     """JC-26"""
 
