@@ -9,6 +9,8 @@ from collections.abc import AsyncIterator
 
 import pytest
 
+from tests.waiting import LIMIT_SECONDS
+
 
 @pytest.fixture(autouse=True)
 async def nothing_left_behind(caplog: pytest.LogCaptureFixture) -> AsyncIterator[None]:
@@ -17,7 +19,7 @@ async def nothing_left_behind(caplog: pytest.LogCaptureFixture) -> AsyncIterator
     await asyncio.sleep(0)
     left = asyncio.all_tasks() - {asyncio.current_task()}
     if left:
-        _, left = await asyncio.wait(left, timeout=0.5)  # aiormq tidies up behind a connection that has ended
+        _, left = await asyncio.wait(left, timeout=LIMIT_SECONDS)  # aiormq tidies up behind a connection that has ended
     assert not left, f"tasks left: {left}"
     gc.collect()
     for record in [*caplog.get_records("setup"), *caplog.get_records("call"), *caplog.get_records("teardown")]:

@@ -11,6 +11,7 @@ import pytest
 from acemq.transports.base.coalescer import Coalescer
 
 
+@pytest.mark.virtual_time
 async def test_each_call_is_given_up_when_its_own_time_is_over_and_no_other() -> None:
     release = asyncio.Event()
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from contextlib import asynccontextmanager
 from datetime import timedelta
 
@@ -12,16 +11,10 @@ from acemq.core.transport import ApplyMode, Settlement, Verb
 from acemq.testing.conformance.timing import Waiter
 from acemq.testing.conformance.workbench import RecordingSink, outgoing
 from acemq.transports.aws import transport
+from tests.waiting import LIMIT
 
 SECOND = timedelta(seconds=1)
-PATIENCE = 60 * SECOND
 QUICK = Backoff(first=SECOND / 20, ceiling=SECOND / 20)
-
-
-async def eventually(condition):
-    async with asyncio.timeout(PATIENCE.total_seconds()):
-        while not condition():
-            await asyncio.sleep(0.01)
 
 
 class Client:
@@ -34,10 +27,10 @@ class Client:
     async def queue(self, name="q", **options):
         await self.declare(Topology().queue(name, **options))
 
-    async def publish(self, *messages, within=PATIENCE):
+    async def publish(self, *messages, within=LIMIT):
         return await self.transport.publish(messages, within=within)
 
-    async def outcomes(self, *messages, within=PATIENCE):
+    async def outcomes(self, *messages, within=LIMIT):
         return [result.outcome for result in await self.publish(*messages, within=within)]
 
     async def send(self, *bodies, to="q", **fields):
@@ -46,7 +39,7 @@ class Client:
     async def take(self, count, queue="q", **options):
         taken = []
         while len(taken) < count:
-            some = await self.transport.pull(queue, most=count - len(taken), wait=PATIENCE, **options)
+            some = await self.transport.pull(queue, most=count - len(taken), wait=LIMIT, **options)
             assert some
             taken += some
         return taken
@@ -62,7 +55,7 @@ class Client:
 @asynccontextmanager
 async def client_of(url, **options):
     opened = transport(url, reconnect=QUICK, **options)
-    await opened.open(within=PATIENCE)
+    await opened.open(within=LIMIT)
     try:
         yield Client(opened)
     finally:

@@ -14,8 +14,9 @@ import trustme
 import acemq
 from acemq import Topology
 from acemq.core.transport import Phase
-from tests.transports.aws.client import QUICK, SECOND, eventually
+from tests.transports.aws.client import QUICK, SECOND
 from tests.transports.aws.stub import REGION
+from tests.waiting import until
 
 
 @pytest.fixture
@@ -87,7 +88,7 @@ async def test_credentials_that_expire_later_refuse_publishes_until_they_are_ren
     monkeypatch.setattr("acemq.transports.base.reconnecting.PERMANENT_FAILURE_PAUSE_SECONDS", (0.1, 0.1))
     stub.keys |= {"testing": "ExpiredToken", "renewed": None}
     waiting = asyncio.ensure_future(mq.send("q", 1))
-    await eventually(lambda: mq.state.terminal)
+    await until(lambda: mq.state.terminal)
     with pytest.raises(acemq.PublishRefusedError, match="Renew them"):
         await mq.send("q", 2, timeout=SECOND / 5)
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "renewed")

@@ -10,7 +10,7 @@ import pytest
 import acemq
 from acemq import Ack, CapabilityError, Topology
 from acemq.core.clock import MovableClock
-from tests.transports.aws.client import eventually
+from tests.waiting import until
 
 RECEIVE, CHANGE = "ReceiveMessage", "ChangeMessageVisibilityBatch"
 HOUR = timedelta(hours=1)
@@ -30,7 +30,7 @@ async def test_a_group_stays_in_order_when_a_handler_releases_one_of_its_message
         for group in handled:
             await mq.send_many("q", [(group, number) for number in range(1, 9)], ordering_key=group)
         async with mq.consume("q", tuple[str, int], handle, concurrency=1):
-            await eventually(lambda: not stub.sqs.queues["q.fifo"].messages)
+            await until(lambda: not stub.sqs.queues["q.fifo"].messages)
     assert handled == {"A": [1, 2, 3, *range(3, 9)], "B": [*range(1, 9)]}
     assert attempts == {1}
 
@@ -46,9 +46,9 @@ async def test_the_open_polls_of_a_stopped_consumer_do_not_count_a_delivery_for_
         await mq.send_many("q", range(10))
         messages = list(stub.sqs.queues["q"].messages.values())
         consumer = await mq.consume("q", int, handle, concurrency=1, prefetch=30)
-        await eventually(lambda: len(stub.calls_of(RECEIVE)) == 3)
+        await until(lambda: len(stub.calls_of(RECEIVE)) == 3)
         await consumer.drain(timedelta())
-        await eventually(lambda: all(each.visible_at <= stub.sqs.now() + 21 for each in messages))
+        await until(lambda: all(each.visible_at <= stub.sqs.now() + 21 for each in messages))
         stub.run(stub.sqs.DeleteQueue, "q")  # ends the open polls
     assert [each.receives for each in messages] == [1] * 10
     assert all(entry["VisibilityTimeout"] for call in stub.calls_of(CHANGE) for entry in call["Entries"])
@@ -69,8 +69,8 @@ async def test_only_one_of_the_messages_that_crashed_together_gets_the_last_deli
         for each in stored.values():
             each.receives = 2
         consumer = await mq.consume("q", int, handle, max_deliveries=3)
-        await eventually(lambda: started)
-        await eventually(lambda: sum(each.receives == 3 for each in list(stored.values())) == 1)
+        await until(lambda: started)
+        await until(lambda: sum(each.receives == 3 for each in list(stored.values())) == 1)
         await consumer.drain(timedelta())
 
 
@@ -100,20 +100,20 @@ async def test_leases_are_renewed_for_twelve_hours_and_then_the_handler_is_cance
         stored = stub.sqs.queues["q"].messages
         messages, began = list(stored.values()), stub.sqs.now()
         consumer = await mq.consume("q", int, handle, concurrency=26)
-        await eventually(lambda: len(running) == 26)
+        await until(lambda: len(running) == 26)
         await an_hour_passes()
-        await eventually(lambda: all(lease.until == 3 * 3_600 for lease in running.values()))
+        await until(lambda: all(lease.until == 3 * 3_600 for lease in running.values()))
         assert sorted(len(call["Entries"]) for call in stub.calls_of(CHANGE)) == [6, 10, 10]
         quick_may_end.set()
-        await eventually(lambda: len(stored) == 1)
+        await until(lambda: len(stored) == 1)
         for _ in range(10):
             before = len(stub.calls_of(CHANGE))
             await an_hour_passes()
-            await eventually(lambda: len(stub.calls_of(CHANGE)) > before)  # noqa: B023
-            await eventually(lambda: running[0].until > clock.monotonic() + 3_600 or clock.monotonic() > 10 * 3_600)
+            await until(lambda: len(stub.calls_of(CHANGE)) > before)  # noqa: B023
+            await until(lambda: running[0].until > clock.monotonic() + 3_600 or clock.monotonic() > 10 * 3_600)
         assert (cancelled, {each.receives for each in messages}) == ([], {1})
         await clock.advance(HOUR)
-        await eventually(lambda: cancelled)
+        await until(lambda: cancelled)
         ((payload, at),) = cancelled
         assert payload == 0
         assert 12 * 3_600 - 60 <= at <= 12 * 3_600

@@ -94,7 +94,7 @@ async def test_a_delay_beyond_that_of_sqs_is_kept(to, moto_url, monkeypatch):
         async with mq.scheduler(), mq.consume("orders", int, handle), mq.consume("fifo", int, handle):
             assert runtime_of(mq).transport.capabilities_of("queue", "orders").publish_delay == SECOND
             await mq.publish(*to, 1, delay=4 * SECOND)
-            await until(lambda: waited, within=30)
+            await until(lambda: waited)
     assert waited[0] >= 4 * SECOND
 
 
@@ -133,4 +133,4 @@ async def test_a_tracked_message_becomes_a_job(mq):
     await mq.declare(Topology().queue("imports", dead_letter=True))
     async with jobs, jobs.work("imports"), mq.consume("imports", str, run.tracking()):
         await mq.send("imports", "north.csv")
-        await until(lambda: done == ["north.csv"], within=30)
+        await until(lambda: done == ["north.csv"])

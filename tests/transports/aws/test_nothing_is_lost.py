@@ -13,8 +13,9 @@ import pytest
 import acemq
 from acemq import RetryPolicy, Topology
 from acemq.transports.aws.names import name_at_aws
-from tests.transports.aws.client import QUICK, SECOND, eventually
+from tests.transports.aws.client import QUICK, SECOND
 from tests.transports.aws.stub import Unruly, lose_answer, refuse
+from tests.waiting import until
 
 HANGS_AT_SIX = """
 import asyncio, sys, acemq
@@ -46,14 +47,14 @@ async def test_kill_9_of_a_consumer_repeats_its_running_message_and_loses_none(s
         child = await asyncio.create_subprocess_exec(sys.executable, "-c", HANGS_AT_SIX, stub.url, stdout=-1)
         try:
             assert [int(await child.stdout.readline()) for _ in range(6)] == [1, 2, 3, 4, 5, 6]
-            await eventually(lambda: len(queue.messages) == 3)
+            await until(lambda: len(queue.messages) == 3)
         finally:
             child.kill()
             await child.communicate()
-        await eventually(lambda: not stub.open_calls["ReceiveMessage"])
+        await until(lambda: not stub.open_calls["ReceiveMessage"])
         stub.sqs.skipped_seconds += 601
         async with mq.consume("q", int, handle, concurrency=1):
-            await eventually(lambda: not queue.messages)
+            await until(lambda: not queue.messages)
     assert later == [(6, 1), (7, 1), (8, 1)]
 
 
@@ -79,13 +80,13 @@ async def test_a_message_whose_delete_fails_is_handled_again_after_its_lease(stu
         stub.always["DeleteMessageBatch"] = refuse("InternalError", 500)
         await mq.send("q", 1)
         async with mq.consume("q", int, handle):
-            await eventually(lambda: len(stub.calls_of("DeleteMessageBatch")) >= 3)
-            await eventually(lambda: not stub.open_calls["DeleteMessageBatch"])
+            await until(lambda: len(stub.calls_of("DeleteMessageBatch")) >= 3)
+            await until(lambda: not stub.open_calls["DeleteMessageBatch"])
             stub.sqs.skipped_seconds += 601
-            await eventually(lambda: len(attempts) == 2)
+            await until(lambda: len(attempts) == 2)
             del stub.always["DeleteMessageBatch"]
             stub.sqs.skipped_seconds += 601
-            await eventually(lambda: not stub.sqs.queues["q"].messages)
+            await until(lambda: not stub.sqs.queues["q"].messages)
     assert set(attempts) == {1}
 
 
@@ -114,7 +115,7 @@ async def test_all_messages_end_handled_or_dead_lettered_whatever_aws_does(stub,
             stub.once(operation, *(chance.choice(faults) for _ in range(20)))
         async with mq.consume("q", int, handle, retry=RetryPolicy.fixed(2, SECOND), max_deliveries=50):
             await asyncio.gather(*map(send, range(200)))
-            await eventually(lambda: not queue.messages)
+            await until(lambda: not queue.messages)
     assert set(handled) == {number for number in range(200) if number % 10}
     assert max(handled.values()) > 1
     assert set(map(int, dead.bodies)) == set(range(0, 200, 10))

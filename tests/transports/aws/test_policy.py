@@ -71,5 +71,5 @@ async def test_a_service_that_declares_nothing_needs_only_the_statements_to_run(
         await mq.declare(topology, mode=acemq.ApplyMode.VERIFY)
         async with mq.consume("orders", int, handle) as consumer:
             await mq.publish("news", "order.placed", 1)
-            await until(lambda: consumer.counters.rejected, within=30)
+            await until(lambda: consumer.counters.rejected)
     assert actions_of(calls) - {"sts:GetCallerIdentity"} == allowed_by("Run")

@@ -10,8 +10,9 @@ import pytest
 import acemq
 from acemq.core.clock import MovableClock
 from acemq.core.transport import LostBy, SubscriptionPhase, Verb
-from tests.transports.aws.client import SECOND, client_of, eventually, numbered
+from tests.transports.aws.client import SECOND, client_of, numbered
 from tests.transports.aws.stub import fail_entries, lose_answer, refuse
+from tests.waiting import until
 
 RECEIVE, DELETE, CHANGE = "ReceiveMessage", "DeleteMessageBatch", "ChangeMessageVisibilityBatch"
 HOUR = timedelta(hours=1)
@@ -34,7 +35,7 @@ async def test_a_backlog_of_1000_messages_costs_at_most_310_calls(stub, client):
         stub.calls.clear()
         await mq.send_many("q", range(1_000))
         async with mq.consume("q", int, handle):
-            await eventually(lambda: not stub.sqs.queues["q"].messages)
+            await until(lambda: not stub.sqs.queues["q"].messages)
         stub.run(stub.sqs.DeleteQueue, "q")  # ends the open polls
     assert sorted(handled) == list(range(1_000))
     assert len(stub.calls) <= 310
@@ -44,7 +45,7 @@ async def test_a_busy_consumer_has_four_polls(stub, client):
     stub.sqs.longest_poll = 20
     await client.send(*numbered(50))
     await client.subscribe(prefetch=200)
-    await eventually(lambda: stub.open_calls[RECEIVE] == 4 and len(stub.calls_of(RECEIVE)) >= 9)
+    await until(lambda: stub.open_calls[RECEIVE] == 4 and len(stub.calls_of(RECEIVE)) >= 9)
     assert stub.most_open_calls[RECEIVE] == 4
     stub.run(stub.sqs.DeleteQueue, "q")  # ends the open polls
 
@@ -53,11 +54,11 @@ async def test_a_busy_consumer_has_four_polls(stub, client):
 async def test_an_idle_consumer_has_one_long_poll_also_after_a_backlog(stub, client):
     await client.send(*numbered(40))
     sink, _ = await client.subscribe(prefetch=100)
-    await eventually(lambda: len(sink.deliveries) == 40)
-    await eventually(lambda: stub.open_calls[RECEIVE] <= 1 and len(stub.calls_of(RECEIVE)) >= 14)
+    await until(lambda: len(sink.deliveries) == 40)
+    await until(lambda: stub.open_calls[RECEIVE] <= 1 and len(stub.calls_of(RECEIVE)) >= 14)
     stub.calls.clear()
     stub.most_open_calls.clear()
-    await eventually(lambda: len(stub.calls) >= 3)
+    await until(lambda: len(stub.calls) >= 3)
     assert stub.most_open_calls[RECEIVE] == 1
     assert {(call.operation, call.parameters["WaitTimeSeconds"]) for call in stub.calls} == {(RECEIVE, 5)}
 
@@ -66,19 +67,19 @@ async def test_an_idle_consumer_has_one_long_poll_also_after_a_backlog(stub, cli
 async def test_slow_handlers_do_not_keep_the_little_room_that_is_left_empty(client):
     await client.send(*numbered(11))
     sink, _ = await client.subscribe(prefetch=10)
-    await eventually(lambda: len(sink.deliveries) == 10)
+    await until(lambda: len(sink.deliveries) == 10)
     await client.settle(sink.deliveries[:1])
-    await eventually(lambda: len(sink.deliveries) == 11)
+    await until(lambda: len(sink.deliveries) == 11)
 
 
 @pytest.mark.parametrize("how", ["pause", "stop_fetching"])
 async def test_an_open_poll_requeues_what_it_gets_after_a_pause_or_stop(stub, client, how):
     stub.sqs.longest_poll = 20
     sink, subscription = await client.subscribe()
-    await eventually(lambda: stub.open_calls[RECEIVE])
+    await until(lambda: stub.open_calls[RECEIVE])
     getattr(subscription, how)()
     await client.send(b"x")
-    await eventually(lambda: stub.calls_of(CHANGE))
+    await until(lambda: stub.calls_of(CHANGE))
     assert stub.calls_of(CHANGE)[0]["Entries"][0]["VisibilityTimeout"] == 0
     assert bodies(await client.take(1)) == [b"x"]
     assert sink.deliveries == []
@@ -88,7 +89,7 @@ async def test_closing_waits_for_an_open_poll_so_that_it_hides_no_message(stub, 
     stub.sqs.longest_poll = 20
     async with client_of(f"{stub.url}&wait=20") as leaving:
         await leaving.subscribe(lease=HOUR)
-        await eventually(lambda: stub.open_calls[RECEIVE])
+        await until(lambda: stub.open_calls[RECEIVE])
         closing = asyncio.create_task(leaving.transport.close(30 * SECOND))
         await client.send(b"x")
         await closing
@@ -165,16 +166,16 @@ async def test_a_requeue_in_a_fifo_queue_takes_the_rest_of_its_group_with_it(stu
     for group in "AB":
         await client.send(*(f"{group}{number}".encode() for number in range(1, 6)), to="f", ordering_key=group)
     sink, _ = await client.subscribe("f", prefetch=20)
-    await eventually(lambda: len(sink.deliveries) == 10)
+    await until(lambda: len(sink.deliveries) == 10)
     a1, a2, a3, a4, a5, *of_b = sink.deliveries
     await client.settle([a1, a2])
     assert await client.settle([a3], Verb.REQUEUE, delay=20 * SECOND) == ["done"]
     assert sink.losses == [([a4, a5], LostBy.QUEUE)]
     assert await client.settle([a4, *of_b]) == ["stale", *["done"] * 5]
     await client.send(b"B6", to="f", ordering_key="B")
-    await eventually(lambda: len(sink.deliveries) == 11)
+    await until(lambda: len(sink.deliveries) == 11)
     stub.sqs.skipped_seconds += 21
-    await eventually(lambda: len(sink.deliveries) == 14)
+    await until(lambda: len(sink.deliveries) == 14)
     assert sink.bodies[10:] == [b"B6", b"A3", b"A4", b"A5"]
 
 
@@ -185,7 +186,7 @@ async def test_a_lease_that_is_lost_in_a_fifo_queue_takes_the_rest_of_its_group_
         await other.queue("f", ordered=True)
         await other.send(b"1", b"2", to="f")
         sink, _ = await other.subscribe("f")
-        await eventually(lambda: sink.deliveries)
+        await until(lambda: sink.deliveries)
         first, second = sink.deliveries
         await other.transport.renew([second], HOUR)
         if how == "ends":
@@ -195,18 +196,18 @@ async def test_a_lease_that_is_lost_in_a_fifo_queue_takes_the_rest_of_its_group_
             await other.transport.renew([first], HOUR)
         assert sink.losses[0] == ([second], LostBy.QUEUE)
         stub.sqs.skipped_seconds += 31
-        await eventually(lambda: sink.bodies[2:] == [b"1", b"2"])
+        await until(lambda: sink.bodies[2:] == [b"1", b"2"])
 
 
 @pytest.mark.parametrize(("code", "status"), [("OverLimit", 403), ("AccessDenied", 403), ("InternalError", 500)])
 async def test_a_consumer_shows_why_it_cannot_receive_and_continues(stub, client, code, status):
     stub.always[RECEIVE] = refuse(code, status)
     sink, subscription = await client.subscribe()
-    await eventually(lambda: subscription.state.error)
+    await until(lambda: subscription.state.error)
     assert code in subscription.state.error
     assert subscription.state.phase is SubscriptionPhase.RECOVERING
     del stub.always[RECEIVE]
     await client.send(b"x")
-    await eventually(lambda: sink.deliveries)
+    await until(lambda: sink.deliveries)
     assert (subscription.state.phase, subscription.state.error) == (SubscriptionPhase.ACTIVE, None)
     assert client.transport.state.generation == 1

@@ -31,7 +31,7 @@ def prints(moto_url, monkeypatch):
         given = {"print": lambda *words: printed.append(" ".join(map(str, words)))}
         app = runpy.run_path(str(SNIPPETS / "aws" / recipe), given)["app"]
         async with app.lifespan():
-            await until(lambda: len(printed) >= len(lines), within=30)
+            await until(lambda: len(printed) >= len(lines))
         assert sorted(printed) == sorted(lines)
 
     return run

@@ -12,8 +12,9 @@ from msgspec.structs import replace
 from acemq import CapabilityError, Topology
 from acemq.core.transport import AccessDenied, Blocked, MessageTooLarge
 from acemq.testing.conformance.workbench import outgoing
-from tests.transports.aws.client import SECOND, client_of, eventually, numbered
+from tests.transports.aws.client import SECOND, client_of, numbered
 from tests.transports.aws.stub import edit_answer, fail_entries, lose_answer, refuse, size_of
+from tests.waiting import until
 
 SEND = "SendMessageBatch"
 
@@ -45,7 +46,7 @@ async def test_cancelled_callers_change_nothing_for_the_others_of_their_batch(st
         call.cancel()
     ended = await asyncio.gather(*calls, return_exceptions=True)
     assert ended.count(None) == 70
-    await eventually(lambda: client.transport.state.outstanding == 0)
+    await until(lambda: client.transport.state.outstanding == 0)
     assert sorted(stored(stub)) == sorted(numbered(100))
 
 
@@ -76,7 +77,7 @@ async def test_a_publish_that_is_throttled_to_its_limit_is_never_written_later(s
     stub.always[SEND] = refuse("RequestThrottled")
     results = await client.publish(*messages(50), within=SECOND / 2)
     del stub.always[SEND]
-    await eventually(lambda: client.transport.state.outstanding == 0)
+    await until(lambda: client.transport.state.outstanding == 0)
     refused = {body for body, result in zip(numbered(50), results, strict=True) if result.outcome == "refused"}
     assert "routed" not in {result.outcome for result in results}
     assert len(refused) >= 10  # the fifth batch never had a free call

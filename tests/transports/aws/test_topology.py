@@ -13,8 +13,9 @@ from acemq import CapabilityError, DriftError, Topology, TopologyError
 from acemq.core.transport import ApplyMode
 from acemq.testing.conformance.workbench import outgoing
 from acemq.transports.aws import routes
-from tests.transports.aws.client import SECOND, client_of, eventually
+from tests.transports.aws.client import SECOND, client_of
 from tests.transports.aws.stub import ACCOUNT, REGION, after, refuse
+from tests.waiting import until
 
 TOPIC = f"arn:aws:sns:{REGION}:{ACCOUNT}:"
 QUEUE = f"arn:aws:sqs:{REGION}:{ACCOUNT}:"
@@ -125,7 +126,7 @@ async def test_five_programs_bind_one_queue_at_once_and_other_statements_stay(st
     async def slowly(parameters, carry_out):
         nonlocal writers
         writers += 1
-        await eventually(lambda: writers >= 5)  # all have read the old policy
+        await until(lambda: writers >= 5)  # all have read the old policy
         return await carry_out(parameters)
 
     writers = 0
@@ -226,7 +227,7 @@ async def test_exclusive_queues_are_deleted_at_the_end_and_abandoned_ones_a_day_
     stub.run(stub.sqs.CreateQueue, "replies-untagged")
     async with client_of(stub.url, name="shop@host") as shop:
         await shop.declare(Topology().queue("replies.1", exclusive=True) | bound("#", queue="replies.1"))
-        await eventually(lambda: "replies-old" not in stub.sqs.queues and len(stub.calls_of("ListQueueTags")) == 4)
+        await until(lambda: "replies-old" not in stub.sqs.queues and len(stub.calls_of("ListQueueTags")) == 4)
         assert len(stub.sqs.queues) == 5
         await shop.transport.close(30 * SECOND)
     assert set(stub.sqs.queues) == {"q", "replies-recent", "replies-other", "replies-untagged"}

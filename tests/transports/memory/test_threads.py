@@ -4,11 +4,11 @@ import asyncio
 import threading
 from collections.abc import Sequence
 
-from acemq.core.clock import SYSTEM
 from acemq.core.topology import Topology
 from acemq.core.transport import ApplyMode, Delivery, Settled, Settlement, Transport, Verb
 from acemq.transports.memory import transport
 from tests.transports.memory.client import SECOND, CallingSink, outgoing
+from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER
 
 COUNT = 2000
 
@@ -17,7 +17,7 @@ async def play(port: Transport, sends: str, receives: str) -> list[bytes]:
     """Send to one queue and consume another, at once; what was received, in order."""
     thread = threading.get_ident()
     done, received = asyncio.Event(), list[bytes]()
-    await port.open(within=SECOND)
+    await port.open(within=LIMIT)
     await port.apply(Topology().queue(sends).queue(receives), ApplyMode.CREATE)
 
     def accept(delivery: Delivery) -> None:
@@ -30,10 +30,10 @@ async def play(port: Transport, sends: str, receives: str) -> list[bytes]:
     settling = set[asyncio.Future[Sequence[Settled]]]()
     await port.subscribe(receives, CallingSink(accept), prefetch=50)
     for n in range(COUNT):
-        await port.publish([outgoing(b"%d" % n, to=sends)], within=SECOND)
+        await port.publish([outgoing(b"%d" % n, to=sends)], within=LIMIT)
         if not n % 10:
             await asyncio.sleep(0)
-    await asyncio.wait_for(done.wait(), 10)
+    await asyncio.wait_for(done.wait(), LIMIT_SECONDS)
     await asyncio.gather(*settling)
     await port.close()
     return received
@@ -53,7 +53,7 @@ def test_two_loops_share_a_broker_and_nothing_is_lost_doubled_or_called_on_a_for
     for thread in threads:
         thread.start()
     for thread in threads:
-        thread.join(20)
+        thread.join(LIMIT_SECONDS)
     assert results == [[b"%d" % n for n in range(COUNT)]] * 2
 
 
@@ -61,18 +61,16 @@ def test_the_timer_moves_to_another_loop_when_its_own_ends() -> None:
     port, other = transport("memory://timers"), transport("memory://timers")
 
     async def first() -> None:
-        await port.open(within=SECOND)
+        await port.open(within=LIMIT)
         await port.apply(Topology().queue("orders"), ApplyMode.CREATE)
-        waiting = asyncio.ensure_future(port.pull("orders", most=1, wait=10 * SECOND))
+        waiting = asyncio.ensure_future(port.pull("orders", most=1, wait=NEVER))
         await asyncio.to_thread(asyncio.run, second())
-        began = SYSTEM.monotonic()
-        assert len(await waiting) == 1
-        assert SYSTEM.monotonic() - began < 5
+        assert len(await asyncio.wait_for(waiting, LIMIT_SECONDS)) == 1
         await port.close()
 
     async def second() -> None:
-        await other.open(within=SECOND)
-        await other.publish([outgoing(delay=SECOND / 50)], within=SECOND)
+        await other.open(within=LIMIT)
+        await other.publish([outgoing(delay=SECOND / 50)], within=LIMIT)
         await other.close()
 
     asyncio.run(first())

@@ -10,7 +10,7 @@ from acemq.core.topology import Topology
 from acemq.core.transport import ApplyMode, Phase, Transport
 from acemq.transports.rabbitmq import transport
 from tests.leftovers import nothing_left_behind as nothing_left_behind
-from tests.transports.rabbitmq.helpers import SOON
+from tests.waiting import LIMIT
 
 OpenTransport = Callable[..., Awaitable[Transport]]
 Declare = Callable[..., Awaitable[str]]
@@ -24,7 +24,7 @@ async def open_transport(rabbit_url: str) -> AsyncIterator[OpenTransport]:
     async def open_one(url: str = rabbit_url, **options: Any) -> Transport:
         one = transport(url, **options)
         opened.append(one)
-        await one.open(within=SOON)
+        await one.open(within=LIMIT)
         return one
 
     yield open_one

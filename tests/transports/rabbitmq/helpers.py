@@ -22,8 +22,8 @@ from acemq.core.transport import (
     Verb,
 )
 from tests.services import RabbitMQ
+from tests.waiting import LIMIT, LIMIT_SECONDS
 
-SOON = timedelta(seconds=5)
 _numbers = itertools.count(1)
 
 
@@ -59,7 +59,7 @@ class Recorder:
         self.phases.append(state.phase)
         self.state = state
 
-    async def has(self, count: int, within: float = 30.0) -> None:
+    async def has(self, count: int, within: float = LIMIT_SECONDS) -> None:
         """Wait for this many deliveries."""
         await until(lambda: len(self.got) >= count, f"{count} deliveries", within)
 
@@ -72,7 +72,7 @@ def outgoing(routing_key: str, body: bytes = b"x", *, exchange: str = "", **opti
     return Outgoing(exchange=exchange, routing_key=routing_key, body=body, **given)
 
 
-async def send(transport: Transport, *messages: Outgoing, within: timedelta = SOON) -> Sequence[PublishResult]:
+async def send(transport: Transport, *messages: Outgoing, within: timedelta = LIMIT) -> Sequence[PublishResult]:
     return await transport.publish(messages, within=within)
 
 
@@ -102,7 +102,7 @@ async def suspend_leader(rabbitmq: RabbitMQ, queue: str) -> None:
     )
 
 
-async def until(condition: Callable[[], object], what: str, within: float = 30.0) -> None:
+async def until(condition: Callable[[], object], what: str, within: float = LIMIT_SECONDS) -> None:
     try:
         async with asyncio.timeout(within):
             while not condition():
@@ -111,7 +111,7 @@ async def until(condition: Callable[[], object], what: str, within: float = 30.0
         raise AssertionError(f"not within {within:g} s: {what}") from None
 
 
-async def until_depth(transport: Transport, queue: str, ready: int, within: float = 30.0) -> None:
+async def until_depth(transport: Transport, queue: str, ready: int, within: float = LIMIT_SECONDS) -> None:
     found = -1
     try:
         async with asyncio.timeout(within):

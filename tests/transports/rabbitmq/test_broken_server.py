@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import time
+import asyncio
 from collections.abc import AsyncIterator
 from datetime import timedelta
 
@@ -16,7 +16,8 @@ from acemq.core.transport import ApplyMode, NotConnected, Phase, SubscriptionPha
 from acemq.errors import TopologyError
 from acemq.transports.rabbitmq import publisher, transport
 from tests.transports.rabbitmq.fake_broker import FakeBroker
-from tests.transports.rabbitmq.helpers import SOON, Recorder, until
+from tests.transports.rabbitmq.helpers import Recorder, until
+from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER
 
 QUICK = Backoff(first=timedelta(milliseconds=10), ceiling=timedelta(milliseconds=50))
 
@@ -44,10 +45,8 @@ async def fake_broker() -> AsyncIterator[FakeBroker]:
 async def test_opening_ends_in_clear_words(fake_broker: FakeBroker, asked: str, what: str) -> None:
     fake_broker.replies[asked], said = GARBAGE[what]
     one = transport(fake_broker.url, reconnect=QUICK)
-    began = time.monotonic()
     with pytest.raises(NotConnected, match=said) as refused:
-        await one.open(within=timedelta(seconds=0.5))
-    assert time.monotonic() - began < 5
+        await asyncio.wait_for(one.open(within=timedelta(seconds=0.5)), LIMIT_SECONDS)
     is_other_protocol = "does not speak AMQP" in str(refused.value)
     assert is_other_protocol or fake_broker.accepted > 2, "none of the dials waited for more"
 
@@ -55,12 +54,12 @@ async def test_opening_ends_in_clear_words(fake_broker: FakeBroker, asked: str, 
 async def test_a_server_without_confirms_is_refused_at_once(fake_broker: FakeBroker) -> None:
     fake_broker.properties = {"product": "something else"}
     with pytest.raises(NotConnected, match="no publisher confirms"):
-        await transport(fake_broker.url).open(within=SOON)
+        await asyncio.wait_for(transport(fake_broker.url).open(within=NEVER), LIMIT_SECONDS)
 
 
 async def opened(fake_broker: FakeBroker) -> Transport:
     one = transport(fake_broker.url, reconnect=QUICK)
-    await one.open(within=SOON)
+    await one.open(within=LIMIT)
     return one
 
 
@@ -80,7 +79,7 @@ async def test_a_live_link_is_given_up_in_clear_words_and_made_again(
     one, sink = await opened(fake_broker), Recorder()
     await one.subscribe("q", sink, prefetch=5)
     fake_broker.send(said)
-    await until(lambda: one.state.last_error is not None, "it is noticed", within=2)
+    await until(lambda: one.state.last_error is not None, "it is noticed")
     assert error in (one.state.last_error or "")
     await until(lambda: one.state.phase is Phase.CONNECTED, "it is made again")
     await until(lambda: sink.phases[-1:] == [SubscriptionPhase.ACTIVE], "and subscribed again")
@@ -102,7 +101,7 @@ async def test_the_agreed_size_of_a_frame_is_the_limit() -> None:
     async with FakeBroker(frame_max=8_192) as fake_broker:
         one = await opened(fake_broker)
         fake_broker.send(b"\x01\0\1" + (8_192 - 7).to_bytes(4, "big") + b"x")
-        await until(lambda: one.state.last_error is not None, "it is noticed", within=2)
+        await until(lambda: one.state.last_error is not None, "it is noticed")
         assert "8185 bytes in a frame of type 1, which has 4 to 8184" in (one.state.last_error or "")
         await one.close(timedelta(seconds=1))
 
@@ -112,7 +111,7 @@ async def test_where_no_size_was_agreed_a_frame_may_be_as_large_as_a_body() -> N
         one = await opened(fake_broker)
         fake_broker.send(b"\x08\0\0" + (1 << 20).to_bytes(4, "big") + bytes(1 << 20) + b"\xce")
         fake_broker.send(HUGE + b"x")
-        await until(lambda: "which has 4 to 536870904" in (one.state.last_error or ""), "it is noticed", within=2)
+        await until(lambda: "which has 4 to 536870904" in (one.state.last_error or ""), "it is noticed")
         await one.close(timedelta(seconds=1))
 
 
@@ -128,7 +127,7 @@ async def test_a_question_that_ends_the_connection_says_for_what(fake_broker: Fa
     with pytest.raises(NotConnected, match="541 INTERNAL_ERROR") as ended:
         await one.apply(Topology().queue("q"), ApplyMode.CREATE)
     assert ended.value.code == 541
-    await one.close(SOON)
+    await one.close(LIMIT)
 
 
 async def test_a_transient_queue_that_the_broker_does_not_make_is_refused_with_what_to_declare_instead(
@@ -138,7 +137,7 @@ async def test_a_transient_queue_that_the_broker_does_not_make_is_refused_with_w
     fake_broker.replies["Queue.Declare"] = NO_TRANSIENT_QUEUES
     with pytest.raises(TopologyError, match=r"(?s)transient_nonexcl_queues.*durable=True, or with exclusive=True"):
         await one.apply(Topology().queue("q", durable=False), ApplyMode.CREATE)
-    await one.close(SOON)
+    await one.close(LIMIT)
 
 
 @pytest.mark.full
@@ -155,4 +154,4 @@ async def test_a_transient_queue_is_not_made_again_where_that_would_end_every_co
     await until(lambda: fake_broker.asked["Basic.Consume"] >= 4, "it looks for its queue again and again")
     assert fake_broker.asked["Queue.Declare"] == 2
     assert fake_broker.accepted == 5, "two connections, both cut, and one of them ended for the declaration"
-    await one.close(SOON)
+    await one.close(LIMIT)

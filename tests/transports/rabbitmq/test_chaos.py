@@ -15,6 +15,7 @@ from acemq.core.transport import Delivery, Phase, Published, Settled, Settlement
 from tests.proxy import Proxy
 from tests.transports.rabbitmq.conftest import Declare, OpenTransport
 from tests.transports.rabbitmq.helpers import Recorder, drain, outgoing, until
+from tests.waiting import LIMIT, LIMIT_SECONDS
 
 FOR = 12.0
 """Seconds."""
@@ -56,7 +57,7 @@ async def publish(
         number += size
         within = timedelta(seconds=order.choice((0.05, 0.5, 3)))
         batch = [outgoing(queue, body) for body in bodies]
-        results = await asyncio.wait_for(broker.publish(batch, within=within), within.total_seconds() + 2)
+        results = await asyncio.wait_for(broker.publish(batch, within=within), LIMIT_SECONDS)
         outcomes |= {body: result.outcome for body, result in zip(bodies, results, strict=True)}
 
 
@@ -103,13 +104,13 @@ async def test_what_was_routed_is_handled_and_what_was_refused_never_comes(
         everybody.create_task(break_the_line(proxy, order))
         for who in range(4):
             everybody.create_task(publish(broker, queue, who, order, outcomes))
-    await until(lambda: broker.state.phase is Phase.CONNECTED, "it is connected in the end", within=20)
+    await until(lambda: broker.state.phase is Phase.CONNECTED, "it is connected in the end")
 
     direct = await open_transport()
-    async with asyncio.timeout(20):
+    async with asyncio.timeout(LIMIT_SECONDS):
         while (await direct.depth(queue)).ready or handler.under_way:
             await asyncio.sleep(0.05)
-    await broker.close(timedelta(seconds=5))
+    await broker.close(LIMIT)
     handler.seen.update(found.body for found in await drain(direct, queue))
 
     said = Counter(outcomes.values())

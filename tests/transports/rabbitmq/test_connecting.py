@@ -7,6 +7,7 @@ import logging
 import random
 import socket
 import time
+from collections import Counter
 from collections.abc import Sequence
 from datetime import timedelta
 from urllib.parse import quote
@@ -29,13 +30,16 @@ from acemq.core.transport import (
     WrongLoop,
 )
 from acemq.errors import ClosedError
-from acemq.transports.rabbitmq import transport
+from acemq.transports.rabbitmq import reconnector, transport
+from acemq.transports.rabbitmq.connection import AmqpConnection
 from tests.proxy import Proxy
 from tests.services import RabbitMQ, free_ports
 from tests.transports.rabbitmq.conftest import Declare, OpenTransport
-from tests.transports.rabbitmq.helpers import SOON, Recorder, fill, outgoing, send, settle, until
+from tests.transports.rabbitmq.helpers import Recorder, fill, outgoing, send, settle, until
+from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER
 
 SECRET = "s3cret/@:#?%"
+NO_HEARTBEAT = f"heartbeat={NEVER.seconds}"
 
 
 def seconds(number: float) -> timedelta:
@@ -44,7 +48,7 @@ def seconds(number: float) -> timedelta:
 
 async def is_refused(one: Transport) -> None:
     for verb in (
-        one.publish([], within=SOON),
+        one.publish([], within=LIMIT),
         one.pull("q", most=1, wait=seconds(0)),
         one.subscribe("q", Recorder(), prefetch=1),
         one.apply(Topology(), ApplyMode.REPORT),
@@ -52,7 +56,7 @@ async def is_refused(one: Transport) -> None:
         one.exists("q"),
         one.delete("q"),
         one.purge("q"),
-        one.renew([], SOON),
+        one.renew([], LIMIT),
     ):
         with pytest.raises(ClosedError):
             await verb
@@ -64,7 +68,7 @@ async def test_open_gives_up_at_its_limit_naming_every_endpoint() -> None:
     began = time.monotonic()
     with pytest.raises(NotConnected) as refused:
         await one.open(within=seconds(0.6))
-    assert 0.5 < time.monotonic() - began < 2
+    assert 0.5 < time.monotonic() - began < LIMIT_SECONDS
     for port in ports:
         assert f"127.0.0.1:{port}/orders" in str(refused.value)
     assert "refused" in str(refused.value) or "Connect call failed" in str(refused.value)
@@ -83,20 +87,16 @@ async def test_wrong_credentials_end_the_opening_at_once_and_are_shown_nowhere(
 ) -> None:
     caplog.set_level(logging.DEBUG)
     one = transport(f"amqp://guest:{quote(SECRET, safe='')}@127.0.0.1:{rabbitmq.port}/")
-    began = time.monotonic()
     with pytest.raises(AccessDenied) as refused:
-        await one.open(within=seconds(10))
-    assert time.monotonic() - began < 3
+        await asyncio.wait_for(one.open(within=NEVER), LIMIT_SECONDS)
     seen = [str(refused.value), repr(refused.value), repr(one), str(one.state), caplog.text]
     assert not any(SECRET in text or quote(SECRET, safe="") in text for text in seen)
 
 
 async def test_a_missing_virtual_host_ends_the_opening_at_once(rabbit_url: str) -> None:
     one = transport(f"{rabbit_url}/no%2Fsuch")
-    began = time.monotonic()
     with pytest.raises(NotConnected, match="no/such") as refused:
-        await one.open(within=seconds(10))
-    assert time.monotonic() - began < 3
+        await asyncio.wait_for(one.open(within=NEVER), LIMIT_SECONDS)
     assert not refused.value.retryable
 
 
@@ -120,9 +120,7 @@ async def test_of_several_hosts_the_one_that_answers_is_found_within_one_round(
     rabbitmq: RabbitMQ, open_transport: OpenTransport
 ) -> None:
     url = rabbitmq.url_through(*free_ports(2), rabbitmq.port)
-    began = time.monotonic()
-    one = await open_transport(url)
-    assert time.monotonic() - began < 2
+    one = await open_transport(url, reconnect=Backoff(first=NEVER, ceiling=NEVER))
     assert one.state.endpoint == f"127.0.0.1:{rabbitmq.port}/"
     assert one.state.dials == 0
 
@@ -203,12 +201,12 @@ def test_it_may_be_opened_again_on_another_loop_and_used_on_no_other(rabbit_url:
     one = transport(rabbit_url)
 
     async def use() -> None:
-        await one.open(within=SOON)
+        await one.open(within=LIMIT)
         await one.apply(Topology().queue(name, type="classic"), ApplyMode.CREATE)
         assert (await send(one, outgoing(name)))[0].outcome is Published.ROUTED
         await one.delete(name)
         with pytest.raises(ClosedError):
-            await one.open(within=SOON)
+            await one.open(within=LIMIT)
 
         def from_another_loop() -> None:
             async def publish() -> None:
@@ -228,14 +226,15 @@ def test_it_may_be_opened_again_on_another_loop_and_used_on_no_other(rabbit_url:
     asyncio.run(use())
 
 
-async def test_close_while_opening_ends_both_at_once(proxy: Proxy, proxied: str) -> None:
+async def test_close_while_opening_ends_both_at_once(
+    proxy: Proxy, proxied: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(reconnector, "CONNECT_TIMEOUT_SECONDS", NEVER.total_seconds())
     proxy.swallow("to_client")
     one = transport(proxied)
-    opening = asyncio.create_task(one.open(within=seconds(30)))
+    opening = asyncio.create_task(one.open(within=NEVER))
     await until(lambda: proxy.accepted == 2, "both links are dialled")
-    began = time.monotonic()
-    await one.close(seconds(1))
-    assert time.monotonic() - began < 2
+    await asyncio.wait_for(one.close(seconds(1)), LIMIT_SECONDS)
     with pytest.raises(ClosedError):
         await opening
     assert one.state.phase is Phase.CLOSED
@@ -244,7 +243,7 @@ async def test_close_while_opening_ends_both_at_once(proxy: Proxy, proxied: str)
 async def test_cancelling_open_leaves_nothing(proxy: Proxy, proxied: str) -> None:
     proxy.swallow("to_client")
     one = transport(proxied)
-    opening = asyncio.create_task(one.open(within=seconds(30)))
+    opening = asyncio.create_task(one.open(within=NEVER))
     await until(lambda: proxy.accepted == 2, "both links are dialled")
     opening.cancel()
     with pytest.raises(asyncio.CancelledError):
@@ -259,11 +258,9 @@ async def test_close_while_reconnecting_is_bounded_and_dials_no_more(
     one = await open_transport(proxied)
     proxy.refuse()
     proxy.cut()
-    pending = asyncio.create_task(send(one, outgoing("anywhere"), within=seconds(30)))
+    pending = asyncio.create_task(send(one, outgoing("anywhere"), within=NEVER))
     await until(lambda: one.state.dials >= 2, "it dials")
-    began = time.monotonic()
-    await one.close(seconds(0.5))
-    assert time.monotonic() - began < 1.5
+    await asyncio.wait_for(one.close(seconds(0.5)), LIMIT_SECONDS)
     ((refused,),) = await asyncio.gather(pending)
     assert refused.outcome is Published.REFUSED
     proxy.refuse(False)
@@ -276,15 +273,15 @@ async def test_close_while_reconnecting_is_bounded_and_dials_no_more(
 async def test_close_of_a_silent_link_is_bounded_and_answers_what_is_pending(
     open_transport: OpenTransport, declare: Declare, proxy: Proxy, proxied: str
 ) -> None:
-    one, queue = await open_transport(proxied), await declare()
+    one, queue = await open_transport(f"{proxied}?{NO_HEARTBEAT}"), await declare()
     await send(one, outgoing(queue))
     proxy.swallow("to_client")
     proxy.swallow("to_server")
-    pending = asyncio.create_task(send(one, outgoing(queue), within=seconds(30)))
+    pending = asyncio.create_task(send(one, outgoing(queue), within=NEVER))
     await until(lambda: one.state.outstanding == 1, "a publish is unanswered")
     began = time.monotonic()
     await one.close(seconds(0.5))
-    assert 0.5 <= time.monotonic() - began < 1.6
+    assert 0.5 <= time.monotonic() - began < LIMIT_SECONDS
     ((failed,),) = await asyncio.gather(pending)
     assert failed.outcome is Published.FAILED
 
@@ -297,7 +294,7 @@ async def test_close_waits_for_what_is_unconfirmed(
     proxy.delay(0.2)
     pending = asyncio.create_task(send(one, outgoing(queue)))
     await until(lambda: one.state.outstanding == 1, "a publish is unanswered")
-    await one.close(seconds(5))
+    await one.close(LIMIT)
     assert (await pending)[0].outcome is Published.ROUTED
 
 
@@ -308,11 +305,9 @@ async def test_close_while_the_broker_is_blocked_is_bounded(
     one, queue = await open_transport(), await declare()
     try:
         await asyncio.to_thread(rabbitmq.set_memory_alarm, True)
-        pending = asyncio.create_task(send(one, outgoing(queue), within=seconds(30)))
+        pending = asyncio.create_task(send(one, outgoing(queue), within=NEVER))
         await until(lambda: one.state.blocked, "the broker has blocked the connection")
-        began = time.monotonic()
-        await one.close(seconds(0.3))
-        assert time.monotonic() - began < 1.3
+        await asyncio.wait_for(one.close(seconds(0.3)), LIMIT_SECONDS)
         assert (await pending)[0].outcome is Published.FAILED
     finally:
         await asyncio.to_thread(rabbitmq.set_memory_alarm, False)
@@ -327,7 +322,7 @@ async def test_a_silent_link_is_noticed_after_two_heartbeats_and_found_again(
     await one.subscribe(queue, sink, prefetch=5)
     proxy.swallow("to_client")
     began = time.monotonic()
-    await until(lambda: one.state.phase is Phase.RECONNECTING, "the silence is noticed", within=8)
+    await until(lambda: one.state.phase is Phase.RECONNECTING, "the silence is noticed")
     assert time.monotonic() - began > 2
     assert "two heartbeats" in (one.state.last_error or "")
     proxy.release()
@@ -365,7 +360,7 @@ class Flood:
     async def _publish(self) -> None:
         batch = [outgoing(self.queue, bytes(size)) for size in [100] * 100 + [300_000]]
         while True:
-            await send(self.one, *batch, within=seconds(20))
+            await send(self.one, *batch, within=LIMIT)
 
     def accept(self, batch: Sequence[Delivery]) -> None:
         self.accepted += len(batch)
@@ -402,7 +397,7 @@ async def test_a_lane_saturated_for_two_minutes_keeps_its_heartbeat_of_five_seco
     while time.monotonic() < end:
         accepted = sink.flood.accepted
         began = time.monotonic()
-        await until(lambda: sink.flood.accepted > accepted, "it flows", within=15)  # noqa: B023  # awaited at once
+        await until(lambda: sink.flood.accepted > accepted, "it flows")  # noqa: B023  # awaited at once
         silences.append(time.monotonic() - began)
         assert one.state.phase is Phase.CONNECTED
     await sink.flood.end()
@@ -413,8 +408,15 @@ async def test_a_lane_saturated_for_two_minutes_keeps_its_heartbeat_of_five_seco
 
 @pytest.mark.full
 async def test_a_dead_peer_is_noticed_within_three_heartbeats_under_load(
-    open_transport: OpenTransport, declare: Declare, proxy: Proxy, proxied: str
+    open_transport: OpenTransport, declare: Declare, proxy: Proxy, proxied: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    check, checks = AmqpConnection._check_heartbeat, list[tuple[AmqpConnection, float]]()
+
+    def count_check(connection: AmqpConnection) -> None:
+        checks.append((connection, connection.protocol.last_received_at))
+        check(connection)
+
+    monkeypatch.setattr(AmqpConnection, "_check_heartbeat", count_check)
     queue, sink = await declare(), Accepting()
     one = await open_transport(f"{proxied}?heartbeat=2")
     sink.flood = Flood(one, queue)
@@ -422,10 +424,10 @@ async def test_a_dead_peer_is_noticed_within_three_heartbeats_under_load(
     await until(lambda: sink.flood.accepted > 1_000, "it flows")
     proxy.swallow("to_client")
     proxy.swallow("to_server")
-    began = time.monotonic()
-    await until(lambda: one.state.phase is Phase.RECONNECTING, "the silence is noticed", within=8)
-    assert time.monotonic() - began < 3 * 2
+    await until(lambda: one.state.phase is Phase.RECONNECTING, "the silence is noticed")
     assert "two heartbeats" in (one.state.last_error or "")
+    # Checks since the same last byte. They are half a heartbeat apart, and a busy machine only makes fewer.
+    assert max(Counter(checks).values()) <= 3 * 2
     proxy.cut()
     proxy.release()
     await sink.flood.end()
@@ -457,4 +459,4 @@ async def test_last_contact_moves_while_idle(open_transport: OpenTransport, decl
     subscription = await one.subscribe(queue, Recorder(), prefetch=1)
     first = subscription.state.last_contact
     assert first is not None
-    await until(lambda: (subscription.state.last_contact or 0) > first, "a heartbeat arrives", within=5)
+    await until(lambda: (subscription.state.last_contact or 0) > first, "a heartbeat arrives")

@@ -57,7 +57,7 @@ async def test_many_messages_share_their_round_trips(queue: str, proxy: Proxy, p
 
         async def consume() -> None:
             async with far.consume(queue, int, handle, prefetch=100):
-                await until(lambda: handled == 2_202, within=30)
+                await until(lambda: handled == 2_202)
 
         assert await round_trips(consume()) < 110, "22 buffers, and the start and the end of a consumer"
 

@@ -51,7 +51,7 @@ async def has_ready(mq: AceMQ, queue: str, count: int) -> bool:
 
 
 async def all_accepted(consumer: Consumer, count: int) -> None:
-    await until(lambda: consumer.counters.acked == count, f"{count} are accepted", within=30)
+    await until(lambda: consumer.counters.acked == count, f"{count} are accepted")
 
 
 async def test_a_message_makes_its_own_task_and_no_other(rabbit_url: str, declare: Declare) -> None:

@@ -62,7 +62,7 @@ async def test_a_standby_that_is_paused_while_it_waits_for_other_consumers_leave
     await asyncio.sleep(3 * CONSUMER_CHECK_SECONDS)  # a check that was under way has ended
     await plain.close()
     await fill(old, queue, 1)
-    await sink.has(1, within=10)
+    await sink.has(1)
 
 
 async def test_a_pause_just_before_a_new_channel_is_adopted_hoards_nothing(open_transport, declare, monkeypatch):
@@ -80,7 +80,7 @@ async def test_a_pause_just_before_a_new_channel_is_adopted_hoards_nothing(open_
     monkeypatch.setattr(ConsumerChannel, "register", paused_after_arrivals)
     await lose_channel(subscription)
     await until(lambda: subscription.state.generation == 2, "it is subscribed again")
-    await until_depth(broker, queue, 5, within=5)
+    await until_depth(broker, queue, 5)
 
 
 @pytest.mark.parametrize("kind", ["classic", "quorum"])
@@ -107,10 +107,10 @@ async def test_a_give_back_while_it_subscribes_again_leaves_no_channel_with_deli
     await until(lambda: giving_back, "it subscribes again")
     await giving_back[0]
     subscription.resume()
-    await sink.has(4, within=10)
+    await sink.has(4)
     assert sink.bodies()[2:4] == [b"0", b"1"]
     await settle(broker, sink.got[2:4])
-    await sink.has(6, within=10)
+    await sink.has(6)
 
 
 async def test_an_owner_keeps_its_lock_through_a_slow_give_back(open_transport, declare, monkeypatch):

@@ -36,7 +36,7 @@ from acemq.ops.doctor import run_checks
 from acemq.patterns.ordered.keys import queues_of
 from tests.services import RabbitMQ
 from tests.transports.rabbitmq.declaring_process import POLICY, topology
-from tests.waiting import until
+from tests.waiting import LIMIT, until
 
 ROOT = Path(__file__).parents[3]
 
@@ -199,7 +199,7 @@ async def halted_at(url: str, name: str) -> str:
         described = mq.ordered(name, int).partitions(1).on_failure(PartitionFailure.STOP, attempts=1)
         ledger = await described.declare()
         async with ledger.consume(fail):
-            await until(lambda: bool(ledger.halted_partitions), within=20)
+            await until(lambda: bool(ledger.halted_partitions))
             return ledger.halted_partitions[0].message_id
 
 
@@ -436,7 +436,7 @@ async def test_without_the_right_to_configure_retries_go_on_in_the_queues_that_t
     (missing,) = (finding for finding in (await mq.plan(described)).findings if finding.verdict == "missing")
     assert missing.name == "in.retry.2s.quorum"
     assert "in.retry.2s is used" in missing.note
-    found = await run_checks(f"{rabbitmq.url}/{host}", described, within=timedelta(seconds=10))
+    found = await run_checks(f"{rabbitmq.url}/{host}", described, within=LIMIT)
     assert ("queue in.retry.2s.quorum", "look") in {(check.what, check.verdict) for check in found.checks}
     await mq.declare(described)
     assert not (await mq.plan(described)).missing

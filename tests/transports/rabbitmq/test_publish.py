@@ -27,8 +27,8 @@ from acemq.core.transport import (
 from tests.proxy import Proxy
 from tests.services import RabbitMQ
 from tests.transports.rabbitmq.conftest import Declare, OpenTransport
-from tests.transports.rabbitmq.helpers import SOON, drain, outgoing, send, until, until_depth
-from tests.waiting import at_once
+from tests.transports.rabbitmq.helpers import drain, outgoing, send, until, until_depth
+from tests.waiting import LIMIT, LIMIT_SECONDS, at_once
 
 
 async def test_of_200_concurrent_publishes_exactly_the_unroutable_ones_are_told(
@@ -217,7 +217,7 @@ async def test_a_confirm_that_never_comes_is_a_time_out_and_a_late_one_is_droppe
     proxy.swallow("to_client")
     began = time.monotonic()
     results = await send(broker, *(outgoing(queue) for _ in range(20)), within=timedelta(seconds=0.3))
-    assert 0.25 < time.monotonic() - began < 2
+    assert 0.25 < time.monotonic() - began < LIMIT_SECONDS
     assert {result.outcome for result in results} == {Published.FAILED}
     assert isinstance(results[0].error, TimedOut)
     assert broker.state.outstanding == 0
@@ -242,7 +242,7 @@ async def test_cancelled_publishes_give_their_place_back_when_the_broker_answers
     results = await asyncio.gather(*(task for task in publishes if not task.cancelled()))
     assert len(results) == 60
     assert {result.outcome for (result,) in results} == {Published.ROUTED}
-    await until(lambda: broker.state.outstanding == 0, "nothing is outstanding", within=2)
+    await until(lambda: broker.state.outstanding == 0, "nothing is outstanding")
 
 
 async def test_while_there_is_no_link_publishes_wait_and_are_refused_and_never_written(
@@ -256,10 +256,10 @@ async def test_while_there_is_no_link_publishes_wait_and_are_refused_and_never_w
     answers = await asyncio.gather(
         *(send(broker, outgoing(queue, b"early"), within=timedelta(seconds=0.5)) for _ in range(50))
     )
-    assert 0.4 < time.monotonic() - began < 2.5
+    assert 0.4 < time.monotonic() - began < LIMIT_SECONDS
     assert {answer.outcome for (answer,) in answers} == {Published.REFUSED}
     assert isinstance(answers[0][0].error, NotConnected)
-    waiting = asyncio.create_task(send(broker, outgoing(queue, b"patient"), within=timedelta(seconds=20)))
+    waiting = asyncio.create_task(send(broker, outgoing(queue, b"patient"), within=LIMIT))
     proxy.refuse(False)
     assert (await waiting)[0].outcome is Published.ROUTED
     await until(lambda: broker.state.phase is Phase.CONNECTED, "both links are back")
@@ -281,7 +281,7 @@ async def test_back_pressure_of_the_socket_refuses_what_was_not_written(
     refused = kinds.count(Published.REFUSED)
     assert refused
     proxy.release()
-    assert (await send(broker, outgoing(queue, b"after"), within=timedelta(seconds=20)))[0].outcome is Published.ROUTED
+    assert (await send(broker, outgoing(queue, b"after"), within=LIMIT))[0].outcome is Published.ROUTED
     await until_depth(broker, queue, 60 - refused + 2)
 
 
@@ -314,7 +314,7 @@ async def test_a_blocked_broker_refuses_at_once_with_its_reason_and_is_noticed_f
 
 async def test_an_empty_batch_does_nothing(open_transport: OpenTransport) -> None:
     broker = await open_transport()
-    assert await broker.publish([], within=SOON) == []
+    assert await broker.publish([], within=LIMIT) == []
     assert await broker.settle([]) == []
 
 

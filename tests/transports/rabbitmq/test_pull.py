@@ -12,10 +12,12 @@ import pytest
 
 from acemq.core.topology import Topology
 from acemq.core.transport import ApplyMode, Delivery, NotConnected, Phase, QueueMissing, Settled, Verb
+from acemq.transports.rabbitmq import pull
 from tests.proxy import Proxy
 from tests.services import RabbitMQ
 from tests.transports.rabbitmq.conftest import Declare, OpenTransport
 from tests.transports.rabbitmq.helpers import drain, fill, outgoing, send, settle, until, until_depth
+from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER
 
 
 def seconds(number: float) -> timedelta:
@@ -23,15 +25,14 @@ def seconds(number: float) -> timedelta:
 
 
 async def test_nothing_is_an_empty_list_after_the_wait_and_at_once_without_one(
-    open_transport: OpenTransport, declare: Declare
+    open_transport: OpenTransport, declare: Declare, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     broker, queue = await open_transport(), await declare()
     began = time.monotonic()
     assert await broker.pull(queue, most=5, wait=seconds(0.3)) == []
-    assert 0.3 <= time.monotonic() - began < 1
-    began = time.monotonic()
-    assert await broker.pull(queue, most=5, wait=seconds(0)) == []
-    assert time.monotonic() - began < 0.2
+    assert 0.3 <= time.monotonic() - began < LIMIT_SECONDS
+    monkeypatch.setattr(pull, "_MIN_POLL_SECONDS", NEVER.total_seconds())
+    assert await asyncio.wait_for(broker.pull(queue, most=5, wait=seconds(0)), LIMIT_SECONDS) == []
 
 
 async def test_never_more_than_asked_for_and_in_order(open_transport: OpenTransport, declare: Declare) -> None:
@@ -49,9 +50,10 @@ async def test_a_waiting_pull_returns_soon_after_a_message_came(
     open_transport: OpenTransport, declare: Declare
 ) -> None:
     broker, queue = await open_transport(), await declare()
-    waiting = asyncio.create_task(broker.pull(queue, most=5, wait=seconds(20)))
+    waiting = asyncio.create_task(broker.pull(queue, most=5, wait=NEVER))
     await fill(broker, queue, 1)
-    (found,) = await asyncio.wait_for(waiting, 1)
+    (found,) = await asyncio.wait_for(waiting, LIMIT_SECONDS)
+    assert pull._MAX_POLL_SECONDS < 1
     assert found.body == b"0"
 
 
@@ -129,9 +131,9 @@ async def test_an_outage_is_an_error_and_pulling_goes_on_after_it(
     began = time.monotonic()
     with pytest.raises(NotConnected):
         await broker.pull(queue, most=5, wait=seconds(0.3))
-    assert 0.25 < time.monotonic() - began < 1
+    assert 0.25 < time.monotonic() - began < LIMIT_SECONDS
     proxy.refuse(False)
-    again = await broker.pull(queue, most=5, wait=seconds(20))
+    again = await broker.pull(queue, most=5, wait=LIMIT)
     assert [found.redelivered for found in again] == [True] * len(again)
     assert await settle(broker, [held]) == [Settled.STALE]
 

@@ -37,7 +37,8 @@ from tests.conftest import StartRabbitMQ
 from tests.proxy import Proxy
 from tests.services import RIPE, RabbitMQ
 from tests.transports.rabbitmq.conftest import Declare, OpenTransport
-from tests.transports.rabbitmq.helpers import SOON, Recorder, drain, fill, outgoing, send, settle, until, until_depth
+from tests.transports.rabbitmq.helpers import Recorder, drain, fill, outgoing, send, settle, until, until_depth
+from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER
 
 ACTIVE, RECOVERING = SubscriptionPhase.ACTIVE, SubscriptionPhase.RECOVERING
 
@@ -132,7 +133,7 @@ async def test_headers_that_outgrow_the_largest_frame_when_they_come_again_are_r
         (result,) = await send(broker, outgoing(queue, headers={"note": "x" * size}))
         if result.outcome is Published.ROUTED:
             break  # they just fit
-    (first,) = await broker.pull(queue, most=1, wait=SOON)
+    (first,) = await broker.pull(queue, most=1, wait=LIMIT)
     await settle(broker, [first], Verb.REQUEUE)
     await broker.subscribe(queue, sink, prefetch=5)
     await sink.has(1)
@@ -356,8 +357,9 @@ async def test_deliveries_held_when_the_server_closes_the_link_are_lost_and_come
 
 
 async def test_a_queue_deleted_under_a_subscription_is_waited_for(
-    open_transport: OpenTransport, declare: Declare
+    open_transport: OpenTransport, declare: Declare, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr(subscription_module, "_MISSING_QUEUE_RETRY_SECONDS", (NEVER.total_seconds(),) * 2)
     broker, other, queue, sink = await open_transport(), await open_transport(), await declare(), Recorder()
     subscription = await broker.subscribe(queue, sink, prefetch=5)
     await fill(broker, queue, 2)
@@ -370,7 +372,7 @@ async def test_a_queue_deleted_under_a_subscription_is_waited_for(
     assert not await broker.exists(queue), "it was not made again"
     # Declared by this transport, it is tried at once; by another, within 5 to 30 s.
     await broker.apply(Topology().queue(queue, type="classic"), ApplyMode.CREATE)
-    await until(lambda: subscription.state.phase is ACTIVE, "it is subscribed again", within=3)
+    await until(lambda: subscription.state.phase is ACTIVE, "it is subscribed again")
     await fill(broker, queue, 1)
     await sink.has(3)
 
@@ -390,7 +392,7 @@ async def test_a_channel_closed_for_holding_too_long_is_replaced_and_others_are_
     await broker.subscribe(f"{name}-quick", quick, prefetch=5)
     await fill(broker, f"{name}-slow", 3)
     await slow.has(3)
-    await until(lambda: len(slow.got) == 6, "the same three on a new channel", within=15)
+    await until(lambda: len(slow.got) == 6, "the same three on a new channel")
     assert slow.lost_by == [(LostBy.CHANNEL, 3)]
     assert await settle(broker, slow.got[:3]) == [Settled.STALE] * 3
     assert await settle(broker, slow.got[3:]) == [Settled.DONE] * 3
@@ -414,9 +416,9 @@ async def test_a_subscription_that_loses_its_channel_again_and_again_is_made_aga
     await broker.apply(Topology().queue(name, type="classic"), ApplyMode.CREATE)
     await fill(broker, name, 1)
     subscription = await broker.subscribe(name, sink, prefetch=5)
-    await until(lambda: subscription.state.generation == 2, "it is made again, at once", within=15)
+    await until(lambda: subscription.state.generation == 2, "it is made again, at once")
     made_at = time.monotonic()
-    await until(lambda: subscription.state.generation == 3, "it is made again, after a pause", within=15)
+    await until(lambda: subscription.state.generation == 3, "it is made again, after a pause")
     assert time.monotonic() - made_at > 2.9
 
 
@@ -434,9 +436,7 @@ async def test_a_queue_that_dies_with_its_connection_is_made_again_with_a_gap(
     await until(lambda: sink.phases == [ACTIVE, RECOVERING, ACTIVE], "it is subscribed again")
     assert sink.state is not None
     assert sink.state.gap
-    assert (await send(other, outgoing("", exchange=f"{name}-x"), within=timedelta(seconds=10)))[
-        0
-    ].outcome is Published.ROUTED
+    assert (await send(other, outgoing("", exchange=f"{name}-x"), within=LIMIT))[0].outcome is Published.ROUTED
     await until(lambda: sink.got, "a message through the binding that was made again")
     await broker.delete(f"{name}-x", "exchange")
 
@@ -511,9 +511,7 @@ async def test_three_subscriptions_that_nobody_holds_return_after_the_server_was
     await asyncio.to_thread(server.kill)
     await until(lambda: broker.state.phase is Phase.RECONNECTING, "the loss is noticed")
     await asyncio.to_thread(server.start)
-    await until(
-        lambda: all(sink.phases == [ACTIVE, RECOVERING, ACTIVE] for sink in sinks), "all three return", within=20
-    )
+    await until(lambda: all(sink.phases == [ACTIVE, RECOVERING, ACTIVE] for sink in sinks), "all three return")
     await until(lambda: broker.state.phase is Phase.CONNECTED, "the connection for publishing returns, too")
     for queue in queues:
         await fill(broker, queue, 10)
@@ -567,7 +565,7 @@ async def test_cancelled_calls_leave_no_consumer_and_no_channel(
         rows = await asyncio.to_thread(rabbitmq.list_queues)
         return next(int(row["consumers"]) for row in rows if row["name"] == queue)
 
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(LIMIT_SECONDS):
         while await consumers():
             pass
     assert broker.state.generation == 1
@@ -589,13 +587,11 @@ async def test_what_a_wiped_server_has_forgotten_is_declared_again_once(
             server.ctl(command)
 
     await asyncio.to_thread(wipe)
-    await until(
-        lambda: subscription.state.phase is ACTIVE and subscription.state.generation == 2, "it is back", within=15
-    )
+    await until(lambda: subscription.state.phase is ACTIVE and subscription.state.generation == 2, "it is back")
     assert subscription.state.gap
     assert broker.state.restores == 1
     assert await broker.exists(f"{queue}.dlq")
-    (sent,) = await send(broker, outgoing("order.placed", exchange=exchange), within=timedelta(seconds=10))
+    (sent,) = await send(broker, outgoing("order.placed", exchange=exchange), within=LIMIT)
     assert sent.outcome is Published.ROUTED
     await sink.has(1)
 
@@ -612,7 +608,7 @@ async def test_an_orderly_restart_loses_nothing_and_everything_is_handled(
     await sink.has(5)
     await asyncio.to_thread(server.stop)
     await asyncio.to_thread(server.start)
-    await sink.has(10, within=30)
+    await sink.has(10)
     settled = 5
     while len({delivery.message_id for delivery in sink.got[5:settled]}) < 50:
         await sink.has(settled + 1)
@@ -636,7 +632,7 @@ async def test_a_private_queue_held_by_our_own_ghost_is_waited_for_and_made_agai
         used = one if str(one.port) in broker.state.endpoint else two
         used.swallow("to_client")
         used.swallow("to_server")
-        await until(lambda: sink.phases[1:] == [RECOVERING, ACTIVE], "it is subscribed again", within=30)
+        await until(lambda: sink.phases[1:] == [RECOVERING, ACTIVE], "it is subscribed again")
         assert sink.state is not None
         assert sink.state.gap
         await fill(broker, name, 1)

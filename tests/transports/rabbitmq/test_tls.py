@@ -18,13 +18,10 @@ import trustme
 import acemq
 from acemq import AceMQ, ConnectionFailedError, Credentials, Opening, SecurityError, Tls
 from acemq.core.security import ALLOW_DEVELOPMENT, DEVELOPMENT
+from acemq.transports.rabbitmq.connection import AmqpConnection
 from tests.conftest import StartRabbitMQ
 from tests.services import LocalRabbitMQ, RabbitMQ, free_ports
-from tests.waiting import QUICK, until
-
-PATIENT = timedelta(seconds=20)
-AT_ONCE = 5.0
-"""Seconds within which what waiting does not mend has ended; on a busy machine a handshake alone takes a while."""
+from tests.waiting import LIMIT_SECONDS, NEVER, QUICK, until
 
 
 class Secured:
@@ -60,10 +57,9 @@ def secured(start_rabbitmq_for_module: StartRabbitMQ, tmp_path_factory: pytest.T
 
 
 async def is_refused_at_once(opening: Opening[AceMQ], setting: str) -> SecurityError:
-    began = time.monotonic()
+    """With `connect_timeout=NEVER`, an opening that tries again does not end."""
     with pytest.raises(SecurityError) as refused:
-        await opening
-    assert time.monotonic() - began < AT_ONCE
+        await asyncio.wait_for(opening, LIMIT_SECONDS)
     assert refused.value.setting == setting
     return refused.value
 
@@ -78,25 +74,29 @@ async def test_plain_text_at_a_port_for_tls_names_the_scheme(secured: Secured) -
 
 
 async def test_an_unknown_authority_is_refused_with_nothing_configured(secured: Secured) -> None:
-    refusal = await is_refused_at_once(acemq.connect(secured.url, connect_timeout=PATIENT), "ca_file")
+    refusal = await is_refused_at_once(acemq.connect(secured.url, connect_timeout=NEVER), "ca_file")
     assert secured.url.rpartition("@")[2] in str(refusal)
     assert "ca_file" in str(refusal)
     assert "guest" not in str(refusal)
 
 
-async def test_with_its_authority_it_is_accepted_and_messages_flow(secured: Secured, name: str) -> None:
+async def test_with_its_authority_it_is_accepted_and_messages_flow(
+    secured: Secured, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    close = AmqpConnection.close
+    monkeypatch.setattr(AmqpConnection, "close", lambda self, within: close(self, NEVER.total_seconds()))
     async with acemq.connect(secured.url, tls=Tls(ca_file=secured.ca_file)) as mq:
         await mq.declare(acemq.Topology().queue(name, type="classic"))
         await mq.send_many(name, range(3))
         await mq.send(name, b"x" * 500_000)
         assert [pulled.payload for pulled in await mq.pull_many(name, object, most=3)] == [0, 1, 2]
         began = time.monotonic()
-    assert time.monotonic() - began < 2
+    assert time.monotonic() - began < LIMIT_SECONDS, "the close does not wait for its limit"
 
 
 async def test_a_wrong_server_name_is_refused(secured: Secured) -> None:
     tls = Tls(ca_file=secured.ca_file, server_name="elsewhere.example")
-    refusal = await is_refused_at_once(acemq.connect(secured.url, tls=tls, connect_timeout=PATIENT), "server_name")
+    refusal = await is_refused_at_once(acemq.connect(secured.url, tls=tls, connect_timeout=NEVER), "server_name")
     assert "elsewhere.example" in str(refusal)
 
 
@@ -155,14 +155,14 @@ async def test_a_client_certificate_of_a_stranger_ends_the_opening_at_once(secur
     strange = tmp_path / "strange.pem"
     trustme.CA().issue_cert("svc.example").private_key_and_cert_chain_pem.write_to_path(strange)
     tls = Tls(ca_file=secured.ca_file, cert_file=str(strange))
-    await is_refused_at_once(acemq.connect(secured.url, tls=tls, connect_timeout=PATIENT), "cert_file")
+    await is_refused_at_once(acemq.connect(secured.url, tls=tls, connect_timeout=NEVER), "cert_file")
 
 
 async def test_a_key_password_that_is_wrong_ends_the_opening_at_once_and_is_not_shown(
     secured: Secured, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     tls = Tls(ca_file=secured.ca_file, cert_file=str(tmp_path / "none.pem"), key_password="s3cret")
-    refusal = await is_refused_at_once(acemq.connect(secured.url, tls=tls, connect_timeout=PATIENT), "cert_file")
+    refusal = await is_refused_at_once(acemq.connect(secured.url, tls=tls, connect_timeout=NEVER), "cert_file")
     assert "s3cret" not in f"{refusal!r} {caplog.text} {tls!r}"
 
 
@@ -218,7 +218,7 @@ async def test_an_expired_certificate_is_named_so(rabbitmq: RabbitMQ, tmp_path: 
     expired = authority.issue_cert("127.0.0.1", not_after=datetime.now(UTC) - timedelta(days=1))
     async with door(rabbitmq, shown_by(expired, folder=tmp_path)) as url:
         tls = Tls(ca_file=str(tmp_path / "ca.pem"))
-        refusal = await is_refused_at_once(acemq.connect(url, tls=tls, connect_timeout=PATIENT), "tls")
+        refusal = await is_refused_at_once(acemq.connect(url, tls=tls, connect_timeout=NEVER), "tls")
     assert "expired" in str(refusal)
     assert "ca_file" not in str(refusal)
 
@@ -233,7 +233,7 @@ async def test_a_development_certificate_in_the_chain_is_refused_verified_or_not
     context = shown_by(between.issue_cert("127.0.0.1"), between.cert_pem, folder=tmp_path)
     async with door(rabbitmq, context) as url:
         for tls in (Tls(ca_file=str(tmp_path / "ca.pem")), Tls.unverified_for_testing()):
-            refusal = await is_refused_at_once(acemq.connect(url, tls=tls, connect_timeout=PATIENT), "tls")
+            refusal = await is_refused_at_once(acemq.connect(url, tls=tls, connect_timeout=NEVER), "tls")
             assert DEVELOPMENT in str(refusal)
         monkeypatch.setenv(ALLOW_DEVELOPMENT, "1")
         for tls in (Tls(ca_file=str(tmp_path / "ca.pem")), Tls.unverified_for_testing()):
@@ -254,7 +254,7 @@ async def test_a_server_that_asks_for_a_certificate_and_gets_none_ends_the_openi
             while True:
                 connection, _address = listener.accept()
                 with connection.dup() as open_still:
-                    open_still.settimeout(AT_ONCE)
+                    open_still.settimeout(LIMIT_SECONDS)
                     with suppress(OSError):
                         context.wrap_socket(connection, server_side=True).close()
                     # Until the client has hung up: a reset by what was not read would overtake the word of why.
@@ -267,7 +267,7 @@ async def test_a_server_that_asks_for_a_certificate_and_gets_none_ends_the_openi
         serving = asyncio.create_task(asyncio.to_thread(serve))
         url, tls = f"amqps://127.0.0.1:{listener.getsockname()[1]}", Tls(ca_file=str(tmp_path / "ca.pem"))
         try:
-            refusal = await is_refused_at_once(acemq.connect(url, tls=tls, connect_timeout=PATIENT), "cert_file")
+            refusal = await is_refused_at_once(acemq.connect(url, tls=tls, connect_timeout=NEVER), "cert_file")
         finally:
             listener.shutdown(socket.SHUT_RDWR)
             await serving

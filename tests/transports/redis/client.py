@@ -11,12 +11,10 @@ from acemq import Topology
 from acemq.core.transport import ROUTED, ApplyMode, Settlement, Verb
 from acemq.testing.conformance.timing import time_factor
 from acemq.testing.conformance.workbench import outgoing
-from tests.waiting import until
+from tests.waiting import LIMIT, until
 
 SECOND = timedelta(seconds=1)
-LIMIT = 30 * SECOND
 IS_FULL_SCALE = bool(os.environ.get("ACEMQ_FULL_SCALE"))
-TIME_FACTOR = time_factor()
 
 
 def numbered(*bounds):
@@ -58,7 +56,7 @@ async def assert_within_limits(measure, limits):
     runs = []
     while limits and len(runs) < 3:
         runs.append(await measure())
-        limits = {name: limit for name, limit in limits.items() if runs[-1][name] >= limit * TIME_FACTOR}
+        limits = {name: limit for name, limit in limits.items() if runs[-1][name] >= limit * time_factor()}
     print("seconds:", runs)
     assert not limits, runs
 

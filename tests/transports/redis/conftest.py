@@ -5,8 +5,8 @@ import pytest
 from acemq.transports.redis import transport
 from tests.proxy import Proxy
 from tests.services.server import LOOPBACK
-from tests.transports.redis.client import LIMIT, SECOND, Client
-from tests.waiting import QUICK
+from tests.transports.redis.client import SECOND, Client
+from tests.waiting import LIMIT, QUICK
 
 
 @pytest.fixture

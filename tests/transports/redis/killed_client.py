@@ -12,7 +12,8 @@ import sys
 from acemq._drivers.redis import RedisConnection
 from acemq.core.transport import Verb
 from acemq.transports.redis import transport
-from tests.transports.redis.client import LIMIT, SECOND, Client
+from tests.transports.redis.client import SECOND, Client
+from tests.waiting import LIMIT
 
 
 async def work(url, run):

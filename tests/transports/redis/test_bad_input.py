@@ -21,7 +21,7 @@ from acemq.errors import (
 from acemq.testing.conformance.workbench import outgoing
 from tests.services.server import LOOPBACK
 from tests.transports.redis.client import SECOND, key, numbered
-from tests.waiting import at_once, refused_at_once, until
+from tests.waiting import LIMIT_SECONDS, NEVER, at_once, refused_at_once, until
 
 RIGHTS = ["~acemq:*", "+@read", "+@write", "+@scripting", "+@connection", "-@dangerous", "+info", "+time"]
 
@@ -172,7 +172,7 @@ async def test_t040_only_the_right_authority_and_name_connect(start_redis, tmp_p
 
     async def assert_refused(url, text, **tls):
         with pytest.raises((SecurityError, ConfigurationError), match=text) as refusal:
-            await asyncio.wait_for(use(url, tls=Tls(**tls)), 5)
+            await asyncio.wait_for(use(url, tls=Tls(**tls), connect_timeout=NEVER), LIMIT_SECONDS)
         assert "hunter2" not in str(refusal.value)
         assert "PRIVATE KEY" not in str(refusal.value)
 
@@ -189,7 +189,7 @@ async def test_t040_server_with_only_tls_1_1_is_refused_at_once(start_redis):
     server = start_redis(tls=True)
     server.execute("CONFIG", "SET", "tls-protocols", "TLSv1.1")
     with pytest.raises(SecurityError, match="TLS"):
-        await asyncio.wait_for(use(server.url, tls=Tls(ca_file=server.ca_file)), 5)
+        await asyncio.wait_for(use(server.url, tls=Tls(ca_file=server.ca_file), connect_timeout=NEVER), LIMIT_SECONDS)
 
 
 @pytest.mark.parametrize(

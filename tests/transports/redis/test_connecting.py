@@ -12,7 +12,7 @@ from acemq._drivers.redis import connection
 from acemq.core.transport import AccessDenied
 from acemq.ops.doctor import run_checks
 from tests.services.server import LOOPBACK
-from tests.waiting import until
+from tests.waiting import LIMIT, until
 
 pytestmark = pytest.mark.services
 
@@ -44,7 +44,7 @@ async def test_an_unchecked_certificate_is_reported_by_every_user(start_redis, c
     url = f"{server.url}?ssl_cert_reqs=none"
     assert any("No certificate is checked" in note for note in await use_everything(url))
     assert len(warnings(caplog, "is not checked")) == 5
-    report = await run_checks(url, None, within=timedelta(seconds=10))
+    report = await run_checks(url, None, within=LIMIT)
     assert any("certificate is not checked" in check.detail for check in report.checks)
 
 

@@ -24,12 +24,6 @@ from tests.waiting import until
 BACKLOG = 1_000_000 if IS_FULL_SCALE else 100_000
 
 
-async def seconds_of(call):
-    began = time.perf_counter()
-    await call
-    return time.perf_counter() - began
-
-
 async def test_t038_concurrent_publishes_and_settlements_share_scripts(client, redis_server):
     before = scripts(redis_server)
     await asyncio.gather(*(client.send(body) for body in numbered(1000)))
@@ -39,23 +33,24 @@ async def test_t038_concurrent_publishes_and_settlements_share_scripts(client, r
 
 
 @pytest.mark.full
-async def test_t038_distant_server_costs_few_round_trips(remote, proxy):
+async def test_t038_distant_server_costs_few_round_trips(remote, proxy, redis_server):
     async def consume():
         sink = await remote.consume(prefetch=100)
         await sink.wait_for(1000)
         await remote.wait_for_settlements()
         await sink.subscription.close()
 
-    async def measure():
-        return {
-            "batch": await seconds_of(remote.send(*numbered(1000))),
-            "concurrent": await seconds_of(asyncio.gather(*map(remote.send, numbered(1000)))),
-            "consume": await seconds_of(consume()),
-            "single": await seconds_of(remote.send(b"x")),
-        }
+    async def requests_of(call):
+        """Each costs one round trip at most."""
+        before = calls(redis_server, "eval", "evalsha", "blpop")
+        await call
+        return calls(redis_server, "eval", "evalsha", "blpop") - before
 
     proxy.delay(0.02)
-    await assert_within_limits(measure, {"batch": 1, "concurrent": 1.5, "consume": 2, "single": 0.1})
+    assert await requests_of(remote.send(*numbered(1000))) < 25
+    assert await requests_of(asyncio.gather(*map(remote.send, numbered(1000)))) < 37
+    assert await requests_of(consume()) < 50
+    assert await requests_of(remote.send(b"x")) <= 2
 
 
 async def test_t007_slow_consumer_holds_only_its_prefetch(client):
@@ -155,7 +150,8 @@ async def test_t055_fifty_thousand_of_a_million_are_due_in_one_millisecond(start
             await client.settle(taken)
 
         # Publishing takes longer than a millisecond, so the test sets the due times.
-        members, due = server.execute("ZRANGE", key("d"), 0, 49_999), int(time.time()) + 3
+        members = server.execute("ZRANGE", key("d"), 0, 49_999)
+        due = int(time.time()) + 3
         server.execute("ZADD", key("d"), *(word for member in members for word in (due * 1000, member)))
         server.execute("SLOWLOG", "RESET")
         sinks = [await client.consume(prefetch=100) for _ in range(4)]
@@ -171,7 +167,7 @@ async def test_t055_fifty_thousand_of_a_million_are_due_in_one_millisecond(start
         times = {each.body: at for sink in sinks for each, at in zip(sink.deliveries, sink.times, strict=True)}
         ready_at = times.pop(b"ready")
         assert set(times) == set(numbered(first, first + 50_000))
-        assert min(times.values()) >= due
+        assert [body for body, at in times.items() if at < due] == [], "none came early"
         return {
             "fetch p99": quantiles(fetches, n=100)[-1],
             "longest script": max((entry[2] for entry in server.execute("SLOWLOG", "GET", 100_000)), default=0) / 1e6,

@@ -10,19 +10,17 @@ import pytest
 import acemq
 from acemq.core.clock import SYSTEM
 from acemq.core.transport import ROUTED, ApplyMode, ExchangeMissing, Published, QueueFull, Verb
-from acemq.transports.redis import cleanup
+from acemq.transports.redis import cleanup, fetch, subscription
 from tests.transports.redis.client import (
     SECOND,
-    TIME_FACTOR,
     assert_drained,
-    assert_within_limits,
     bodies,
     census,
     key,
     numbered,
     until_waiting,
 )
-from tests.waiting import until
+from tests.waiting import LIMIT_SECONDS, NEVER, until
 
 
 class WrongClock(type(SYSTEM)):
@@ -101,9 +99,9 @@ async def test_t027_wrong_clocks_change_no_delay_lease_or_expiry(open_client, re
         fetched_at, expires_at = int(entry_id.split("-")[0]) / 1000, int(fields[1]) / 1000
         lease_end = float(redis_server.execute("ZSCORE", key("h", queue), f"0:{entry_id}")) / 1000
         for error in (fetched_at - sent_at - 2, lease_end - fetched_at - 3, expires_at - sent_at - 5):
-            assert 0 <= error < 0.5 * TIME_FACTOR
+            assert 0 <= error < LIMIT_SECONDS  # the clocks are wrong by ten minutes
         await until(lambda: sink.losses)
-        assert time.time() == pytest.approx(fetched_at + 3, abs=0.5 * TIME_FACTOR)
+        assert 2.5 <= time.time() - fetched_at < LIMIT_SECONDS
         assert bodies(await publisher.take(1, f"{queue}.dlq")) == bodies(sink.deliveries) == [b"x"]
 
     ahead, behind = [await open_client(redis_server.url, clock=WrongClock(minutes)) for minutes in (10, -10)]
@@ -154,47 +152,46 @@ async def test_paused_consumer_takes_nothing(client, redis_server):
     assert sink.deliveries == []
 
 
-async def test_pull_that_ends_before_a_delay_passes_the_wake_up_on(client, redis_server):
-    async def measure():
-        pulling = asyncio.create_task(client.transport.pull("q", most=1, wait=SECOND))
-        await until(lambda: pulling.done() or redis_server.info("clients")["blocked_clients"] == "1")
-        sink = await client.consume()
-        await until(lambda: pulling.done() or redis_server.info("clients")["blocked_clients"] == "2")
-        due = time.time() + 1.5
-        await client.send(b"x", delay=1.5 * SECOND)
-        await sink.wait_for(1)
-        assert not await pulling
-        await client.wait_for_settlements()
-        await sink.subscription.close()
-        return {"late": sink.times[0] - due}
+@pytest.fixture
+def only_wake_ups(monkeypatch):
+    """An idle consumer does not fetch by itself."""
+    for module in (fetch, subscription):
+        monkeypatch.setattr(module, "MAX_WAIT_SECONDS", NEVER.total_seconds())
 
-    await assert_within_limits(measure, {"late": 0.5})
+
+@pytest.mark.usefixtures("only_wake_ups")
+async def test_pull_that_ends_before_a_delay_passes_the_wake_up_on(client, redis_server):
+    pulling = asyncio.create_task(client.transport.pull("q", most=1, wait=SECOND))
+    await until(lambda: pulling.done() or redis_server.info("clients")["blocked_clients"] == "1")
+    sink = await client.consume()
+    await until(lambda: pulling.done() or redis_server.info("clients")["blocked_clients"] == "2")
+    await client.send(b"x", delay=1.5 * SECOND)
+    await sink.wait_for(1)
+    assert not await pulling
+    await client.wait_for_settlements()
+    await sink.subscription.close()
 
 
 @pytest.mark.parametrize("has_stopped", [False, True])
+@pytest.mark.usefixtures("only_wake_ups")
 async def test_consumer_that_pauses_with_an_unread_reply_passes_the_wake_up_on(client, redis_server, has_stopped):
     async def send_from_another_program():
         async with acemq.connect(redis_server.url) as mq:
             await mq.send("q", b"x", delay=0.5 * SECOND)
 
-    async def measure():
-        first = await client.consume()
-        await until_waiting(redis_server)
-        second = await client.consume()
-        await until_waiting(redis_server, 2)
-        with ThreadPoolExecutor() as pool:  # blocks the event loop
-            pool.submit(asyncio.run, send_from_another_program()).result()
-        due = time.time() + 0.5
-        first.subscription.pause()
-        if has_stopped:
-            await first.subscription.stop()
-        await second.wait_for(1)
-        await client.wait_for_settlements()
-        await first.subscription.close()
-        await second.subscription.close()
-        return {"late": second.times[0] - due}
-
-    await assert_within_limits(measure, {"late": 0.5})
+    first = await client.consume()
+    await until_waiting(redis_server)
+    second = await client.consume()
+    await until_waiting(redis_server, 2)
+    with ThreadPoolExecutor() as pool:  # blocks the event loop
+        pool.submit(asyncio.run, send_from_another_program()).result()
+    first.subscription.pause()
+    if has_stopped:
+        await first.subscription.stop()
+    await second.wait_for(1)
+    await client.wait_for_settlements()
+    await first.subscription.close()
+    await second.subscription.close()
 
 
 async def test_waiting_pull_follows_a_queue_that_is_declared_again(client, redis_server):

@@ -11,6 +11,7 @@ import pytest
 from acemq import AceMQ
 from acemq.core.connection import runtime_of
 from acemq.core.transport import Delivery, LostBy, Settlement, SubscriptionState, Verb
+from tests.waiting import LIMIT_SECONDS
 
 
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
@@ -19,7 +20,7 @@ async def test_what_comes_due_beside_a_backlog_comes_first_and_all_of_it(mq: Ace
     await mq.send_many("q", range(late), delay=timedelta(seconds=1))
     await mq.send_many("q", range(late, late + backlog))
     came: list[int] = []
-    async with asyncio.timeout(30):
+    async with asyncio.timeout(LIMIT_SECONDS):
         while not came or came[-1] != late - 1:
             message = await mq.pull("q", int)
             assert message is not None
@@ -66,7 +67,7 @@ async def test_what_is_put_back_while_a_claim_is_under_way_keeps_its_place(mq: A
     for _ in range(10):
         sink = Returning(mq, 50)
         subscription = await runtime_of(mq).transport.subscribe("q", sink, prefetch=1)
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(LIMIT_SECONDS):
             await sink.over.wait()
         await subscription.close()
         # One claim may have been under way when it was there again.

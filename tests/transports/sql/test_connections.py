@@ -6,7 +6,6 @@ import asyncio
 import gc
 import os
 import resource
-import time
 import weakref
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -19,7 +18,7 @@ from acemq import Message, Topology
 from acemq.core.connection import runtime_of
 from acemq.transports.sql.port import SqlTransport
 from tests.services import PostgreSQL
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT_SECONDS, until, until_async
 
 OURS = "SELECT count(*) FROM pg_stat_activity WHERE datname = '{}' AND pid <> pg_backend_pid()"
 
@@ -66,7 +65,7 @@ async def test_of_one_that_is_closed_nothing_is_kept(postgres_url: str) -> None:
         gc.collect()
         return transport() is None
 
-    await until(is_gone, within=3)
+    await until(is_gone)
 
 
 @pytest.mark.full
@@ -74,15 +73,21 @@ async def test_what_is_kept_in_hand_makes_room_for_transactions(postgres_url: st
     def sleeping(seconds: float) -> Callable[[sa.Connection], object]:
         return lambda connection: connection.execute(sa.text(f"SELECT pg_sleep({seconds})"))
 
+    arrived: set[sa.Connection] = set()
+
+    def meet(connection: sa.Connection) -> None:
+        """End only when both transactions are open."""
+        arrived.add(connection)
+        while len(arrived) < 2:
+            sleeping(0.01)(connection)
+
     async with acemq.connect(f"{postgres_url}?create_schema=true&pool=2") as mq:
         transport = runtime_of(mq).transport
         assert isinstance(transport, SqlTransport)
         assert transport._parts is not None
         link = transport._parts.reconnector
         await asyncio.gather(*(link.run_now(sleeping(0.1), autocommit=True) for _ in range(2)))
-        began = time.monotonic()
-        await asyncio.gather(*(link.run_now(sleeping(2)) for _ in range(2)))
-        assert time.monotonic() - began < 3.5  # side by side, and not one after the other
+        await asyncio.wait_for(asyncio.gather(*(link.run_now(meet) for _ in range(2))), LIMIT_SECONDS)
 
 
 async def test_psycopg_works_in_a_process_with_more_than_1024_open_files(postgres_url: str) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import AsyncIterator
 from typing import Any
 
@@ -16,6 +15,7 @@ from acemq import ConfigurationError, ConnectOptions, Credentials, Message, Secu
 from acemq.core.connection import runtime_of
 from acemq.transports.sql.port import SqlTransport
 from tests.transports.sql.engines import engine_for
+from tests.transports.sql.test_living import operations_of
 from tests.waiting import QUICK, until
 
 
@@ -98,11 +98,10 @@ async def test_on_postgresql_it_is_listened_through_it(postgres_url: str) -> Non
     ):
         await mq.declare(Topology().queue("q"))
         async with mq.consume("q", int, take):
-            await asyncio.sleep(0.5)  # until it has looked, and will not again for seconds
-            began = time.monotonic()
+            assert operations_of(mq).is_notified
+            await asyncio.sleep(0.5)  # until it has looked, and will not again by itself
             await other.send("q", 1)
             await until(lambda: got == [1])
-            assert time.monotonic() - began < 1
     listening = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND query LIKE 'LISTEN%'"
     async with engine.connect() as connection:
         assert (await connection.execute(sa.text(listening))).scalar() == 0

@@ -23,7 +23,7 @@ from tests.transports.rabbitmq.helpers import Recorder
 from tests.transports.sql.conftest import Proxied
 from tests.transports.sql.engines import engine_for
 from tests.transports.sql.test_living import operations_of
-from tests.waiting import QUICK, until, until_async
+from tests.waiting import NEVER, QUICK, until, until_async
 
 
 async def is_claimed(mq: AceMQ, queue: str) -> bool:
@@ -41,7 +41,7 @@ async def renewed_twice(url: str) -> None:
             ends.update(row[0] for row in found)
         return len(ends) >= 3
 
-    await until_async(is_renewed_twice, within=20)
+    await until_async(is_renewed_twice)
     await engine.dispose()
 
 
@@ -62,6 +62,7 @@ async def test_an_idle_exclusive_consumer_renews_its_right_between_two_looks_for
 async def test_a_consumer_that_is_cancelled_while_it_starts_leaves_its_exclusive_queue_to_others(
     mq: AceMQ, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr(exclusive, "EXCLUSIVE_LEASE_SECONDS", NEVER.total_seconds())
     await mq.declare(Topology().queue(name))
     acquire = exclusive.acquire_lease
 
@@ -81,7 +82,7 @@ async def test_a_consumer_that_is_cancelled_while_it_starts_leaves_its_exclusive
     async def is_free() -> bool:
         return not await is_claimed(mq, name)
 
-    await until_async(is_free, within=exclusive.EXCLUSIVE_LEASE_SECONDS / 3)
+    await until_async(is_free)
 
 
 @pytest.mark.full
@@ -467,6 +468,7 @@ async def test_a_fetch_without_an_answer_costs_no_delivery_that_is_held(mq, monk
 
 
 async def test_a_close_gives_up_the_queue_although_its_caller_stops_waiting(mq, monkeypatch):
+    monkeypatch.setattr(exclusive, "EXCLUSIVE_LEASE_SECONDS", NEVER.total_seconds())
     transport, operations = runtime_of(mq).transport, operations_of(mq)
     fetch, has_begun, may_answer = operations.fetch, asyncio.Event(), asyncio.Event()
 
@@ -484,4 +486,4 @@ async def test_a_close_gives_up_the_queue_although_its_caller_stops_waiting(mq, 
     with pytest.raises(TimeoutError):
         await asyncio.wait_for(subscribed.close(), 0.05)
     may_answer.set()
-    await until_async(is_free, within=10)
+    await until_async(is_free)

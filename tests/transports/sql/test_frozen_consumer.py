@@ -16,7 +16,7 @@ from acemq.transports.sql.fetch import FetchRequest, fetch_messages
 from tests.transports.rabbitmq.helpers import Recorder
 from tests.transports.sql.engines import engine_for
 from tests.transports.sql.test_living import operations_of
-from tests.waiting import until
+from tests.waiting import LIMIT_SECONDS, until
 
 
 async def subscribe(mq, sink, queue="q"):
@@ -26,7 +26,7 @@ async def subscribe(mq, sink, queue="q"):
 async def standby_follows(beside, proxy, frozen_call):
     sink = Recorder()
     try:
-        async with asyncio.timeout(25):
+        async with asyncio.timeout(LIMIT_SECONDS):
             await subscribe(beside, sink)
             await sink.has(1)
     finally:
@@ -70,7 +70,7 @@ async def test_a_standby_follows_a_consumer_whose_commit_does_not_arrive(proxied
         settling = asyncio.create_task(runtime_of(mq).transport.settle([Settlement(first.got[0], Verb.ACCEPT)]))
         await until(lambda: bool(happened))
         try:
-            async with asyncio.timeout(25):
+            async with asyncio.timeout(LIMIT_SECONDS):
                 await subscribe(beside, second)
                 await until(lambda: b"1" in second.bodies())
         finally:
@@ -174,7 +174,7 @@ async def test_a_replaced_consumer_leaves_without_waiting_for_the_locks_of_its_s
             await first.acquire(queue)
             async with engine.connect() as frozen:
                 await frozen.execute(own.statements["exclusive"], {"queue": queue, "now": own.now()})
-                await asyncio.wait_for(first.release(queue), 5)
+                await asyncio.wait_for(first.release(queue), LIMIT_SECONDS)
         finally:
             await engine.dispose()
         assert second.is_held
@@ -198,7 +198,7 @@ async def test_standbys_behind_open_fetches_leave_connections_for_other_work(pro
                     await frozen.run_sync(fetch_messages, 0, own.database.dialect, own.statements, request)
                 for seconds in (2 * subscription.STANDBY_POLL_SECONDS, exclusive.EXCLUSIVE_LEASE_SECONDS):
                     await asyncio.sleep(seconds)
-                    await asyncio.wait_for(beside.send("other", 1), 5)
+                    await asyncio.wait_for(beside.send("other", 1), LIMIT_SECONDS)
         finally:
             await engine.dispose()
         assert (await mq.depth("other")).ready == 2

@@ -17,14 +17,14 @@ from acemq import Message, Topology
 from acemq._drivers.sql import notifications as sql_notifications
 from acemq.core.connection import runtime_of
 from acemq.transports.base.events import TimedEvent
-from acemq.transports.sql import reconnector, subscription
+from acemq.transports.sql import cleanup, reconnector, subscription
 from acemq.transports.sql.database import ServerDatabase
 from acemq.transports.sql.notifications import Debounce, PostgresNotifier
 from acemq.transports.sql.operations import SqlOperations
 from tests.services import Database, MariaDB, PostgreSQL
 from tests.services.databases import with_login
 from tests.transports.sql.test_living import operations_of
-from tests.waiting import until
+from tests.waiting import LIMIT_SECONDS, NEVER, until
 
 DRIVERS = {"asyncpg": "postgresql:", "psycopg": "postgresql+psycopg:", "asyncmy": f"{MariaDB.scheme}:"}
 
@@ -45,6 +45,12 @@ def listening(operations: SqlOperations) -> Any:
     return operations._notifier.listener.connection if isinstance(operations._notifier, PostgresNotifier) else None
 
 
+def is_idle(operations: SqlOperations) -> bool:
+    """Whether no statement runs or is due. A debounced notification is due up to 25 ms after the last publish."""
+    is_fetching = any(each.wake_up.is_set or not each._fetch_done.is_set() for each in operations.subscriptions)
+    return not (is_fetching or operations.reconnector._unfinished or operations._debounce._scheduled)
+
+
 @asynccontextmanager
 async def locked(url: str) -> AsyncIterator[None]:
     """While an index is made, say."""
@@ -60,7 +66,8 @@ async def locked(url: str) -> AsyncIterator[None]:
 async def test_idle_connections_that_the_server_ended_are_replaced(
     driver: str, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reconnector, "PROBE_AFTER_SECONDS", 60)  # the link would notice by itself
+    monkeypatch.setattr(reconnector, "PROBE_AFTER_SECONDS", NEVER.total_seconds())  # the link would notice by itself
+    monkeypatch.setattr(cleanup, "CLEANUP_INTERVAL_SECONDS", (NEVER.total_seconds(),) * 2)
     is_mariadb = driver == "asyncmy"
     server: Database = request.getfixturevalue("mariadb" if is_mariadb else "postgresql")
     url = request.getfixturevalue("mariadb_url" if is_mariadb else "postgres_url").partition(":")[2]
@@ -77,7 +84,7 @@ async def test_idle_connections_that_the_server_ended_are_replaced(
                 await asyncio.gather(*(mq.send("q", number + each) for each in range(10)))
                 await until(lambda count=number + 10: len(got) == count)
                 await operations.settling.wait_idle()
-                await until(lambda: not operations.reconnector._unfinished)
+                await until(lambda: is_idle(operations))
                 listener = listening(operations)
                 # Blocks the loop: a new listener would start a fetch on a connection that is about to end.
                 end_sessions(server, url.rpartition("/")[2])
@@ -100,6 +107,7 @@ async def test_the_listening_connection_is_used_now_and_then(
 async def test_a_listening_connection_that_could_not_be_replaced_at_once_is_replaced_later(
     postgres_url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr(cleanup, "CLEANUP_INTERVAL_SECONDS", (NEVER.total_seconds(),) * 2)
     refused = asyncio.Event()
 
     def refuse(server: ServerDatabase) -> None:
@@ -113,7 +121,7 @@ async def test_a_listening_connection_that_could_not_be_replaced_at_once_is_repl
             listening(operations).terminate()
             await refused.wait()
         operations.request_cleanup()
-        await until(lambda: operations.is_notified, within=10)
+        await until(lambda: operations.is_notified)
 
 
 @pytest.mark.full
@@ -151,7 +159,7 @@ async def test_consumers_hear_of_messages_that_another_fetch_locked_and_left(pos
         await there._probe()  # what was said before has arrived
         wake_up.clear()
         assert len(await runtime_of(one).transport.pull("q", most=1, wait=timedelta(0))) == 1
-        assert await wake_up.wait(5)
+        assert await wake_up.wait(LIMIT_SECONDS)
 
 
 async def test_a_word_that_is_owed_for_a_later_commit_is_not_crossed_out() -> None:
@@ -170,7 +178,7 @@ async def test_a_consumer_that_nobody_wakes_takes_what_others_had_locked_as_soon
     postgres_url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Another consumer locks more than it takes, for a moment."""
-    monkeypatch.setattr(subscription, "FIRST_POLL_SECONDS", 30.0)
+    monkeypatch.setattr(subscription, "FIRST_POLL_SECONDS", NEVER.total_seconds())
     take, looks, got = SqlOperations.fetch, list[int](), list[int]()
 
     async def looked(self: SqlOperations, *given: Any, **options: Any) -> Any:
@@ -179,7 +187,7 @@ async def test_a_consumer_that_nobody_wakes_takes_what_others_had_locked_as_soon
         return taken
 
     monkeypatch.setattr(SqlOperations, "fetch", looked)
-    async with acemq.connect(f"{postgres_url}?create_schema=true&listen=false&poll=30") as mq:
+    async with acemq.connect(f"{postgres_url}?create_schema=true&listen=false&poll=60") as mq:
         await mq.declare(Topology().queue("q"))
         await mq.send("q", 1)
         other = await asyncpg.connect(postgres_url)
@@ -187,7 +195,7 @@ async def test_a_consumer_that_nobody_wakes_takes_what_others_had_locked_as_soon
             await other.execute("SELECT seq FROM acemq_message FOR UPDATE")
             await mq.consume("q", int, lambda message: got.append(message.payload))
             await until(lambda: bool(looks))
-        await until(lambda: got == [1], within=15)
+        await until(lambda: got == [1])
         await other.close()
     assert looks[0] == 0
 

@@ -23,7 +23,7 @@ from acemq.testing.conformance import TcpFaults
 from tests.services import Database, MariaDB, PostgreSQL
 from tests.transports.sql.consumer_process import POINTS, PREFETCH
 from tests.transports.sql.consumer_processes import Record, Worker, discarded
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT_SECONDS, until, until_async
 
 pytestmark = pytest.mark.timeout(240)
 
@@ -73,7 +73,7 @@ async def test_a_consumer_killed_at_each_step_loses_nothing(mq: AceMQ, url: str,
             return (depth.ready, depth.held, depth.delayed) == (0, 0, 0)
 
         await until(is_through, within=180)
-        await until_async(is_empty, within=10)  # nothing is held by the dead
+        await until_async(is_empty)  # nothing is held by the dead
         for worker in workers:
             if worker.is_running():
                 await asyncio.to_thread(worker.end)
@@ -99,7 +99,7 @@ async def test_a_consumer_asleep_through_its_lease_settles_nothing(mq: AceMQ, ur
         began = time.monotonic()
         sleeper.send(signal.SIGSTOP)
         others.append(Worker(with_lease(url), record.path))
-        await until(lambda: len(record.counts()) == 5, within=4 * LEASE + 20)
+        await until(lambda: len(record.counts()) == 5, within=4 * LEASE + LIMIT_SECONDS)
         before = record.counts()
         await until(lambda: time.monotonic() - began > hold)
         sleeper.send(signal.SIGCONT)
@@ -107,7 +107,7 @@ async def test_a_consumer_asleep_through_its_lease_settles_nothing(mq: AceMQ, ur
         await asyncio.to_thread(sleeper.end)
         # Only now: the sleeper would hold it for three leases, and a busy machine can cost it one.
         await mq.send("q", 99)
-        await until(lambda: 99 in record.counts(), within=20)
+        await until(lambda: 99 in record.counts())
         await asyncio.to_thread(others[0].end)
         assert sum(before.values()) == 5
         assert sleeper.stale == 5
@@ -243,7 +243,7 @@ async def test_answers_that_are_lost_leave_no_message_to_its_lease(
             chance = random.Random(23)
             for _ in range(12):
                 many = len(handled)
-                await until(lambda many=many: len(handled) >= min(many + 5, total), within=30)
+                await until(lambda many=many: len(handled) >= min(many + 5, total))
                 for _ in range(chance.randrange(8)):
                     await asyncio.sleep(0)
                 await faults.cut()
@@ -253,7 +253,7 @@ async def test_answers_that_are_lost_leave_no_message_to_its_lease(
                 depth = await mq.depth("q")
                 return (depth.ready, depth.held) == (0, 0)
 
-            await until_async(is_empty, within=30)
+            await until_async(is_empty)
             assert consumer.counters.stale == 0
     assert len(handled) - total <= 12 * 3 * 2
     assert "came too late" not in caplog.text
@@ -286,13 +286,13 @@ async def test_what_a_killed_exclusive_consumer_had_in_hand_comes_first_though_i
     owner = await asyncio.create_subprocess_exec(sys.executable, "-c", OWNER, url, stdout=asyncio.subprocess.PIPE)
     try:
         assert owner.stdout is not None
-        assert await asyncio.wait_for(owner.stdout.readline(), 20) == b"0\n"
+        assert await asyncio.wait_for(owner.stdout.readline(), LIMIT_SECONDS) == b"0\n"
     finally:
         owner.kill()
         await owner.wait()
     async with mq.consume("q", int, lambda m: handled.append(m.payload), exclusive=True, prefetch=1, concurrency=1):
-        await until(lambda: len(handled) >= 4, within=20)
-        await until(lambda: len(handled) == 5, within=20)
+        await until(lambda: len(handled) >= 4)
+        await until(lambda: len(handled) == 5)
     assert handled == [0, 1, 2, 3, 4]
 
 
@@ -310,12 +310,12 @@ async def test_a_stalled_exclusive_consumer_is_succeeded_and_settles_nothing(
         stalled, standby = workers
         assert await asyncio.to_thread(standby.state) == "waiting"
         before = len(record.order()) + 1
-        await until(lambda: len(record.order()) == before, within=20)
+        await until(lambda: len(record.order()) == before)
         await asyncio.sleep(0.7)  # in the middle of a handler: a transaction on a file would keep everybody else out
         stalled.send(signal.SIGSTOP)
         assert record.by(standby.pid) == []
-        await until(lambda: record.by(standby.pid) != [], within=20)
-        await until(lambda: len(record.by(standby.pid)) > 10, within=30)
+        await until(lambda: record.by(standby.pid) != [])
+        await until(lambda: len(record.by(standby.pid)) > 10)
         stalled.send(signal.SIGCONT)
 
         async def waits() -> bool:

@@ -27,7 +27,7 @@ from acemq.transports.sql.fetch import FetchRequest, FetchResult, fetch_messages
 from acemq.transports.sql.operations import SqlOperations
 from acemq.transports.sql.port import SqlTransport
 from tests.transports.sql.conftest import Proxied
-from tests.waiting import QUICK, until, until_async
+from tests.waiting import NEVER, QUICK, until, until_async
 
 
 def operations_of(mq: AceMQ) -> SqlOperations:
@@ -42,6 +42,11 @@ def sweeps_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(cleanup, "CLEANUP_INTERVAL_SECONDS", (0.05, 0.1))
 
 
+@pytest.fixture
+def sweeps_never(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(cleanup, "CLEANUP_INTERVAL_SECONDS", (NEVER.total_seconds(),) * 2)
+
+
 async def test_what_expires_where_nobody_consumes_goes_to_the_dead_letters(sweeps_at_once: None, mq: AceMQ) -> None:
     await mq.send_many("q", range(1200), expires_in=timedelta(milliseconds=1))
     await mq.send("q", 7777)
@@ -51,10 +56,10 @@ async def test_what_expires_where_nobody_consumes_goes_to_the_dead_letters(sweep
         counts = [(await mq.depth(queue)).ready for queue in ("q", "q.dlq", "r")]
         return counts == [1, 1200, 0]
 
-    await until_async(is_swept, within=20)
+    await until_async(is_swept)
 
 
-async def test_a_consumer_comes_past_expired_messages_to_the_live_one(mq: AceMQ) -> None:
+async def test_a_consumer_comes_past_expired_messages_to_the_live_one(sweeps_never: None, mq: AceMQ) -> None:
     await mq.send_many("q", range(1200), expires_in=timedelta(milliseconds=1))
     await mq.send("q", 7777)
     got: list[int] = []
@@ -63,7 +68,7 @@ async def test_a_consumer_comes_past_expired_messages_to_the_live_one(mq: AceMQ)
         got.append(message.payload)
 
     async with mq.consume("q", int, take):
-        await until(lambda: got == [7777], within=20)
+        await until(lambda: got == [7777])
 
     async def is_moved() -> bool:
         return (await mq.depth("q.dlq")).ready == 1200
@@ -87,7 +92,7 @@ async def test_messages_of_a_deleted_queue_are_removed(sweeps_at_once: None, mq:
 
         return await operations.reconnector.run_now(count) == 0
 
-    await until_async(is_gone, within=20)
+    await until_async(is_gone)
 
 
 async def test_dead_letters_that_are_old_are_removed_whatever_their_priority(mq: AceMQ) -> None:

@@ -7,7 +7,6 @@ import logging
 import os
 import secrets
 import sqlite3
-from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
@@ -22,8 +21,8 @@ from acemq.transports.sql import schema
 from acemq.transports.sql.database import ServerDatabase
 from tests.services import PostgreSQL
 from tests.transports.sql.engines import engine_for
-
-SOON = timedelta(seconds=5)
+from tests.transports.sql.test_living import operations_of
+from tests.waiting import LIMIT, until
 
 
 async def run(url: str, *statements: str) -> None:
@@ -41,7 +40,7 @@ def statements_of(url: str) -> list[str]:
 async def test_missing_tables_are_refused_with_the_command_that_creates_them(url: str) -> None:
     bare = f"{url.partition('?')[0]}?create_schema=false"
     with pytest.raises(ConnectionFailedError, match=r"(acemq_meta.*missing|no file).*acemq tables create"):
-        async with acemq.connect(bare, connect_timeout=SOON):
+        async with acemq.connect(bare, connect_timeout=LIMIT):
             pass
 
 
@@ -74,7 +73,7 @@ async def test_of_many_who_make_the_tables_at_once_one_does(url: str) -> None:
 async def test_tables_of_another_version_are_refused_with_both_numbers(url: str, found: str, says: str) -> None:
     await run(url, *statements_of(url), f"UPDATE acemq_meta SET value = '{found}' WHERE name = 'schema'")
     with pytest.raises(ConnectionFailedError, match=says):
-        async with acemq.connect(f"{url.partition('?')[0]}?create_schema=false", connect_timeout=SOON):
+        async with acemq.connect(f"{url.partition('?')[0]}?create_schema=false", connect_timeout=LIMIT):
             pass
 
 
@@ -87,7 +86,7 @@ async def test_tables_one_version_newer_are_used(url: str) -> None:
 async def test_a_foreign_table_of_that_name_is_left_alone_and_named(url: str) -> None:
     await run(url, "CREATE TABLE acemq_meta (theirs INT)")
     with pytest.raises(ConnectionFailedError, match=r"acemq_meta is there already.*prefix"):
-        async with acemq.connect(url, connect_timeout=SOON):
+        async with acemq.connect(url, connect_timeout=LIMIT):
             pass
     async with acemq.connect(f"{url}{'&' if '?' in url else '?'}prefix=mq_") as mq:
         await mq.declare(Topology().queue("q"))
@@ -99,11 +98,11 @@ async def test_an_old_server_is_refused_before_anything_is_written(url: str, mon
 
     monkeypatch.setattr(dialects.Dialect, "check_version", old)
     with pytest.raises(ConnectionFailedError, match="too old"):
-        async with acemq.connect(url, connect_timeout=SOON):
+        async with acemq.connect(url, connect_timeout=LIMIT):
             pass
     monkeypatch.undo()
     with pytest.raises(ConnectionFailedError, match="missing"):
-        async with acemq.connect(f"{url.partition('?')[0]}?create_schema=false", connect_timeout=SOON):
+        async with acemq.connect(f"{url.partition('?')[0]}?create_schema=false", connect_timeout=LIMIT):
             pass
 
 
@@ -119,7 +118,7 @@ async def test_a_file_that_cannot_be_had_is_refused_at_once(tmp_path: Path) -> N
 
 async def test_a_database_that_is_not_there_is_named(postgresql: PostgreSQL) -> None:
     with pytest.raises(ConnectionFailedError, match=r"nowhere.*Create the database first"):
-        async with acemq.connect(postgresql.url_of("nowhere"), connect_timeout=SOON):
+        async with acemq.connect(postgresql.url_of("nowhere"), connect_timeout=LIMIT):
             pass
 
 
@@ -139,9 +138,8 @@ async def test_a_server_that_does_not_let_us_listen_is_polled_and_said_so_once(
         await mq.declare(Topology().queue("q"))
         async with mq.consume("q", int, take), acemq.connect(f"{postgres_url}?listen=false") as other:
             await other.send("q", 1)
-            async with asyncio.timeout(5):
-                while not got:
-                    await asyncio.sleep(0.01)
+            assert not operations_of(mq).is_notified
+            await until(lambda: bool(got))
     said = [
         record for record in caplog.records if record.levelno == logging.WARNING and "listen" in record.getMessage()
     ]
@@ -185,7 +183,7 @@ async def test_tables_without_the_right_to_them_are_refused_until_it_is_granted(
     await run(postgres_url, f"CREATE ROLE {name} LOGIN PASSWORD 'p'")
     theirs = make_url(postgres_url).set(username=name, password="p").render_as_string(hide_password=False)
     with pytest.raises(AuthenticationError, match="permission denied for table acemq_meta"):
-        async with acemq.connect(theirs, connect_timeout=SOON):
+        async with acemq.connect(theirs, connect_timeout=LIMIT):
             pass
     await run(postgres_url, f"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO {name}")
     async with acemq.connect(theirs) as mq:

@@ -24,7 +24,7 @@ from acemq.core.codec import JsonCodec
 from acemq.core.connection import runtime_of
 from acemq.core.transport import Outgoing, Published, Settled, Settlement, Verb
 from tests.transports.sql.engines import engine_for
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT, until, until_async
 
 
 @pytest.mark.full
@@ -76,17 +76,17 @@ async def test_copies_of_one_message_stand_beside_messages_that_go_nowhere(mq: A
 async def test_the_id_of_a_message_is_its_own_whatever_its_header_says(
     mq: AceMQ, headers: dict[str, str], message_id: str
 ) -> None:
-    transport, within = runtime_of(mq).transport, timedelta(seconds=10)
+    transport = runtime_of(mq).transport
     sent = Outgoing(
         exchange="", routing_key="q", body=b"1", headers=headers, message_id=message_id, content_type="application/json"
     )
-    (result,) = await transport.publish([sent], within=within)
+    (result,) = await transport.publish([sent], within=LIMIT)
     assert result.outcome is Published.ROUTED
-    (found,) = await transport.pull("q", most=1, wait=within)
+    (found,) = await transport.pull("q", most=1, wait=LIMIT)
     assert (found.message_id, found.headers) == (message_id, headers)
     for others in ({"x": 1}, {"x-acemq-id": "two"}, headers):
         assert await transport.settle([Settlement(found, Verb.REQUEUE, headers=others)]) == [Settled.DONE]
-        (found,) = await transport.pull("q", most=1, wait=within)
+        (found,) = await transport.pull("q", most=1, wait=LIMIT)
         assert (found.message_id, found.headers, found.content_type) == (message_id, others, "application/json")
 
 

@@ -24,7 +24,7 @@ from acemq.transports.sql.operations import SqlOperations
 from tests.transports.sql.bulk_rows import analyze, analyze_idle, fill, rows_read
 from tests.transports.sql.engines import database_of, engine_for, explain_on
 from tests.transports.sql.test_living import operations_of
-from tests.waiting import until, until_async
+from tests.waiting import LIMIT_SECONDS, NEVER, until, until_async
 
 
 @pytest.fixture
@@ -172,8 +172,8 @@ async def test_under_a_report_that_forgot_to_end_claims_stay_quick_and_in_order(
     await mq.send("q", 7)
     (again,) = await mq.pull_many("q", int, most=1)
     await again.release()
-    async with asyncio.timeout(1.5):
-        (again,) = await mq.pull_many("q", int, most=1, wait=timedelta(seconds=2))
+    async with asyncio.timeout(LIMIT_SECONDS):
+        (again,) = await mq.pull_many("q", int, most=1, wait=NEVER)
     await again.accept()
     await report.close()
 

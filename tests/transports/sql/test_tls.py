@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import shutil
 import tempfile
-import time
 from collections.abc import Callable, Iterator
 from datetime import timedelta
 from functools import partial
@@ -22,11 +22,8 @@ from acemq.jobs.stores.sql import DbJobStore
 from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 from tests.services import Database, LocalDatabase, MariaDB, PostgreSQL
 from tests.services.databases import account_of, with_login
-from tests.waiting import until
+from tests.waiting import LIMIT, LIMIT_SECONDS, NEVER, until
 
-PATIENT = timedelta(seconds=20)
-AT_ONCE = 8.0
-"""Seconds within which what waiting does not mend has ended."""
 USER = Credentials("secured", "hush")
 """Whom the server lets in over TLS only."""
 
@@ -93,10 +90,9 @@ def secured(request: pytest.FixtureRequest) -> Secured:
 
 
 async def is_refused_at_once(opening: Opening[AceMQ], setting: str) -> SecurityError:
-    began = time.monotonic()
+    """With `connect_timeout=NEVER`, an opening that tries again does not end."""
     with pytest.raises(SecurityError) as refused:
-        await opening
-    assert time.monotonic() - began < AT_ONCE
+        await asyncio.wait_for(opening, LIMIT_SECONDS)
     assert refused.value.setting == setting
     return refused.value
 
@@ -120,13 +116,13 @@ async def test_with_its_authority_it_is_accepted_and_messages_flow(secured: Secu
 
 
 async def test_an_unknown_authority_is_refused_at_once(secured: Secured) -> None:
-    refusal = await is_refused_at_once(acemq.connect(secured.url, tls=Tls(), connect_timeout=PATIENT), "ca_file")
+    refusal = await is_refused_at_once(acemq.connect(secured.url, tls=Tls(), connect_timeout=NEVER), "ca_file")
     assert "127.0.0.1" in str(refusal)
 
 
 async def test_a_wrong_name_is_refused_at_once(secured: Secured) -> None:
     tls = Tls(ca_file=secured.ca_file, server_name="elsewhere.example")
-    refusal = await is_refused_at_once(acemq.connect(secured.url, tls=tls, connect_timeout=PATIENT), "server_name")
+    refusal = await is_refused_at_once(acemq.connect(secured.url, tls=tls, connect_timeout=NEVER), "server_name")
     assert "elsewhere.example" in str(refusal)
 
 
@@ -150,7 +146,7 @@ async def test_a_development_certificate_is_refused_verified_or_not(
     monkeypatch.setattr(development, "is_for_development", lambda certificate: True)
     for tls in (Tls(ca_file=None), Tls.unverified_for_testing()):
         await is_refused_at_once(
-            acemq.connect(secured_postgres.url, tls=tls, connect_timeout=PATIENT),
+            acemq.connect(secured_postgres.url, tls=tls, connect_timeout=NEVER),
             "tls" if not tls.is_verified else "ca_file",
         )
     monkeypatch.setenv(development.ALLOW_DEVELOPMENT, "1")
@@ -170,7 +166,7 @@ async def test_every_connection_is_encrypted_that_which_listens_too(secured_post
 
 async def test_without_tls_a_user_who_must_have_it_is_refused(secured_mariadb: Secured) -> None:
     with pytest.raises(acemq.AuthenticationError):
-        await acemq.connect(secured_mariadb.url, credentials=USER, connect_timeout=PATIENT)
+        await acemq.connect(secured_mariadb.url, credentials=USER, connect_timeout=NEVER)
     async with acemq.connect(secured_mariadb.url, credentials=USER, tls=Tls(ca_file=secured_mariadb.ca_file)) as mq:
         await mq.declare(Topology().queue("q"))
 
@@ -180,7 +176,7 @@ async def test_tls_in_the_url_of_mariadb_serves_the_transport_and_its_job_store(
     url = with_login(secured_mariadb.url, f"{USER.user}:{USER.password}")  # this user must have TLS
     async with acemq.connect(f"{url}&ssl_ca={secured_mariadb.ca_file}") as mq, mq.jobs() as jobs:
         assert await jobs.get("none") is None
-    await is_refused_at_once(acemq.connect(f"{url}&ssl=true", connect_timeout=PATIENT), "ca_file")
+    await is_refused_at_once(acemq.connect(f"{url}&ssl=true", connect_timeout=NEVER), "ca_file")
 
 
 @pytest.mark.full
@@ -199,7 +195,7 @@ async def test_a_server_without_tls_is_not_spoken_to_in_the_clear(kind: str, req
 
 
 async def through_transport(url, **options):
-    async with acemq.connect(url, connect_timeout=PATIENT, **options) as mq, mq.jobs() as jobs:
+    async with acemq.connect(url, connect_timeout=LIMIT, **options) as mq, mq.jobs() as jobs:
         assert await jobs.get("none") is None
 
 
@@ -330,12 +326,12 @@ async def test_psycopg_accepts_the_right_authority(secured_postgres: Secured) ->
 
 
 async def test_psycopg_refuses_an_unknown_authority_at_once(secured_postgres: Secured) -> None:
-    await is_refused_at_once(acemq.connect(by_psycopg(secured_postgres), tls=Tls(), connect_timeout=PATIENT), "ca_file")
+    await is_refused_at_once(acemq.connect(by_psycopg(secured_postgres), tls=Tls(), connect_timeout=NEVER), "ca_file")
 
 
 async def test_psycopg_refuses_a_wrong_name_at_once(secured_postgres: Secured) -> None:
     url, tls = by_psycopg(secured_postgres).replace("127.0.0.1", "localhost"), Tls(ca_file=secured_postgres.ca_file)
-    await is_refused_at_once(acemq.connect(url, tls=tls, connect_timeout=PATIENT), "server_name")
+    await is_refused_at_once(acemq.connect(url, tls=tls, connect_timeout=NEVER), "server_name")
 
 
 def test_psycopg_cannot_check_another_name_and_says_so(secured_postgres: Secured) -> None:

@@ -15,7 +15,7 @@ from sqlalchemy.orm import Session
 import acemq
 from acemq import AceMQ, CapabilityError, Message, PublishRefusedError, Topology
 from tests.transports.sql.engines import database_of, engine_for
-from tests.waiting import until
+from tests.waiting import LIMIT_SECONDS, until
 
 _SYNC = {
     "sqlite": "sqlite",
@@ -140,7 +140,7 @@ async def test_a_transaction_left_open_keeps_nobody(mq: AceMQ, url: str, engine:
 
     async with engine.connect() as connection, mq.consume("q", int, take):
         await mq.send("q", 0, transaction=connection)
-        async with asyncio.timeout(5):
+        async with asyncio.timeout(LIMIT_SECONDS):
             await mq.send_many("q", range(1, 20))
             await mq.declare(Topology().queue("later").exchange("x", "fanout").bind("later", "x"))
             await until(lambda: len(got) == 19)

@@ -161,6 +161,7 @@ async def test_a_time_limit_holds_although_the_channel_fails_at_that_moment() ->
             await call_aiormq(call)
 
 
+@pytest.mark.virtual_time
 async def test_a_task_that_was_cancelled_earlier_gets_the_error_of_a_call_in_its_cleanup() -> None:
     async def fail() -> None:
         raise aiormq.ChannelNotFoundEntity("no queue")

@@ -15,6 +15,7 @@ from acemq.core.transport import NotConnected
 from acemq.errors import SecurityError
 from acemq.transports.rabbitmq.address import parse
 from acemq.transports.rabbitmq.authentication import Authenticator
+from tests.waiting import LIMIT_SECONDS
 
 
 class Vault:
@@ -104,7 +105,7 @@ async def test_a_source_that_hangs_holds_back_nobody(monkeypatch: pytest.MonkeyP
     answers, before = threading.Event(), threading.active_count()
 
     def hangs() -> Credentials:
-        answers.wait(10)
+        answers.wait(LIMIT_SECONDS)
         return Credentials("svc", "pw")
 
     one = authenticator(hangs)

@@ -12,8 +12,7 @@ from acemq.core.clock import MovableClock
 from acemq.core.topology import Topology
 from acemq.core.transport import ApplyMode, NotConnected, Outgoing, Settled, Settlement, Verb
 from acemq.transports.sql import transport
-
-SOON = timedelta(seconds=5)
+from tests.waiting import LIMIT
 
 
 @pytest.mark.parametrize(("later", "answer"), [(0, Settled.DONE), (31, Settled.STALE)])
@@ -22,10 +21,10 @@ async def test_within_its_lease_what_is_gone_was_settled_by_us_and_after_it_nobo
 ) -> None:
     clock = MovableClock()
     port: Any = transport(f"sqlite:///{tmp_path / 'mq.db'}?lease=30", clock=clock)
-    await port.open(within=SOON)
+    await port.open(within=LIMIT)
     await port.apply(Topology().queue("q"), ApplyMode.CREATE)
     message = Outgoing(exchange="", routing_key="q", body=b"x", headers={}, message_id="1", content_type=None)
-    await port.publish([message], within=SOON)
+    await port.publish([message], within=LIMIT)
     (delivery,) = await port.pull("q", most=1, wait=timedelta(0))
     start, answers = port._parts.reconnector.run_now, 0
 
@@ -40,4 +39,4 @@ async def test_within_its_lease_what_is_gone_was_settled_by_us_and_after_it_nobo
     await clock.advance(timedelta(seconds=later))
     assert await port.settle([Settlement(delivery, Verb.ACCEPT)]) == [answer]
     assert (await port.depth("q")).held == 0
-    await port.close(SOON)
+    await port.close(LIMIT)
