@@ -70,7 +70,7 @@ check: $(VENV)/dev.stamp
 	$(BIN)/mypy
 	$(BIN)/pyright --pythonpath $(BIN)/python
 	$(BIN)/lint-imports --no-cache --no-logo
-	$(BIN)/python -m tests.time_limits $(filter-out tests/transports/,$(wildcard tests/*/ tests/*.py))
+	$(BIN)/python -m tests.time_limits
 	$(BIN)/python -m docs.update --check
 	$(BIN)/mkdocs build --strict
 
