@@ -4,6 +4,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 import acemq
 
 OUTBOX = """
@@ -20,8 +22,10 @@ print(*(module.__name__ for module in list(sys.modules.values())))
 """
 
 
-def test_an_outbox_loads_no_code_of_jobs():
-    loaded = subprocess.run([sys.executable, "-c", OUTBOX], capture_output=True, text=True, check=True).stdout.split()
+@pytest.mark.parametrize("first", ["", "from acemq.contrib.django import add_to_outbox"], ids=["plain", "django"])
+def test_an_outbox_loads_no_code_of_jobs(first):
+    done = subprocess.run([sys.executable, "-c", first + OUTBOX], capture_output=True, text=True, check=True)
+    loaded = done.stdout.split()
 
     assert "acemq.stores.sql.outbox" in loaded
     assert [name for name in loaded if name.startswith("acemq.jobs")] == []

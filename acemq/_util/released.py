@@ -98,21 +98,14 @@ _MOVED: Mapping[str, str] = {
 _REAL_MODULES = ("acemq.connection", "acemq.topology")
 """Former paths that a manual has named. They are files, so that type checkers find them."""
 
-_JOB_VALUE_MODULES = (
-    *(
-        "breakers",
-        "capabilities",
-        "enqueueing",
-        "job",
-        "limits",
-        "operating",
-        "outcomes",
-        "rates",
-        "reading",
-        "records",
+_SUBMODULES: Mapping[str, str] = {
+    "acemq.stores.jobs": "port",
+    "acemq.stores.job_values": (
+        "breakers capabilities enqueueing job limits operating outcomes rates reading records results retention "
+        "running runs states"
     ),
-    *("results", "retention", "running", "runs", "states"),
-)
+}
+"""Released paths that were packages, each with its former modules. Pickled objects refer to them."""
 
 
 def add_names() -> None:
@@ -128,14 +121,12 @@ def add_names() -> None:
     sys.modules.update(dict.fromkeys(_MODULES, sys.modules["acemq"]))
 
 
-def add_job_value_modules() -> None:
-    """Add the modules that `acemq.stores.job_values` had as a package, because pickled objects refer to them."""
-    for name in _JOB_VALUE_MODULES:
-        sys.modules[f"acemq.stores.job_values.{name}"] = sys.modules["acemq.jobs.values"]
-    sys.modules["acemq.stores.job_values.schedules"] = sys.modules["acemq.jobs.values.schedules"]
+def add_submodules_of(path: str) -> None:
+    """Let a released path stand in for the modules that it had as a package."""
+    sys.modules.update({f"{path}.{name}": sys.modules[path] for name in _SUBMODULES[path].split()})
 
 
-def moved_name(path: str, name: str) -> Callable[[str], Any]:
+def getattr_for(path: str, name: str) -> Callable[[str], Any]:
     """Return the `__getattr__` of a module that had a name of `acemq`. Its code is loaded at the first use."""
 
     def find(wanted: str) -> Any:

@@ -28,6 +28,12 @@ app = App()
 app.work(jobs, "default")
 if "OWN_HANDLER" in os.environ:
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
+if "SIGNAL_AT_EXIT" in os.environ:
+    class Launcher:
+        def __del__(self, kill=os.kill, write=os.write, pid=os.getpid()):
+            write(1, b"a late signal\\n")
+            kill(pid, 15)
+    os.launcher = Launcher()
 
 def wait():
     print("it runs", flush=True)
@@ -121,6 +127,14 @@ async def test_one_stop_that_arrives_as_several_signals_cancels_no_job(start, wo
     (start.folder / "go").touch()
     assert await process.ended() == ExitCode.DONE, process.output
     assert (await handle.get()).state == "succeeded"
+
+
+async def test_a_repeated_signal_while_python_exits_does_not_change_the_exit_code(worker):
+    process = worker("jobs work", SIGNAL_AT_EXIT="1")
+    await process.shows("acemq has started")
+    process.send(signal.SIGTERM)
+    assert await process.ended() == ExitCode.DONE, process.output
+    await process.shows("a late signal")
 
 
 @pytest.mark.slow

@@ -251,3 +251,15 @@ def test_a_missing_name_member_option_or_metric_is_found():
     assert surface.losses({"Old": surface.described(Old)}, {"Old": surface.described(New)}) == [
         "acemq: Old: attribute is gone"
     ]
+
+
+@pytest.mark.parametrize(
+    ("path", "name"),
+    [
+        ("acemq.stores.jobs.port", "JobStore"),
+        ("acemq.stores.job_values.schedules", "ScheduleRecord"),
+        ("acemq.stores.memory", "MemoryJobStore"),
+    ],
+)
+def test_a_class_is_found_by_the_path_that_it_has_in_older_pickles(path, name):
+    assert pickle.loads(f"c{path}\n{name}\n.".encode()).__name__ == name

@@ -91,7 +91,7 @@ class Lifetime:
             self._parent.tell(TURNED, "" if self.probes.ready()[0] else NOT_READY)
 
     def _ignore_repeated_signal(self) -> None:
-        """Python removes its handlers while it exits. The same request by a second way would then give the code 143."""
+        """Python removes its handlers while it exits. A launcher's second SIGTERM would then give the code 143."""
         if self.signals.count:
             signal.signal(signal.SIGTERM, signal.SIG_IGN)
 

@@ -1,6 +1,6 @@
 """A connection to a broker: `Connection`, which a program uses, and `Runtime`, on which patterns and workers build.
 
-Code that builds on the core takes these names, and no module of the package.
+Import these names from here, and not from the modules of the package.
 """
 
 from acemq.core.connection.connection import Connection, opening, runtime_of

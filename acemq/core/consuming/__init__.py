@@ -1,6 +1,6 @@
 """Consuming: passes deliveries to handlers, and settles them as the handlers decide.
 
-Code that builds on the core takes these names, and no module of the package.
+Import these names from here, and not from the modules of the package.
 """
 
 from acemq.core.consuming.admission import Admission

@@ -1,6 +1,6 @@
 """Publishing: from a payload to a message that the broker has confirmed.
 
-Code that builds on the core takes these names, and no module of the package.
+Import these names from here, and not from the modules of the package.
 """
 
 from acemq.core.publishing import delay_queues, delays

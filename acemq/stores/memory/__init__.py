@@ -6,4 +6,4 @@ from acemq.stores.memory.offsets import MemoryOffsetStore as MemoryOffsetStore
 from acemq.stores.memory.outbox import MemoryOutboxStore as MemoryOutboxStore
 from acemq.stores.memory.schemas import MemorySchemaRegistry as MemorySchemaRegistry
 
-__getattr__ = released.moved_name(__name__, "MemoryJobStore")
+__getattr__ = released.getattr_for(__name__, "MemoryJobStore")

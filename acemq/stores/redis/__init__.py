@@ -4,4 +4,4 @@ from acemq._util import released
 from acemq.stores.redis.idempotency import RedisIdempotencyStore as RedisIdempotencyStore
 from acemq.stores.redis.payloads import RedisPayloadStore as RedisPayloadStore
 
-__getattr__ = released.moved_name(__name__, "RedisJobStore")
+__getattr__ = released.getattr_for(__name__, "RedisJobStore")

@@ -7,4 +7,4 @@ from acemq.stores.sql.outbox import DbOutboxStore as DbOutboxStore
 from acemq.stores.sql.savepoints import with_savepoints as with_savepoints
 from acemq.stores.sql.schemas import DbSchemaRegistry as DbSchemaRegistry
 
-__getattr__ = released.moved_name(__name__, "DbJobStore")
+__getattr__ = released.getattr_for(__name__, "DbJobStore")
