@@ -549,6 +549,17 @@ async def test_an_idle_relay_asks_at_most_once_a_second(place: Sql, mq: AceMQ) -
 # Keeping and purging
 
 
+@pytest.mark.parametrize("place", ["sqlite"], indirect=True)
+async def test_a_purge_on_sqlite_waits_while_another_program_writes(place: Sql) -> None:
+    store = await place.outbox()
+    with closing(sqlite3.connect(place.engine.url.database)) as other:
+        other.executescript("BEGIN IMMEDIATE; CREATE TABLE others (n INTEGER)")
+        purging = asyncio.create_task(store.purge())
+        await asyncio.sleep(0.2)
+        other.commit()
+        assert await purging == 0
+
+
 @EACH
 async def test_what_was_published_is_kept_and_purged_in_batches(place: Sql, mq: AceMQ, log: Log) -> None:
     store = await place.outbox(keep=timedelta(milliseconds=1))

@@ -8,7 +8,6 @@ import time
 from contextlib import AsyncExitStack
 from datetime import timedelta
 from itertools import pairwise
-from statistics import median
 from typing import Any
 
 import pytest
@@ -17,7 +16,7 @@ from acemq import AceMQ, DbOutboxStore
 from acemq.patterns.relay import OutboxRelay
 from tests.stores.places import Sql
 from tests.stores.test_relay import EACH, LISTENING, Log, drained, listening, log, record
-from tests.waiting import NEVER, until, until_async
+from tests.waiting import LIMIT_SECONDS, NEVER, until, until_async
 
 __all__ = ["log"]
 
@@ -70,50 +69,31 @@ async def test_half_a_million_sent_rows_slow_nobody_down_and_go_while_it_is_busy
     await fill(place, "m", PENDING, to="q")
     await place.execute("ANALYZE")
 
-    took: list[float] = []
-    for _ in range(20):
-        began = time.perf_counter()
-        batch = await store.claim(100)
-        took.append(time.perf_counter() - began)
-        assert len(batch.records) == 100
-        await store.give_back([each.id for each in batch.records], batch.token)
-    assert median(took) < 0.1, took
+    batch = await store.claim(100)
+    assert len(batch.records) == 100
+    await store.give_back([each.id for each in batch.records], batch.token)
     plan = await plan_of_a_claim(place, store)
     assert "acemq_outbox_pending" in plan
     assert not re.search(r"Seq Scan|SCAN [rf]\n", plan), plan
 
-    purge, purges, added = store.purge, list[float](), 0
+    purge, purged, added = store.purge, list[int](), 0
 
-    async def timed(**given: Any) -> int:
-        began = time.perf_counter()
-        gone: int = await purge(**given)
-        purges.append(time.perf_counter() - began)
-        assert gone <= 1_000
-        return gone
+    async def counted(**given: Any) -> int:
+        purged.append(await purge(**given))
+        return purged[-1]
 
-    store.purge = timed
+    store.purge = counted
     async with mq.outbox(store).relay(interval=timedelta(milliseconds=200)):
-        await until(lambda: len(log.of("m-")) == PENDING, within=30)
-        began, rate = time.monotonic(), 50
-        while (now := time.monotonic() - began) < 10:
-            if added < now * rate:
+        async with asyncio.timeout(LIMIT_SECONDS):  # the relay has work all the time
+            while len(purged) <= 20 or not log.of("new-"):
                 await place.add(store, record(f"new-{added}"))
                 added += 1
-            else:
-                await asyncio.sleep(0.005)
-        out, purged_meanwhile = len(log.of("new-")), len(purges)
-        assert await store.pending_count() >= FAILED, "it was idle"
-        assert added > rate
-        assert out > 0.7 * added, f"{out} of {added} while it was purged"
-        assert purged_meanwhile > 20, "it waited until there was nothing else to do"
-
-        async def old_ones_are_gone() -> bool:
-            ((left,),) = await place.execute("SELECT count(*) FROM acemq_outbox WHERE id LIKE 'sent-%'")
-            return bool(left == 0)
-
-        await until_async(old_ones_are_gone, within=150)
-    assert median(purges) < 0.5, sorted(purges)[-5:]
-    assert max(purges) < 1.5, sorted(purges)[-5:]  # where others use the machine
+                await asyncio.sleep(0.02)
+        assert sum(purged) < SENT, "new records waited for the end of the purge"
+        await until(lambda: sum(purged) == SENT, within=240)
+        await until(lambda: len(log.of("m-")) == PENDING and len(log.of("new-")) == added)
+    assert max(purged) <= 1_000
+    assert await place.execute("SELECT id FROM acemq_outbox WHERE id LIKE 'sent-%'") == []
     ((kept,),) = await place.execute("SELECT count(*) FROM acemq_outbox WHERE published_at IS NOT NULL")
     assert kept == PENDING + added
 

@@ -396,14 +396,14 @@ class DbOutboxStore:
         check_range("batch", batch, 1)
         if before is not None and before.utcoffset() is None:
             raise ConfigurationError(f"before={before.isoformat()} is naive; give it a time zone, for example UTC")
-
-        def work(connection: Connection) -> int:
-            limit = to_millis(before) if before is not None else connection.execute(self._statements.now).scalar_one()
-            if before is None:
-                limit -= self._keep // _MILLISECOND
-            return connection.execute(self._statements.purge, {"before": limit, "most": batch}).rowcount
-
-        return await self._engine.run(work)
+        if before is None:
+            # In a transaction of its own: `with_savepoints()` refuses a write after a read whose result has changed.
+            now = await self._engine.run(lambda connection: connection.execute(self._statements.now).scalar_one())
+            limit = now - self._keep // _MILLISECOND
+        else:
+            limit = to_millis(before)
+        given = {"before": limit, "most": batch}
+        return await self._engine.run(lambda connection: connection.execute(self._statements.purge, given).rowcount)
 
     def check_same(self, engine: AsyncEngine | Engine, what: str) -> None:
         """Refuse an engine of another database: `ConfigurationError`, beginning with `what`."""
