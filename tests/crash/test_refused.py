@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 
 import pytest
 
@@ -74,20 +75,10 @@ async def test_a_queue_made_again_otherwise_is_named_once_and_keeps_nothing_else
     described = Topology().queue(kept, type="classic", max_length=10).queue(gone, type="classic")
     otherwise = Topology().queue(kept, type="classic", max_length=100)
     handled: list[str] = []
-    slips: list[float] = []
-
-    async def tick() -> None:
-        loop = asyncio.get_running_loop()
-        while True:
-            due = loop.time() + 0.05
-            await asyncio.sleep(0.05)
-            slips.append(loop.time() - due)
-
     async with acemq.connect(proxied, reconnect=QUICK, on_diagnostic=diagnostics.append) as cut:
         await cut.declare(described)
         of_kept = await cut.consume(kept, str, lambda message: handled.append(message.payload))
         of_gone = await cut.consume(gone, str, lambda message: handled.append(message.payload))
-        ticking = asyncio.create_task(tick())
         proxy.refuse()
         proxy.cut()
         await until(lambda: cut.state.phase == "reconnecting")
@@ -107,9 +98,9 @@ async def test_a_queue_made_again_otherwise_is_named_once_and_keeps_nothing_else
             return [text for text in whole if "not everything could be declared again" in text]
 
         await until(lambda: bool(said()))
-        await asyncio.sleep(1)  # this is how long it does not spin
+        before = time.process_time()
+        await asyncio.sleep(1)
+        assert time.process_time() - before < 0.5, "it spins"
         assert [all(word in text for word in (kept, "x-max-length", "'10'", "'100'")) for text in said()] == [True]
-        ticking.cancel()
-        assert max(slips) < 0.5
         assert (await mq.plan(otherwise)).drifted is False, "what was there is as it was"
     await remove(mq, kept, gone)

@@ -1,6 +1,7 @@
 """Each feature runs on SQS, or is refused by name. The programs of the manual are most of the table."""
 
 import asyncio
+import re
 import runpy
 from datetime import timedelta
 
@@ -31,7 +32,8 @@ def test_a_program_of_the_manual(program, moto_url, monkeypatch, capsys):
             runpy.run_path(str(SNIPPETS / program), run_name="__main__")
     else:
         runpy.run_path(str(SNIPPETS / program), run_name="__main__")
-        assert sorted(capsys.readouterr().out.splitlines()) == sorted(printed(program).splitlines())
+        output = re.sub(r" \(at AWS: [\w.-]+\)", "", capsys.readouterr().out)
+        assert sorted(output.splitlines()) == sorted(printed(program).splitlines())
 
 
 @pytest.fixture

@@ -3,20 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import timedelta
-from typing import Any
 
 import pytest
 
 import acemq
 from acemq import AceMQ, CapabilityError, Message, Topology
 from tests.proxy import Proxy
-from tests.waiting import until
-
-WAY = 0.05
-ROUND_TRIP = 2 * WAY
+from tests.waiting import until, until_async
 
 
 @pytest.fixture
@@ -33,33 +28,36 @@ async def queue(mq: AceMQ, name: str) -> AsyncIterator[str]:
         await mq.delete(each)
 
 
-async def round_trips(work: Awaitable[Any]) -> float:
-    began = time.perf_counter()
-    await work
-    return (time.perf_counter() - began) / ROUND_TRIP
-
-
-@pytest.mark.full
-async def test_many_messages_share_their_round_trips(queue: str, proxy: Proxy, proxied: str) -> None:
-    handled = 0
-
-    def handle(message: Message[int]) -> None:
-        nonlocal handled
-        handled += 1
+@pytest.mark.parametrize("call", ["send_many", "send"])
+async def test_messages_go_out_without_waiting_for_earlier_confirms(
+    mq: AceMQ, queue: str, proxy: Proxy, proxied: str, call: str
+) -> None:
+    async def a_hundred_have_arrived() -> bool:
+        return (await mq.depth(queue)).ready > 100
 
     async with acemq.connect(proxied) as far:
         await far.send(queue, -1)
-        proxy.delay(WAY)
-        assert await round_trips(far.send(queue, -1)) < 2.5
-        assert await round_trips(far.send_many(queue, range(200))) < 50, "a quarter of 200"
-        assert await round_trips(far.send_many(queue, range(1_000))) < 25
-        assert await round_trips(asyncio.gather(*(far.send(queue, n) for n in range(1_000)))) < 37
+        proxy.swallow("to_client")
+        calls = [far.send(queue, n) for n in range(1_000)] if call == "send" else [far.send_many(queue, range(1_000))]
+        sending = asyncio.gather(*calls)
+        await until_async(a_hundred_have_arrived)
+        proxy.release()
+        await sending
 
-        async def consume() -> None:
-            async with far.consume(queue, int, handle, prefetch=100):
-                await until(lambda: handled == 2_202)
 
-        assert await round_trips(consume()) < 110, "22 buffers, and the start and the end of a consumer"
+async def test_a_consumer_gets_its_whole_buffer_without_a_round_trip(
+    mq: AceMQ, queue: str, proxy: Proxy, proxied: str
+) -> None:
+    handled: list[int] = []
+    async with (
+        acemq.connect(proxied) as far,
+        far.consume(queue, int, lambda message: handled.append(message.payload), prefetch=100),
+    ):
+        proxy.swallow("to_server")
+        await mq.send_many(queue, range(200))
+        await until(lambda: len(handled) == 100)
+        proxy.release()
+        await until(lambda: len(handled) == 200)
 
 
 @pytest.mark.full

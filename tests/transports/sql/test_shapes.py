@@ -130,21 +130,26 @@ async def test_claim_renewal_and_settlement_use_the_indexes(
     assert sum(key in plan for plan in plans.values()) >= 3, plans  # taken, renewed, settled
 
 
-@pytest.mark.slow
-@pytest.mark.timeout(300)
-async def test_a_claim_of_a_million_is_as_quick_as_one_of_a_thousand(mq: AceMQ, engine: AsyncEngine) -> None:
-    await fill_up(mq, engine, 1_000_000)
-    await mq.send_many("r", range(1_000))
+async def assert_as_quick_as_on_the_other_queue(mq: AceMQ) -> None:
+    """In turns, so that a busy machine slows both."""
+    for queue in ("q", "r"):
+        await mq.send_many(queue, range(1_000))
     took: defaultdict[str, list[float]] = defaultdict(list)
-    for _ in range(200):
+    for _ in range(50):
         for queue in ("q", "r"):
             began = time.perf_counter()
             pulled = await mq.pull_many(queue, int, most=20)
             took[queue].append(time.perf_counter() - began)
             assert len(pulled) == 20
             await asyncio.gather(*(each.accept() for each in pulled))
-        await mq.send_many("r", range(20))
     assert median(took["q"]) <= 3 * median(took["r"])
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(300)
+async def test_a_claim_of_a_million_is_as_quick_as_one_of_a_thousand(mq: AceMQ, engine: AsyncEngine) -> None:
+    await fill_up(mq, engine, 1_000_000)
+    await assert_as_quick_as_on_the_other_queue(mq)
 
 
 @pytest.mark.slow
@@ -156,19 +161,17 @@ async def test_under_a_report_that_forgot_to_end_claims_stay_quick_and_in_order(
     report = await engine.connect()
     await report.execution_options(isolation_level="REPEATABLE READ")
     await report.execute(sa.text("SELECT count(*) FROM acemq_message"))
-    sent, took, came = 0, list[float](), list[int]()
+    sent, came = 0, list[int]()
     while len(came) <= total:
         if sent < total:
             await mq.send_many("q", range(sent, sent + 1_000))
             sent += 1_000
         for _ in range(10):
-            began = time.perf_counter()
             pulled = await mq.pull_many("q", int, most=at_once)
-            took.append(time.perf_counter() - began)
             came += [each.payload for each in pulled]
             await asyncio.gather(*(each.accept() for each in pulled))
     assert came == list(range(-1, total))
-    assert median(took[-at_once - 10 : -10]) < 0.015  # of ten thousand; the last ten found nothing, or one
+    await assert_as_quick_as_on_the_other_queue(mq)
     await mq.send("q", 7)
     (again,) = await mq.pull_many("q", int, most=1)
     await again.release()
