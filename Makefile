@@ -10,7 +10,8 @@ ARGS ?=
 # Tests and benchmarks start hundreds of programs. Without cached bytecode, each would compile acemq again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo demo-jobs deck test test-quick test-full test-slow test-versions fuzz simulate soak check bench bench-quick bench-peers docs docs-update screens clean
+.PHONY: demo demo-jobs deck test test-quick test-full test-slow test-versions fuzz simulate soak
+.PHONY: check check-style check-pyright check-mypy check-docs bench bench-quick bench-peers docs docs-update screens clean
 
 # The extra with the driver that ACEMQ_URL needs, if the demo does not install it anyway.
 DEMO_URL := $(value ACEMQ_URL)
@@ -45,9 +46,8 @@ test-slow: $(VENV)/dev.stamp
 	@$(BIN)/python -m pytest $(PARALLEL) --timeout 600 -m slow $(ARGS)
 
 # The oldest and the newest supported versions, which micromamba installs. `SET=oldest` or `SET=newest` runs one of them.
-# Conformance waits more than other tests do.
 test-versions: | $(BIN)/python
-	@$(BIN)/python -m tests.versions $(if $(SET),--set $(SET)) $(PARALLEL) --numprocesses 6 $(ARGS)
+	@$(BIN)/python -m tests.versions $(if $(SET),--set $(SET)) $(PARALLEL) $(ARGS)
 
 # All targets in turn, ten minutes each. `TARGET=cron` runs one, and `ARGS=-max_total_time=60` sets the seconds.
 fuzz: $(VENV)/fuzz.stamp
@@ -59,20 +59,24 @@ simulate: $(VENV)/dev.stamp
 soak: $(VENV)/dev.stamp
 	@$(BIN)/python -m tests.soak $(ARGS)
 
-# pyright would otherwise ask the registry at each run whether there is a newer one.
-check: export PYRIGHT_PYTHON_IGNORE_WARNINGS = 1
-# mkdocs-material would otherwise print a page about its future at each build.
-check docs: export NO_MKDOCS_2_WARNING = 1
-# mkdocs runs without --quiet, which hides from --strict the warnings about dead links.
-check: $(VENV)/dev.stamp
+# Its parts are independent, so `make -j2 check` runs two at once.
+check: check-style check-pyright check-mypy check-docs docs
+
+check-style: $(VENV)/dev.stamp
 	$(BIN)/ruff check
 	$(BIN)/ruff format --check
-	$(BIN)/mypy
-	$(BIN)/pyright --pythonpath $(BIN)/python
 	$(BIN)/lint-imports --no-cache --no-logo
 	$(BIN)/python -m tests.time_limits
+
+# Without the variable, pyright asks the registry at each run whether there is a newer one.
+check-pyright: $(VENV)/dev.stamp
+	PYRIGHT_PYTHON_IGNORE_WARNINGS=1 $(BIN)/pyright --pythonpath $(BIN)/python
+
+check-mypy: $(VENV)/dev.stamp
+	$(BIN)/mypy
+
+check-docs: $(VENV)/dev.stamp
 	$(BIN)/python -m docs.update --check
-	$(BIN)/mkdocs build --strict
 
 bench: $(VENV)/bench.stamp
 	@$(BIN)/python -m benches $(ARGS)
@@ -84,8 +88,9 @@ bench-quick: $(VENV)/bench.stamp
 bench-peers: $(VENV)/peers.stamp
 	@$(BIN)/python -m benches peers $(ARGS)
 
+# Without the variable, mkdocs-material prints a page about its future. --quiet would hide dead links from --strict.
 docs: $(VENV)/dev.stamp
-	$(BIN)/mkdocs build --strict
+	NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --strict
 
 # Programs, outputs, screens and tables, written into the pages that show them.
 docs-update: $(VENV)/dev.stamp

@@ -31,8 +31,6 @@ from docs.hooks import INTERNAL, TEST
 from docs.messages import LOG, said
 from docs.update import PART, main, updated
 
-pytestmark = pytest.mark.timeout(450)  # the first test of the site waits for its build
-
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
 SNIPPETS = DOCS / "snippets"
@@ -85,10 +83,12 @@ def test_the_site_shows_what_is_made_from_the_code(site: Path) -> None:
         assert row.error_template in shown
 
 
+@pytest.mark.full
 def test_the_site_shows_the_programs_as_they_are_run(site: Path) -> None:
     assert (SNIPPETS / "orders.py").read_text().strip() in _text(site / "start" / "getting-started" / "index.html")
 
 
+@pytest.mark.full
 def test_the_api_reference_shows_signatures_and_hides_internal_members(site: Path) -> None:
     shown = (site / "reference" / "consumers" / "index.html").read_text()
     assert 'id="acemq.Consumer.drain"' in shown
@@ -97,10 +97,12 @@ def test_the_api_reference_shows_signatures_and_hides_internal_members(site: Pat
     assert "CONTRACT.md" not in shown
 
 
+@pytest.mark.full
 def test_the_site_shows_union_types_without_a_backslash(site):
     assert "timedelta | None" in _text(site / "jobs" / "operating" / "index.html")
 
 
+@pytest.mark.full
 def test_the_site_holds_no_sources_of_ours(site: Path) -> None:
     assert not list(site.rglob("*.py"))
     assert not (site / "snippets").exists()
@@ -294,6 +296,7 @@ def test_only_one_page_has_former_names(path: Path) -> None:
         ("Run await create()", "table '…_slots' lacks some of its … rows. Run await create()"),
     ],
 )
+@pytest.mark.full
 def test_a_part_of_a_text_is_listed_only_within_that_text(part, whole):
     texts = {each.text for each in said()}
     assert part not in texts

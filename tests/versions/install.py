@@ -55,7 +55,8 @@ def install_libraries(versions: VersionSet) -> Path:
         resolution = "lowest-direct" if versions.has_lowest_dependencies else "highest"
         _run(uv, "venv", "--quiet", "--python", python, environment)
         wanted_libraries = ("--editable", ".", "--requirements", "pyproject.toml", "--extra", "dev-tests")
-        _run(uv, "pip", "install", "--quiet", "--python", environment, "--resolution", resolution, *wanted_libraries)
+        options = ("--quiet", "--compile-bytecode", "--python", environment, "--resolution", resolution)
+        _run(uv, "pip", "install", *options, *wanted_libraries)
         stamp.write_text(wanted)
     return environment / "bin" / "python"
 

@@ -35,6 +35,7 @@ class OnRedis(JobStoreConformance):
         return RedisJobStore(f"{scheme}://:{password}@127.0.0.1:{deaf.getsockname()[1]}"), password
 
 
+@pytest.mark.full
 class TestRedis(OnRedis):
     label = "jobs on Redis"
 
