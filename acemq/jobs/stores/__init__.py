@@ -3,6 +3,7 @@
 from acemq.jobs.stores.port import (
     ActRecorder,
     AddressedJobStore,
+    AliasClaims,
     JobStateReader,
     JobStore,
     LiveWorkerReader,
@@ -15,6 +16,7 @@ from acemq.jobs.stores.port import (
 __all__ = [
     "ActRecorder",
     "AddressedJobStore",
+    "AliasClaims",
     "JobStateReader",
     "JobStore",
     "LiveWorkerReader",
