@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import atexit
 import os
+import secrets
 import shutil
 import signal
 import socket
@@ -10,10 +12,12 @@ import subprocess
 import tempfile
 import time
 from abc import ABC, abstractmethod
+from collections import deque
 from collections.abc import Callable
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 from datetime import timedelta
 from functools import cache
+from itertools import islice
 from pathlib import Path
 from types import TracebackType
 from typing import Self, TypedDict, TypeVar
@@ -29,13 +33,33 @@ class CannotBeHad(Exception):
     """A server, or one route to it, is not to be had on this machine; the text says why."""
 
 
+_PORTS = range(20_000, 32_768)
+"""Below the ports that systems give to outgoing connections, which would take one while a server starts or restarts."""
+_reservations: deque[socket.socket] = deque()
+_MAX_RESERVATIONS = 128
+
+
 def free_ports(count: int) -> list[int]:
-    """As many ports of the loopback that nobody uses, all different."""
-    with ExitStack() as held:  # all of one round stay open until the last is known, else one could come twice
-        sockets = [held.enter_context(socket.socket()) for _ in range(count)]
-        for each in sockets:
-            each.bind((LOOPBACK, 0))
-        return [each.getsockname()[1] for each in sockets]
+    """Return different ports of the loopback that are free, and that other processes of the suite will not choose."""
+    candidates = (secrets.choice(_PORTS) for _ in _PORTS)  # not `random`, which tests seed
+    return list(islice(filter(_reserve, candidates), count))
+
+
+def _reserve(port: int) -> bool:
+    """Hold the UDP port of this number as a lock between processes. It leaves the TCP port to the server."""
+    reservation = socket.socket(type=socket.SOCK_DGRAM)
+    try:
+        reservation.bind((LOOPBACK, port))
+        with socket.socket() as probe:
+            probe.bind((LOOPBACK, port))
+    except OSError:
+        reservation.close()
+        return False
+    _reservations.append(reservation)
+    atexit.register(reservation.close)
+    if len(_reservations) > _MAX_RESERVATIONS:
+        _reservations.popleft().close()
+    return True
 
 
 class Identity(TypedDict, total=False):
