@@ -7,11 +7,15 @@ import heapq
 import itertools
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import Protocol
+from typing import Protocol, TypeAlias
 
 from acemq.errors import ConfigurationError
+
+Duration: TypeAlias = timedelta | float
+"""A length of time: a `timedelta`, or a number of seconds."""
 
 
 class Timer(Protocol):
@@ -186,13 +190,20 @@ async def sleep(clock: Clock, delay: float) -> None:
 
 
 def check_duration(option: str, value: object, *, zero: bool = False) -> timedelta:
-    """Refuse a value that is not a positive `timedelta`. The error names the option."""
+    """Return a `Duration` as a `timedelta`. Refuse other values and negative ones; the error names the option."""
     if not isinstance(value, timedelta):
-        raise ConfigurationError(f"{option}={value!r} must be a timedelta, for example timedelta(seconds=5)")
+        value = _from_seconds(option, value)
     if value < timedelta() or (not zero and not value):
         shown = f"-{-value}" if value < timedelta() else value  # Python would write -1 day, 23:59:55
         raise ConfigurationError(f"{option}={shown} must be {'zero or more' if zero else 'more than zero'}")
     return value
+
+
+def _from_seconds(option: str, value: object) -> timedelta:
+    if isinstance(value, int | float) and not isinstance(value, bool):
+        with suppress(OverflowError, ValueError):  # infinite, too large, or NaN
+            return timedelta(seconds=value)
+    raise ConfigurationError(f"{option}={value!r} must be a timedelta or a number of seconds, for example 5")
 
 
 def utc_timestamp(moment: datetime) -> str:
