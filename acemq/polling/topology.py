@@ -44,6 +44,6 @@ def target_queues(out: Outgoing, there: Topology) -> Sequence[str]:
         return [out.routing_key] if contains(there, out.routing_key, "queue") else []
     kind = next((exchange.kind for exchange in there.exchanges if exchange.name == out.exchange), None)
     if kind is None:
-        raise ExchangeMissing(f"there is no exchange {out.exchange!r}; declare it first")
+        raise ExchangeMissing(f"there is no exchange {out.exchange!r}")
     bound = (binding for binding in there.bindings if binding.exchange == out.exchange)
     return list(dict.fromkeys(each.queue for each in bound if kind == "fanout" or each.key == out.routing_key))

@@ -392,7 +392,7 @@ class PollingTransport(ABC):
 
     async def _find(self, queue: str) -> None:
         if not await self.exists(queue):
-            raise QueueMissing(f"there is no queue {queue!r}; declare it first")
+            raise QueueMissing(f"there is no queue {queue!r}")
         self.__life_cycle.check_open()  # it may be closing by now
 
     async def _run(self, work: Coroutine[Any, Any, T], within: timedelta = ANSWER_TIMEOUT) -> T:

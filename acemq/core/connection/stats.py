@@ -13,6 +13,7 @@ from acemq.core.clock import Clock
 from acemq.core.connection.topology import TransportCall
 from acemq.core.consuming.outcomes import ConsumerCounters
 from acemq.core.consuming.registry import ConsumerRegistry
+from acemq.core.publishing.missing_queues import GENERAL_ADVICE
 from acemq.core.publishing.producer import Producer
 from acemq.core.publishing.public_errors import translate_errors
 from acemq.core.telemetry import GaugeSnapshot, Telemetry
@@ -132,7 +133,7 @@ class Statistics:
             depth, dead, parked = [await ask(self.depths.of(name)) for name in names]
             if depth is None:
                 self.depths.forget(queue)
-                raise TopologyError(f"there is no queue {queue!r}; declare it first")
+                raise TopologyError(f"there is no queue {queue!r}; {GENERAL_ADVICE}")
             asked = {lane: await ask(self.depths.of(lane)) for lane in lanes}
             depths = {lane: depth for lane, depth in asked.items() if depth is not None}
         return QueueStats(

@@ -12,6 +12,7 @@ from acemq._util.aio import shielded
 from acemq._util.inspection import implements
 from acemq.core.consuming.priority_lanes import PriorityLanes
 from acemq.core.publishing.lane_cache import LaneCache
+from acemq.core.publishing.missing_queues import GENERAL_ADVICE
 from acemq.core.retry import RetryPolicy
 from acemq.core.topology import (
     DUE_QUEUE_TOPOLOGY,
@@ -149,7 +150,7 @@ class BrokerTopology:
             return
         if self._transport.capabilities.depth != "none":
             await self.depth(queue)  # raises an error, in which a transport may give more of the reason
-        raise TopologyError(f"there is no queue {queue!r}; declare it before it is consumed")
+        raise TopologyError(f"there is no queue {queue!r}; {GENERAL_ADVICE}")
 
     async def require_lanes(self, lanes: PriorityLanes) -> None:
         """Raise `TopologyError` unless all three priority lanes exist."""

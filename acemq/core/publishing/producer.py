@@ -26,6 +26,7 @@ from acemq.core.publishing.draft import Draft, build_draft
 from acemq.core.publishing.encoding import Encoder, check_destination, check_priority
 from acemq.core.publishing.gate import PAUSED_TEXT, Gate, WhenBlocked
 from acemq.core.publishing.lane_cache import LaneCache
+from acemq.core.publishing.missing_queues import MissingQueues
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.permits import Permits
 from acemq.core.publishing.public_errors import publish_error
@@ -102,6 +103,7 @@ class Producer:
         )
         self._ensure_delay_queues, self._has_delay_queues = ensure_delay_queues, False
         self.lanes = LaneCache(transport.exists, clock)
+        self.missing_queues = MissingQueues(transport.exists, clock)
         self.timeout = timeout
         self.permits = Permits(max_outstanding, lambda: transport.state.outstanding)
         self.gate = Gate(when_blocked, clock)
@@ -165,6 +167,7 @@ class Producer:
         if span is not None or telemetry.metering:
             self._record(outgoing, error.outcome if error else "confirmed", took, span, error)
         if error is not None:
+            await self.missing_queues.explain([error])
             raise error
         if not exchange:
             self._count_sent(routing_key)
@@ -224,6 +227,7 @@ class Producer:
                 self.permits.give(taken, to)
             # A transport may answer without waiting. Other tasks must run, too, during a long batch.
             await asyncio.sleep(0)
+        await self.missing_queues.explain(results)
         return receipts_or_raise(results)
 
     async def _require_delay_queues(self, exchange: str, routing_key: str, within: timedelta) -> None:
@@ -265,6 +269,7 @@ class Producer:
         drafts = self.encoder.encode_many(exchange, routing_key, payloads, options)
         while window := _next_window(drafts, MAX_WINDOW_MESSAGES):
             results.extend(await self._publish_window(window, within, "", transaction=transaction))
+        await self.missing_queues.explain(results)
         return receipts_or_raise(results)
 
     def check_options(self, exchange: str, routing_key: str, options: PublishOptions) -> None:
@@ -408,6 +413,7 @@ class Producer:
                 results.extend(ended)
                 window = window[len(ended) :]
                 await asyncio.sleep(0)
+        await self.missing_queues.explain(results)
         return receipts_or_raise(results)
 
     async def _publish_drafts(self, window: Sequence[Draft], within: timedelta) -> list[Receipt | Exception]:
@@ -458,6 +464,7 @@ class Producer:
         self._record(outgoing, error.outcome if error else "confirmed", took, None, error)
         if error is not None:
             await intercepted.finish(error)
+            await self.missing_queues.explain([error])
             raise error
         if not outgoing.exchange:
             self._count_sent(outgoing.routing_key)

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from acemq.core import transport as port
+from acemq.core.publishing.missing_queues import GENERAL_ADVICE
 from acemq.core.transport import Outgoing, Published, PublishResult
 from acemq.errors import (
     AcemqError,
@@ -46,12 +47,11 @@ def publish_error(result: PublishResult, outgoing: Outgoing) -> PublishError:
         else (f"queue {outgoing.routing_key!r}")
     )
     ending = "was not written" if isinstance(error, port.MessageRefused) else _OUTCOME_TEXTS[result.outcome]
-    text = f"message {outgoing.message_id} to {target} {ending}: {error}"
+    text = f"message {outgoing.message_id} to {target} {ending}: {_with_advice(error)}"
     if result.outcome is Published.UNROUTABLE and not outgoing.exchange:
-        text = (
-            f"message {outgoing.message_id} to {target} reached no queue: there is no {target}; declare it first: "
-            f"`await mq.declare(Topology().queue({outgoing.routing_key!r}))` ({error})"
-        )
+        missing = f"there is no {target}"
+        detail = "" if str(error) == missing else f" ({error})"
+        text = f"message {outgoing.message_id} to {target} reached no queue: {missing}; {GENERAL_ADVICE}{detail}"
     match result.outcome, error:
         case Published.UNROUTABLE, _:
             public: PublishError = UnroutableError(text, reason=str(error), **where)
@@ -93,8 +93,15 @@ def public_error(error: AcemqError) -> AcemqError:
         case port.WrongLoop():
             return LoopError(str(error))
         case port.QueueMissing() | port.ExchangeMissing():
-            return TopologyError(str(error))
+            return TopologyError(_with_advice(error))
         case port.BadHeader():
             return ConfigurationError(str(error))
         case _:
             return error
+
+
+def _with_advice(error: BaseException | None) -> str:
+    """Return the text of a transport's error. One that knows a better remedy has put it after a semicolon."""
+    if not isinstance(error, port.QueueMissing | port.ExchangeMissing) or "; " in str(error):
+        return str(error)
+    return f"{error}; {GENERAL_ADVICE if isinstance(error, port.QueueMissing) else 'declare it first'}"

@@ -11,6 +11,8 @@ from acemq.errors import ConfigurationError
 MAX_NAME_BYTES = 255
 """Longest name of a queue or exchange, and longest routing key, in bytes of UTF-8."""
 
+DEAD_LETTER_SUFFIXES = (".dlq", ".parked", ".dead")
+
 _MILLISECOND = timedelta(milliseconds=1)
 _PARTITION = re.compile(r"(.+)\.\d+")
 

@@ -17,11 +17,11 @@ from acemq.core.clock import check_duration
 from acemq.core.connection import Connection
 from acemq.core.message import Message
 from acemq.core.topology import check_name
+from acemq.core.topology.names import DEAD_LETTER_SUFFIXES as DEAD_LETTER_SUFFIXES
 from acemq.errors import ConfigurationError
 from acemq.patterns.replay.result import ReplayResult
 from acemq.patterns.replay.run import ReplayRun
 
-DEAD_LETTER_SUFFIXES = (".dlq", ".parked", ".dead")
 MAX_HELD_MESSAGES = 10_000
 """Messages that a run may skip before a run stops, as each stays unacknowledged until the end."""
 MAX_BATCH_SIZE = 1_000

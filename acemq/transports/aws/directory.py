@@ -74,10 +74,9 @@ class AwsDirectory:
 
     def missing(self, kind: Kind, name: str) -> QueueMissing | ExchangeMissing:
         at_aws = self.name_at_aws(kind, name, is_fifo=False)
-        advice = "declare it first"
+        text = f"there is no {kind} {name!r} ({at_aws} in {self._server.region})"
         if (meant := name_in(name, self._server.options.prefix)) != name:
-            advice = f"write {meant!r}: acemq takes names without URL, ARN and {FIFO_SUFFIX}"
-        text = f"there is no {kind} {name!r} ({at_aws} in {self._server.region}); {advice}"
+            text += f"; write {meant!r}: acemq takes names without URL, ARN and {FIFO_SUFFIX}"
         return QueueMissing(text) if kind == "queue" else ExchangeMissing(text)
 
     async def _read(self, kind: Kind, name: str) -> AwsTarget:

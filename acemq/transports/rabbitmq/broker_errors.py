@@ -100,7 +100,7 @@ def queue_error(queue: str, error: TransportError) -> TransportError:
     """Translate the error with which the broker refuses deliveries of `queue`."""
     match error.code:
         case 404:
-            return QueueMissing(f"queue {queue!r} does not exist: {error}; declare it first", code=404)
+            return QueueMissing(f"queue {queue!r} does not exist: {error}", code=404)
         case 403:
             return access_denied(f"queue {queue!r} must not be read: {error}")
         case 406 if f"invalid arg '{STREAM_OFFSET}'" in str(error):

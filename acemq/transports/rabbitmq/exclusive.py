@@ -203,7 +203,7 @@ async def _count_consumers(connection: AmqpConnection, queue: str) -> int:
     except TransportError as error:
         if error.code != 404:
             raise
-        raise QueueMissing(f"queue {queue!r} does not exist; declare it first", code=404) from None
+        raise QueueMissing(f"queue {queue!r} does not exist", code=404) from None
 
 
 @asynccontextmanager

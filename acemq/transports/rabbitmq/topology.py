@@ -201,7 +201,7 @@ class DeclaredTopology:
         if name in self._exchange_seen_at:
             self._exchange_seen_at[name] = asyncio.get_running_loop().time()
         if not there:
-            raise ExchangeMissing(f"exchange {name!r} does not exist; declare it first", code=NOT_FOUND)
+            raise ExchangeMissing(f"exchange {name!r} does not exist", code=NOT_FOUND)
 
     async def _has_exchange(self, connection: AmqpConnection, name: str) -> bool:
         async with connection.temporary_channel() as channel:
@@ -234,7 +234,7 @@ class DeclaredTopology:
     async def depth(self, queue: str) -> Depth:
         found = await self._ask(lambda channel: methods.count(channel, queue), f"queue {queue!r}")
         if found is None:
-            raise QueueMissing(f"queue {queue!r} does not exist; declare it first", code=NOT_FOUND)
+            raise QueueMissing(f"queue {queue!r} does not exist", code=NOT_FOUND)
         # RabbitMQ 4 counts the entries of a stream, which wait for no consumer.
         ready = 0 if self.is_stream(queue) else found.message_count or 0
         return Depth(
@@ -287,7 +287,7 @@ class DeclaredTopology:
         self.refuse_stream(queue, "purged")
         done = await self._ask(lambda channel: methods.purge(channel, queue), f"queue {queue!r}")
         if done is None:
-            raise QueueMissing(f"queue {queue!r} does not exist; declare it first", code=NOT_FOUND)
+            raise QueueMissing(f"queue {queue!r} does not exist", code=NOT_FOUND)
         return done.message_count
 
     async def _ask(self, question: _Method[T], what: str) -> T | None:

@@ -56,7 +56,7 @@ class StoredTopology(TopologySnapshot[RedisQueue]):
 
     def queue(self, name: str) -> RedisQueue:
         if name not in self.queues:
-            raise QueueMissing(f"there is no queue {name!r}; declare it first")
+            raise QueueMissing(f"there is no queue {name!r}")
         return self.queues[name]
 
     def changes_for(self, topology: Topology, client: str, queue_id: str) -> list[bytes]:

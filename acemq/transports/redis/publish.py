@@ -243,12 +243,12 @@ def _can_retry(results: dict[str, PublishResult]) -> bool:
 
 def _refusal(entry: NewEntry, queues: tuple[RedisQueue, ...] | None) -> PublishResult | None:
     if queues is None:
-        return refused(ExchangeMissing(f"there is no exchange {entry.exchange!r}; declare it first"))
+        return refused(ExchangeMissing(f"there is no exchange {entry.exchange!r}"))
     if not queues and entry.mandatory:
         if entry.exchange:
             text = f"key {entry.key!r} of exchange {entry.exchange!r} matches no binding"
         else:
-            text = f"queue {entry.key!r} does not exist; declare it first"
+            text = f"queue {entry.key!r} does not exist"
         return PublishResult(Published.UNROUTABLE, Unroutable(text))
     if entry.priority and not entry.exchange and queues and entry.priority >= queues[0].levels:
         levels = f"{entry.priority + 1} priority levels"

@@ -397,7 +397,7 @@ class SqlOperations:
     def queue_id_of(self, queue: str) -> int:
         row = self.routes.queues.get(queue)
         if row is None:
-            raise QueueMissing(f"there is no queue {queue!r}; declare it first")
+            raise QueueMissing(f"there is no queue {queue!r}")
         return row.id
 
     async def find_queue(self, queue: str) -> int:

@@ -223,10 +223,10 @@ def _route(batch: Sequence[PreparedMessage], routes: RoutingTable) -> tuple[list
 
 def _refusal(each: PreparedMessage, rows: tuple[QueueRow, ...] | None) -> PublishResult | None:
     if rows is None:
-        return _refused(ExchangeMissing(f"there is no exchange {each.exchange!r}; declare it first"))
+        return _refused(ExchangeMissing(f"there is no exchange {each.exchange!r}"))
     if not rows and each.mandatory:
         where = f"key {each.key!r} of exchange {each.exchange!r}" if each.exchange else f"queue {each.key!r}"
-        what = "matches no binding" if each.exchange else "does not exist; declare it first"
+        what = "matches no binding" if each.exchange else "does not exist"
         return PublishResult(Published.UNROUTABLE, Unroutable(f"{where} {what}"))
     if each.exchange or each.message.is_copy:
         return None  # the priority was not chosen for these queues, and counts as their highest

@@ -113,7 +113,7 @@ async def test_client_that_has_not_declared_the_lost_queue_says_what_to_do(clien
     other = await open_client(redis_server.url)
     sink = await other.consume()
     await reconnected(other, redis_server.restart_empty)
-    await until(lambda: "no queue 'q'; declare it" in (sink.subscription.state.error or ""))
+    await until(lambda: "no queue 'q'; consuming continues" in (sink.subscription.state.error or ""))
     assert (await other.publish(b"x"))[0].outcome is Published.UNROUTABLE
 
 
