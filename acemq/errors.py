@@ -67,9 +67,10 @@ A transport raises `TransportError`s (`acemq.transport`), which the library tran
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import timedelta
 from signal import Signals
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 if TYPE_CHECKING:
     from acemq.core.topology import Plan
@@ -561,8 +562,12 @@ class JobStoppedError(BaseException):
 class ThrottledError(JobError):
     """A handler raises it when another service limits its rate. The job runs again after `retry_after`."""
 
-    def __init__(self, text: str = "", *, retry_after: timedelta) -> None:
-        self.retry_after = retry_after
+    def __init__(self, text: str = "", *, retry_after: timedelta | float) -> None:
+        # The value comes from the other service. If it is no time, the worker logs that and applies the task's policy.
+        if isinstance(retry_after, int | float) and not isinstance(retry_after, bool):
+            with suppress(OverflowError, ValueError):
+                retry_after = timedelta(seconds=retry_after)
+        self.retry_after = cast("timedelta", retry_after)
         super().__init__(text or f"throttled; try again after {retry_after}")
 
 

@@ -10,6 +10,7 @@ from typing import Any, Protocol, TypedDict
 import msgspec
 
 from acemq._util.aio import Opening
+from acemq.core.clock import Duration
 from acemq.core.codec import AnyCodec, Payload
 from acemq.core.consuming.shutdown import Stage
 from acemq.core.topology import Topology
@@ -84,7 +85,7 @@ class HandlerPart(Part):
 class RelayOptions(TypedDict, total=False):
     """Options of `App.relay`. They are those of `Outbox.relay`."""
 
-    interval: timedelta
+    interval: Duration
     batch: int
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 from enum import StrEnum
 
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.errors import ConfigurationError
 
 MAX_IN_PROGRESS_DELAY = timedelta(minutes=15)
@@ -40,7 +40,7 @@ class Ack:
         return ACCEPT
 
     @staticmethod
-    def retry(error: BaseException | str | None = None, *, delay: timedelta | None = None) -> Ack:
+    def retry(error: BaseException | str | None = None, *, delay: Duration | None = None) -> Ack:
         """Try again after `delay`, or after the wait of the retry policy. The limits of the policy apply.
 
         With a `FatalError` the message is dead-lettered instead.
@@ -58,9 +58,10 @@ class Ack:
         return Ack(Verdict.PARK, reason)
 
     @staticmethod
-    def in_progress(delay: timedelta = timedelta(seconds=5)) -> Ack:
+    def in_progress(delay: Duration = timedelta(seconds=5)) -> Ack:
         """Return the message after `delay` (15 minutes at most) with the same attempt: another worker handles it."""
-        if check_duration("delay", delay, zero=True) > MAX_IN_PROGRESS_DELAY:
+        delay = check_duration("delay", delay, zero=True)
+        if delay > MAX_IN_PROGRESS_DELAY:
             raise ConfigurationError(f"delay={delay} of in_progress must be {MAX_IN_PROGRESS_DELAY} or less")
         return Ack(Verdict.IN_PROGRESS, None, delay)
 

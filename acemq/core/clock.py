@@ -7,15 +7,19 @@ import heapq
 import itertools
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Protocol, TypeAlias
+
+from msgspec import Struct
+from msgspec.structs import force_setattr
 
 from acemq.errors import ConfigurationError
 
 Duration: TypeAlias = timedelta | float
 """A length of time: a `timedelta`, or a number of seconds."""
+
+_ZERO = timedelta()
 
 
 class Timer(Protocol):
@@ -90,12 +94,13 @@ class MovableClock:
         heapq.heappush(self._timers, timer)
         return timer
 
-    async def advance(self, by: timedelta) -> None:
+    async def advance(self, by: Duration) -> None:
         """Move the clock forward. On return, the event loop has done everything that was due.
 
         It does not wait for threads: a handler that is a plain `def` may still run.
         """
-        end = self._elapsed + check_duration("by", by, zero=True).total_seconds()
+        by = check_duration("by", by, zero=True)
+        end = self._elapsed + by.total_seconds()
         if end > (_LATEST - self._began).total_seconds():
             raise ConfigurationError(f"by={by} would move the clock past the year 9999; move it by less")
         await self.rest()
@@ -191,18 +196,37 @@ async def sleep(clock: Clock, delay: float) -> None:
 
 def check_duration(option: str, value: object, *, zero: bool = False) -> timedelta:
     """Return a `Duration` as a `timedelta`. Refuse other values and negative ones; the error names the option."""
-    if not isinstance(value, timedelta):
-        value = _from_seconds(option, value)
-    if value < timedelta() or (not zero and not value):
-        shown = f"-{-value}" if value < timedelta() else value  # Python would write -1 day, 23:59:55
-        raise ConfigurationError(f"{option}={shown} must be {'zero or more' if zero else 'more than zero'}")
-    return value
+    length = value if isinstance(value, timedelta) else _from_seconds(option, value)
+    if length > _ZERO or (zero and not length):
+        return length
+    shown = f"-{-length}" if length and length is value else value  # Python would write -1 day, 23:59:55
+    raise ConfigurationError(f"{option}={shown} must be {'zero or more' if zero else 'more than zero'}")
+
+
+def optional_duration(option: str, value: object, *, zero: bool = False) -> timedelta | None:
+    """`check_duration` for an option that may be `None`."""
+    return None if value is None else check_duration(option, value, zero=zero)
+
+
+def convert_durations(value: Struct, *fields: str, zero: bool = False, optional: bool = False) -> None:
+    """Check fields of a frozen struct in its `__post_init__`, and store each as a `timedelta`.
+
+    The fields keep the annotation `timedelta`, for their readers. A public struct therefore declares an `__init__` with
+    `Duration` for type checkers.
+    """
+    check = optional_duration if optional else check_duration
+    for field in fields:
+        force_setattr(value, field, check(field, getattr(value, field), zero=zero))
 
 
 def _from_seconds(option: str, value: object) -> timedelta:
     if isinstance(value, int | float) and not isinstance(value, bool):
-        with suppress(OverflowError, ValueError):  # infinite, too large, or NaN
+        try:
             return timedelta(seconds=value)
+        except (OverflowError, ValueError):
+            raise ConfigurationError(
+                f"{option}={value!r} must be a finite number of seconds that a timedelta can hold"
+            ) from None
     raise ConfigurationError(f"{option}={value!r} must be a timedelta or a number of seconds, for example 5")
 
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import timedelta
 from hashlib import sha256
-from typing import Any, Literal, Protocol, Self, runtime_checkable
+from typing import TYPE_CHECKING, Any, Literal, Protocol, Self, runtime_checkable
 
 import msgspec
 
 from acemq._util.inspection import check_plain_function, implements
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, convert_durations
 from acemq.core.message import Message
 from acemq.core.routes import visit_of
 from acemq.core.topology import MAX_NAME_BYTES, check_key
@@ -163,6 +163,19 @@ class Idempotency(msgspec.Struct, frozen=True, kw_only=True):
     The function gets the message with its body decrypted, and fetched from the payload store.
     """
 
+    if TYPE_CHECKING:  # the constructor also takes seconds
+
+        def __init__(
+            self,
+            *,
+            store: IdempotencyStore,
+            key: Callable[[Message[Any]], str] = ...,
+            lease: Duration = ...,
+            retention: Duration = ...,
+            put_back_after: Duration = ...,
+            fingerprint: Callable[[Message[Any]], bytes] | None = ...,
+        ) -> None: ...
+
     def __post_init__(self) -> None:
         if isinstance(self.store, type):
             raise ConfigurationError(f"idempotency={self.store.__name__} is a class; pass an object of it")
@@ -173,9 +186,8 @@ class Idempotency(msgspec.Struct, frozen=True, kw_only=True):
         check_plain_function("key", self.key, "returns the key of a message")
         if self.fingerprint is not None:
             check_plain_function("fingerprint", self.fingerprint, "returns the fingerprint of a message")
-        check_duration("lease", self.lease)
-        check_duration("retention", self.retention)
-        check_duration("put_back_after", self.put_back_after, zero=True)
+        convert_durations(self, "lease", "retention")
+        convert_durations(self, "put_back_after", zero=True)
 
     @staticmethod
     def of(given: IdempotencyStore | Idempotency) -> Idempotency:

@@ -9,13 +9,13 @@ from __future__ import annotations
 import math
 import random
 from datetime import timedelta
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
 import msgspec
-from msgspec.structs import replace
+from msgspec.structs import force_setattr, replace
 
 from acemq._util.checks import check_range
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration, convert_durations, optional_duration
 from acemq.errors import ConfigurationError
 
 DEFAULT_CEILING = timedelta(hours=24)
@@ -53,24 +53,38 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
     extra_rungs: tuple[timedelta, ...] = ()
     waits: tuple[timedelta, ...] = ()
 
+    if TYPE_CHECKING:  # the constructor also takes seconds
+
+        def __init__(
+            self,
+            *,
+            max_attempts: int | None,
+            first: Duration,
+            factor: float = ...,
+            ceiling: Duration | None = ...,
+            jitter: float = ...,
+            max_age: Duration | None = ...,
+            broker_from: Duration = ...,
+            never_for: tuple[type[BaseException], ...] = ...,
+            extra_rungs: tuple[Duration, ...] = ...,
+            waits: tuple[Duration, ...] = ...,
+        ) -> None: ...
+
     def __post_init__(self) -> None:
         if self.max_attempts is not None and self.max_attempts < 1:
             raise ConfigurationError(
                 f"attempts={self.max_attempts} must be 1 or more; it counts the first delivery too"
             )
-        check_duration("first", self.first, zero=True)
-        check_duration("broker_from", self.broker_from, zero=True)
+        convert_durations(self, "first", "broker_from", zero=True)
         if not self.factor >= 1 or math.isinf(self.factor):
             raise ConfigurationError(f"factor={self.factor} must be 1 or more: waits never get shorter")
         check_range("jitter", self.jitter, 0, 1)
-        if self.ceiling is not None:
-            check_duration("ceiling", self.ceiling)
-        if self.max_age is not None:
-            check_duration("age", self.max_age)
-        for wait in self.waits:
-            check_duration("delays", wait, zero=True)
+        convert_durations(self, "ceiling", optional=True)
+        force_setattr(self, "max_age", optional_duration("age", self.max_age))
+        force_setattr(self, "waits", tuple(check_duration("delays", wait, zero=True) for wait in self.waits))
+        force_setattr(self, "extra_rungs", tuple(check_duration("rungs", rung) for rung in self.extra_rungs))
         for rung in self.extra_rungs:
-            if not check_duration("rungs", rung) >= self.broker_from or not has_retry_queue(rung):
+            if rung < self.broker_from or not has_retry_queue(rung):
                 raise ConfigurationError(
                     f"a retry queue for {rung} is never used: the delay must be whole seconds and "
                     f"{self.broker_from} or more"
@@ -78,21 +92,21 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
 
     @staticmethod
     def exponential(
-        attempts: int, *, first: timedelta, ceiling: timedelta | None = None, factor: float = 2.0, jitter: float = 0.2
+        attempts: int, *, first: Duration, ceiling: Duration | None = None, factor: float = 2.0, jitter: float = 0.2
     ) -> RetryPolicy:
         return RetryPolicy(max_attempts=attempts, first=first, ceiling=ceiling, factor=factor, jitter=jitter)
 
     @staticmethod
-    def fixed(attempts: int, delay: timedelta) -> RetryPolicy:
-        return RetryPolicy(max_attempts=attempts, first=delay, factor=1.0)
+    def fixed(attempts: int, delay: Duration) -> RetryPolicy:
+        return RetryPolicy(max_attempts=attempts, first=check_duration("delay", delay, zero=True), factor=1.0)
 
     @staticmethod
-    def delays(*waits: timedelta, jitter: float = 0.0) -> RetryPolicy:
+    def delays(*waits: Duration, jitter: float = 0.0) -> RetryPolicy:
         """Use exactly these waits. There is one attempt more than waits."""
         return RetryPolicy(max_attempts=len(waits) + 1, first=timedelta(), waits=waits, jitter=jitter)
 
     @staticmethod
-    def forever(*, first: timedelta = timedelta(seconds=1), ceiling: timedelta | None = None) -> RetryPolicy:
+    def forever(*, first: Duration = timedelta(seconds=1), ceiling: Duration | None = None) -> RetryPolicy:
         """Retry without a limit of attempts. Default of `ceiling`: one minute, or `first` if that is longer."""
         if ceiling is None:
             ceiling = max(check_duration("first", first, zero=True), timedelta(minutes=1))
@@ -103,11 +117,11 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
         """Try each message once."""
         return RetryPolicy(max_attempts=1, first=timedelta())
 
-    def give_up_after(self, age: timedelta) -> RetryPolicy:
+    def give_up_after(self, age: Duration) -> RetryPolicy:
         """Also give up once the message is this old, counted from its first publish. An unknown age has no limit."""
         return replace(self, max_age=age)
 
-    def wait_in_broker_from(self, threshold: timedelta) -> RetryPolicy:
+    def wait_in_broker_from(self, threshold: Duration) -> RetryPolicy:
         """Let the broker keep the message for waits from `threshold` on. Zero: never."""
         return replace(self, broker_from=threshold)
 
@@ -118,7 +132,7 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
         """Do not retry after these exceptions: dead-letter the message at once."""
         return replace(self, never_for=(*self.never_for, *errors))
 
-    def with_rungs(self, *delays: timedelta) -> RetryPolicy:
+    def with_rungs(self, *delays: Duration) -> RetryPolicy:
         """Add retry queues for delays that only a handler sets, with `Ack.retry(delay=…)`."""
         return replace(self, extra_rungs=(*self.extra_rungs, *delays))
 
@@ -189,9 +203,12 @@ class Backoff(msgspec.Struct, frozen=True, kw_only=True):
     first: timedelta = timedelta(milliseconds=250)
     ceiling: timedelta = timedelta(seconds=30)
 
+    if TYPE_CHECKING:  # the constructor also takes seconds
+
+        def __init__(self, *, first: Duration = ..., ceiling: Duration = ...) -> None: ...
+
     def __post_init__(self) -> None:
-        check_duration("first", self.first)
-        check_duration("ceiling", self.ceiling)
+        convert_durations(self, "first", "ceiling")
 
     def pause(self, tries: int) -> float:
         """Return the seconds to wait after `tries` failed attempts to connect, counted from 0."""

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable
-from datetime import timedelta
 from typing import ParamSpec, Self, TypeVar, overload
 
 from acemq._util.aio import Portal
 from acemq._util.checks import check_kind
+from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError
 from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.jobs import Jobs
@@ -57,12 +57,12 @@ class BlockingJobs:
         """Cancel a job. A running one is asked to stop, wherever it runs."""
         return self.run(lambda jobs: jobs.cancel(job_id, by=by, note=note))
 
-    def wait(self, handle: JobHandle, timeout: timedelta | None = None) -> JobRecord:
+    def wait(self, handle: JobHandle, timeout: Duration | None = None) -> JobRecord:
         """Return the job once it has succeeded or is dead. Raises `TimeoutError`."""
         _check_handle(handle)
         return self.run(lambda _: handle.wait(timeout))
 
-    def result(self, handle: JobHandle[T], timeout: timedelta | None = None) -> T:
+    def result(self, handle: JobHandle[T], timeout: Duration | None = None) -> T:
         """Wait for the job, and return what its handler has returned. Raises what `JobHandle.result` does."""
         _check_handle(handle)
         return self.run(lambda _: handle.result(timeout))

@@ -6,7 +6,6 @@ import asyncio
 import copy
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
-from datetime import timedelta
 from graphlib import CycleError, TopologicalSorter
 from itertools import count
 from operator import attrgetter
@@ -15,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypeVar, cast
 from msgspec.structs import replace
 
 from acemq._util.inspection import implements
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.errors import (
     CapabilityError,
     ConfigurationError,
@@ -72,14 +71,12 @@ class JobHandle(Generic[R_co]):
         """Cancel the job. A running one is asked to stop, wherever it runs."""
         return await self._runtime.cancel(self.id, by, note)
 
-    async def wait(self, timeout: timedelta | None = None) -> JobRecord:
+    async def wait(self, timeout: Duration | None = None) -> JobRecord:
         """Return the job once it has succeeded or is dead, also after retries and outages. Raises `TimeoutError`."""
-        if timeout is not None:
-            check_duration("timeout", timeout)
-        async with asyncio.timeout(None if timeout is None else timeout.total_seconds()):
+        async with asyncio.timeout(None if timeout is None else check_duration("timeout", timeout).total_seconds()):
             return await self._poll(self._read_if_ended)
 
-    async def result(self, timeout: timedelta | None = None) -> R_co:
+    async def result(self, timeout: Duration | None = None) -> R_co:
         """Wait for the end of the job, and return what its handler has returned. The task needs `keep_result`.
 
         Raises `JobFailedError` if the job is dead, `LookupError` if the store has no result, and `TimeoutError`.

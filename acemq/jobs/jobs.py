@@ -19,7 +19,7 @@ from acemq._util.aio.forks import after_fork
 from acemq._util.aio.portal import call_in
 from acemq._util.checks import check_count, check_kind, check_option_kinds, check_option_names
 from acemq._util.inspection import check_plain_function
-from acemq.core.clock import SYSTEM, Clock
+from acemq.core.clock import SYSTEM, Clock, Duration, optional_duration
 from acemq.core.codec import AnyCodec, Codecs
 from acemq.core.connection import Health, HealthPart, Runtime, may_fetch_work
 from acemq.core.message import callable_name
@@ -43,7 +43,6 @@ from acemq.jobs.limits import (
     actor_of,
     check_all,
     check_breaker,
-    check_due,
     check_function,
     check_id,
     check_job_name,
@@ -51,8 +50,10 @@ from acemq.jobs.limits import (
     check_list,
     check_priority,
     check_rate,
+    check_run_at,
     check_span,
     max_age_of,
+    optional_span,
 )
 from acemq.jobs.records import readable
 from acemq.jobs.runtime import JobRuntime
@@ -94,7 +95,7 @@ class JobsOptions(TypedDict, total=False):
     node: str | None
     codec: AnyCodec | Codecs
     retry: RetryPolicy
-    timeout: timedelta
+    timeout: Duration
     limits: JobLimits
     retention: Retention
     context: HeaderSource | None
@@ -110,7 +111,7 @@ class Jobs:
         node: str | None = None,
         codec: AnyCodec | Codecs | None = None,
         retry: RetryPolicy = JOB_RETRY,
-        timeout: timedelta = TIMEOUT,
+        timeout: Duration = TIMEOUT,
         limits: JobLimits = JobLimits(),  # noqa: B008 - frozen
         retention: Retention = Retention(),  # noqa: B008 - frozen
         context: HeaderSource | None = None,
@@ -188,14 +189,14 @@ class Jobs:
         queue: str = "default",
         priority: int = 0,
         retry: RetryPolicy | None = None,
-        max_age: timedelta | UnsetType | None = UNSET,
-        timeout: timedelta | None = None,
+        max_age: Duration | UnsetType | None = UNSET,
+        timeout: Duration | None = None,
         retry_after_crash: bool = False,
         classify: Callable[[Exception], Failure | None] | None = None,
         breaker: Breaker | None = None,
         idempotency: JobIdempotency | None = None,
         rate: Rate | None = None,
-        keep_result: timedelta | None = None,
+        keep_result: Duration | None = None,
         aliases: Sequence[str] = (),
         redact: Sequence[str] = (),
         process: bool = False,
@@ -220,7 +221,7 @@ class Jobs:
             lambda: check_rate(rate),
             lambda: check_keep_result(keep_result, self.retention),
             lambda: max_age is None or max_age is UNSET or check_span("max_age", max_age),
-            lambda: timeout is None or check_span("timeout", timeout),
+            lambda: optional_span("timeout", timeout),
             lambda: check_kind("retry_after_crash", retry_after_crash, bool),
             lambda: check_kind("process", process, bool),
             lambda: None if breaker is None else check_breaker(breaker),
@@ -243,13 +244,13 @@ class Jobs:
             retry=policy,
             max_age=max_age_of(name, policy, max_age),
             longest_retry_after=MAX_AGE if max_age is UNSET else LONGEST_DELAY,
-            timeout=timeout or self._timeout,
+            timeout=optional_span("timeout", timeout) or self._timeout,
             retry_after_crash=retry_after_crash,
             classify=classify,
             breaker=breaker,
             idempotency=idempotency,
             rate=None if rate is None else RateLimit(task_rate_key(name), rate),
-            keep_result=keep_result,
+            keep_result=check_keep_result(keep_result, self.retention),
             aliases=names[1:],
             redact=check_list("redact", redact),
             process=process,
@@ -283,7 +284,7 @@ class Jobs:
             raise ConfigurationError(f"saga {saga.name!r} would never undo its steps; give retry= a limit of attempts")
         handler = SagaHandler(saga, self._runtime)
         task: Task[..., Any] = self.task(SAGA_PREFIX + saga.name, retry_after_crash=True, **options)(handler.function)
-        handler.adopt(task, options.get("timeout"), self._timeout)
+        handler.adopt(task, optional_span("timeout", options.get("timeout")), self._timeout)
         return task
 
     def schedule(
@@ -294,11 +295,11 @@ class Jobs:
         *,
         zone: str = "UTC",
         misfire: Misfire = Misfire.LATEST,
-        window: timedelta = timedelta(days=1),
-        tolerance: timedelta = timedelta(seconds=60),
+        window: Duration = timedelta(days=1),
+        tolerance: Duration = timedelta(seconds=60),
         overlap: Overlap = Overlap.SKIP,
         scope: Scope = Scope.CLUSTER,
-        node_timeout: timedelta = NODE_TIMEOUT,
+        node_timeout: Duration = NODE_TIMEOUT,
         version: int = 1,
         enabled: bool = True,
     ) -> None:
@@ -310,11 +311,10 @@ class Jobs:
         Raises `ScheduleError` for an expression that is wrong or never due, and for an unknown zone.
         """
         record = ScheduleRecord(
-            name=name, cron=cron, zone=zone, call=self._declared.call_of(call), misfire=misfire, window=window,
-            tolerance=tolerance, overlap=overlap, scope=scope, node_timeout=node_timeout, version=version,
-            enabled=enabled,
+            name=name, cron=cron, zone=zone, call=self._declared.call_of(call), misfire=misfire, overlap=overlap,
+            scope=scope, version=version, enabled=enabled,
         )  # fmt: skip
-        self._declared.add(record)
+        self._declared.add(record, window=window, tolerance=tolerance, node_timeout=node_timeout)
 
     def use(self, middleware: Middleware) -> None:
         """Add a function around each run: `async def middleware(job, proceed): …`. The first added is the outermost."""
@@ -349,7 +349,8 @@ class Jobs:
         """
         if arguments is None and priority is None and run_at is None:
             raise ConfigurationError("this edit changes nothing; give arguments=, priority= or run_at=")
-        check_due(None, run_at)
+        if run_at is not None:
+            check_run_at(run_at)
         actor = actor_of(by)
         edit = JobEdit(
             id=check_id(job_id),
@@ -414,7 +415,7 @@ class Jobs:
             self._connection.workers.discard(worker)
 
     async def run(
-        self, *queues: str, kill_after: timedelta | None = None, **options: Unpack[WorkerOptions]
+        self, *queues: str, kill_after: Duration | None = None, **options: Unpack[WorkerOptions]
     ) -> WorkerDrainResult:
         """Run the jobs of these queues until SIGTERM or Ctrl-C. A second signal shortens the drain to 2 s.
 
@@ -424,7 +425,7 @@ class Jobs:
         `terminationGracePeriodSeconds`. It must be at least 5 s longer than `drain`.
         """
         check_option_names("run", options, WorkerOptions.__annotations__)
-        check_kill_after(kill_after, WorkerSettings(**options).drain)
+        check_kill_after(optional_duration("kill_after", kill_after), WorkerSettings(**options).drain)
         was_open = self._runtime.is_open
         try:
             return await run_until_signal(self.work(*queues, **options))

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from enum import StrEnum
 from itertools import islice
-from typing import TypeVar, cast
+from typing import TYPE_CHECKING, TypeVar, cast
 
 import msgspec
+from msgspec.structs import force_setattr
 
 from acemq._util.checks import check_count, check_kind
 from acemq._util.inspection import signature_of
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration, convert_durations
 from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, JobRefusedError
 from acemq.jobs.stores.rules import storable
@@ -53,17 +55,32 @@ class JobLimits(msgspec.Struct, frozen=True, kw_only=True):
     lag: Mapping[str, tuple[timedelta, timedelta]] = {}
     """By queue: from which lag on its health is degraded, and from which on it is down."""
 
+    if TYPE_CHECKING:  # the constructor also takes seconds
+
+        def __init__(
+            self,
+            *,
+            payload: int = ...,
+            tags: int = ...,
+            idempotency_retention: Duration = ...,
+            lag: Mapping[str, tuple[Duration, Duration]] = ...,
+        ) -> None: ...
+
     def __post_init__(self) -> None:
         check_count("payload", self.payload)
         check_count("tags", self.tags, least=0)
         check_kind("lag", self.lag, Mapping)
-        for queue, limits in self.lag.items():
-            match cast("object", limits):
-                case (timedelta() as degraded, timedelta() as down) if timedelta() < degraded <= down:
-                    check_job_name("queue", queue)
-                case _:
-                    raise ConfigurationError(f"lag of {queue!r} must be two rising timedeltas: (degraded, down)")
-        check_duration("idempotency_retention", self.idempotency_retention)
+        lag = {check_job_name("queue", queue): _check_lag(queue, limits) for queue, limits in self.lag.items()}
+        force_setattr(self, "lag", lag)
+        convert_durations(self, "idempotency_retention")
+
+
+def _check_lag(queue: str, limits: object) -> tuple[timedelta, timedelta]:
+    with suppress(TypeError, ValueError):  # not a pair, or not of durations
+        degraded, down = (check_duration("lag", limit) for limit in cast("Iterable[object]", limits))
+        if degraded <= down:
+            return degraded, down
+    raise ConfigurationError(f"lag of {queue!r} must be two rising timedeltas or numbers of seconds: (degraded, down)")
 
 
 DEFAULT_LAG = (timedelta(seconds=10), timedelta(seconds=60))
@@ -137,8 +154,8 @@ def check_function(option: str, function: Callable[..., object], *parameters: st
 
 def check_breaker(breaker: Breaker) -> None:
     check_kind("breaker", breaker, Breaker)
-    check_span("within", breaker.within)
-    check_span("open_for", breaker.open_for)
+    check_addable("within", breaker.within)
+    check_addable("open_for", breaker.open_for)
 
 
 def check_rate(rate: object) -> Rate | None:
@@ -147,17 +164,19 @@ def check_rate(rate: object) -> Rate | None:
     return rate
 
 
-def check_keep_result(keep: timedelta | None, retention: Retention) -> None:
-    if keep is not None and check_span("keep_result", keep) > (retention.done or keep):
+def check_keep_result(given: Duration | None, retention: Retention) -> timedelta | None:
+    keep = optional_span("keep_result", given)
+    if keep is not None and keep > (retention.done or keep):
         raise ConfigurationError(
             f"keep_result={keep} is longer than Retention.done={retention.done}, and a result is deleted with its job"
         )
+    return keep
 
 
-def max_age_of(task: str, policy: RetryPolicy, given: timedelta | msgspec.UnsetType | None) -> timedelta | None:
+def max_age_of(task: str, policy: RetryPolicy, given: Duration | msgspec.UnsetType | None) -> timedelta | None:
     """Return the `max_age` of a task. The default never cuts the attempts or the first wait of its policy."""
-    if isinstance(given, timedelta):
-        return given
+    if given is not None and given is not msgspec.UNSET:
+        return check_span("max_age", given)
     if policy.max_attempts is not None:
         return None
     if given is None or policy.wait_after(1) >= MAX_AGE:
@@ -174,11 +193,19 @@ def check_instant(option: str, at: object) -> datetime:
 
 
 def check_span(option: str, span: object, *, zero: bool = False) -> timedelta:
-    """Refuse a duration that is not positive, or too long to be added to a date."""
+    """Return a `Duration` as a `timedelta`. Refuse one that is not positive, or too long to be added to a date."""
     checked = check_duration(option, span, zero=zero)
-    if checked > LONGEST_DELAY:
-        raise JobRefusedError(option, str(span), "must be at most ten years")
+    check_addable(option, checked)
     return checked
+
+
+def optional_span(option: str, span: object, *, zero: bool = False) -> timedelta | None:
+    return None if span is None else check_span(option, span, zero=zero)
+
+
+def check_addable(option: str, span: timedelta) -> None:
+    if span > LONGEST_DELAY:
+        raise JobRefusedError(option, str(span), "must be at most ten years")
 
 
 def check_all(*checks: Callable[[], object]) -> None:
@@ -219,21 +246,25 @@ def check_priority(priority: object) -> int:
     return priority
 
 
-def check_due(delay: timedelta | None, run_at: datetime | None) -> None:
-    """Refuse a due time that is ambiguous or too far away."""
-    if delay is not None:
-        if run_at is not None:
+def check_due(delay: Duration | None, run_at: datetime | None) -> timedelta | None:
+    """Refuse a due time that is ambiguous or too far away. Returns `delay` as a `timedelta`."""
+    if run_at is not None:
+        if delay is not None:
             raise ConfigurationError("delay= and run_at= exclude each other; give one of them")
-        check_span("delay", delay, zero=True)
-    if run_at is not None and check_instant("run_at", run_at) - datetime.now(UTC) > LONGEST_DELAY:
+        check_run_at(run_at)
+    return None if delay is None else check_span("delay", delay, zero=True)
+
+
+def check_run_at(run_at: datetime) -> None:
+    if check_instant("run_at", run_at) - datetime.now(UTC) > LONGEST_DELAY:
         raise JobRefusedError("run_at", run_at.isoformat(), "must be within ten years")
 
 
-def check_expiry(expires_in: timedelta | None, expires_at: datetime | None) -> None:
-    """Refuse an expiry that is ambiguous or too far away."""
-    if expires_in is not None:
-        if expires_at is not None:
+def check_expiry(expires_in: Duration | None, expires_at: datetime | None) -> timedelta | None:
+    """Refuse an expiry that is ambiguous or too far away. Returns `expires_in` as a `timedelta`."""
+    if expires_at is not None:
+        if expires_in is not None:
             raise ConfigurationError("expires_in= and expires_at= exclude each other; give one of them")
-        check_span("expires_in", expires_in)
-    if expires_at is not None and abs(check_instant("expires_at", expires_at) - datetime.now(UTC)) > LONGEST_DELAY:
-        raise JobRefusedError("expires_at", expires_at.isoformat(), "must be within ten years")
+        if abs(check_instant("expires_at", expires_at) - datetime.now(UTC)) > LONGEST_DELAY:
+            raise JobRefusedError("expires_at", expires_at.isoformat(), "must be within ten years")
+    return None if expires_in is None else check_span("expires_in", expires_in)

@@ -8,6 +8,7 @@ from typing import Any, TypedDict
 
 from msgspec.structs import replace
 
+from acemq.core.clock import Duration
 from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, HandlerTypeError, TaskDefinitionError
 from acemq.jobs.context import JobContext, run_of
@@ -33,12 +34,12 @@ class SagaOptions(TypedDict, total=False):
     queue: str
     priority: int
     retry: RetryPolicy | None
-    timeout: timedelta | None
+    timeout: Duration | None
     classify: Callable[[Exception], Failure | None] | None
     breaker: Breaker | None
     idempotency: JobIdempotency | None
     rate: Rate | None
-    keep_result: timedelta | None
+    keep_result: Duration | None
     aliases: Sequence[str]
     redact: Sequence[str]
 

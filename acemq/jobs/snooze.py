@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
-
 from acemq.core.ack import Ack, Verdict
+from acemq.core.clock import Duration
 from acemq.jobs.limits import check_span
 
 
@@ -17,7 +16,7 @@ class JobSnooze(Ack):
 
     __slots__ = ()
 
-    def __init__(self, delay: timedelta) -> None:
+    def __init__(self, delay: Duration) -> None:
         super().__init__(Verdict.IN_PROGRESS, None, check_span("delay", delay))
 
     def __repr__(self) -> str:

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from acemq._util.aio import run_to_end
 from acemq._util.checks import check_range
+from acemq.core.clock import convert_durations
 from acemq.errors import ConfigurationError
 from acemq.jobs.values import Acted, Cursor
 
@@ -99,6 +100,9 @@ class Pace(msgspec.Struct, frozen=True, kw_only=True):
     """Length of a slice. After it the act returns, and `BulkScope.rest` continues it."""
     progress: Callable[[BulkResult], None] = lambda so_far: None
     """Called with each new result. An act that raises or is cancelled has reported its last one."""
+
+    def __post_init__(self) -> None:
+        convert_durations(self, "per_call", "within", zero=True, optional=True)
 
 
 UNLIMITED = Pace()

@@ -10,14 +10,14 @@ from functools import partial
 from typing import Literal, TypeAlias
 
 import msgspec
-from msgspec.structs import replace
+from msgspec.structs import force_setattr, replace
 
 from acemq.errors import ConfigurationError
 from acemq.jobs import Acted, Actor, CancelResult, JobFilter, JobRecord, Jobs, JobState, Place
 from acemq.jobs.admin.dead_jobs import JOBS_PER_TRANSACTION, spread
 from acemq.jobs.admin.readers import ALL, check_filter
 from acemq.jobs.jobs import opened_store, tasks_of
-from acemq.jobs.limits import check_ids, check_span
+from acemq.jobs.limits import check_ids, optional_span
 from acemq.jobs.records import readable
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT
@@ -40,8 +40,7 @@ class JobSelection(msgspec.Struct, frozen=True, kw_only=True):
 
     def __post_init__(self) -> None:
         check_filter(self.match)
-        if self.older_than is not None:
-            check_span("--older-than", self.older_than)
+        force_setattr(self, "older_than", optional_span("--older-than", self.older_than))
         is_empty = self.match == ALL and self.older_than is None
         if self.ids:
             check_ids(self.ids)

@@ -18,7 +18,7 @@ from msgspec.structs import replace
 
 from acemq._util.aio import run_to_end
 from acemq._util.checks import check_range
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.publishing.public_errors import publish_error
 from acemq.core.topology import check_name
@@ -125,7 +125,7 @@ class ControlResult(msgspec.Struct, frozen=True):
 
 
 async def read_processes(
-    mq: Connection, *, wait: timedelta = ANSWER_WAIT, until: Callable[[Processes], object] | None = None
+    mq: Connection, *, wait: Duration = ANSWER_WAIT, until: Callable[[Processes], object] | None = None
 ) -> Processes:
     """Return the status of each process that answers within `wait`. `until`: return as soon as this is true."""
     answers: dict[str, ProcessStatus] = {}
@@ -139,7 +139,7 @@ async def read_processes(
 
 
 async def pause_consumers(
-    mq: Connection, queue: str, *, by: Actor, jobs: Jobs | None = None, wait: timedelta = ANSWER_WAIT
+    mq: Connection, queue: str, *, by: Actor, jobs: Jobs | None = None, wait: Duration = ANSWER_WAIT
 ) -> ControlResult:
     """Pause the consumers of a queue or an ordered queue. A process that starts later is not paused.
 
@@ -149,7 +149,7 @@ async def pause_consumers(
 
 
 async def resume_consumers(
-    mq: Connection, queue: str, *, by: Actor, jobs: Jobs | None = None, wait: timedelta = ANSWER_WAIT
+    mq: Connection, queue: str, *, by: Actor, jobs: Jobs | None = None, wait: Duration = ANSWER_WAIT
 ) -> ControlResult:
     """End the pause of the consumers of a queue or an ordered queue. A halted partition stays halted."""
     return await _act(mq, _request("resume_consumers", queue, by), by, jobs, wait)
@@ -163,7 +163,7 @@ async def resume_partition(
     *,
     by: Actor,
     jobs: Jobs | None = None,
-    wait: timedelta = ANSWER_WAIT,
+    wait: Duration = ANSWER_WAIT,
 ) -> ControlResult:
     """Try the message again, if the partition is halted at it."""
     return await _act(mq, _request("resume_partition", name, by, partition, message_id), by, jobs, wait)
@@ -178,7 +178,7 @@ async def skip_message(
     since: datetime | None = None,
     by: Actor,
     jobs: Jobs | None = None,
-    wait: timedelta = ANSWER_WAIT,
+    wait: Duration = ANSWER_WAIT,
 ) -> ControlResult:
     """Dead-letter the message, if the partition is halted at it. So a repeated call skips no second message.
 
@@ -188,14 +188,14 @@ async def skip_message(
 
 
 async def resume_reader(
-    mq: Connection, stream: str, offset: int, *, by: Actor, jobs: Jobs | None = None, wait: timedelta = ANSWER_WAIT
+    mq: Connection, stream: str, offset: int, *, by: Actor, jobs: Jobs | None = None, wait: Duration = ANSWER_WAIT
 ) -> ControlResult:
     """Try the entry again, in each reader of the stream that has stopped at it."""
     return await _act(mq, replace(_request("resume_reader", stream, by), offset=check_offset(offset)), by, jobs, wait)
 
 
 async def skip_entry(
-    mq: Connection, stream: str, offset: int, *, by: Actor, jobs: Jobs | None = None, wait: timedelta = ANSWER_WAIT
+    mq: Connection, stream: str, offset: int, *, by: Actor, jobs: Jobs | None = None, wait: Duration = ANSWER_WAIT
 ) -> ControlResult:
     """Pass the entry, in each reader of the stream that has stopped at it. So a repeated call skips no second entry."""
     return await _act(mq, replace(_request("skip_entry", stream, by), offset=check_offset(offset)), by, jobs, wait)
@@ -222,7 +222,7 @@ def _request(
     )
 
 
-async def _act(mq: Connection, request: Request, by: Actor, jobs: Jobs | None, wait: timedelta) -> ControlResult:
+async def _act(mq: Connection, request: Request, by: Actor, jobs: Jobs | None, wait: Duration) -> ControlResult:
     answers: dict[str, ActAnswer] = {}
     try:
         await _ask(mq, request, ActAnswer, answers, wait, lambda: False)
@@ -241,11 +241,11 @@ async def _ask(
     request: Request,
     kind: type[A],
     answers: dict[str, A],
-    wait: timedelta,
+    wait: Duration,
     is_enough: Callable[[], object],
 ) -> None:
     """Publish a request, and put the last answer of each process into `answers`."""
-    check_duration("wait", wait)
+    wait = check_duration("wait", wait)
     runtime, loop = runtime_of(mq), asyncio.get_running_loop()
     transport, queue = runtime.transport, messages.answer_queue_of(request)
     if not await mq.exists(messages.EXCHANGE, "exchange"):

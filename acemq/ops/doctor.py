@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 import msgspec
 
 from acemq._util.urls import read_query, without_secrets
+from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import runtime_of
 from acemq.core.connection.health import Status
 from acemq.core.security import is_loopback
@@ -66,7 +67,7 @@ class DoctorReport(msgspec.Struct, frozen=True):
 
 
 async def run_checks(
-    url: str, topology: Topology | None = None, *, within: timedelta, workers: Sequence[str] = ()
+    url: str, topology: Topology | None = None, *, within: Duration, workers: Sequence[str] = ()
 ) -> DoctorReport:
     """Connect, check the broker and the topology, if one is given, and disconnect.
 
@@ -74,6 +75,7 @@ async def run_checks(
 
     `workers`: addresses of processes to ask for their health, each `HOST:PORT` or a URL.
     """
+    within = check_duration("within", within)
     endpoints = [HealthEndpoint(address) for address in workers]
     report = await _check_broker(url, topology, within)
     answers = await asyncio.gather(*(asyncio.to_thread(endpoint.read, within) for endpoint in endpoints))

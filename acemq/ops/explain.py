@@ -13,6 +13,7 @@ import msgspec
 
 from acemq._util.inspection import implements
 from acemq.core import headers as h
+from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import Connection
 from acemq.core.topology import dead_letter_queue_of, parked_queue_of
 from acemq.errors import ConfigurationError, JobRefusedError
@@ -72,13 +73,14 @@ class Explanation(msgspec.Struct, frozen=True):
     sources: tuple[SourceStatus, ...]
 
 
-async def explain(sources: Sources, id: str, *, within: timedelta = SOURCE_LIMIT) -> Explanation:
+async def explain(sources: Sources, id: str, *, within: Duration = SOURCE_LIMIT) -> Explanation:
     """Look for a whole id in each source, for at most `within`.
 
     Unless a job has this id, the first 1,000 messages of each dead-letter and parked queue are fetched and requeued.
     """
     if not id.strip() or len(id) > MAX_ID_CHARACTERS or storable(id) != id:
         raise ConfigurationError(f"the id must be a text of 1 to {MAX_ID_CHARACTERS:,} characters; give a whole id")
+    within = check_duration("within", within)
     began, is_job, has_tried_job = time.monotonic(), False, asyncio.Event()
 
     async def in_jobs(jobs: Jobs) -> Trace:

@@ -9,6 +9,7 @@ from typing import NamedTuple
 import msgspec
 
 from acemq._util.inspection import implements
+from acemq.core.clock import Duration, optional_duration
 from acemq.core.codec import JsonCodec
 from acemq.errors import ConfigurationError, EncodeError, UnknownQueueError
 from acemq.jobs import (
@@ -115,7 +116,7 @@ async def enqueue(
     by: Actor,
     queue: str | None = None,
     priority: int | None = None,
-    delay: timedelta | None = None,
+    delay: Duration | None = None,
 ) -> EnqueuedJob:
     """Enqueue a job in the operator's name. The task checks the arguments."""
     tasks = tasks_of(jobs)
@@ -140,7 +141,7 @@ async def edit(
     changes: Mapping[str, object],
     unset: Sequence[str],
     priority: int | None,
-    delay: timedelta | None,
+    delay: Duration | None,
 ) -> JobRecord:
     """Change a job that waits or is dead. Arguments that are neither in `changes` nor in `unset` stay."""
     job = await _find_job(jobs, job_id)
@@ -176,8 +177,9 @@ async def cap_queue(jobs: Jobs, name: str, most: int | None, *, by: Actor) -> in
     return await jobs.queues.cap(name, most, revision=(await _find_queue(jobs, name)).revision, by=by)
 
 
-async def set_retention(jobs: Jobs, name: str, *, done: timedelta | None, dead: timedelta | None, by: Actor) -> None:
+async def set_retention(jobs: Jobs, name: str, *, done: Duration | None, dead: Duration | None, by: Actor) -> None:
     """Change one or both times of a queue. Without either, return to the retention of the workers."""
+    done, dead = optional_duration("done", done), optional_duration("dead", dead)
     queue = await _find_queue(jobs, name)
     if done or dead:
         done, dead = done or queue.keep_done, dead or queue.keep_dead

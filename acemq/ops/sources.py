@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Generic, Literal, TypeAlias, TypeVar
 import msgspec
 
 from acemq._util.urls import without_secrets
-from acemq.core.clock import check_duration
+from acemq.core.clock import convert_durations
 from acemq.core.security import redact_user
 from acemq.core.telemetry import text_of
 from acemq.errors import SchemaMissingError, TopologyError
@@ -45,6 +45,9 @@ class Sources(msgspec.Struct, frozen=True, kw_only=True):
     answer_wait: timedelta | None = None
     """The time that processes have to answer. Default: 2 s, or less if the limit of the broker is short."""
 
+    def __post_init__(self) -> None:
+        convert_durations(self, "answer_wait", zero=True, optional=True)
+
 
 class SourceStatus(msgspec.Struct, frozen=True):
     """Whether a source was read."""
@@ -64,7 +67,7 @@ async def read_each(
     sources: Sources, readers: Mapping[SourceName, Callable[[], Awaitable[T]]], within: timedelta
 ) -> list[Reading[T]]:
     """Run the readers at the same time, each for at most `within`. SQS gets 7 s more."""
-    seconds = check_duration("within", within).total_seconds()
+    seconds = within.total_seconds()
 
     async def read(name: SourceName) -> Reading[T]:
         extra = 0

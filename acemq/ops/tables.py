@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import os
 from collections.abc import Iterable
-from datetime import timedelta
 from typing import Any, Literal, Protocol, TypeAlias, cast
 
 import msgspec
@@ -14,6 +13,7 @@ from acemq._drivers.sql.address import endpoint_of
 from acemq._drivers.sql.database import drop_idle
 from acemq._drivers.sql.ddl import TableLocation, creating_schema, script
 from acemq.app import App, program_of
+from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import runtime_of
 from acemq.core.transport import SchemaMissing
 from acemq.core.transport_registry import is_database, transport_for
@@ -99,13 +99,13 @@ def sql_of(part: Part) -> str:
     return text if schema is None or text.startswith(first) else f"{first}\n{text}"
 
 
-async def examine(part: Part, *, within: timedelta, create: bool) -> TablesReport:
+async def examine(part: Part, *, within: Duration, create: bool) -> TablesReport:
     """Check the tables of a part, `create` or upgrade them, and close its connections. Safe to repeat.
 
     Raises `ConnectionFailedError` if the database does not answer in time, or refuses.
     """
     name, owner = part
-    database, table, seconds = _database_of(owner), _table_of(owner), within.total_seconds()
+    database, table, seconds = _database_of(owner), _table_of(owner), check_duration("within", within).total_seconds()
     try:
         with reaching(database, seconds):
             async with asyncio.timeout(seconds):

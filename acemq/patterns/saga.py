@@ -15,7 +15,7 @@ from opentelemetry.trace import Span
 from acemq._util.aio import run_to_end, shield_from_anyio
 from acemq._util.checks import check_range
 from acemq._util.inspection import is_async, without_alias
-from acemq.core.clock import SYSTEM, Clock, check_duration, sleep
+from acemq.core.clock import SYSTEM, Clock, Duration, check_duration, optional_duration, sleep
 from acemq.core.connection import Connection, Runtime, runtime_of
 from acemq.core.consuming import resolve_annotations
 from acemq.core.message import callable_name
@@ -66,14 +66,13 @@ class Saga(Generic[S]):
         self._steps: tuple[StepDefinition, ...] = ()
         self._runtime: Runtime | None = None
 
-    def step(self, name: str, do: Callable[[S], Awaitable[R]], *, timeout: timedelta | None = None) -> SagaStep[S, R]:
+    def step(self, name: str, do: Callable[[S], Awaitable[R]], *, timeout: Duration | None = None) -> SagaStep[S, R]:
         """Add a step. Its undo function gets what `do` returns."""
         _check_name("step", name)
         if any(step.name == name for step in self._steps):
             raise ConfigurationError(f"saga {self.name!r} has a step {name!r} already")
         _check_async("step", name, do)
-        if timeout is not None:
-            check_duration("timeout", timeout)
+        timeout = optional_duration("timeout", timeout)
         return self._with(
             SagaStep(self.name, self.subject), (*self._steps, StepDefinition(name=name, do=do, timeout=timeout))
         )
@@ -105,8 +104,8 @@ class SagaStep(Saga[S], Generic[S, R]):
         call: Callable[[S, R], Awaitable[object]],
         *,
         attempts: int = 1,
-        delay: timedelta = timedelta(seconds=1),
-        timeout: timedelta | None = None,
+        delay: Duration = timedelta(seconds=1),
+        timeout: Duration | None = None,
     ) -> Saga[S]:
         """Set how to undo the last step. `call` gets the subject and the step's result, up to `attempts` times."""
         *before, last = self._steps
@@ -116,9 +115,8 @@ class SagaStep(Saga[S], Generic[S, R]):
             )
         _check_async("undo of step", last.name, call)
         check_range("attempts", attempts, 1)
-        check_duration("delay", delay, zero=True)
-        if timeout is not None:
-            check_duration("timeout", timeout)
+        delay = check_duration("delay", delay, zero=True)
+        timeout = optional_duration("timeout", timeout)
         undone = replace(last, undo=call, attempts=attempts, delay=delay, undo_timeout=timeout)
         # A `SagaStep` again, so that a second undo, which type checkers refuse, is refused here by name.
         return self._with(SagaStep[S, R](self.name, self.subject), (*before, undone))

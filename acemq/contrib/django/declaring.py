@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import TYPE_CHECKING, Any, TypedDict, TypeVar, Unpack, cast
 
 from django.conf import settings
 
 from acemq._util.checks import check_option_names
 from acemq.contrib.django.project import aliases, project_of
+from acemq.core.clock import Duration
 from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError
 from acemq.jobs import Breaker, Dedupe, Failure, Misfire, Overlap, Rate, Scope
@@ -28,13 +29,13 @@ class DjangoTaskOptions(TypedDict, total=False):
     """The name that its jobs store. Default: the module and the name of the function."""
     aliases: Sequence[str]
     retry: RetryPolicy
-    max_age: timedelta | None
-    timeout: timedelta
+    max_age: Duration | None
+    timeout: Duration
     retry_after_crash: bool
     classify: Callable[[Exception], Failure | None]
     breaker: Breaker
     rate: Rate
-    keep_result: timedelta
+    keep_result: Duration
     process: bool
     atomic: bool
     """Run the function in `transaction.atomic()`, and commit the end of its job with its work. Default: `False`."""
@@ -45,10 +46,10 @@ class DjangoTaskOptions(TypedDict, total=False):
 class CallOptions(TypedDict, total=False):
     """Options of `with_options`. They are those of `ConfiguredTask.options`."""
 
-    delay: timedelta
-    expires_in: timedelta
+    delay: Duration
+    expires_in: Duration
     expires_at: datetime
-    timeout: timedelta
+    timeout: Duration
     headers: Mapping[str, str | None]
     dedupe: Dedupe
     lock: str
@@ -65,11 +66,11 @@ class DjangoScheduleOptions(TypedDict, total=False):
     zone: str
     """Default: the setting `TIME_ZONE`."""
     misfire: Misfire
-    window: timedelta
-    tolerance: timedelta
+    window: Duration
+    tolerance: Duration
     overlap: Overlap
     scope: Scope
-    node_timeout: timedelta
+    node_timeout: Duration
     version: int
     enabled: bool
 

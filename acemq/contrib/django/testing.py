@@ -16,7 +16,7 @@ from django.utils import timezone
 
 from acemq._util.aio.threads import call_for_future
 from acemq.contrib.django.project import DEFAULT_BACKEND, aliases, project_of
-from acemq.core.clock import MovableClock
+from acemq.core.clock import Duration, MovableClock
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.jobs import ConfiguredTask, JobFilter, JobRecord, Place
 from acemq.jobs.stores.rules import PAGE_LIMIT
@@ -64,11 +64,11 @@ class TaskHarness:
         """Run the jobs that are due, and those that they enqueue. The clock stands still."""
         self.advance(timedelta())
 
-    def advance(self, by: timedelta) -> None:
+    def advance(self, by: Duration) -> None:
         """Move the clock forward. Jobs, retries and occurrences on the way run in order, each at its own time."""
         self._with_worker(lambda timeline: timeline.advance(by))
 
-    def run_until_idle(self, bound: timedelta = timedelta(hours=1)) -> None:
+    def run_until_idle(self, bound: Duration = timedelta(hours=1)) -> None:
         """Run jobs, and move the clock by `bound` at most, until each job has succeeded or is dead.
 
         Raises `AssertionError` with the unfinished jobs.

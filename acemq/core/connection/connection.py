@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, Unpack
 
 from acemq._util.aio import Closable, Opening
 from acemq._util.checks import check_range
-from acemq.core.clock import Clock, check_duration
+from acemq.core.clock import Clock, Duration, check_duration, optional_duration
 from acemq.core.codec import AnyCodec, Codecs, Payload, PayloadType, Reader
 from acemq.core.connection.health import Health, HealthPart
 from acemq.core.connection.options import ConnectOptions
@@ -125,12 +125,12 @@ class Connection(ReleasedMembers, Closable):
         """Send many messages straight into one queue, in order. Returns and raises as `publish_many` does."""
         return await self._producer.publish_many("", queue, payloads, options)
 
-    async def publish_batch(self, messages: Iterable[Draft], *, timeout: timedelta | None = None) -> list[Receipt]:
+    async def publish_batch(self, messages: Iterable[Draft], *, timeout: Duration | None = None) -> list[Receipt]:
         """Publish messages that each have their own destination and options. Raises as `publish_many` does.
 
         `timeout` applies to each message. Default: the connection's `publish_timeout`.
         """
-        return await self._producer.publish_batch(messages, timeout)
+        return await self._producer.publish_batch(messages, optional_duration("timeout", timeout))
 
     def publisher(
         self, exchange: str, routing_key: str, payload: Payload[T], **options: Unpack[PublishOptions]
@@ -185,7 +185,7 @@ class Connection(ReleasedMembers, Closable):
         handler: BatchHandler[T],
         *,
         most: int = 100,
-        within: timedelta = timedelta(milliseconds=200),
+        within: Duration = timedelta(milliseconds=200),
         **options: Unpack[ConsumeOptions],
     ) -> Opening[Consumer]:
         """Consume a queue in batches, for work that is cheaper on many messages together.
@@ -195,7 +195,7 @@ class Connection(ReleasedMembers, Closable):
         batches (default: 1), and `handler_timeout` is for a batch. `prefetch` is raised to `most` times `concurrency`.
         """
         check_handler(handler, _class_of(payload), Batch)
-        check_duration("within", within)
+        within = check_duration("within", within)
         if "idempotency" in options:
             raise ConfigurationError("idempotency= claims one message at a time; use consume()")
         options = {"concurrency": 1, **options}
@@ -271,7 +271,7 @@ class Connection(ReleasedMembers, Closable):
         return Opening(f"receiving from {queue!r}", open_stream, lambda stream: stream.close())
 
     async def pull(
-        self, queue: str, payload: Payload[T], *, wait: timedelta = timedelta(0), codec: AnyCodec | None = None
+        self, queue: str, payload: Payload[T], *, wait: Duration = timedelta(0), codec: AnyCodec | None = None
     ) -> PulledMessage[T] | None:
         """Take one message from a queue, to settle it yourself. Returns `None` when none came within `wait`.
 
@@ -286,7 +286,7 @@ class Connection(ReleasedMembers, Closable):
         payload: Payload[T],
         *,
         most: int = 10,
-        wait: timedelta = timedelta(0),
+        wait: Duration = timedelta(0),
         codec: AnyCodec | None = None,
     ) -> list[PulledMessage[T]]:
         """Take up to `most` messages (1–1,000) from a queue, to settle each yourself.
@@ -296,7 +296,7 @@ class Connection(ReleasedMembers, Closable):
         """
         self._runtime.check_usable()
         check_name("queue", queue)
-        check_duration("wait", wait, zero=True)
+        wait = check_duration("wait", wait, zero=True)
         if not 1 <= most <= MAX_MESSAGES_PER_PULL:
             raise ConfigurationError(f"most={most} must lie between 1 and {MAX_MESSAGES_PER_PULL}")
         reader = Reader(Codecs.of(codec) if codec else self._runtime.codecs, payload)
@@ -368,7 +368,7 @@ class Connection(ReleasedMembers, Closable):
 
     # Watching
 
-    async def health(self, *, timeout: timedelta = timedelta(seconds=5)) -> Health:
+    async def health(self, *, timeout: Duration = timedelta(seconds=5)) -> Health:
         """Check the connection, its consumers and the parts of `add_health`. Raises nothing for what it finds.
 
         All parts are asked in parallel, each within `timeout`. It creates nothing on the broker.
@@ -394,7 +394,7 @@ class Connection(ReleasedMembers, Closable):
 
     # Closing
 
-    async def close(self, timeout: timedelta | None = None) -> DrainResult:
+    async def close(self, timeout: Duration | None = None) -> DrainResult:
         """Stop consuming, wait for running handlers, cancel the rest, requeue their messages, and disconnect.
 
         All of it takes `timeout` at most. Default: the connection's `close_timeout`. Calling it again returns the same
@@ -404,7 +404,7 @@ class Connection(ReleasedMembers, Closable):
         Called in a handler, it returns when the other handlers have ended. The connection closes once that handler has
         returned and its message is settled.
         """
-        return await self._runtime.close(timeout)
+        return await self._runtime.close(optional_duration("timeout", timeout, zero=True))
 
 
 def opening(connection: C) -> Opening[C]:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 from datetime import timedelta
-from typing import Any, Literal, TypeAlias, TypedDict, cast, get_args
+from typing import Any, Literal, NamedTuple, TypeAlias, TypedDict, cast, get_args
 
 from acemq._util.checks import check_option_kinds, check_option_names, check_option_types, check_range
-from acemq.core.clock import Clock, check_duration
+from acemq.core.clock import Clock, Duration, check_duration
 from acemq.core.codec import AnyCodec
 from acemq.core.consuming.interceptors import ConsumeInterceptor
 from acemq.core.publishing.gate import WhenBlocked
@@ -48,13 +48,13 @@ class ConnectOptions(TypedDict, total=False):
     """Messages published by a handler carry the correlation id of its message. Default: true."""
     max_outstanding: int
     """Most publishes to one exchange or queue that can wait for a confirm at once. Default: 1,000."""
-    publish_timeout: timedelta
+    publish_timeout: Duration
     """Longest wait of a publish. Default: 10 s."""
-    connect_timeout: timedelta
+    connect_timeout: Duration
     """Longest wait for the first connection. Default: 30 s."""
     wait: bool
     """False: open at once, and connect in the background. Default: true, open when connected."""
-    close_timeout: timedelta
+    close_timeout: Duration
     """Time limit for closing, handlers included. Default: 20 s."""
     reconnect: Backoff
     """Pauses between connection attempts. Default: random, from 0.25 s up to 30 s."""
@@ -86,18 +86,25 @@ class ConnectOptions(TypedDict, total=False):
 _OPTIONS = frozenset(ConnectOptions.__annotations__)
 
 
-def check_connect(options: ConnectOptions) -> None:
+class Timeouts(NamedTuple):
+    publish: timedelta
+    connect: timedelta
+    close: timedelta
+
+
+def check_connect(options: ConnectOptions) -> Timeouts:
+    """Refuse wrong options. Returns the time limits among them, or their defaults."""
     check_option_names("connect", options, _OPTIONS)
     check_option_types(options, ConnectOptions)
     check_option_kinds(options)
     given: dict[str, Any] = dict(options)
-    for option in ("publish_timeout", "connect_timeout"):
-        if option in given:
-            check_duration(option, given[option])
+    timeouts = Timeouts(
+        publish=check_duration("publish_timeout", options.get("publish_timeout", timedelta(seconds=10))),
+        connect=check_duration("connect_timeout", options.get("connect_timeout", timedelta(seconds=30))),
+        close=check_duration("close_timeout", options.get("close_timeout", CLOSE_TIMEOUT), zero=True),
+    )
     if "retry" in options:
         check_retry(options["retry"])
-    if "close_timeout" in options:
-        check_duration("close_timeout", options["close_timeout"], zero=True)
     for option, most in (("prefetch", 65_535), ("max_outstanding", 1_000_000), ("threads", 1_000)):
         if option in given:
             check_range(option, given[option], 1, most)
@@ -115,6 +122,7 @@ def check_connect(options: ConnectOptions) -> None:
     name = options.get("name", "acemq")
     if not name or "@" in name or len(name.encode()) > 100:
         raise ConfigurationError(f"name={name!r} must have 1 to 100 bytes and no '@'")
+    return timeouts
 
 
 def check_control(setting: str, value: object) -> Control:

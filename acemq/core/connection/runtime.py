@@ -14,11 +14,11 @@ from acemq._util.aio import Opening, TaskSet, ThreadPool
 from acemq._util.aio.deadline import Deadline
 from acemq._util.inspection import implements
 from acemq.core.ack import Ack
-from acemq.core.clock import SYSTEM, Clock, check_duration, sleep
+from acemq.core.clock import SYSTEM, Clock, sleep
 from acemq.core.codec import Codecs, Payload, Reader
 from acemq.core.connection.blocked_loop import BlockedLoop
 from acemq.core.connection.health import Checks
-from acemq.core.connection.options import CLOSE_TIMEOUT, ConnectOptions, Control, check_connect
+from acemq.core.connection.options import ConnectOptions, Control, check_connect
 from acemq.core.connection.postponed import NO_CONNECTION_SECONDS, Postponed
 from acemq.core.connection.scope_rules import ScopeRules
 from acemq.core.connection.stats import Statistics
@@ -81,7 +81,7 @@ class Runtime:
     """Everything that one connection runs, from opening to closing. Belongs to the event loop that opened it."""
 
     def __init__(self, url: str, make_transport: Callable[..., Transport], options: ConnectOptions) -> None:
-        check_connect(options)
+        timeouts = check_connect(options)
         self.given_name = options.get("name")
         """`None`: the program chose no name, and other services may have the same default."""
         self.name = self.given_name or "acemq"
@@ -104,7 +104,7 @@ class Runtime:
             codecs=self.codecs,
             telemetry=self.telemetry,
             origin=self.origin,
-            timeout=options.get("publish_timeout", timedelta(seconds=10)),
+            timeout=timeouts.publish,
             ensure_delay_queues=lambda: self.topology.ensure_delay_queues(),
             max_outstanding=options.get("max_outstanding", 1_000),
             correlate=options.get("correlate", True),
@@ -133,7 +133,7 @@ class Runtime:
             self.transport, self.statistics.depths, self.clock, self.consumers, progress, self._blocked_loop
         )
 
-        self._connect_timeout = options.get("connect_timeout", timedelta(seconds=30))
+        self._connect_timeout = timeouts.connect
         self._opens_at_once = None if options.get("wait", True) else _opens_at_once(self.transport)
         self.postponed = Postponed(self.clock)
         self.scope_rules = ScopeRules()
@@ -142,7 +142,7 @@ class Runtime:
         self._loop: asyncio.AbstractEventLoop | None = None
         self._lost = False
         self._counted_state = self.transport.state
-        self._close_timeout = options.get("close_timeout", CLOSE_TIMEOUT)
+        self._close_timeout = timeouts.close
         self._background = TaskSet(
             lambda name, error: log.critical("%s: ended by a bug in acemq", name, exc_info=error)
         )
@@ -481,8 +481,6 @@ class Runtime:
 
     async def close(self, timeout: timedelta | None) -> DrainResult:
         """See `Connection.close`."""
-        if timeout is not None:
-            check_duration("timeout", timeout, zero=True)
         self.check_loop()
         caller = self.consumers.exclude_current_task()
         if caller is not None and not self._stop.is_over:

@@ -14,7 +14,7 @@ from typing import Any, Literal, TypedDict, Unpack, get_args
 import msgspec
 
 from acemq._util.checks import check_count, check_option_names, check_option_types
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration, optional_duration
 from acemq.core.headers import HeaderValue
 from acemq.core.retry import RetryPolicy, check_retry
 from acemq.core.topology.names import check_name, dead_letter_queue_of
@@ -124,7 +124,7 @@ class QueueOptions(TypedDict, total=False):
     Default: false."""
     retry: RetryPolicy
     """Also declares the retry queues of this policy, and turns on `dead_letter` unless it is given. Default: none."""
-    ttl: timedelta
+    ttl: Duration
     """Longest time that a message can wait in the queue. Default: no limit."""
     max_length: int
     """Largest number of messages. A full queue refuses new ones and drops none. Default: no limit."""
@@ -134,7 +134,7 @@ class QueueOptions(TypedDict, total=False):
     ordered: bool
     """Messages with the same `ordering_key` stay in order, also on a transport that keeps no other order. Default:
     false."""
-    lease: timedelta
+    lease: Duration
     """Time after which an unacknowledged message is delivered again, on transports with leases. Default: that of the
     transport."""
     native: NativeArguments
@@ -153,8 +153,7 @@ def make_queue(name: str, **options: Unpack[QueueOptions]) -> Queue:
     if given.setdefault("type", default_type(given)) not in get_args(QueueType):
         raise ConfigurationError(f"type={given['type']!r} of queue {name!r} must be quorum or classic")
     for option in ("ttl", "lease"):
-        if given.get(option) is not None:
-            check_duration(option, given[option])
+        given[option] = optional_duration(option, given.get(option))
     if given.get("max_length") is not None and given["max_length"] < 1:
         raise ConfigurationError(f"max_length={given['max_length']} of queue {name!r} must be 1 or more")
     priorities = given.get("priorities", 0)
@@ -163,11 +162,11 @@ def make_queue(name: str, **options: Unpack[QueueOptions]) -> Queue:
     return Queue(name, **given)
 
 
-def make_stream(name: str, max_age: timedelta | None, max_bytes: int | None, segment_bytes: int | None) -> Queue:
+def make_stream(name: str, max_age: Duration | None, max_bytes: int | None, segment_bytes: int | None) -> Queue:
     """See `fixtures/wire/CONTRACT.md`, section 15."""
     arguments: dict[str, HeaderValue] = {}
     if max_age is not None:
-        arguments["x-max-age"] = _in_largest_unit(max_age)
+        arguments["x-max-age"] = _in_largest_unit(check_duration("max_age", max_age))
     if max_bytes is not None:
         arguments["x-max-length-bytes"] = check_count("max_bytes", max_bytes, most=2**63 - 1)
     if segment_bytes is not None:
@@ -177,7 +176,7 @@ def make_stream(name: str, max_age: timedelta | None, max_bytes: int | None, seg
 
 
 def _in_largest_unit(max_age: timedelta) -> str:
-    if check_duration("max_age", max_age).microseconds:
+    if max_age.microseconds:
         raise ConfigurationError(f"max_age={max_age} must be whole seconds")
     seconds = max_age // timedelta(seconds=1)
     units = {"D": 86_400, "h": 3_600, "m": 60, "s": 1}

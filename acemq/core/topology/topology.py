@@ -14,6 +14,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.checks import check_option_types
+from acemq.core.clock import Duration
 from acemq.core.topology.names import (
     check_key,
     check_name,
@@ -80,7 +81,7 @@ class Topology(msgspec.Struct, frozen=True):
         self,
         name: str,
         *,
-        max_age: timedelta | None = None,
+        max_age: Duration | None = None,
         max_bytes: int | None = None,
         segment_bytes: int | None = None,
     ) -> Topology:

@@ -9,10 +9,19 @@ from datetime import datetime, timedelta
 from msgspec.structs import replace
 
 from acemq._util.checks import check_count, check_kind
+from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError
 from acemq.jobs.admin.queues import with_arguments
 from acemq.jobs.admin.readers import ALL, EXACT_COUNT, PAGE_SIZE, JobReader, check_filter
-from acemq.jobs.limits import actor_of, check_due, check_id, check_ids, check_job_name, check_note, check_priority
+from acemq.jobs.limits import (
+    actor_of,
+    check_id,
+    check_ids,
+    check_job_name,
+    check_note,
+    check_priority,
+    optional_span,
+)
 from acemq.jobs.records import readable
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.stores import JobStore
@@ -82,7 +91,7 @@ class DeadJobs:
         *,
         by: str | Actor,
         inspected: bool = False,
-        delay: timedelta | None = None,
+        delay: Duration | None = None,
         priority: int | None = None,
     ) -> Acted:
         """Let a dead job run again, with all its attempts. It keeps its id and its history.
@@ -97,7 +106,7 @@ class DeadJobs:
         *,
         by: str | Actor,
         inspected: bool = False,
-        delay: timedelta | None = None,
+        delay: Duration | None = None,
         priority: int | None = None,
         per_second: float | None = None,
     ) -> Acted:
@@ -117,7 +126,7 @@ class DeadJobs:
         inspected: bool = False,
         most: int = 1_000,
         per_second: float | None = None,
-        delay: timedelta | None = None,
+        delay: Duration | None = None,
         priority: int | None = None,
     ) -> Acted:
         """Requeue the newest `most` dead jobs with one fault of `faults()`, at most 10,000, in the order of enqueue.
@@ -147,9 +156,9 @@ class DeadJobs:
         return await (await self._runtime.opened()).purge(Place.DEAD, *checked)
 
 
-def check_requeue(inspected: bool, delay: timedelta | None, priority: int | None, per_second: float | None) -> Requeue:
+def check_requeue(inspected: bool, delay: Duration | None, priority: int | None, per_second: float | None) -> Requeue:
     check_kind("inspected", inspected, bool)
-    check_due(delay, None)
+    delay = optional_span("delay", delay, zero=True)
     if priority is not None:
         check_priority(priority)
     if per_second is not None and not (type(per_second) in (int, float) and per_second >= SLOWEST_PER_SECOND):

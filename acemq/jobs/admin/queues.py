@@ -8,6 +8,7 @@ from datetime import timedelta
 import msgspec
 
 from acemq._util.checks import check_count
+from acemq.core.clock import Duration, optional_duration
 from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError
 from acemq.jobs.limits import actor_of, check_job_name, check_note, check_rate
 from acemq.jobs.records import encode_edit
@@ -53,11 +54,12 @@ class Queues:
         checked = check_job_name("queue", name), check_rate(rate), actor_of(by)
         return await (await self._runtime.opened()).limit(*checked)
 
-    async def keep(self, name: str, *, done: timedelta | None, dead: timedelta | None, by: str | Actor) -> None:
+    async def keep(self, name: str, *, done: Duration | None, dead: Duration | None, by: str | Actor) -> None:
         """Set how long the succeeded and the dead jobs of a queue are kept, at most 100 years.
 
         `None` returns to the `Retention` of the workers.
         """
+        done, dead = optional_duration("done", done), optional_duration("dead", dead)
         Retention(done=timedelta.resolution if done is None else done, dead=dead)  # checks them as for the whole store
         checked = check_job_name("queue", name), done, dead, actor_of(by)
         await (await self._runtime.opened()).keep(*checked)

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 import msgspec
 
 from acemq._util.checks import check_count
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.errors import ConfigurationError, UnknownQueueError
 from acemq.jobs.admin.history import JobEvent, history_of
 from acemq.jobs.lag import Lag, lag_of
@@ -70,10 +70,11 @@ class JobReader:
         check_id(job_id)
         return await (await self._runtime.opened()).attempts(job_id)
 
-    async def series(self, *, since: datetime, step: timedelta, queue: str | None = None) -> list[Point]:
+    async def series(self, *, since: datetime, step: Duration, queue: str | None = None) -> list[Point]:
         """Return how many runs have ended in each step of time, by task and outcome. `step` is whole minutes."""
         check_instant("since", since)
-        if check_duration("step", step) % timedelta(minutes=1):
+        step = check_duration("step", step)
+        if step % timedelta(minutes=1):
             raise ConfigurationError(f"step={step} must be whole minutes, as the store counts by the minute")
         if queue is not None:
             check_job_name("queue", queue)

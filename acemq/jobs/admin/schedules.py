@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 from msgspec.structs import replace
 
 from acemq._util.checks import check_count, check_kind
+from acemq.core.clock import Duration
 from acemq.errors import (
     ConfigurationError,
     NodeIdRequiredError,
@@ -17,7 +18,7 @@ from acemq.errors import (
 )
 from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.headers import REDACT_HEADER
-from acemq.jobs.limits import KEY_LIMIT, NODE_LIMIT, actor_of, check_instant, check_job_name, check_text
+from acemq.jobs.limits import KEY_LIMIT, NODE_LIMIT, actor_of, check_instant, check_job_name, check_text, optional_span
 from acemq.jobs.records import REDACTED
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules, change_of, check_comes_due, check_schedule
@@ -57,8 +58,8 @@ class Schedules:
         by: str | Actor,
         zone: str = "UTC",
         misfire: Misfire = Misfire.LATEST,
-        window: timedelta = timedelta(days=1),
-        tolerance: timedelta = timedelta(seconds=60),
+        window: Duration = timedelta(days=1),
+        tolerance: Duration = timedelta(seconds=60),
         overlap: Overlap = Overlap.SKIP,
     ) -> ScheduleRecord:
         """Store a schedule at run time, such as one for each customer, or replace and enable the one with this name.
@@ -67,10 +68,9 @@ class Schedules:
         Refuses the name of a schedule that a program has declared.
         """
         record = ScheduleRecord(
-            name=name, cron=cron, zone=zone, call=self._declared.call_of(call), misfire=misfire, window=window,
-            tolerance=tolerance, overlap=overlap,
-        )  # fmt: skip
-        record, actor = check_schedule(record), actor_of(by)
+            name=name, cron=cron, zone=zone, call=self._declared.call_of(call), misfire=misfire, overlap=overlap
+        )
+        record, actor = check_schedule(record, window=window, tolerance=tolerance), actor_of(by)
         check_comes_due(record, self._runtime.clock.now())
         store = await self._runtime.opened()
         record = replace(record, edited_by=actor.by, edited_at=await store.now())
@@ -93,7 +93,7 @@ class Schedules:
         zone: str | None = None,
         enabled: bool | None = None,
         misfire: Misfire | None = None,
-        window: timedelta | None = None,
+        window: Duration | None = None,
         overlap: Overlap | None = None,
     ) -> ScheduleRecord:
         """Change a schedule until a program declares a higher version of it. Existing jobs stay as they are.
@@ -106,7 +106,7 @@ class Schedules:
             "zone": zone,
             "enabled": enabled,
             "misfire": misfire,
-            "window": window,
+            "window": optional_span("window", window),
             "overlap": overlap,
         }
         changed = {option: value for option, value in given.items() if value is not None}

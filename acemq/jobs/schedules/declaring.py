@@ -12,7 +12,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.checks import check_count, check_kind
-from acemq.core.clock import InterruptibleSleep
+from acemq.core.clock import Duration, InterruptibleSleep
 from acemq.errors import (
     ConfigurationError,
     DecodeError,
@@ -65,8 +65,8 @@ class DeclaredSchedules:
         check_new_jobs([job], min(self._runtime.limits.payload, self._runtime.store.capabilities.max_payload))
         return msgspec.convert(job, ScheduledCall, from_attributes=True)
 
-    def add(self, record: ScheduleRecord) -> None:
-        record = check_schedule(record)
+    def add(self, record: ScheduleRecord, **durations: Duration) -> None:
+        record = check_schedule(record, **durations)
         check_comes_due(record, self._runtime.clock.now())
         if record.name in self.records:
             raise ConfigurationError(f"schedule {record.name!r} is declared already; choose another name")
@@ -214,8 +214,9 @@ def change_of(old: ScheduleRecord | None, new: ScheduleRecord) -> ScheduleChange
     return ScheduleChange(record=replace(new, revision=1 if old is None else old.revision + 1), restart=restart)
 
 
-def check_schedule(record: ScheduleRecord) -> ScheduleRecord:
-    """Refuse wrong options. Returns the record with members in place of their texts, such as `"skip"`."""
+def check_schedule(record: ScheduleRecord, **durations: Duration) -> ScheduleRecord:
+    """Refuse wrong options. Returns the record with `durations`, and with members in place of texts such as "skip"."""
+    record = replace(record, **durations)
     check_all(
         lambda: check_job_name("schedule", record.name),
         lambda: _check_lateness("window", record.window),
@@ -228,7 +229,8 @@ def check_schedule(record: ScheduleRecord) -> ScheduleRecord:
     overlap = check_choice("overlap", record.overlap, Overlap)
     if misfire is Misfire.ALL and overlap is Overlap.SKIP:
         raise ConfigurationError("Overlap.SKIP would skip most jobs of Misfire.ALL; add overlap=Overlap.ALLOW")
-    return replace(record, misfire=misfire, overlap=overlap, scope=check_choice("scope", record.scope, Scope))
+    spans = {name: check_span(name, getattr(record, name)) for name in ("window", "tolerance", "node_timeout")}
+    return replace(record, misfire=misfire, overlap=overlap, scope=check_choice("scope", record.scope, Scope), **spans)
 
 
 def check_comes_due(record: ScheduleRecord, now: datetime) -> None:
@@ -240,8 +242,8 @@ def check_comes_due(record: ScheduleRecord, now: datetime) -> None:
         )
 
 
-def _check_lateness(option: str, span: timedelta) -> None:
-    if check_span(option, span) > MAX_WINDOW:
+def _check_lateness(option: str, given: Duration) -> None:
+    if (span := check_span(option, given)) > MAX_WINDOW:
         raise ConfigurationError(f"{option}={span} must be at most {MAX_WINDOW.days} days")
 
 

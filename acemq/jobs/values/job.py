@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from enum import StrEnum
+from typing import TYPE_CHECKING
 
 import msgspec
 
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, convert_durations
 from acemq.errors import ConfigurationError, JobRefusedError
 
 DEDUPE_KEY_LIMIT = 255
@@ -28,17 +29,23 @@ class Dedupe(msgspec.Struct, frozen=True):
 
     key: str
     until: Until | timedelta = msgspec.field()
-    """When the key is free again. A timedelta counts from the enqueue, even if the job ends sooner."""
+    """When the key is free again. A duration counts from the enqueue, even if the job ends sooner."""
     replace: bool = False
     """Debounce: the job that waits with this key gets the arguments, headers and due time of the new one."""
+
+    if TYPE_CHECKING:  # the constructor also takes seconds
+
+        def __init__(self, key: str, until: Until | Duration, replace: bool = ...) -> None: ...
 
     def __post_init__(self) -> None:
         if not isinstance(self.key, str) or not 0 < len(self.key) <= DEDUPE_KEY_LIMIT:  # pyright: ignore[reportUnnecessaryIsInstance]
             raise JobRefusedError("dedupe key", self.key, f"must be a text of 1 to {DEDUPE_KEY_LIMIT} characters")
         if not isinstance(self.until, Until):
-            if not isinstance(self.until, timedelta):  # pyright: ignore[reportUnnecessaryIsInstance]
-                raise ConfigurationError(f"until={self.until!r} must be Until.STARTED, Until.DONE or a timedelta")
-            check_duration("until", self.until)
+            if not isinstance(self.until, timedelta | int | float):  # pyright: ignore[reportUnnecessaryIsInstance]
+                raise ConfigurationError(
+                    f"until={self.until!r} must be Until.STARTED, Until.DONE, a timedelta or a number of seconds"
+                )
+            convert_durations(self, "until")
         if type(self.replace) is not bool:
             raise ConfigurationError(f"replace={self.replace!r} must be True or False")
         if self.replace and self.until is not Until.STARTED:

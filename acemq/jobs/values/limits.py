@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
 import msgspec
 
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, convert_durations
 from acemq.errors import ConfigurationError
 
 MAX_STARTS_PER_PERIOD = 1_000_000
@@ -22,13 +22,18 @@ class Rate(msgspec.Struct, frozen=True):
     starts: int
     per: timedelta
 
+    if TYPE_CHECKING:  # the constructor also takes seconds
+
+        def __init__(self, starts: int, per: Duration) -> None: ...
+
     def __post_init__(self) -> None:
         if type(self.starts) is not int or not 0 < self.starts <= MAX_STARTS_PER_PERIOD:
             advice = "; to start no jobs, pause the queue" if self.starts == 0 else ""
             raise ConfigurationError(
                 f"starts={self.starts!r} of a rate must be a whole number from 1 to {MAX_STARTS_PER_PERIOD:,}{advice}"
             )
-        if not SHORTEST_PERIOD <= check_duration("per", self.per) <= LONGEST_PERIOD:
+        convert_durations(self, "per")
+        if not SHORTEST_PERIOD <= self.per <= LONGEST_PERIOD:
             raise ConfigurationError(f"per={self.per} of a rate must be from 1 ms to {LONGEST_PERIOD.days} days")
 
     def __str__(self) -> str:
@@ -64,14 +69,26 @@ class Breaker(msgspec.Struct, frozen=True, kw_only=True):
     probes: int = 1
     successes: int = 1
 
+    if TYPE_CHECKING:  # the constructor also takes seconds
+
+        def __init__(
+            self,
+            *,
+            failures: int = ...,
+            within: Duration = ...,
+            ratio: float = ...,
+            open_for: Duration = ...,
+            probes: int = ...,
+            successes: int = ...,
+        ) -> None: ...
+
     def __post_init__(self) -> None:
         for name in ("failures", "probes", "successes"):
             if not isinstance(count := getattr(self, name), int) or not 0 < count < 2**31:
                 raise ConfigurationError(f"{name}={count!r} must be 1 or more, and a whole number below 2**31")
         if not 0 < self.ratio <= 1:
             raise ConfigurationError(f"ratio={self.ratio} must be above 0 and at most 1")
-        check_duration("within", self.within)
-        check_duration("open_for", self.open_for)
+        convert_durations(self, "within", "open_for")
 
 
 class BreakerReport(msgspec.Struct, frozen=True, kw_only=True):
@@ -107,12 +124,26 @@ class Retention(msgspec.Struct, frozen=True, kw_only=True):
     occurrences: timedelta | None = timedelta(days=90)
     every: timedelta = timedelta(minutes=10)
 
+    if TYPE_CHECKING:  # the constructor also takes seconds
+
+        def __init__(
+            self,
+            *,
+            done: Duration | None = ...,
+            dead: Duration | None = ...,
+            audit: Duration | None = ...,
+            series: Duration | None = ...,
+            occurrences: Duration | None = ...,
+            every: Duration = ...,
+        ) -> None: ...
+
     def __post_init__(self) -> None:
         for name in ("done", "dead", "audit", "series", "occurrences"):
+            convert_durations(self, name, optional=True)
             kept = getattr(self, name)
-            if kept is not None and check_duration(name, kept) > LONGEST_RETENTION:
+            if kept is not None and kept > LONGEST_RETENTION:
                 raise ConfigurationError(f"{name}={kept} must be at most 100 years; None keeps rows for ever")
-        check_duration("every", self.every)
+        convert_durations(self, "every")
         if self.dead is not None and (self.done is None or self.dead < self.done):
             raise ConfigurationError(f"dead={self.dead} must not be shorter than done={self.done}; set both")
 

@@ -7,12 +7,12 @@ import math
 from contextlib import suppress
 from datetime import timedelta
 from hashlib import blake2b
-from typing import ClassVar, Literal
+from typing import TYPE_CHECKING, ClassVar, Literal
 
 import msgspec
 
 from acemq.core.ack import Ack, Verdict
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, convert_durations
 from acemq.core.reasons import contains_error, flatten_errors, reason_text
 from acemq.core.telemetry import own_traceback, text_of
 from acemq.core.telemetry.logs import is_foreign, traceback_text
@@ -55,16 +55,21 @@ class Failure(msgspec.Struct, frozen=True):
     TRANSIENT: ClassVar[Failure]
     """Retried by the task's policy."""
 
+    if TYPE_CHECKING:  # the constructor also takes seconds
+
+        def __init__(
+            self, kind: Literal["fatal", "transient", "throttled"], retry_after: Duration | None = ...
+        ) -> None: ...
+
     def __post_init__(self) -> None:
         if self.kind not in ("fatal", "transient", "throttled"):
             raise ConfigurationError(
                 f"{self.kind!r} is not a kind of failure; use Failure.FATAL, Failure.TRANSIENT or Failure.throttled()"
             )
-        if self.kind == "throttled" or self.retry_after is not None:
-            check_duration("retry_after", self.retry_after, zero=True)
+        convert_durations(self, "retry_after", zero=True, optional=self.kind != "throttled")
 
     @staticmethod
-    def throttled(retry_after: timedelta) -> Failure:
+    def throttled(retry_after: Duration) -> Failure:
         """Retried exactly then, also beyond the longest wait of the policy."""
         return Failure("throttled", retry_after)
 

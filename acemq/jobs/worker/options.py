@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from datetime import timedelta
 from functools import partial
-from typing import Literal, TypedDict
+from typing import TYPE_CHECKING, Literal, TypedDict, Unpack
 
 import msgspec
+from msgspec.structs import force_setattr
 
 from acemq._util.checks import check_count, check_kind
+from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError
 from acemq.jobs.limits import check_all, check_span
 
@@ -18,21 +20,21 @@ class WorkerOptions(TypedDict, total=False):
 
     concurrency: int
     """Jobs that run at once. Default: 10."""
-    drain: timedelta
+    drain: Duration
     """Time limit for stopping. Default: 20 s."""
-    stop_grace: timedelta
+    stop_grace: Duration
     """Time that a cancelled handler has to end. Default: 5 s."""
-    heartbeat: timedelta
+    heartbeat: Duration
     """Interval of the heartbeats. Default: 10 s."""
-    heartbeat_timeout: timedelta
+    heartbeat_timeout: Duration
     """After this time without a heartbeat, other workers recover its jobs. Default: 60 s."""
     on_heartbeat_lost: Literal["continue", "cancel"]
     """What happens to its handlers when no heartbeat has succeeded for that time. Default: `continue`."""
-    fetch_lease: timedelta
+    fetch_lease: Duration
     """Longest time between fetch and start. Default: 15 s."""
-    recovery_interval: timedelta
+    recovery_interval: Duration
     """How often it looks for jobs of lost workers. Default: 15 s."""
-    poll: timedelta | None
+    poll: Duration | None
     """How often it looks for due jobs. Default: 1 s, or 5 s where the store notifies."""
     until_idle: bool
     """Whether it stops by itself when it runs no job and none can start now. Default: `False`."""
@@ -52,6 +54,10 @@ class WorkerSettings(msgspec.Struct, frozen=True, kw_only=True):
     poll: timedelta | None = None
     until_idle: bool = False
 
+    if TYPE_CHECKING:  # the constructor also takes seconds
+
+        def __init__(self, **options: Unpack[WorkerOptions]) -> None: ...
+
     def __post_init__(self) -> None:
         times = ["drain", "stop_grace", "heartbeat", "heartbeat_timeout", "fetch_lease", "recovery_interval"]
         if self.poll is not None:
@@ -59,11 +65,16 @@ class WorkerSettings(msgspec.Struct, frozen=True, kw_only=True):
         check_all(
             partial(check_count, "concurrency", self.concurrency, least=0),
             partial(check_kind, "until_idle", self.until_idle, bool),
-            *(partial(check_span, name, getattr(self, name), zero=name == "stop_grace") for name in times),
-            *([self._check_together] if all(isinstance(getattr(self, name), timedelta) for name in times) else []),
+            *(partial(self._convert, name) for name in times),
+            partial(self._check_together, times),
         )
 
-    def _check_together(self) -> None:
+    def _convert(self, name: str) -> None:
+        force_setattr(self, name, check_span(name, getattr(self, name), zero=name == "stop_grace"))
+
+    def _check_together(self, times: list[str]) -> None:
+        if not all(isinstance(getattr(self, name), timedelta) for name in times):
+            return  # one of them was refused
         checks = (
             (
                 self.heartbeat_timeout < 3 * self.heartbeat,

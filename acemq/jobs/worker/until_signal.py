@@ -9,7 +9,6 @@ from msgspec.structs import replace
 
 from acemq._util.aio import Opening, is_cancelled
 from acemq._util.aio.signals import HURRIED_LIMIT, StopSignals
-from acemq.core.clock import check_duration
 from acemq.errors import ConfigurationError
 from acemq.jobs.worker.worker import Worker, WorkerDrainResult
 
@@ -18,7 +17,7 @@ MARGIN = timedelta(seconds=5)
 
 
 def check_kill_after(kill_after: timedelta | None, drain: timedelta) -> None:
-    if kill_after is not None and check_duration("kill_after", kill_after) < drain + MARGIN:
+    if kill_after is not None and kill_after < drain + MARGIN:
         raise ConfigurationError(
             f"a stop can take {(drain + MARGIN).total_seconds():g} s, {MARGIN.seconds} s more than the drain, but the "
             f"kill comes after {kill_after.total_seconds():g} s. Shorten the drain, or let the system wait longer"

@@ -18,7 +18,7 @@ from acemq._util.aio import Closable, LoopWatch, shielded, supervise, wait_until
 from acemq._util.aio.signals import HURRIED_LIMIT
 from acemq._util.checks import check_count
 from acemq._util.urls import without_secrets
-from acemq.core.clock import InterruptibleSleep, check_duration
+from acemq.core.clock import Duration, InterruptibleSleep, check_duration
 from acemq.core.connection import HealthPart
 from acemq.errors import LoopError, StoreError
 from acemq.jobs.context import CURRENT_JOB, Middleware
@@ -245,7 +245,7 @@ class Worker(Closable):
 
     # Stopping
 
-    async def drain(self, timeout: timedelta | None = None) -> WorkerDrainResult:
+    async def drain(self, timeout: Duration | None = None) -> WorkerDrainResult:
         """Stop: fetch no more, let running jobs end, and cancel them before the time limit. Safe to repeat.
 
         Time limit: the option `drain`, or `timeout` if that is shorter. A later call may shorten it. Cancelling the

@@ -10,6 +10,7 @@ from typing import cast, get_args
 
 import msgspec
 
+from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import Connection
 from acemq.ops.attention.broker import broker_findings
 from acemq.ops.attention.entries import Entry, Findings, NextStep, What
@@ -38,12 +39,13 @@ class Overview(msgspec.Struct, frozen=True):
 
 
 async def read_overview(
-    sources: Sources, *, within: timedelta = SOURCE_LIMIT, check_schedules: ScheduleCheck = schedule_findings
+    sources: Sources, *, within: Duration = SOURCE_LIMIT, check_schedules: ScheduleCheck = schedule_findings
 ) -> Overview:
     """Read each source for at most `within`. One that fails becomes an entry. No message is fetched.
 
     `check_schedules` lets a caller that reads often keep this part, which takes the most calls.
     """
+    within = check_duration("within", within)
     began = time.monotonic()
     survey = cast("BrokerSurvey | None", None)
 

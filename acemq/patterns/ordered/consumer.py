@@ -12,7 +12,7 @@ import msgspec
 
 from acemq._util.aio import Closable, Opening, is_cancelled, shielded
 from acemq._util.aio.deadline import Deadline
-from acemq.core.clock import sleep
+from acemq.core.clock import Duration, optional_duration, sleep
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.consuming import Consumer, DrainResult, MessageProcessor, ShutdownOnce
 from acemq.core.publishing import translate_errors
@@ -154,16 +154,17 @@ class OrderedConsumer(Closable):
         for consumer in self._own.values():
             consumer.resume()
 
-    async def close(self, timeout: timedelta | None = None) -> DrainResult:
+    async def close(self, timeout: Duration | None = None) -> DrainResult:
         """The same as `drain()`."""
         return await self.drain(timeout)
 
-    async def drain(self, timeout: timedelta | None = None) -> DrainResult:
+    async def drain(self, timeout: Duration | None = None) -> DrainResult:
         """Stop all partitions at once and leave them to other processes. Idempotent.
 
         A halted or waiting message returns to its place, and the next process starts with it. Called in a handler, it
         returns when the other handlers have ended.
         """
+        timeout = optional_duration("timeout", timeout, zero=True)
         consumers = tuple(self._own.values())
         callers = [consumer for consumer in consumers if consumer.exclude_current_task()]
         if callers and not self._stop.is_over:

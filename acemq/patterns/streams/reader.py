@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from datetime import timedelta
 from typing import Any
 
 from acemq._util.aio import Closable
+from acemq.core.clock import Duration
 from acemq.core.consuming import Admission, Consumer, ConsumerState, Decision, DrainResult, MessageProcessor
 from acemq.core.transport import Delivery, Sink, Subscription
 from acemq.errors import ClosedError, ConfigurationError
@@ -79,10 +79,10 @@ class StreamReader(Closable):
         if not self._entries.resume(skip=skip):
             raise ConfigurationError(f"the reader of stream {self._consumer.queue!r} has not stopped; see stopped_at")
 
-    async def drain(self, timeout: timedelta | None = None) -> DrainResult:
+    async def drain(self, timeout: Duration | None = None) -> DrainResult:
         """Stop reading, wait up to `timeout` for the running handler, and save the offset. Idempotent."""
         return await self._consumer.drain(timeout)
 
-    async def close(self, timeout: timedelta | None = None) -> DrainResult:
+    async def close(self, timeout: Duration | None = None) -> DrainResult:
         """The same as `drain()`."""
         return await self.drain(timeout)

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 import msgspec
 
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.core.transport import StreamOffset
 from acemq.errors import ConfigurationError
 from acemq.stores import check_offset
@@ -54,9 +54,10 @@ class From(msgspec.Struct, frozen=True):
         return From(moment)
 
     @staticmethod
-    def back(age: timedelta) -> From:
+    def back(age: Duration) -> From:
         """The first entry that is at most this old."""
-        if check_duration("age", age) > datetime.now(UTC) - _EPOCH:
+        age = check_duration("age", age)
+        if age > datetime.now(UTC) - _EPOCH:
             raise ConfigurationError(f"age={age} reaches before 1970; to read all entries, use From.first()")
         return From(age)
 

@@ -34,7 +34,7 @@ class MemoryIdempotencyStore:
 
     async def claim(self, key: str, /, *, lease: timedelta, fingerprint: bytes | None = None) -> IdempotencyClaim:
         key, now = check_claim_key(key), self._clock.monotonic()
-        check_duration("lease", lease)
+        lease = check_duration("lease", lease)
         known = self._active.get(key) or self._confirmed.get(key)
         if known is not None and known.expires_at > now:
             if None not in (fingerprint, known.fingerprint) and known.fingerprint != fingerprint:
@@ -54,7 +54,7 @@ class MemoryIdempotencyStore:
         return True
 
     async def confirm(self, key: str, token: int, /, *, retention: timedelta) -> bool:
-        check_duration("retention", retention)
+        retention = check_duration("retention", retention)
         held = self._active_claim(key, token)
         if held is None:
             return False

@@ -10,7 +10,7 @@ from typing import Self, TypedDict
 
 from acemq._drivers.redis import RedisAddress, RedisClient, check_prefix, parse
 from acemq._util.urls import tls_hint
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import ConfigurationError
 
@@ -87,7 +87,7 @@ class RedisKeyStore:
         return self._clients[loop]
 
 
-def check_milliseconds(option: str, duration: timedelta) -> int:
+def check_milliseconds(option: str, duration: Duration) -> int:
     """Return a positive duration in milliseconds, rounded up."""
     return ceil(min(check_duration(option, duration), _LONGEST_DURATION) / timedelta(milliseconds=1))
 

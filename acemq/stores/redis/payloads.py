@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
 from typing import Any, Unpack
 
 from acemq._drivers.redis import Argument, ReplyLost
+from acemq.core.clock import Duration
 from acemq.core.codec.claim_check import PAYLOAD_KEY
 from acemq.core.envelope import new_id
 from acemq.stores.redis.key_store import RedisKeyOptions, RedisKeyStore, check_milliseconds
@@ -17,7 +17,7 @@ class RedisPayloadStore(RedisKeyStore):
     A key in a message cannot refer to data outside the store's prefix.
     """
 
-    def __init__(self, url: str, *, retention: timedelta | None = None, **options: Unpack[RedisKeyOptions]) -> None:
+    def __init__(self, url: str, *, retention: Duration | None = None, **options: Unpack[RedisKeyOptions]) -> None:
         """`retention`: Redis deletes a payload this long after it was stored. Default: payloads stay until `delete`."""
         super().__init__(url, "payload", options, has_expiring_data=retention is not None)
         self._expiry = () if retention is None else ("PX", check_milliseconds("retention", retention))

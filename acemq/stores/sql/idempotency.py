@@ -16,7 +16,7 @@ from acemq._drivers.sql.errors import is_duplicate_key, is_lock_timeout, is_roll
 from acemq._drivers.sql.install_lock import stable_hash
 from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 from acemq._util.checks import check_range
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import IdempotencyConflictError
 from acemq.stores import RETENTION, Fingerprint, IdempotencyClaim, check_claim_key
@@ -113,7 +113,7 @@ class DbIdempotencyStore(TableStore):
         within: AsyncTransaction,
         /,
         *,
-        retention: timedelta = RETENTION,
+        retention: Duration = RETENTION,
         fingerprint: bytes | None = None,
     ) -> IdempotencyClaim:
         """Claim and confirm the key in the caller's transaction: the claim exists once that commits, and never if it
@@ -135,7 +135,7 @@ class DbIdempotencyStore(TableStore):
         within: SyncTransaction,
         /,
         *,
-        retention: timedelta = RETENTION,
+        retention: Duration = RETENTION,
         fingerprint: bytes | None = None,
     ) -> IdempotencyClaim:
         """Like `claim_within`, for synchronous sessions and connections."""

@@ -7,10 +7,11 @@ import inspect
 import os
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
+from typing import TYPE_CHECKING
 
 import msgspec
 
-from acemq.core.clock import SYSTEM, Clock, MovableClock, sleep
+from acemq.core.clock import SYSTEM, Clock, Duration, MovableClock, convert_durations, sleep
 
 MIN_QUIET_PERIOD = timedelta(milliseconds=300)
 
@@ -37,6 +38,23 @@ class Timing(msgspec.Struct, frozen=True, kw_only=True):
     """Time until a silent connection is detected, as the transport documents it."""
     takeover: timedelta = timedelta(seconds=45)
     """Time until the deliveries of a dead client are free again: its lease, or its heartbeats."""
+
+    if TYPE_CHECKING:  # the constructor also takes seconds
+
+        def __init__(
+            self,
+            *,
+            step: Duration = ...,
+            late: Duration = ...,
+            settle: Duration = ...,
+            binding: Duration = ...,
+            recovery: Duration = ...,
+            silence: Duration = ...,
+            takeover: Duration = ...,
+        ) -> None: ...
+
+    def __post_init__(self) -> None:
+        convert_durations(self, *self.__struct_fields__, zero=True)
 
     def grown(self) -> Timing:
         factor = time_factor()

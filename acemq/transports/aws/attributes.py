@@ -8,7 +8,7 @@ from math import ceil
 
 from acemq.core.topology import Queue, Topology
 from acemq.errors import CapabilityError, ConfigurationError
-from acemq.transports.base.options import check_lease
+from acemq.transports.base.options import check_lease_length
 
 from .capabilities import OF_NEW_QUEUE
 from .limits import MAX_RETENTION_SECONDS
@@ -22,7 +22,7 @@ def check_queues(topology: Topology) -> None:
     OF_NEW_QUEUE.check(topology)
     for queue in topology.queues:
         if queue.lease is not None:
-            check_lease(f"lease of queue {queue.name!r}:", queue.lease)
+            check_lease_length(f"lease of queue {queue.name!r}:", queue.lease)
         if queue.auto_delete and not queue.exclusive:
             option = f"auto_delete=True of queue {queue.name!r}"
             raise CapabilityError("aws", "a count of consumers", option, "Use exclusive=True")

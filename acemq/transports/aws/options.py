@@ -75,10 +75,12 @@ def _check_form(form: str, description: str) -> OptionCheck:
     return check
 
 
-def _check_wait(option: str, value: object) -> None:
-    seconds = check_duration(option, value).total_seconds()
+def _check_wait(option: str, value: object) -> timedelta:
+    wait = check_duration(option, value)
+    seconds = wait.total_seconds()
     if not seconds.is_integer() or seconds > MAX_WAIT_SECONDS:
         raise ConfigurationError(f"{option}={seconds:g} must be 1 to {MAX_WAIT_SECONDS} whole seconds")
+    return wait
 
 
 QUERY_PARSERS: dict[str, QueryParser] = {

@@ -147,7 +147,7 @@ class AwsTransport(LifeCycle[AwsParts]):
         if exclusive:
             raise CapabilityError("aws", "exclusive consumers", "exclusive=True", "For order, use ordered=True")
         if lease is not None:
-            check_lease("lease", lease)
+            lease = check_lease("lease", lease)
         await parts.directory.read("queue", queue)
         return SqsSubscription(self._require_open(), queue, sink, prefetch=prefetch, lease=lease)
 
@@ -155,7 +155,7 @@ class AwsTransport(LifeCycle[AwsParts]):
         self, queue: str, *, most: int, wait: timedelta, lease: timedelta | None = None
     ) -> Sequence[Delivery]:
         parts = self._require_open()
-        check_pull(most, wait, lease)
+        wait, lease = check_pull(most, wait, lease)
         return await SqsPull(parts, queue, most, wait, lease).run()
 
     async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:

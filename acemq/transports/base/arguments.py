@@ -36,8 +36,7 @@ def check_subscription(transport: str, prefetch: int, options: Mapping[str, obje
             raise CapabilityError(transport, _SUBSCRIBE_OPTIONS[option], f"{option}={value!r}")
 
 
-def check_pull(most: int, wait: timedelta, lease: timedelta | None) -> None:
+def check_pull(most: int, wait: timedelta, lease: timedelta | None) -> tuple[timedelta, timedelta | None]:
+    """Return `wait` and `lease`, checked."""
     check_range("most", most, 1)
-    if lease is not None:
-        check_lease("lease", lease)
-    check_duration("wait", wait, zero=True)
+    return check_duration("wait", wait, zero=True), None if lease is None else check_lease("lease", lease)

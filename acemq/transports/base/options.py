@@ -19,6 +19,7 @@ from acemq.errors import ConfigurationError
 S = TypeVar("S", bound=msgspec.Struct)
 QueryParser = Callable[[str, str], object]
 OptionCheck = Callable[[str, object], object]
+"""Refuses a wrong value. The check of a duration returns it as a `timedelta`."""
 
 SHORTEST_LEASE = timedelta(seconds=1)
 LONGEST_LEASE = timedelta(hours=12)
@@ -48,8 +49,8 @@ def merge_options(
             raise ConfigurationError(f"{key} is given in the URL and as an option; leave one of them out")
         values[key] = parsers[key](key, text)
     for option, check in checks.items():
-        if option in values:
-            check(option, values[option])
+        if option in values and isinstance(checked := check(option, values[option]), timedelta):
+            values[option] = checked
     return kind(**values)
 
 
@@ -71,9 +72,13 @@ def keep_text(option: str, text: str) -> str:
 
 def check_lease(option: str, value: object) -> timedelta:
     lease = check_duration(option, value)
+    check_lease_length(option, lease)
+    return lease
+
+
+def check_lease_length(option: str, lease: timedelta) -> None:
     if not SHORTEST_LEASE <= lease <= LONGEST_LEASE:
         raise ConfigurationError(f"{option}={lease} must be at least {SHORTEST_LEASE} and at most {LONGEST_LEASE}")
-    return lease
 
 
 def check_between(least: int, most: int) -> Callable[[str, object], None]:

@@ -13,7 +13,7 @@ from acemq.core.topology import Binding, Finding, Queue, Topology, dead_letter_q
 from acemq.core.transport import Capabilities, ExchangeMissing, Kind, QueueMissing
 from acemq.errors import CapabilityError
 
-from .options import check_lease
+from .options import check_lease_length
 from .routing import TopologySnapshot
 
 _PLAIN_OPTIONS = ("type", "durable", "exclusive", "auto_delete", "dead_letter", "max_length", "priorities", "ordered")
@@ -68,7 +68,7 @@ def check_supported(topology: Topology, capabilities: Capabilities) -> None:
         if queue.native.get(name):
             raise CapabilityError(name, "native arguments", f"native={{{name!r}: …}} of queue {queue.name!r}")
         if queue.lease is not None:
-            check_lease(f"lease of queue {queue.name!r}:", queue.lease)
+            check_lease_length(f"lease of queue {queue.name!r}:", queue.lease)
 
 
 def check_bindings(

@@ -12,7 +12,7 @@ from typing import cast
 
 from msgspec.structs import replace
 
-from acemq.core.clock import SYSTEM, Clock, check_duration
+from acemq.core.clock import SYSTEM, Clock, Duration, optional_duration
 from acemq.core.headers import HeaderValue
 from acemq.core.topology import Queue
 from acemq.core.transport import (
@@ -53,15 +53,14 @@ class Broker:
         *,
         clock: Clock = SYSTEM,
         profile: Profile | None = None,
-        lease: timedelta | None = None,
+        lease: Duration | None = None,
         max_message: int = MAX_MESSAGE_BYTES,
     ) -> None:
+        lease = optional_duration("lease", lease)
         self.clock, self.profile, self.lease = clock, profile or Profile.FULL, lease
         self.max_message = min(max_message, self.profile.capabilities.max_message or max_message)
-        if lease is not None:
-            check_duration("lease", lease)
-            if not (self.profile.fences or self.profile.capabilities.lease):
-                raise ConfigurationError(f"lease={lease}: profile {self.profile.name} has no leases")
+        if lease is not None and not (self.profile.fences or self.profile.capabilities.lease):
+            raise ConfigurationError(f"lease={lease}: profile {self.profile.name} has no leases")
         self.name: str | None = None
         self.capabilities: Capabilities = self.profile.with_terms(lease, self.max_message)
         self.of_exchanges: Capabilities = replace(self.capabilities, **self.profile.of_exchanges)

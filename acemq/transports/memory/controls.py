@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import threading
 from dataclasses import dataclass
-from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Literal, cast
 from weakref import WeakValueDictionary
 
 from msgspec import UNSET, UnsetType
 
-from acemq.core.clock import SYSTEM, Clock
+from acemq.core.clock import SYSTEM, Clock, Duration, optional_duration
 from acemq.core.headers import Headers
 from acemq.core.transport import LostBy
 from acemq.errors import ConfigurationError
@@ -58,11 +57,13 @@ class MemoryBroker(Broker):
         *,
         clock: Clock | None = None,
         profile: Profile | None = None,
-        lease: timedelta | UnsetType | None = UNSET,
+        lease: Duration | UnsetType | None = UNSET,
         max_message: int | None = None,
     ) -> MemoryBroker:
         """Return the broker of this name in this process, and make it with these options if necessary. An existing one
         must have them."""
+        if not isinstance(lease, UnsetType):
+            lease = optional_duration("lease", lease)
         options: dict[str, object] = {"clock": clock, "profile": profile, "lease": lease, "max_message": max_message}
         with _brokers_lock:
             broker = _brokers_by_name.get(name)

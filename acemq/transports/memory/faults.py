@@ -8,7 +8,7 @@ from datetime import timedelta
 from typing import Any, Literal, get_args
 
 from acemq._util.checks import check_range
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.errors import ConfigurationError
 
 Stallable = Literal[
@@ -32,7 +32,7 @@ Effect = Literal["refuse", "fail", "lose_answer"] | Delay | Raises
 clock. `raises(error)`: the call raises. Only a publish distinguishes `refuse` from `fail`."""
 
 
-def delay(by: timedelta) -> Delay:
+def delay(by: Duration) -> Delay:
     return Delay(check_duration("by", by))
 
 

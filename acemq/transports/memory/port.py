@@ -459,7 +459,8 @@ class MemoryTransport:
             raise CapabilityError(
                 self._title, "leases", f"lease={lease}", "A delivery stays unacknowledged until its connection is lost"
             )
-        if not terms.shortest <= check_duration("lease", lease) <= terms.longest:
+        lease = check_duration("lease", lease)
+        if not terms.shortest <= lease <= terms.longest:
             raise ConfigurationError(f"lease={lease} must be at least {terms.shortest} and at most {terms.longest}")
         return ceil(lease / terms.step) * terms.step.total_seconds()
 

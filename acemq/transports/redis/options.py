@@ -81,9 +81,11 @@ def make_client(
     )
 
 
-def _check_replica_wait(option: str, value: object) -> None:
-    if check_duration(option, value) > LONGEST_REPLICA_WAIT:
-        raise ConfigurationError(f"{option}={value} must be at most {LONGEST_REPLICA_WAIT}")
+def _check_replica_wait(option: str, value: object) -> timedelta:
+    wait = check_duration(option, value)
+    if wait > LONGEST_REPLICA_WAIT:
+        raise ConfigurationError(f"{option}={wait} must be at most {LONGEST_REPLICA_WAIT}")
+    return wait
 
 
 def _check_bool(option: str, value: object) -> None:

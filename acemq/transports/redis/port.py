@@ -181,7 +181,7 @@ class RedisTransport(LifeCycle[RedisParts]):
         parts = self._require_open()
         check_subscription("redis", prefetch, options)
         if lease is not None:
-            check_lease("lease", lease)
+            lease = check_lease("lease", lease)
 
         async def find() -> RedisQueue:
             found = await parts.topology.repair(queue)
@@ -197,7 +197,7 @@ class RedisTransport(LifeCycle[RedisParts]):
         self, queue: str, *, most: int, wait: timedelta, lease: timedelta | None = None
     ) -> Sequence[Delivery]:
         parts = self._require_open()
-        check_pull(most, wait, lease)
+        wait, lease = check_pull(most, wait, lease)
         return await RedisPull(parts, queue, most, wait, lease).run()
 
     async def settle(self, batch: Sequence[Settlement]) -> Sequence[Settled]:

@@ -15,7 +15,7 @@ from acemq._drivers.sql.dialects import DIALECTS
 from acemq._drivers.sql.engines import check_login
 from acemq._drivers.sql.sqlite_file import Durability
 from acemq._util.urls import parse_bool, parse_number
-from acemq.core.clock import SYSTEM, Clock, check_duration
+from acemq.core.clock import SYSTEM, Clock, check_duration, optional_duration
 from acemq.core.retry import Backoff
 from acemq.core.security import CredentialsSource, Tls
 from acemq.core.transport import TransportState
@@ -147,19 +147,16 @@ _QUERY_PARSERS: dict[str, QueryParser] = {
 }
 
 
-def _check_poll(option: str, value: object) -> None:
-    if not timedelta(milliseconds=50) <= check_duration(option, value) <= timedelta(minutes=1):
-        raise ConfigurationError(f"{option}={value} must lie between 50 ms and a minute")
+def _check_poll(option: str, value: object) -> timedelta:
+    poll = check_duration(option, value)
+    if not timedelta(milliseconds=50) <= poll <= timedelta(minutes=1):
+        raise ConfigurationError(f"{option}={poll} must lie between 50 ms and a minute")
+    return poll
 
 
 def _check_durability(option: str, value: object) -> None:
     if value not in ("power", "process"):
         raise ConfigurationError(f"{option}={value!r} must be 'power' or 'process'")
-
-
-def _check_age(option: str, value: object) -> None:
-    if value is not None:
-        check_duration(option, value)
 
 
 _OPTION_CHECKS: dict[str, OptionCheck] = {
@@ -170,5 +167,5 @@ _OPTION_CHECKS: dict[str, OptionCheck] = {
     "pool": check_between(2, 1_000),
     "max_message": check_between(1_024, MAX_MESSAGE_BYTES),
     "durability": _check_durability,
-    "keep_dead_letters": _check_age,
+    "keep_dead_letters": optional_duration,
 }

@@ -312,7 +312,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
         operations = self._require_open()
         check_subscription("sql", prefetch, options)
         if lease is not None:
-            check_lease("lease", lease)
+            lease = check_lease("lease", lease)
         await operations.refresh_topology()
         length = self._lease(operations, queue, lease)
         subscription = Subscription(operations, queue, sink, prefetch=prefetch, lease=length, exclusive=exclusive)
@@ -342,7 +342,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
     ) -> Sequence[Delivery]:
         operations = self._require_open()
         operations.pulled.prune(self._clock.monotonic())
-        check_pull(most, wait, lease)
+        wait, lease = check_pull(most, wait, lease)
         until = operations.loop.time() + wait.total_seconds()
         wake_up, is_cancelled = TimedEvent(), asyncio.Event()
         pulling = operations.reconnector.track(self._pull(operations, queue, most, until, lease, wake_up, is_cancelled))
@@ -461,7 +461,7 @@ class SqlTransport(LifeCycle[SqlOperations]):
 
     async def renew(self, batch: Sequence[Delivery], lease: timedelta) -> Sequence[Renewal]:
         operations = self._require_open()
-        check_lease("lease", lease)
+        lease = check_lease("lease", lease)
         length = ceil(lease / timedelta(milliseconds=1)) / 1000
         handles = [each.receipt for each in batch]
         to_renew = [each for each in handles if isinstance(each, DeliveryHandle) and not each.is_released]
