@@ -12,7 +12,7 @@ from acemq.core import headers as h
 from acemq.core.connection import Runtime
 from acemq.core.envelope import Envelope
 from acemq.core.message import current_message
-from acemq.core.publishing import PublishOptions, Receipt, with_envelope
+from acemq.core.publishing import Address, Encoder, PublishOptions, Receipt, with_envelope
 from acemq.core.routes import Itinerary as Itinerary
 from acemq.core.routes import ItineraryStop as ItineraryStop
 from acemq.core.routes import Route as Route
@@ -24,12 +24,16 @@ _HOP_IDS = uuid.UUID("6f1c3b0e-5a0d-4c47-9d1e-8b7a2f64c9d3")
 
 
 async def send_along(runtime: Runtime, slip: Slip, payload: object, options: PublishOptions) -> Receipt:
-    """Start the route: publish to the current stop. Its label is the type unless `options` name one."""
+    """Start the route: publish to the current stop."""
+    to = first_address(runtime.producer.encoder, slip, options)
+    return await runtime.producer.publish(to.exchange, to.routing_key, payload, to.options)
+
+
+def first_address(encoder: Encoder, slip: Slip, options: PublishOptions, key: str | None = None) -> Address:
+    """Return the address of the current stop, with the slip. Its label is the type unless `options` name one."""
     stop = address_of(slip)
-    envelope = runtime.producer.encoder.envelope(stop.label, options)
-    return await runtime.producer.publish(
-        stop.exchange, stop.routing_key, payload, with_envelope(slip.on(envelope), options)
-    )
+    envelope = slip.on(encoder.envelope(stop.label, options))
+    return Address(stop.exchange, stop.routing_key, with_envelope(envelope, options), key)
 
 
 async def forward(runtime: Runtime, slip: Slip, payload: object, envelope: Envelope) -> Receipt:
@@ -38,7 +42,8 @@ async def forward(runtime: Runtime, slip: Slip, payload: object, envelope: Envel
     runtime.allowed_targets.check(stop.exchange, stop.routing_key)
     if _may_go_back(envelope, slip):
         envelope = in_next_lap(envelope)
-    onward = slip.on(envelope_of_hop(envelope, stop, interop=runtime.interop))
+    # Each stop has the attempts of its own policy.
+    onward = slip.on(envelope_of_hop(envelope.replace(attempt=1), stop, interop=runtime.interop))
     return await runtime.producer.publish(
         stop.exchange, stop.routing_key, payload, with_envelope(onward), internal=True
     )

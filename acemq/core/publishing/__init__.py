@@ -7,8 +7,9 @@ from acemq.core.publishing import delay_queues, delays
 from acemq.core.publishing.copies import is_too_large, publish_smaller_copy
 from acemq.core.publishing.delay_queues import SCHEDULED_TYPE, DelayedTarget
 from acemq.core.publishing.delays import DelayMethod
+from acemq.core.publishing.destination import Address, Destination
 from acemq.core.publishing.draft import Draft, build_draft
-from acemq.core.publishing.encoding import check_envelope
+from acemq.core.publishing.encoding import Encoder, check_envelope
 from acemq.core.publishing.options import PUBLISH_OPTIONS, PublishOptions, with_envelope
 from acemq.core.publishing.producer import Receipt, receipts_or_raise
 from acemq.core.publishing.public_errors import publish_error, translate_errors
@@ -17,10 +18,13 @@ from acemq.core.publishing.targets import AllowedTargets
 __all__ = [
     "PUBLISH_OPTIONS",
     "SCHEDULED_TYPE",
+    "Address",
     "AllowedTargets",
     "DelayMethod",
     "DelayedTarget",
+    "Destination",
     "Draft",
+    "Encoder",
     "PublishOptions",
     "Receipt",
     "build_draft",

@@ -33,7 +33,7 @@ class Encoder:
     ) -> None:
         """`correlate` and `interop` are the options of the connection."""
         self._transport, self.codecs, self._origin, self._clock = transport, codecs, origin, clock
-        self.correlate = correlate
+        self.correlate, self.interop = correlate, interop
         self.extra_delay_ms = delay_queues.MAX_EARLY_MS if interop else 0
         """Added to each wait in the delay queues. The sister libraries never deliver early."""
 

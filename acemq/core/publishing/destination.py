@@ -1,0 +1,34 @@
+"""`Destination`: an object that knows where its payloads go, so that an outbox can send to it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Protocol, TypeVar
+
+import msgspec
+
+from acemq.core.publishing.options import PublishOptions
+
+if TYPE_CHECKING:
+    from acemq.core.publishing.encoding import Encoder
+
+T_contra = TypeVar("T_contra", contravariant=True)
+
+
+class Address(msgspec.Struct, frozen=True):
+    """Where one message goes, and with which options."""
+
+    exchange: str
+    routing_key: str
+    options: PublishOptions
+    key: str | None = None
+    """Messages with this key keep their order."""
+    target: str | None = None
+    """What the sender takes the destination for. See `acemq.patterns.relay_targets`."""
+
+
+class Destination(Protocol[T_contra]):
+    """An ordered queue, a pipeline, a stream, a bus or a publisher."""
+
+    def address_of(self, payload: T_contra, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+        """Return the address of a message for an outbox. Refuses what a direct send would refuse. No I/O."""
+        ...
