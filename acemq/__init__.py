@@ -152,6 +152,7 @@ if TYPE_CHECKING:
     from acemq import blocking
     from acemq.app import App
     from acemq.app.bus import AppBus
+    from acemq.app.outbox import AppOutbox
     from acemq.app.parts import RelayOptions
     from acemq.app.patterns import AppOrdered, AppPipeline
     from acemq.app.streams import AppStream
@@ -249,6 +250,7 @@ __all__ = [
     "App",
     "AppBus",
     "AppOrdered",
+    "AppOutbox",
     "AppPipeline",
     "AppStream",
     "ApplyMode",
@@ -523,6 +525,7 @@ __all__ = [
 _LOADED_LATER = {
     "App": "acemq.app",
     "AppBus": "acemq.app.bus",
+    "AppOutbox": "acemq.app.outbox",
     "AppOrdered": "acemq.app.patterns",
     "AppPipeline": "acemq.app.patterns",
     "AppStream": "acemq.app.streams",

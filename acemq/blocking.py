@@ -17,7 +17,7 @@ from typing import Generic, Self, TypeVar, Unpack
 from acemq._util import released
 from acemq._util.aio import LoopThread, Portal
 from acemq.core.ack import Ack
-from acemq.core.clock import Clock
+from acemq.core.clock import Clock, Duration
 from acemq.core.codec import AsyncCodec, Codec, Payload
 from acemq.core.connection import opening, runtime_of
 from acemq.core.connection.health import Health
@@ -42,8 +42,10 @@ from acemq.mq import AceMQ
 from acemq.patterns.bus.bus import Bus, BusConsumers
 from acemq.patterns.bus.class_routes import Routes
 from acemq.patterns.bus.handlers import Deliveries
+from acemq.patterns.outbox import Outbox
 from acemq.patterns.replay import MAX_HELD_MESSAGES, MessageFilter, Replay, ReplayResult
 from acemq.patterns.request_reply import TIMEOUT, RequestOptions
+from acemq.stores import OutboxStore
 
 Crossing = Portal
 """Released name."""
@@ -89,7 +91,7 @@ class BlockingMQ:
             raise
         return self
 
-    def close(self, timeout: timedelta | None = None) -> DrainResult:
+    def close(self, timeout: Duration | None = None) -> DrainResult:
         """Drain the consumers and close the connection, as `AceMQ.close` does. Idempotent.
 
         A handler thread that does not end is abandoned. In a forked child, this call does nothing.
@@ -164,8 +166,12 @@ class BlockingMQ:
         """`payloads` is read on the loop: it must not block, or call this connection."""
         return self._call(lambda mq: mq.send_many(queue, payloads, **options))
 
-    def publish_batch(self, messages: Iterable[Draft], *, timeout: timedelta | None = None) -> list[Receipt]:
+    def publish_batch(self, messages: Iterable[Draft], *, timeout: Duration | None = None) -> list[Receipt]:
         return self._call(lambda mq: mq.publish_batch(messages, timeout=timeout))
+
+    def outbox(self, store: OutboxStore) -> Outbox:
+        """Return an outbox. Its `bind_sync` writes messages in a transaction of any thread."""
+        return self._mq.outbox(store)
 
     def pause_publishing(self) -> None:
         self._do(lambda mq: mq.pause_publishing())
@@ -217,7 +223,7 @@ class BlockingMQ:
         queue: str,
         payload: Payload[T],
         *,
-        wait: timedelta = timedelta(0),
+        wait: Duration = timedelta(0),
         codec: Codec | AsyncCodec | None = None,
     ) -> BlockingPulledMessage[T] | None:
         pulled = self._call(lambda mq: mq.pull(queue, payload, wait=wait, codec=codec))
@@ -229,7 +235,7 @@ class BlockingMQ:
         payload: Payload[T],
         *,
         most: int = 10,
-        wait: timedelta = timedelta(0),
+        wait: Duration = timedelta(0),
         codec: Codec | AsyncCodec | None = None,
     ) -> list[BlockingPulledMessage[T]]:
         pulled = self._call(lambda mq: mq.pull_many(queue, payload, most=most, wait=wait, codec=codec))
@@ -247,7 +253,7 @@ class BlockingMQ:
         payload: object,
         reply: Payload[T],
         *,
-        timeout: timedelta = TIMEOUT,
+        timeout: Duration = TIMEOUT,
         **options: Unpack[RequestOptions],
     ) -> T:
         """Send a request and return the reply. A handler of this connection can be the responder."""
@@ -279,7 +285,7 @@ class BlockingMQ:
     def stats(self, queue: str) -> QueueStats:
         return self._call(lambda mq: mq.stats(queue))
 
-    def health(self, *, timeout: timedelta = timedelta(seconds=5)) -> Health:
+    def health(self, *, timeout: Duration = timedelta(seconds=5)) -> Health:
         return self._call(lambda mq: mq.health(timeout=timeout))
 
 
@@ -300,7 +306,7 @@ class BlockingPulledMessage(Message[T_co], Generic[T_co]):
     def accept(self) -> bool:
         return self._mq.run(lambda _: self._pulled.accept())
 
-    def retry(self, error: BaseException | str | None = None, *, delay: timedelta | None = None) -> bool:
+    def retry(self, error: BaseException | str | None = None, *, delay: Duration | None = None) -> bool:
         return self._mq.run(lambda _: self._pulled.retry(error, delay=delay))
 
     def reject(self, reason: str | None = None) -> bool:
@@ -342,7 +348,7 @@ class BlockingConsumer:
     def resume(self) -> None:
         self._do(self._consumer.resume)
 
-    def drain(self, timeout: timedelta | None = None) -> DrainResult:
+    def drain(self, timeout: Duration | None = None) -> DrainResult:
         return self._mq.run(lambda _: self._consumer.drain(timeout))
 
     def close(self) -> DrainResult:
@@ -422,7 +428,7 @@ class BlockingBusConsumers:
         for consumer in self.consumers.values():
             consumer.resume()
 
-    def drain(self, timeout: timedelta | None = None) -> DrainResult:
+    def drain(self, timeout: Duration | None = None) -> DrainResult:
         return self._mq.run(lambda _: self._running.drain(timeout))
 
     def close(self) -> DrainResult:
@@ -455,7 +461,7 @@ class BlockingReplay:
     def at_rate(self, per_second: float) -> BlockingReplay:
         return BlockingReplay(self._mq, self._replay.at_rate(per_second))
 
-    def until(self, deadline: datetime | timedelta) -> BlockingReplay:
+    def until(self, deadline: datetime | Duration) -> BlockingReplay:
         return BlockingReplay(self._mq, self._replay.until(deadline))
 
     def reporting(self, progress: Callable[[ReplayResult], None], *, every: int = 100) -> BlockingReplay:

@@ -19,7 +19,7 @@ ROOT = Path(__file__).parent.parent
 
 SUBJECTS = {
     "connecting": "connect AceMQ Connection ConnectOptions Opening Credentials CredentialsSource Tls Backoff",
-    "application": "App AppOrdered AppPipeline AppStream AppBus RelayOptions",
+    "application": "App AppOrdered AppPipeline AppStream AppBus AppOutbox RelayOptions",
     "web": "contrib.fastapi.messaging contrib.fastapi.health_router contrib.starlette.health_routes",
     "django": "contrib.django.publish_on_commit contrib.django.add_to_outbox contrib.django.closing_old_connections "
     "contrib.django.connection contrib.django.task_options contrib.django.with_options contrib.django.schedule "

@@ -1,7 +1,7 @@
-"""Gives each run of a handler, task or step the database connections of a Django request.
+"""Django's database connections: each run gets those of a request, and an outbox writes through them.
 
-Before and after a request, Django closes connections that are broken or too old. This module imports nothing of
-Django, and does nothing until the program has set Django up.
+Before and after a request, Django closes connections that are broken or too old; so does each run of a handler, task
+or step. This module imports nothing of Django, and does nothing until the program has set Django up.
 """
 
 from __future__ import annotations
@@ -15,10 +15,14 @@ from contextlib import suppress
 from typing import Any, TypeVar
 
 from acemq._util.aio.run_scope import run_scope
+from acemq.errors import ConfigurationError
 
 R = TypeVar("R")
 
 log = logging.getLogger("acemq")
+
+_MYSQL_DUPLICATE = 1062
+"""Error number for a key that exists."""
 
 
 def _call_as_request(call: Callable[[], R]) -> R:
@@ -32,6 +36,36 @@ def _call_as_request(call: Callable[[], R]) -> R:
         if not hasattr(_thread, "connections"):
             _thread.connections = _ThreadConnections()
         _thread.connections.databases = close_old_connections()
+
+
+def database_of(given: object) -> Any:
+    """Return Django's connection of this thread if `given` is one, or `django.db.connection`. Otherwise `None`."""
+    db = sys.modules.get("django.db")
+    if db is not None and given is db.connection:
+        return db.connections[db.DEFAULT_DB_ALIAS]
+    base = sys.modules.get("django.db.backends.base.base")
+    return given if base is not None and isinstance(given, base.BaseDatabaseWrapper) else None
+
+
+def executor_of(database: Any) -> Callable[[str, dict[str, Any]], bool | None]:
+    """Return the function that `DbOutboxStore.add_through` takes, for the open transaction of Django."""
+    if not database.in_atomic_block:
+        raise ConfigurationError(
+            f"database {database.alias!r} has no transaction that a message could join; "
+            "call this within transaction.atomic()"
+        )
+
+    def execute(statement: str, values: dict[str, Any]) -> bool | None:
+        with database.cursor() as cursor:
+            try:
+                cursor.execute(statement, values)
+            except sys.modules["django.db"].IntegrityError as error:
+                if database.vendor == "mysql" and error.args[0] == _MYSQL_DUPLICATE:
+                    return None
+                raise
+            return bool(cursor.rowcount == 1) if cursor.description is None else cursor.fetchone() is not None
+
+    return execute
 
 
 def close_old_connections(*, only_broken: bool = False) -> list[Any]:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, Unpack
 from acemq._util.aio import Opening
 from acemq._util.checks import check_option_names
 from acemq._util.inspection import signature_of
+from acemq.app.outbox import AppOutbox
 from acemq.app.parts import HandlerPart, Input, RelayOptions, RelayPart
 from acemq.app.patterns import AppOrdered, AppPipeline
 from acemq.app.program import JobWork, Program
@@ -142,6 +143,18 @@ class App:
 
         normalized(options)  # refuses unknown options here
         return AppBus(self._program, self._program.draft.bus(routes, group=group), options)
+
+    def outbox(self, store: OutboxStore, *, relay: bool = True, **options: Unpack[RelayOptions]) -> AppOutbox:
+        """Add an outbox, to send messages in your transactions. The `App` publishes them, as after `relay()`.
+
+        `relay=False`: another program publishes them.
+        """
+        outbox = AppOutbox(self._program, store)
+        if relay:
+            self.relay(store, **options)
+        elif options:
+            raise ConfigurationError(f"{min(options)}= is an option of the relay, and relay=False starts none")
+        return outbox
 
     def relay(self, store: OutboxStore, **options: Unpack[RelayOptions]) -> None:
         """Publish the records of an outbox while the `App` runs. The options are those of `Outbox.relay`."""

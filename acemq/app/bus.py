@@ -11,6 +11,7 @@ from acemq.app.patterns import PatternPart
 from acemq.core.ack import Ack
 from acemq.core.consuming.options import ConsumeOptions
 from acemq.core.message import Message
+from acemq.core.publishing import Address, Encoder
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.producer import Receipt
 from acemq.core.topology import Topology
@@ -87,6 +88,10 @@ class AppBus:
     async def publish(self, event: object, **options: Unpack[PublishOptions]) -> Receipt:
         """See `Bus.publish`."""
         return await (await self._part.declared()).publish(event, **options)
+
+    def address_of(self, payload: object, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+        """Called by an outbox that sends to this bus."""
+        return self._part.offline().address_of(payload, key, options, encoder)
 
     async def send_many(self, commands: Iterable[object], **options: Unpack[PublishOptions]) -> list[Receipt]:
         """See `Bus.send_many`."""

@@ -17,6 +17,7 @@ from acemq.core.ack import Ack
 from acemq.core.clock import check_duration
 from acemq.core.connection import runtime_of
 from acemq.core.message import Message, callable_name
+from acemq.core.publishing import Address, Encoder
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.producer import Receipt
 from acemq.core.topology import Topology
@@ -46,6 +47,7 @@ class PatternPart(Part, Generic[D, B]):
     def __init__(self, program: Program, name: str, described: D) -> None:
         self.name, self.described, self._program = name, described, program
         self._bound: tuple[AceMQ, B] | None = None
+        self._offline: B | None = None
         self._declared_on: AceMQ | None = None
         program.add(self, name)
 
@@ -57,12 +59,18 @@ class PatternPart(Part, Generic[D, B]):
 
     def change(self, described: D) -> None:
         self._program.check_open(f"a part of {self.name}")
-        self.described, self._bound, self._declared_on = described, None, None
+        self.described, self._bound, self._offline, self._declared_on = described, None, None, None
 
     def on(self, mq: AceMQ) -> B:
         if self._bound is None or self._bound[0] is not mq:
             self._bound = mq, self._bind(mq)
         return self._bound[1]
+
+    def offline(self) -> B:
+        """Return the pattern on a connection that is never opened. It tells an outbox the addresses."""
+        if self._offline is None:
+            self._offline = self._bind(self._program.draft)
+        return self._offline
 
     async def declare(self, mq: AceMQ) -> None:
         if self._declared_on is not mq:
@@ -182,6 +190,10 @@ class AppOrdered(Generic[T]):
         """See `OrderedQueue.send_many`. Raises `ClosedError` unless the `App` runs."""
         return await (await self._part.for_sending(options)).send_many(payloads, **options)
 
+    def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+        """Called by an outbox that sends to this queue."""
+        return self._part.offline().address_of(payload, key, options, encoder)
+
     async def declared(self) -> OrderedQueue[T]:
         """Return the queue of the current run, for its depths, its counters and its halted partitions."""
         return await self._part.declared()
@@ -243,6 +255,10 @@ class AppPipeline(Generic[In, Out]):
     ) -> Receipt:
         """See `RunningPipeline.send`. Raises `ClosedError` unless the `App` runs."""
         return await (await self._part.for_sending(options)).send(payload, via=via, **options)
+
+    def address_of(self, payload: In, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+        """Called by an outbox that sends to this pipeline."""
+        return self._part.offline().address_of(payload, key, options, encoder)
 
     async def declared(self) -> RunningPipeline[In, Out]:
         """Return the pipeline of the current run, for its depths, its counters and `resume`."""

@@ -9,10 +9,11 @@ from acemq.app.parts import HandlerPart, Input
 from acemq.core.ack import Ack
 from acemq.core.codec import Payload
 from acemq.core.message import Message, callable_name
+from acemq.core.publishing import Address, Encoder
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.producer import Receipt
 from acemq.core.topology import Topology, check_name
-from acemq.patterns.streams.stream import ReadOptions, check_own_offsets, check_reader
+from acemq.patterns.streams.stream import ReadOptions, check_own_offsets, check_reader, stream_address
 
 if TYPE_CHECKING:
     from acemq.app.program import Program
@@ -49,6 +50,10 @@ class AppStream(Generic[T]):
     async def publish(self, payload: T, **options: Unpack[PublishOptions]) -> Receipt:
         """See `Stream.publish`. Raises `ClosedError` unless the `App` runs."""
         return await self._program.mq.stream(self.name, self._payload).publish(payload, **options)
+
+    def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+        """Called by an outbox that sends to this stream."""
+        return stream_address(self.name, key, options)
 
     async def publish_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
         """See `Stream.publish_many`. Raises `ClosedError` unless the `App` runs."""

@@ -54,6 +54,8 @@ EARLIER_ROUTING_KEY = "x-acemq-earlier-routing-key"
 
 MANDATORY = "x-acemq-mandatory"
 """False: an outbox record that need not reach a queue. For relays only; they do not publish it."""
+TARGET = "x-acemq-target"
+"""The kind of an outbox record's destination. For relays only. See `acemq.patterns.relay_targets`."""
 
 FAILED_QUEUE = "x-acemq-failed-queue"
 FAILED_AT = "x-acemq-failed-at"

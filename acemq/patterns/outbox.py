@@ -3,27 +3,36 @@
 from __future__ import annotations
 
 from datetime import timedelta
-from typing import TYPE_CHECKING, Unpack
+from typing import TYPE_CHECKING, TypeAlias, TypeVar, Unpack
+
+from msgspec.structs import replace
 
 from acemq._util.aio import Opening
 from acemq._util.checks import check_range
 from acemq._util.inspection import implements
-from acemq.core.clock import check_duration
+from acemq.core import headers as h
+from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import Codecs
 from acemq.core.connection import Connection, Runtime, runtime_of
-from acemq.core.publishing import Draft, PublishOptions
+from acemq.core.publishing import Address, Destination, Draft, PublishOptions, delays
+from acemq.core.routes import Itinerary, RoutingSlip
 from acemq.core.topology import check_key
 from acemq.core.transport import Outgoing
 from acemq.errors import ConfigurationError
 from acemq.patterns.relay import OutboxPublisher, OutboxRelay, RelaySweep
-from acemq.stores import OutboxRecord, OutboxStore, OutboxWriter
+from acemq.patterns.routing_slip import first_address
+from acemq.stores import OutboxDelaying, OutboxRecord, OutboxStore, OutboxWriter
 
 if TYPE_CHECKING:
     from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
+T = TypeVar("T")
+Target: TypeAlias = str | Destination[T] | RoutingSlip | Itinerary
+"""Where an outbox can send payloads of class `T`. Text is the name of a queue."""
+
 MAX_BATCH_SIZE = 1_000
 _UNSUPPORTED_OPTIONS = (
-    *("delay", "timeout", "persistent", "priority", "expires_in", "reply_to", "ordering_key"),
+    *("timeout", "persistent", "priority", "expires_in", "reply_to", "ordering_key"),
     *("transaction", "track"),
 )
 """Options that a record does not keep, or that the relay decides."""
@@ -45,16 +54,16 @@ class Outbox:
         return BoundOutbox(self.connection, self._writer(), within)
 
     def bind_sync(self, within: SyncTransaction) -> BoundSyncOutbox:
-        """Return an outbox for a synchronous session or connection, in any thread."""
+        """Return an outbox for a synchronous session or connection, or for `django.db.connection`, in any thread."""
         return BoundSyncOutbox(self.connection, self._writer(), within)
 
-    def relay(self, *, interval: timedelta = timedelta(seconds=1), batch: int = 100) -> Opening[OutboxRelay]:
+    def relay(self, *, interval: Duration = timedelta(seconds=1), batch: int = 100) -> Opening[OutboxRelay]:
         """Publish committed records until the relay is closed. Any number of processes can have one.
 
         A record is published at once if the store can wake the relay, and within `interval` in any case. Opening raises
         `TopologyError` if the table of the store does not fit. A running relay raises nothing.
         """
-        check_duration("interval", interval)
+        interval = check_duration("interval", interval)
         check_range("batch", batch, 1, MAX_BATCH_SIZE)
         relay = OutboxRelay(self.connection, self.store, interval=interval, batch=batch)
         return Opening(
@@ -81,6 +90,16 @@ class BoundOutbox:
     def __init__(self, connection: Connection, store: OutboxWriter, within: AsyncTransaction) -> None:
         self._runtime, self._store, self._within = runtime_of(connection), store, within
 
+    async def send(
+        self, queue: Target[T], payload: T, *, key: str | None = None, **options: Unpack[PublishOptions]
+    ) -> OutboxRecord:
+        """Write a message for a queue, an ordered queue, a pipeline, a stream, a bus, a publisher or a routing slip.
+
+        It needs no broker. Messages for an ordered queue keep the order of their commits within each key. See `publish`
+        for `key` and the options.
+        """
+        return await self._write(_address_of(self._runtime, queue, payload, key, options), payload)
+
     async def publish(
         self,
         exchange: str,
@@ -90,23 +109,27 @@ class BoundOutbox:
         key: str | None = None,
         **options: Unpack[PublishOptions],
     ) -> OutboxRecord:
-        """Write an encoded message. It is published after the commit, at least once.
+        """Write an encoded message for an exchange. It is published after the commit, at least once.
 
-        Records with the same `key` are published in the order of their commits. Options that a record does not keep are
-        refused: `delay`, `timeout`, `persistent`, `priority`, `expires_in`, `reply_to`, `ordering_key`. Use
-        `mandatory=False` for an event that no queue has to receive.
+        Records with the same `key` are published in the order of their commits. With `delay`, the record stays in the
+        outbox for that long, counted from this call; it cannot have a key. Use `mandatory=False` for an event that no
+        queue has to receive. Options that a record does not keep are refused: `timeout`, `persistent`, `priority`,
+        `expires_in`, `reply_to`, `ordering_key`.
 
         A message whose id the outbox has already is not written again. Raises `ConfigurationError` if that id has
         another exchange or routing key.
         """
-        draft = _build_draft(self._runtime, exchange, routing_key, payload, key, options)
+        return await self._write(Address(exchange, routing_key, options, key), payload)
+
+    async def _write(self, address: Address, payload: object) -> OutboxRecord:
+        draft, delay = _build_draft(self._runtime, self._store, address, payload)
         chain = self._runtime.producer.chain
         if chain is not None:
             await chain.run_before(draft)
         try:
-            codecs = Codecs.of(draft.codec or self._runtime.codecs)
-            encoded = await codecs.write_async(draft.payload, options.get("content_type")) if codecs.is_async else None
-            record = _build_record(self._runtime, draft, key, encoded)
+            codecs, content_type = Codecs.of(draft.codec or self._runtime.codecs), address.options.get("content_type")
+            encoded = await codecs.write_async(draft.payload, content_type) if codecs.is_async else None
+            record = _build_record(self._runtime, draft, address, delay, encoded)
         except Exception as error:
             if chain is not None:
                 await chain.run_after(draft, error)
@@ -114,18 +137,18 @@ class BoundOutbox:
         await self._store.add(record, self._within)
         return record
 
-    async def send(
-        self, queue: str, payload: object, *, key: str | None = None, **options: Unpack[PublishOptions]
-    ) -> OutboxRecord:
-        """Write a message for one queue, as `publish` does."""
-        return await self.publish("", queue, payload, key=key, **options)
-
 
 class BoundSyncOutbox:
     """Like `BoundOutbox`, for a synchronous session. Its codec and its `before_publish` hooks must not be `async`."""
 
     def __init__(self, connection: Connection, store: OutboxWriter, within: SyncTransaction) -> None:
         self._runtime, self._store, self._within = runtime_of(connection), store, within
+
+    def send(
+        self, queue: Target[T], payload: T, *, key: str | None = None, **options: Unpack[PublishOptions]
+    ) -> OutboxRecord:
+        """See `BoundOutbox.send`."""
+        return self._write(_address_of(self._runtime, queue, payload, key, options), payload)
 
     def publish(
         self,
@@ -137,51 +160,72 @@ class BoundSyncOutbox:
         **options: Unpack[PublishOptions],
     ) -> OutboxRecord:
         """See `BoundOutbox.publish`."""
-        draft = _build_draft(self._runtime, exchange, routing_key, payload, key, options)
+        return self._write(Address(exchange, routing_key, options, key), payload)
+
+    def _write(self, address: Address, payload: object) -> OutboxRecord:
+        draft, delay = _build_draft(self._runtime, self._store, address, payload)
         chain = self._runtime.producer.chain
         if chain is not None:
             chain.run_before_sync(draft)
-        record = _build_record(self._runtime, draft, key)
+        record = _build_record(self._runtime, draft, address, delay)
         self._store.add_sync(record, self._within)
         return record
 
-    def send(
-        self, queue: str, payload: object, *, key: str | None = None, **options: Unpack[PublishOptions]
-    ) -> OutboxRecord:
-        """Write a message for one queue, as `publish` does."""
-        return self.publish("", queue, payload, key=key, **options)
+
+def _address_of(runtime: Runtime, to: Target[T], payload: T, key: str | None, options: PublishOptions) -> Address:
+    if isinstance(to, str):
+        return Address("", to, options, key)
+    if isinstance(to, RoutingSlip | Itinerary):
+        return first_address(runtime.producer.encoder, to, options, key)
+    if not hasattr(to, "address_of"):
+        raise ConfigurationError(
+            f"an outbox cannot send to {type(to).__name__}; the destination comes first: the name of a queue, an "
+            "ordered queue that is declared or made by app.ordered(), a pipeline, a stream, a bus or a routing slip"
+        )
+    return to.address_of(payload, key, options, runtime.producer.encoder)
 
 
-def _build_draft(
-    runtime: Runtime, exchange: str, routing_key: str, payload: object, key: str | None, options: PublishOptions
-) -> Draft:
+def _build_draft(runtime: Runtime, store: OutboxWriter, address: Address, payload: object) -> tuple[Draft, timedelta]:
+    """Return the draft and its delay. The outbox keeps the delay, so the draft has none."""
+    options = address.options.copy()
     given = [name for name in _UNSUPPORTED_OPTIONS if name in options]
     if given:
-        raise ConfigurationError(
-            f"{given[0]}= is not kept by an outbox record; relayed messages are persistent and sent at once"
-        )
-    if key is not None:
-        check_key("key", key)
-    draft = Draft(exchange, routing_key, payload, **options)
+        advice = "use key=" if given[0] == "ordering_key" else "leave it out"
+        raise ConfigurationError(f"{given[0]}= is not kept by an outbox record; {advice}")
+    if address.key is not None:
+        check_key("key", address.key)
+    delay = check_duration("delay", options.pop("delay", timedelta()), zero=True)
+    if delay:
+        delays.check_max_delay(delay)
+        if address.key is not None:
+            raise ConfigurationError("delay= would hold up every later message of its key; leave out key= or delay=")
+        if not implements(store, OutboxDelaying):
+            raise ConfigurationError(f"{type(store).__name__} has no release_due(), so it cannot keep delay=")
+    draft = Draft(address.exchange, address.routing_key, payload, **options)
     draft.complete(runtime.producer.encoder.envelope, runtime.codecs)
-    return draft
+    return draft, delay
 
 
 def _build_record(
-    runtime: Runtime, draft: Draft, key: str | None, encoded: tuple[bytes, str] | None = None
+    runtime: Runtime, draft: Draft, address: Address, delay: timedelta, encoded: tuple[bytes, str] | None = None
 ) -> OutboxRecord:
     if not draft.persistent:
         raise ConfigurationError("a hook made the message not persistent; outbox records always are")
     outgoing: Outgoing = runtime.producer.encoder.encode(
         draft.exchange, draft.routing_key, draft.payload, draft.options(), encoded
     )
-    return OutboxRecord.written(
+    headers = {**outgoing.headers, **runtime.telemetry.trace_headers()}
+    is_redirected = (draft.exchange, draft.routing_key) != (address.exchange, address.routing_key)  # by a hook
+    if address.target is not None and not is_redirected:
+        headers[h.TARGET] = address.target
+    record = OutboxRecord.written(
         outgoing.exchange,
         outgoing.routing_key,
         outgoing.body,
         content_type=outgoing.content_type,
-        headers={**outgoing.headers, **runtime.telemetry.trace_headers()},
-        key=key,
+        headers=headers,
+        key=address.key,
         now=runtime.clock.now(),
         mandatory=draft.mandatory,
     )
+    return replace(record, due_at=record.created_at + delay) if delay else record

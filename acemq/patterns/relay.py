@@ -20,15 +20,17 @@ from acemq._util.aio import Closable, Pauses, TaskSet, mark_as_read, shielded
 from acemq._util.aio.deadline import Deadline
 from acemq._util.inspection import implements
 from acemq.core import headers as h
-from acemq.core.clock import sleep
+from acemq.core.clock import Duration, sleep
 from acemq.core.connection import Connection, HealthPart, Runtime, runtime_of
 from acemq.core.consuming import DrainResult, ShutdownOnce, is_transient
 from acemq.core.publishing import publish_error
 from acemq.core.telemetry import OUTBOX_FAILED, OUTBOX_RETIRED, OUTBOX_RETRYING, Diagnostic
 from acemq.core.transport import MessageRefused, Outgoing, Phase, Published, PublishResult
 from acemq.errors import AcemqError, PublishRefusedError
+from acemq.patterns.relay_targets import RelayTargets
 from acemq.stores import (
     OutboxBatch,
+    OutboxDelaying,
     OutboxDiagnosing,
     OutboxFailingMany,
     OutboxKeeper,
@@ -51,6 +53,8 @@ MAX_CONCURRENT_PASSES = 3
 """Passes at the same time: one fetches records while others wait for confirms and marks."""
 BLOCKED_POLL_SECONDS = 0.2
 """Time after which a relay that cannot publish checks the connection again. That needs no query and no I/O."""
+DUE_CHECK_SECONDS = 0.1
+"""Shortest time between two searches for delayed records that are due. A busy relay fetches far more often."""
 MAINTENANCE_INTERVAL = timedelta(seconds=30)
 """Time between two purges. The age of the oldest record is measured, too."""
 PURGE_BATCH_SIZE = 1_000
@@ -106,6 +110,9 @@ class OutboxPublisher:
     def __init__(self, runtime: Runtime, store: OutboxStore) -> None:
         self._runtime, self._store = runtime, store
         self._producer, self._telemetry, self._clock = runtime.producer, runtime.telemetry, runtime.clock
+        self._targets = RelayTargets(runtime)
+        self._delaying = store if implements(store, OutboxDelaying) else None
+        self._next_due_check = self._clock.monotonic()
         self.counters = RelayCounters()
 
     async def sweep(self, most: int) -> RelaySweep:
@@ -128,6 +135,10 @@ class OutboxPublisher:
 
     async def fetch(self, most: int) -> tuple[OutboxBatch, float]:
         """Fetch a batch. Return it with the end of its lease."""
+        if self._delaying is not None and self._clock.monotonic() >= self._next_due_check:
+            released = await _answer_of(self._delaying.release_due(self._clock.now(), most))
+            if released < most:
+                self._next_due_check = self._clock.monotonic() + DUE_CHECK_SECONDS
         asked = self._clock.monotonic()  # before the call, because its duration counts towards the lease
         batch = await _answer_of(self._store.claim(most))
         self.counters.sweeps += 1
@@ -135,15 +146,23 @@ class OutboxPublisher:
 
     async def publish_and_mark(self, batch: OutboxBatch, lease_until: float) -> RelaySweep:
         """Publish a batch and mark it. If the store fails to mark, that is tried again while the lease runs."""
-        results: list[PublishResult] = []
-        records, messages = batch.records, [_outgoing(record) for record in batch.records]
+        ready, refused = await self._targets.check(batch.records, self._limit)
+        results = [self._refusal(record, error) for record, error in refused]
+        records = [*(record for record, _ in refused), *ready]
+        messages = [_outgoing(record) for record in records]
         while len(results) < len(messages):
             left = lease_until - self._clock.monotonic()
             if left <= 0:
                 break  # another relay may have them by now
             window = messages[len(results) : len(results) + MAX_RECORDS_PER_PUBLISH]
             results += await self._publish(window, records[len(results) :], min(left, self._limit))
-        return await self._mark(batch, results, lease_until)
+        return await self._mark(replace(batch, records=records), results, lease_until)
+
+    def _refusal(self, record: OutboxRecord, error: AcemqError) -> PublishResult:
+        result = PublishResult(Published.REFUSED, error)
+        if not is_transient(result):
+            self._telemetry.relayed(record.exchange, record.routing_key, None, None, error)
+        return result
 
     @property
     def _limit(self) -> float:
@@ -285,6 +304,7 @@ def _is_published(result: PublishResult) -> bool:
 
 def _outgoing(record: OutboxRecord) -> Outgoing:
     headers = h.without_broker_headers(record.headers)  # copied from the message that was being handled
+    headers.pop(h.TARGET, None)
     mandatory = headers.pop(h.MANDATORY, True) is not False
     return Outgoing(
         exchange=record.exchange,
@@ -345,14 +365,14 @@ class OutboxRelay(Closable):
         """Fetch records now. Call it after a commit that the store cannot notice."""
         self._wake.set()
 
-    async def close(self, timeout: timedelta | None = None) -> None:
+    async def close(self, timeout: Duration | None = None) -> None:
         """Fetch no more records, and finish those under way, for at most `timeout`. Default: 10 s.
 
         Records that are not marked by then are published again after their lease.
         """
         await self._stop.once(self._close, timeout, timedelta(seconds=10))
 
-    async def drain(self, timeout: timedelta | None = None) -> None:
+    async def drain(self, timeout: Duration | None = None) -> None:
         """The same as `close()`."""
         await self.close(timeout)
 

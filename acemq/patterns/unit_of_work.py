@@ -15,7 +15,7 @@ from acemq.core.publishing import PublishOptions
 from acemq.core.reasons import flatten_errors
 from acemq.core.telemetry import text_of
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError
-from acemq.patterns.outbox import BoundOutbox, Outbox
+from acemq.patterns.outbox import BoundOutbox, Outbox, Target
 from acemq.stores import PUT_BACK_AFTER, IdempotencyClaim, OutboxRecord, check_claim_key
 
 if TYPE_CHECKING:
@@ -64,17 +64,20 @@ class UnitOfWork:
         **options: Unpack[PublishOptions],
     ) -> OutboxRecord:
         """Write a message in this transaction. A relay publishes it after the commit. See `BoundOutbox.publish`."""
+        return await self._bound().publish(exchange, routing_key, payload, key=key, **options)
+
+    async def send(
+        self, queue: Target[T], payload: T, *, key: str | None = None, **options: Unpack[PublishOptions]
+    ) -> OutboxRecord:
+        """Write a message for a queue or a pattern in this transaction. See `BoundOutbox.send`."""
+        return await self._bound().send(queue, payload, key=key, **options)
+
+    def _bound(self) -> BoundOutbox:
         if self._outbox is None:
             raise ConfigurationError(
                 "once() was given no outbox; give it outbox=, the store that a relay publishes from"
             )
-        return await self._outbox.publish(exchange, routing_key, payload, key=key, **options)
-
-    async def send(
-        self, queue: str, payload: object, *, key: str | None = None, **options: Unpack[PublishOptions]
-    ) -> OutboxRecord:
-        """Write a message for one queue, as `publish` does."""
-        return await self.publish("", queue, payload, key=key, **options)
+        return self._outbox
 
 
 UnitHandler: TypeAlias = Callable[[Message[T], UnitOfWork], Awaitable[Ack | None]]

@@ -27,6 +27,7 @@ from acemq.stores.outbox import ID_LIMIT as ID_LIMIT
 from acemq.stores.outbox import MAX_ATTEMPTS as MAX_ATTEMPTS
 from acemq.stores.outbox import RELAY_LEASE as RELAY_LEASE
 from acemq.stores.outbox import OutboxBatch as OutboxBatch
+from acemq.stores.outbox import OutboxDelaying as OutboxDelaying
 from acemq.stores.outbox import OutboxDiagnosing as OutboxDiagnosing
 from acemq.stores.outbox import OutboxFailingMany as OutboxFailingMany
 from acemq.stores.outbox import OutboxFinding as OutboxFinding

@@ -40,6 +40,8 @@ class OutboxRecord(msgspec.Struct, frozen=True, kw_only=True):
     attempts: int = 0
     """Failed attempts to publish it."""
     last_error: str | None = None
+    due_at: datetime | None = None
+    """Earliest time to publish a delayed record. Once it is due, this is `None`, and `created_at` is that time."""
 
     @staticmethod
     def of(
@@ -202,7 +204,9 @@ class OutboxStatus(msgspec.Struct, frozen=True):
     """Unpublished records, retired ones included."""
     retired: int
     oldest: timedelta | None
-    """Age of the oldest pending record that is not retired; `None` if there is none."""
+    """Age of the oldest pending record that is due and not retired; `None` if there is none."""
+    delayed: int = 0
+    """Pending records that wait for the end of their delay."""
 
 
 @runtime_checkable
@@ -237,6 +241,15 @@ class OutboxKeeper(Protocol):
 
     async def purge(self, *, before: datetime | None = ..., batch: int = ...) -> int:
         """Delete at most `batch` records that were published long enough ago, and return their number."""
+        ...
+
+
+@runtime_checkable
+class OutboxDelaying(Protocol):
+    """A store that keeps records with `due_at` out of its batches until a relay releases them."""
+
+    async def release_due(self, now: datetime, most: int, /) -> int:
+        """Let relays fetch up to `most` delayed records that are due at `now`, the earliest first. Returns how many."""
         ...
 
 

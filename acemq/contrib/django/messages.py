@@ -11,10 +11,10 @@ import logging
 import os
 import threading
 from copy import deepcopy
-from typing import TYPE_CHECKING, Any, Unpack, cast
+from typing import TYPE_CHECKING, Unpack, cast
 
 from django.conf import settings
-from django.db import DEFAULT_DB_ALIAS, IntegrityError, connections, transaction
+from django.db import DEFAULT_DB_ALIAS, connections, transaction
 
 from acemq._util.checks import check_option_names
 from acemq._util.urls import read_scheme
@@ -33,9 +33,6 @@ if TYPE_CHECKING:
     from acemq.stores.sql.outbox import DbOutboxStore
 
 log = logging.getLogger("acemq")
-
-_MYSQL_DUPLICATE = 1062
-"""Error number for a key that exists."""
 
 
 def publish_on_commit(
@@ -72,23 +69,7 @@ def add_to_outbox(store: DbOutboxStore, record: OutboxRecord, *, using: str = DE
     A relay publishes it after the commit. Raises `ConfigurationError` outside of `transaction.atomic()`, and if the
     id exists with another exchange or routing key.
     """
-    database = connections[using]
-    if not database.in_atomic_block:
-        raise ConfigurationError(
-            f"database {using!r} has no transaction that a message could join; call this within transaction.atomic()"
-        )
-
-    def execute(statement: str, values: dict[str, Any]) -> bool | None:
-        with database.cursor() as cursor:
-            try:
-                cursor.execute(statement, values)
-            except IntegrityError as error:
-                if database.vendor == "mysql" and error.args[0] == _MYSQL_DUPLICATE:
-                    return None
-                raise
-            return cursor.rowcount == 1 if cursor.description is None else cursor.fetchone() is not None
-
-    return store.add_through(execute, record, kind=database.vendor)
+    return store.add_sync(record, connections[using])
 
 
 # The connection of a web process

@@ -5,12 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from collections.abc import Iterable
+from datetime import timedelta
 from typing import Any
 
 from acemq.core.clock import check_duration
 from acemq.core.connection import Runtime
-from acemq.core.publishing import DelayMethod, PublishOptions, Receipt, build_draft, check_envelope
-from acemq.core.topology import Topology
+from acemq.core.publishing import Address, DelayMethod, PublishOptions, Receipt, build_draft, check_envelope
 from acemq.core.transport import Kind
 from acemq.errors import (
     AuthenticationError,
@@ -21,6 +21,7 @@ from acemq.errors import (
 )
 from acemq.patterns.bus.class_routes import CommandRoute, EventRoute, Routes
 from acemq.patterns.bus.subscriptions import Subscriptions
+from acemq.patterns.relay_targets import BUS, bus_topology
 
 
 class Target:
@@ -31,10 +32,9 @@ class Target:
         self.type, self.is_alone = route.type, is_alone
         if isinstance(route, CommandRoute):
             self.exchange, self.key = "", route.queue
-            self.topology = Topology().queue(route.queue, dead_letter=True)
         else:
             self.exchange, self.key = route.exchange, route.key
-            self.topology = Topology().exchange(route.exchange, "topic")
+        self.topology = bus_topology(self.exchange, self.key)
 
 
 class Sender:
@@ -60,6 +60,19 @@ class Sender:
             return self._events[kind]
         raise _not_routed(kind, "event", "send() it" if kind in self._commands else "")
 
+    def address_of(self, payload: object, key: str | None, options: PublishOptions) -> Address:
+        """Return the address of a command or an event for an outbox, which keeps the type also with a delay."""
+        kind = type(payload)
+        command, event = self._commands.get(kind), self._events.get(kind)
+        if command is not None and event is not None:
+            raise ConfigurationError(
+                f"{kind.__name__} is routed as a command and as an event, so an outbox cannot choose; write "
+                f"send({command.key!r}, …, type={command.type!r}) or "
+                f"publish({event.exchange!r}, {event.key!r}, …, type={event.type!r})"
+            )
+        target = event or self.command(payload)
+        return Address(target.exchange, target.key, _with_type(target, options), key, BUS)
+
     async def publish(self, target: Target, payload: object, options: PublishOptions) -> Receipt:
         given = self._options(target, options)
         await self._ensure(target, options)
@@ -81,15 +94,11 @@ class Sender:
         return await producer.publish_batch(drafts, options.get("timeout"))
 
     def _options(self, target: Target, options: PublishOptions) -> PublishOptions:
-        if "type" in options:
-            raise ConfigurationError("type= comes from the routes; change it there, or use the connection's publish()")
-        if "timeout" in options:
-            check_duration("timeout", options["timeout"])
-        if "envelope" in options:
-            return {**options, "envelope": check_envelope(options["envelope"]).replace(type=target.type)}
+        typed = _with_type(target, options)
+        self._time_limit(options)
         method = self._runtime.producer.encoder.delay_method(target.exchange, target.key, options.get("delay"))
-        if method is not DelayMethod.DELAY_QUEUES:
-            return {**options, "type": target.type}
+        if "envelope" in options or method is not DelayMethod.DELAY_QUEUES:
+            return typed
         if target.is_alone:
             return options  # its type is lost on the way, and its queue has no other class
         raise CapabilityError(
@@ -99,13 +108,16 @@ class Sender:
             "Only a command with a queue of its own can be delayed here",
         )
 
+    def _time_limit(self, options: PublishOptions) -> timedelta:
+        return check_duration("timeout", options.get("timeout", self._runtime.producer.timeout))
+
     async def _ensure(self, target: Target, options: PublishOptions) -> None:
         if target in self._used:
             return
         await self._runtime.producer.wait_for_start(options)
         kind: Kind = "exchange" if target.exchange else "queue"
         name = target.exchange or target.key
-        within = options.get("timeout", self._runtime.producer.timeout)
+        within = self._time_limit(options)
         try:
             async with asyncio.timeout(within.total_seconds()):
                 # Only look: on SQLite, a declaration would wait for the end of the caller's transaction.
@@ -126,6 +138,14 @@ class Sender:
                 exchange=target.exchange,
                 routing_key=target.key,
             ) from error
+
+
+def _with_type(target: Target, options: PublishOptions) -> PublishOptions:
+    if "type" in options:
+        raise ConfigurationError("type= comes from the routes; change it there, or use the connection's publish()")
+    if "envelope" in options:
+        return {**options, "envelope": check_envelope(options["envelope"]).replace(type=target.type)}
+    return {**options, "type": target.type}
 
 
 def _not_routed(kind: type[Any], what: str, instead: str) -> ConfigurationError:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 from collections import defaultdict, deque
 from collections.abc import Awaitable, Iterable, Mapping
 from contextlib import suppress
@@ -15,13 +16,14 @@ from msgspec.structs import replace
 from acemq._util.aio import Opening
 from acemq._util.checks import check_option_names
 from acemq._util.inspection import implements
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.consuming import ConsumeOptions, check_handler, check_prefetch
 from acemq.core.idempotency import with_default_lease
 from acemq.core.message import Handler
-from acemq.core.publishing import PUBLISH_OPTIONS, Draft, PublishOptions, Receipt, receipts_or_raise
+from acemq.core.publishing import PUBLISH_OPTIONS, Address, Draft, Encoder, PublishOptions, Receipt, receipts_or_raise
 from acemq.core.telemetry import text_of
+from acemq.core.topology import check_key
 from acemq.core.topology.names import head_queue_of
 from acemq.core.transport import Claims
 from acemq.errors import (
@@ -38,6 +40,7 @@ from acemq.errors import (
 from acemq.patterns.ordered.consumer import OrderedConsumer, PartitionConsumer
 from acemq.patterns.ordered.keys import partition_of, queues_of
 from acemq.patterns.ordered.partition import Halt, OrderedCounters, PartitionContext
+from acemq.patterns.relay_targets import ordered_target
 from acemq.stores import Idempotency, IdempotencyStore
 
 if TYPE_CHECKING:
@@ -85,6 +88,13 @@ class OrderedQueue(Generic[T]):
         receipt = await self._runtime.producer.publish("", queue, payload, check_order(options) if options else None)
         self._counters.sent += 1
         return receipt
+
+    def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+        """Called by an outbox that sends to this queue."""
+        key = self._key_of(payload) if key is None else key
+        queue = self.queues[self.partition_of(key)]
+        target = None if self._described.moves_keys else ordered_target(len(self.queues), key)
+        return Address("", queue, check_order(options), _storable(key), target)
 
     async def send_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
         """Send many messages, whose keys `keyed_by` reads. Return receipts in the order of the payloads.
@@ -172,9 +182,9 @@ class OrderedQueue(Generic[T]):
         handler: Handler[T],
         *,
         prefetch: int = 1,
-        handler_timeout: timedelta | None = None,
+        handler_timeout: Duration | None = None,
         idempotency: IdempotencyStore | Idempotency | None = None,
-        hold: timedelta = HOLD,
+        hold: Duration = HOLD,
     ) -> Opening[OrderedConsumer]:
         """Handle the messages of each partition one at a time, while no other process consumes it.
 
@@ -187,7 +197,7 @@ class OrderedQueue(Generic[T]):
         """
         check_handler(handler, self._described.payload)
         check_prefetch(prefetch)
-        check_duration("hold", hold)
+        hold = check_duration("hold", hold)
         transport = self._runtime.transport
         can = transport.capabilities
         option = f"ordered({self.name!r})"
@@ -329,6 +339,13 @@ def check_order(options: PublishOptions) -> PublishOptions:
         if option in options:
             raise ConfigurationError(f"{option}= lets messages pass each other, and an ordered queue keeps their order")
     return options
+
+
+def _storable(key: str) -> str:
+    """Return the key, or its digest if the column of an outbox cannot hold it."""
+    with suppress(ConfigurationError):
+        return check_key("key", key) or "#"  # on MySQL, a relay does not find an empty key in a long backlog
+    return hashlib.sha256(key.encode()).hexdigest()
 
 
 async def _results_of(sending: Awaitable[list[Receipt]], count: int) -> list[Receipt | Exception]:

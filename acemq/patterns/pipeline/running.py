@@ -18,7 +18,7 @@ from acemq.core.consuming import Consumer, DrainResult, drain_all
 from acemq.core.envelope import Envelope
 from acemq.core.headers import HeaderValue
 from acemq.core.message import Message
-from acemq.core.publishing import PublishOptions, Receipt, with_envelope
+from acemq.core.publishing import Address, Encoder, PublishOptions, Receipt, with_envelope
 from acemq.core.routes import Itinerary, ItineraryStop, Slip
 from acemq.errors import ConfigurationError, FatalError
 from acemq.patterns.pipeline.course import Course
@@ -85,16 +85,18 @@ class RunningPipeline(Closable, Generic[In, Out]):
 
         Raises `PipelineTypeError` if a step of `via` could not read what it gets.
         """
-        if "envelope" in options:
-            raise ConfigurationError("envelope= cannot start a new run; use resume() for a message that has one")
         if isinstance(via, str | Set):
             raise ConfigurationError(f"via={via!r} must be a list, also for one step: via=[…]")
         if via is not None:
             check_route(payload, [self._step(name) for name in via])
-        slip = self._course.start(self.steps if via is None else via, self._described.form)
-        receipt = await self._enter(slip, payload, self._runtime.producer.encoder.envelope(self.name, options), options)
+        to = self._first_address(self._runtime.producer.encoder, self.steps if via is None else via, options)
+        receipt = await self._runtime.producer.publish(to.exchange, to.routing_key, payload, to.options)
         self._counters = replace(self._counters, entered=self._counters.entered + 1)
         return receipt
+
+    def address_of(self, payload: In, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+        """Called by an outbox that sends to this pipeline."""
+        return replace(self._first_address(encoder, self.steps, options), key=key)
 
     async def resume(self, payload: object, wire_headers: Mapping[str, HeaderValue]) -> Receipt:
         """Continue the run of a message at the step that it had reached, with the same id, attempt 1 and no error.
@@ -106,7 +108,8 @@ class RunningPipeline(Closable, Generic[In, Out]):
         envelope = Envelope.from_headers(
             wire_headers, routing_key=self.name, message_id=None, now=self._runtime.clock.now()
         )
-        return await self._enter(slip, payload, envelope.replace(attempt=1, error=None))
+        to = self._address(slip, envelope.replace(attempt=1, error=None), {}, interop=self._runtime.interop)
+        return await self._runtime.producer.publish(to.exchange, to.routing_key, payload, to.options)
 
     async def depths(self) -> dict[str, int]:
         """Return how many messages wait at each step, as the broker counts them."""
@@ -143,13 +146,15 @@ class RunningPipeline(Closable, Generic[In, Out]):
             raise ConfigurationError(f"pipeline {self.name!r} has no step {name!r}; it has {', '.join(self.steps)}")
         return self._described.steps[self.steps.index(name)]
 
-    async def _enter(
-        self, slip: Slip, payload: object, envelope: Envelope, options: PublishOptions | None = None
-    ) -> Receipt:
-        ((_, to),) = self._course.destinations(slip, interop=self._runtime.interop)
-        return await self._runtime.producer.publish(
-            to.exchange, to.routing_key, payload, with_envelope(slip.on(envelope), options)
-        )
+    def _first_address(self, encoder: Encoder, steps: Sequence[str], options: PublishOptions) -> Address:
+        if "envelope" in options:
+            raise ConfigurationError("envelope= cannot start a new run; use resume() for a message that has one")
+        slip = self._course.start(steps, self._described.form)
+        return self._address(slip, encoder.envelope(self.name, options), options, interop=encoder.interop)
+
+    def _address(self, slip: Slip, envelope: Envelope, options: PublishOptions, *, interop: bool) -> Address:
+        ((_, to),) = self._course.destinations(slip, interop=interop)
+        return Address(to.exchange, to.routing_key, with_envelope(slip.on(envelope), options))
 
     # One step
 

@@ -10,15 +10,16 @@ from typing import Any, Generic, TypedDict, TypeVar, Unpack
 from acemq._util.aio import Opening
 from acemq._util.checks import check_count, check_option_names
 from acemq._util.inspection import implements
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import AnyCodec, Payload, PayloadType
 from acemq.core.connection import Runtime
 from acemq.core.consuming import ConsumeOptions, check_handler
 from acemq.core.message import Handler
-from acemq.core.publishing import PublishOptions, Receipt
+from acemq.core.publishing import Address, Encoder, PublishOptions, Receipt
 from acemq.core.retry import RetryPolicy
 from acemq.core.topology import check_name
 from acemq.errors import CapabilityError, ConfigurationError, UnroutableError
+from acemq.patterns.relay_targets import STREAM
 from acemq.patterns.streams.processor import EntryProcessor
 from acemq.patterns.streams.reader import StreamConsumer, StreamReader
 from acemq.patterns.streams.saver import OffsetSaver
@@ -40,13 +41,13 @@ class ReadOptions(TypedDict, total=False):
     """Entries after which it waits for the offset to be saved. It also saves after 5 s and at its end. Default: 100."""
     attempts: int
     """Calls of the handler for an entry that fails. Default: 1."""
-    delay: timedelta
+    delay: Duration
     """Wait between two attempts. Default: 1 s."""
     on_failure: StreamFailure
     """What follows the last attempt. Default: `StreamFailure.STOP`."""
     prefetch: int
     """Entries that are fetched ahead. Default: 100."""
-    handler_timeout: timedelta
+    handler_timeout: Duration
     """Time limit of the handler. It is then cancelled and fails with `HandlerTimeoutError`. Default: none."""
     codec: AnyCodec
     """Reads payloads. Default: the codec of the connection."""
@@ -90,6 +91,10 @@ class Stream(Generic[T]):
     async def publish_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
         """Append many entries, in order. Returns and raises as `Connection.send_many` does."""
         return await self._runtime.producer.publish_many("", self.name, payloads, _for_stream(options))
+
+    def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+        """Called by an outbox that sends to this stream."""
+        return stream_address(self.name, key, options)
 
     def read(self, handler: Handler[T], **options: Unpack[ReadOptions]) -> Opening[StreamReader]:
         """Call `handler` with each entry, one at a time and in order. Each reader gets every entry.
@@ -165,6 +170,10 @@ def check_own_offsets(stream: str, store: OffsetStore | None, of_others: Iterabl
             f"two readers of stream {stream!r} have the same offsets=, so a restart would skip entries of the "
             "slower one; give each a store of its own, and each DbOffsetStore another name"
         )
+
+
+def stream_address(name: str, key: str | None, options: PublishOptions) -> Address:
+    return Address("", name, _for_stream(options), key, STREAM)
 
 
 def _for_stream(options: PublishOptions) -> PublishOptions:

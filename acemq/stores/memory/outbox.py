@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 import msgspec
 from msgspec.structs import replace
 
-from acemq.core.clock import SYSTEM, Clock, check_duration
+from acemq.core.clock import SYSTEM, Clock, Duration, check_duration
 from acemq.stores import (
     ERROR_LIMIT,
     MAX_ATTEMPTS,
@@ -37,7 +37,7 @@ class MemoryOutboxStore:
     name = "memory"
 
     def __init__(
-        self, *, max_attempts: int = MAX_ATTEMPTS, lease: timedelta = RELAY_LEASE, clock: Clock = SYSTEM
+        self, *, max_attempts: int = MAX_ATTEMPTS, lease: Duration = RELAY_LEASE, clock: Clock = SYSTEM
     ) -> None:
         self.max_attempts, self._lease = check_max_attempts(max_attempts), check_duration("lease", lease)
         self._clock = clock
@@ -85,6 +85,13 @@ class MemoryOutboxStore:
             row.token, row.leased_until = token, now + self._lease
         return OutboxBatch([row.record for row in taken], token, self._lease)
 
+    async def release_due(self, now: datetime, most: int, /) -> int:
+        delayed = [(row.record.due_at, row) for row in self._pending() if row.record.due_at is not None]
+        due = sorted(((at, row) for at, row in delayed if at <= now), key=lambda each: each[0])[:most]
+        for at, row in due:
+            row.record = replace(row.record, created_at=at, due_at=None)
+        return len(due)
+
     async def published(self, ids: Sequence[str], token: int, /) -> int:
         held = self._leased_rows(ids, token)
         for row in held:
@@ -121,9 +128,10 @@ class MemoryOutboxStore:
 
     async def status(self) -> OutboxStatus:
         pending = self._pending()
-        live = [row.record.created_at for row in pending if not self._is_retired(row)]
-        oldest = max(self._clock.now() - min(live), timedelta()) if live else None
-        return OutboxStatus(len(pending), len(pending) - len(live), oldest)
+        now, live = self._clock.now(), [row.record for row in pending if not self._is_retired(row)]
+        due = [each.due_at or each.created_at for each in live if each.due_at is None or each.due_at <= now]
+        oldest = max(now - min(due), timedelta()) if due else None
+        return OutboxStatus(len(pending), len(pending) - len(live), oldest, len(live) - len(due))
 
     async def retired(self, most: int = 100, /) -> list[OutboxRecord]:
         return [row.record for row in sorted(self._pending(), key=_by_age) if self._is_retired(row)][:most]
@@ -134,7 +142,9 @@ class MemoryOutboxStore:
 
     async def is_unattended(self, since: timedelta, /) -> bool:
         start = self._clock.now() - since
-        return any((row.failed_at or row.record.created_at) < start for row in self._due()) and not any(
+        waiting = [row.failed_at or row.record.created_at for row in self._due()]
+        waiting += [row.record.due_at for row in self._pending() if row.record.due_at is not None]
+        return any(at < start for at in waiting) and not any(
             self._is_leased(row) or (row.published_at or start) > start for row in self._rows.values()
         )
 
@@ -177,6 +187,7 @@ class MemoryOutboxStore:
             for row in pending
             if not self._is_retired(row)
             and not self._is_leased(row)
+            and row.record.due_at is None
             and (row.record.key is None or heads[row.record.key] == row.seq)
         ]
 

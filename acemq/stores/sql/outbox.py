@@ -13,6 +13,7 @@ from sqlalchemy.dialects import registry
 from sqlalchemy.exc import DataError, IntegrityError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
+from acemq._drivers import django
 from acemq._drivers.sql.commits import CommitNotifier, Committer
 from acemq._drivers.sql.ddl import TableLocation, creating, script
 from acemq._drivers.sql.dialects import find_dialect
@@ -22,7 +23,7 @@ from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 from acemq._drivers.sql.notifications import PostgresListener
 from acemq._drivers.sql.plans import TableSize
 from acemq._util.checks import check_range
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.core.envelope import from_millis, to_millis
 from acemq.core.security import CredentialsSource, Tls
 from acemq.core.topology import check_key
@@ -39,7 +40,7 @@ from acemq.stores import (
 )
 from acemq.stores.outbox import check_max_attempts, id_taken_error
 from acemq.stores.sql.outbox_headers import decode_headers, encode_headers
-from acemq.stores.sql.outbox_statements import KEY_GROUPS, MAX_BACKOFF_MILLISECONDS, OutboxStatements
+from acemq.stores.sql.outbox_statements import DELAYED, KEY_GROUPS, MAX_BACKOFF_MILLISECONDS, OutboxStatements
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.store_engine import (
     StoreEngine,
@@ -75,9 +76,9 @@ class DbOutboxStore:
         *,
         schema: str | None = None,
         max_attempts: int = MAX_ATTEMPTS,
-        lease: timedelta = RELAY_LEASE,
-        keep: timedelta = KEEP_PUBLISHED,
-        backoff: timedelta | None = None,
+        lease: Duration = RELAY_LEASE,
+        keep: Duration = KEEP_PUBLISHED,
+        backoff: Duration | None = None,
         notify: bool = True,
         tls: Tls | None = None,
         credentials: CredentialsSource | None = None,
@@ -132,7 +133,9 @@ class DbOutboxStore:
         return await self._engine.callers.join(within, functools.partial(self._add, record))
 
     def add_sync(self, record: OutboxRecord, within: SyncTransaction, /) -> bool:
-        """Like `add`, for synchronous sessions and connections."""
+        """Like `add`, for synchronous sessions and connections, and for a connection of Django within `atomic()`."""
+        if (database := django.database_of(within)) is not None:
+            return self.add_through(django.executor_of(database), record, kind=database.vendor)
         return self._engine.callers.join_sync(within, functools.partial(self._add, _check_record(record)))
 
     def add_through(
@@ -171,6 +174,7 @@ class DbOutboxStore:
 
     def _insert(self, record: OutboxRecord, execute: Callable[[TextClause, dict[str, Any]], bool | None]) -> bool:
         """`execute` says whether a row was added or found, or `None` if the id exists."""
+        due_at = None if record.due_at is None else to_millis(record.due_at)
         given: dict[str, Any] = {
             "id": self._text_parameter(record.id),
             "key": None if record.key is None else self._text_parameter(record.key),
@@ -179,7 +183,8 @@ class DbOutboxStore:
             "body": record.body,
             "content_type": None if record.content_type is None else self._text_parameter(record.content_type),
             "headers": encode_headers(record.headers),
-            "created_at": to_millis(record.created_at),
+            "created_at": to_millis(record.created_at) if due_at is None else DELAYED + due_at,
+            "due_at": due_at,
         }
         statement = self._statements.add
         if record.key is not None and self._engine.kind != "sqlite":
@@ -283,6 +288,14 @@ class DbOutboxStore:
         connection.execute(self._statements.lease, {"seqs": seqs, "token": token, "lease": due["lease"]})
         return connection.execute(self._statements.read_leased, {"seqs": seqs}).all()
 
+    async def release_due(self, now: datetime, most: int, /) -> int:
+        sql, given = self._statements, {"until": DELAYED + to_millis(now), "most": most}
+        with self._engine.translate_errors(self._table):
+            due = await self._engine.run(lambda connection: connection.execute(sql.find_due, given).scalars().all())
+        if due:
+            await self._execute(sql.release_due, seqs=sorted(due))
+        return len(due)
+
     async def published(self, ids: Sequence[str], token: int, /) -> int:
         statement = self._statements.published if self._keep else self._statements.delete_published
         return await self._execute(statement, ids=[self._text_parameter(id) for id in ids], token=token)
@@ -328,12 +341,11 @@ class DbOutboxStore:
         )
 
     async def status(self) -> OutboxStatus:
-        row = await self._engine.run(
-            lambda connection: connection.execute(self._statements.status, {"ceiling": self.max_attempts}).one()
-        )
-        # Programs wrote the time, so their clock is compared; that of the database may differ.
+        # Programs wrote the times, so their clock is compared; that of the database may differ.
+        given = {"ceiling": self.max_attempts, "until": DELAYED + to_millis(datetime.now(UTC))}
+        row = await self._engine.run(lambda connection: connection.execute(self._statements.status, given).one())
         oldest = None if row[2] is None else _age(row[2])
-        return OutboxStatus(int(row[0]), int(row[1]), oldest)
+        return OutboxStatus(int(row[0]), int(row[1]), oldest, int(row[3]))
 
     async def oldest_age(self) -> timedelta | None:
         """Return the age of the oldest pending record that is not retired."""
@@ -508,6 +520,9 @@ class DbOutboxStore:
             attempts=row.attempts,
             last_error=read("last_error", _text_or_none, None),
         )
+        if (marked := to_millis(record.created_at)) >= DELAYED:
+            due_at = from_millis(marked - DELAYED)
+            record = replace(record, created_at=due_at, due_at=due_at)
         return record, faults
 
 

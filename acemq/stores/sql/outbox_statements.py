@@ -22,11 +22,17 @@ MAX_BACKOFF_MILLISECONDS = 300_000
 KEY_GROUPS = 64
 """On PostgreSQL, the number of locks that stand for all keys of a transaction with very many."""
 
+DELAYED = 10**14
+"""Added to the due time of a delayed record, in its column `created_at`, until a relay releases it.
+
+That puts it in the year 5000, and so behind all other records in the index by age: a fetch reads none of a million
+reminders. The column `not_before` has the true due time, which the released relays obey."""
+
 COLUMNS = (
     "seq, id, order_key, exchange_name, routing_key, body, content_type, headers, created_at, attempts, last_error"
 )
-_INSERTED_COLUMNS = "id, order_key, exchange_name, routing_key, body, content_type, headers, created_at"
-_INSERTED_VALUES = ":id, :key, :exchange, :routing_key, :body, :content_type, :headers, :created_at"
+_INSERTED_COLUMNS = "id, order_key, exchange_name, routing_key, body, content_type, headers, created_at, not_before"
+_INSERTED_VALUES = ":id, :key, :exchange, :routing_key, :body, :content_type, :headers, :created_at, :due_at"
 _DUE_COLUMNS = "r.seq, r.lease_token, r.created_at, r.id"
 _INTEGERS = ("seq", "created_at", "attempts")
 _TEXT_PARAMETERS = {"exchange_name": "exchange", "routing_key": "routing_key", "content_type": "content_type"}
@@ -145,7 +151,8 @@ class OutboxStatements:
                 )
                 self.fetch_others = sql(f"{taking} {t} r WHERE r.seq IN :seqs AND {due.is_available} {locking}")
                 self.count_pending = sql(
-                    f"SELECT count(*) FROM (SELECT 1 FROM {t} WHERE published_at IS NULL LIMIT :looked_at) o"
+                    f"SELECT count(*) FROM (SELECT 1 FROM {t}{by_age} WHERE published_at IS NULL "
+                    f"AND created_at < {DELAYED} LIMIT :looked_at) o"
                 )
 
         def fetch_with(**numbers: int) -> TextClause:
@@ -195,10 +202,21 @@ class OutboxStatements:
             sql(f"UPDATE {t} SET last_error = :error, leased_until = NULL, attempts = :ceiling WHERE {it} AND {still}")
             for it in ("id = :id", "seq = :seq")
         )
+        self.find_due = sql(
+            f"SELECT seq FROM {t}{by_age} WHERE published_at IS NULL "
+            f"AND {due.unlikely(f'created_at >= {DELAYED}')} AND created_at <= :until ORDER BY created_at LIMIT :most"
+        )
+        self.release_due = sql(
+            f"UPDATE {t} SET created_at = created_at - {DELAYED}, not_before = CASE WHEN attempts > 0 THEN not_before "
+            f"END WHERE seq IN :seqs AND created_at >= {DELAYED}"
+        )
         self.pending_count = sql(f"SELECT count(*) FROM {t} WHERE published_at IS NULL")
         self.status = sql(
             f"SELECT count(*), count(CASE WHEN attempts >= :ceiling THEN 1 END), "
-            f"min(CASE WHEN attempts < :ceiling THEN created_at END) FROM {t} WHERE published_at IS NULL"
+            f"min(CASE WHEN attempts >= :ceiling OR created_at > :until THEN NULL "
+            f"WHEN created_at >= {DELAYED} THEN created_at - {DELAYED} ELSE created_at END), "
+            f"count(CASE WHEN attempts < :ceiling AND created_at > :until THEN 1 END) "
+            f"FROM {t} WHERE published_at IS NULL"
         )
         self.retired, self.failing = (
             sql(
@@ -211,7 +229,7 @@ class OutboxStatements:
         self.is_unattended = sql(
             f"SELECT NOT EXISTS (SELECT 1 FROM {t} WHERE published_at > {now} - :since) "
             f"AND NOT EXISTS (SELECT 1 FROM {t} WHERE published_at IS NULL AND leased_until > {now}) "
-            f"AND EXISTS (SELECT 1 FROM {t} r WHERE r.published_at IS NULL AND {due.is_available} "
+            f"AND EXISTS (SELECT 1 FROM {t} r WHERE r.published_at IS NULL AND {due.is_free} "
             f"AND COALESCE(r.not_before, r.created_at) < {now} - :since AND {due.is_first_of_key})"
         )
         self.release = sql(f"UPDATE {t} SET attempts = 0, not_before = NULL WHERE id = :id AND {is_pending}")
@@ -244,16 +262,17 @@ class _DueRecords:
         self._table, self._kind, self._by_key, now = table, kind, by_key, NOW_MILLISECONDS[kind]
         # Written as in the index of the order.
         self._is_pending = "{}.published_at IS NULL" if kind == "mysql" else "COALESCE({}.published_at, 0) = 0"
-        self._is_due = (
+        self.is_free = (
             f"r.attempts < :ceiling AND (r.leased_until IS NULL OR r.leased_until <= {now}) "
             f"AND (r.not_before IS NULL OR r.not_before <= {now})"
         )
+        self._is_due = f"{self.is_free} AND r.created_at < {DELAYED}"
         self.is_available = f"{_IS_PENDING_WITHOUT_INDEX.format('r.')} AND {self._is_due}"
         self.is_first_of_key = f"(r.order_key IS NULL OR r.seq = {self._first_of_key('r.order_key')})"
 
     def oldest(self, index: str = "") -> str:
         # Always true. An empty index has no statistics, and SQLite would sort the whole of a table that was small.
-        by_age = f" AND {self._unlikely('r.created_at > -9e999')}" if self._kind == "sqlite" else ""
+        by_age = f" AND {self.unlikely('r.created_at > -9e999')}" if self._kind == "sqlite" else ""
         return (
             f"(SELECT r.seq, r.created_at, r.id FROM {self._table} r{index} WHERE r.published_at IS NULL{by_age} "
             f"AND {self._is_due} ORDER BY r.created_at, r.id LIMIT :looked_at) o"
@@ -283,11 +302,11 @@ class _DueRecords:
             ),
             keyed AS MATERIALIZED (
                 SELECT {columns} FROM keys {first_of_each_key}
-                WHERE {self._unlikely("keys.order_key IS NOT NULL")} LIMIT :most
+                WHERE {self.unlikely("keys.order_key IS NOT NULL")} LIMIT :most
             ),
             keyless AS MATERIALIZED (
                 SELECT {columns} FROM {t} r
-                WHERE {self._unlikely("r.order_key IS NULL")} AND {self._is_pending.format("r")}
+                WHERE {self.unlikely("r.order_key IS NULL")} AND {self._is_pending.format("r")}
                 AND EXISTS (SELECT 1 FROM others) AND {self._is_due} ORDER BY r.order_key, r.seq LIMIT {most} {lock}
             ),
             due AS MATERIALIZED (
@@ -303,7 +322,7 @@ class _DueRecords:
         found = f"SELECT {_DUE_COLUMNS} FROM {self._table} r WHERE r.seq = {seq} AND {condition} {lock}"
         return f"CROSS JOIN LATERAL ({found}) r"
 
-    def _unlikely(self, condition: str) -> str:
+    def unlikely(self, condition: str) -> str:
         """Tell SQLite that the condition is rare. Without that, it reads the whole table once it has statistics."""
         return f"likelihood({condition}, 0.00001)" if self._kind == "sqlite" else condition
 

@@ -1,0 +1,50 @@
+"""The outbox of an `App`: made at import, and usable in every process that imports the program."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
+
+from acemq.errors import ClosedError
+from acemq.mq import AceMQ
+from acemq.patterns.outbox import BoundOutbox, BoundSyncOutbox, Outbox
+from acemq.stores import OutboxStore
+
+if TYPE_CHECKING:
+    from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
+    from acemq.app.program import Program
+
+_WRITING_OPTIONS = ("name", "codec", "interceptors", "correlate", "interop", "clock", "on_diagnostic", "error_text")
+"""The options of a connection that a message in an outbox depends on."""
+
+
+class AppOutbox:
+    """An outbox of an `App`. Made by `App.outbox`. It only writes to the database, so the `App` need not run."""
+
+    def __init__(self, program: Program, store: OutboxStore) -> None:
+        self._program, self.store = program, program.draft.outbox(store).store
+        self._last: Outbox | None = None
+
+    def bind(self, within: AsyncTransaction) -> BoundOutbox:
+        """See `Outbox.bind`."""
+        return self._current().bind(within)
+
+    def bind_sync(self, within: SyncTransaction) -> BoundSyncOutbox:
+        """See `Outbox.bind_sync`."""
+        return self._current().bind_sync(within)
+
+    def _current(self) -> Outbox:
+        """Return the outbox on the connection of the run, whose clock and hooks a test may have replaced."""
+        try:
+            mq = self._program.mq
+        except ClosedError:
+            mq = self._unopened
+        outbox = self._last
+        if outbox is None or outbox.connection is not mq:
+            outbox = self._last = mq.outbox(self.store)
+        return outbox
+
+    @cached_property
+    def _unopened(self) -> AceMQ:
+        kept: dict[str, Any] = {name: each for name, each in self._program.options.items() if name in _WRITING_OPTIONS}
+        return AceMQ("memory://", **kept)

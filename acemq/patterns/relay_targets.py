@@ -1,0 +1,124 @@
+"""Checks the destination of an outbox record on the broker, before a relay publishes it.
+
+A pattern declares or verifies its queues when it first sends. A transaction cannot do that, since it must commit while
+the broker is away. So the record names its kind of destination in a header, and the relay does it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import logging
+import re
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from acemq.core import headers as h
+from acemq.core import transport as port
+from acemq.core.connection import Runtime
+from acemq.core.topology import Topology
+from acemq.errors import AcemqError, ConnectionFailedError, PartitionCountError, TopologyError
+from acemq.patterns.ordered.keys import fnv1a, queue_of
+from acemq.stores import OutboxRecord
+
+log = logging.getLogger("acemq")
+
+BUS, STREAM = "bus", "stream"
+_ORDERED = re.compile(r"ordered ([1-9]\d{0,5}) (\d{1,10})", re.ASCII)
+
+
+def ordered_target(partitions: int, key: str) -> str:
+    """Return the target of a record for an ordered queue. With the key's hash, a relay can choose another partition."""
+    return f"ordered {partitions} {fnv1a(key)}"
+
+
+def bus_topology(exchange: str, routing_key: str) -> Topology:
+    """Return the exchange of an event, or the queue of a command."""
+    return Topology().exchange(exchange, "topic") if exchange else Topology().queue(routing_key, dead_letter=True)
+
+
+class RelayTargets:
+    """The destinations that one relay has checked. Like a sender, it checks each one once."""
+
+    def __init__(self, runtime: Runtime) -> None:
+        self._topology = runtime.topology
+        self._found: set[tuple[str, str]] = set()
+        self._partitions: dict[str, int] = {}
+        self._reported: set[tuple[str, int]] = set()
+
+    async def check(
+        self, records: Sequence[OutboxRecord], within: float
+    ) -> tuple[list[OutboxRecord], list[tuple[OutboxRecord, AcemqError]]]:
+        """Return the records that can be published, and the others with their reasons."""
+        ready, refused = list[OutboxRecord](), list[tuple[OutboxRecord, AcemqError]]()
+        errors: dict[object, AcemqError] = {}  # so that a batch asks the broker once for each destination
+        deadline = asyncio.get_running_loop().time() + within
+        for record in records:
+            target = record.headers.get(h.TARGET)
+            if not isinstance(target, str):
+                ready.append(record)
+                continue
+            place = record.exchange or record.routing_key, target.rpartition(" ")[0]
+            if place not in errors:
+                try:
+                    ready.append(await self._checked(record, target, deadline))
+                    continue
+                except (ConnectionFailedError, TimeoutError) as error:
+                    errors[place] = port.TimedOut(f"the broker could not be asked: {str(error) or 'no answer'}")
+                except AcemqError as error:
+                    errors[place] = error
+            refused.append((record, errors[place]))
+        return ready, refused
+
+    async def _checked(self, record: OutboxRecord, target: str, deadline: float) -> OutboxRecord:
+        if ordered := _ORDERED.fullmatch(target):
+            name, count = record.routing_key.rpartition(".")[0], int(ordered[1])
+            if self._partitions.get(name) == count:
+                return record
+            async with asyncio.timeout_at(deadline):
+                count = await self._count_partitions(name, count)
+            return replace(record, routing_key=queue_of(name, int(ordered[2]) % count))
+        place = ("exchange", record.exchange) if record.exchange else ("queue", record.routing_key)
+        if target in (BUS, STREAM) and place not in self._found:
+            async with asyncio.timeout_at(deadline):
+                await self._require(record, target)
+            self._found.add(place)
+        return record
+
+    async def _require(self, record: OutboxRecord, target: str) -> None:
+        name = record.exchange or record.routing_key
+        if await self._topology.exists(name, "exchange" if record.exchange else "queue"):
+            return
+        if target == STREAM:
+            raise TopologyError(f"there is no stream {name!r}; declare it with Topology().stream({name!r})")
+        await self._topology.ensure(bus_topology(record.exchange, record.routing_key))
+
+    async def _count_partitions(self, name: str, wanted: int) -> int:
+        """Return the number of partitions on the broker, if the record's sender or this connection expects it.
+
+        The broker alone cannot be trusted: another process may be halfway through creating the partitions.
+        """
+        declared = {queue.name for queue in self._topology.declared.queues}
+        own = next(number for number in itertools.count() if queue_of(name, number) not in declared)
+        if self._partitions.get(name) == own and (name, wanted) in self._reported and wanted < own:
+            return own  # the rest of a backlog from before the change
+        found = 0
+        while await self._topology.exists(queue_of(name, found)):
+            found += 1
+        if not found:
+            raise TopologyError(f"there is no ordered queue {name!r}; start a program that declares it")
+        if found not in (wanted, own):
+            raise PartitionCountError(
+                f"ordered queue {name!r} has {found} partitions, but the record was written for {wanted}. Give all "
+                "senders the same number. A relay in a program that declares the queue sends it to the right partition",
+                name=name, wanted=wanted, found=found,
+            )  # fmt: skip
+        if found != wanted and (name, wanted) not in self._reported:
+            self._reported.add((name, wanted))
+            log.warning(
+                "ordered queue %r has %d partitions, but outbox records were written for %d; each goes to the right "
+                "partition. Give all senders the same number", name, found, wanted,
+            )  # fmt: skip
+        self._partitions[name] = found
+        return found
