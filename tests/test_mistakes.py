@@ -221,7 +221,7 @@ OPTIONS = {
                 "more than zero",
                 ConfigurationError,
             ),
-            ({"close_timeout": 5}, "close_timeout=5", "timedelta(seconds=5)", ConfigurationError),
+            ({"close_timeout": "5"}, "close_timeout='5'", "number of seconds", ConfigurationError),
             ({"name": 5}, "name=5", "must be text", ConfigurationError),
             ({"name": "\ud800"}, "name='\\ud800'", "UTF-8 can encode", ConfigurationError),
             ({"codec": "json"}, "codec='json' cannot be used", "JsonCodec()", ConfigurationError),
@@ -253,9 +253,9 @@ SENDING = {
     ),
     "a misspelt option": send("'dealy'", "known:", TypeError, dealy=SECOND),
     "a codec by name": send("codec='json' cannot be used", "JsonCodec()", codec="json"),
-    "a delay in seconds": send("delay=5", "timedelta(seconds=5)", delay=5),
-    "a delay of a command in seconds": Mistake(
-        lambda mq: mq.bus(acemq.Routes().command(Order)).send(Order("1"), delay=5), "delay=5", "timedelta(seconds=5)"
+    "a delay as text": send("delay='5'", "number of seconds", delay="5"),
+    "a switch as delay of a command": Mistake(
+        lambda mq: mq.bus(acemq.Routes().command(Order)).send(Order("1"), delay=True), "delay=True", "seconds"
     ),
     "a negative delay": send("delay=-0:00:01", "zero or more", delay=-SECOND),
     "a date as delay": send("delay=datetime", "must be a timedelta", delay=datetime(2026, 1, 1)),
@@ -304,7 +304,7 @@ CONSUMING = {
     "no handler at once": consume("concurrency=0", "1 or more", concurrency=0),
     "a number of retries": consume("retry=3", "RetryPolicy.exponential(3", retry=3),
     "no retries": consume("retry=None", "RetryPolicy.none()", retry=None),
-    "a time limit in seconds": consume("handler_timeout=3", "timedelta(", handler_timeout=3),
+    "a switch as time limit": consume("handler_timeout=True", "number of seconds", handler_timeout=True),
     "idempotency as a switch": consume("idempotency=True is not a store", "it needs claim", idempotency=True),
     "a name that is a number": consume("name=5", "must be text", name=5),
     "a codec by name": consume("codec='json' cannot be used", "JsonCodec()", codec="json"),
@@ -312,7 +312,7 @@ CONSUMING = {
     "a payload of another shape": Mistake(
         read_as_another, "`$.id`. The body does not fit Order", "correct the sender", DecodeError
     ),
-    "a wait in seconds": Mistake(lambda mq: mq.pull("q", int, wait=5), "wait=5", "timedelta(seconds=5)"),
+    "a switch as wait": Mistake(lambda mq: mq.pull("q", int, wait=True), "wait=True", "number of seconds"),
 }
 
 DESCRIBING = {
@@ -326,11 +326,11 @@ DESCRIBING = {
     "a kind of exchange": Mistake(lambda _: lib.Topology().exchange("e", "topik"), "kind='topik'", "topic or fanout"),
     "a kind of queue": Mistake(lambda mq: mq.declare(lib.Topology().queue("x", type="quorom")), "'quorom'", "classic"),
     "a misspelt option": Mistake(lambda _: lib.Topology().queue("q", durabel=True), "'durabel'", "durable", TypeError),
-    "a time in seconds": Mistake(lambda _: lib.Topology().queue("q", ttl=5), "ttl=5", "timedelta(seconds=5)"),
+    "a time as text": Mistake(lambda _: lib.Topology().queue("q", ttl="5s"), "ttl='5s'", "number of seconds"),
     "a name of the broker's": Mistake(lambda _: Topology().queue("amq.q"), "'amq.q'", "belong to the broker"),
     "no name": Mistake(lambda _: Topology().queue(""), "queue ''", "1 to 255 bytes"),
     "no attempt": Mistake(lambda _: RetryPolicy.fixed(0, SECOND), "attempts=0", "1 or more"),
-    "a wait in seconds": Mistake(lambda _: lib.RetryPolicy.fixed(2, 5), "first=5", "timedelta(seconds=5)"),
+    "an endless wait": Mistake(lambda _: lib.RetryPolicy.fixed(2, float("inf")), "delay=inf", "finite number"),
     "a negative wait": Mistake(lambda _: Ack.retry(delay=-SECOND), "delay=-0:00:01", "zero or more"),
     "a factor below one": Mistake(lambda _: exponential(factor=0.5), "factor=0.5", "1 or more"),
     "a jitter above one": Mistake(lambda _: exponential(jitter=1.5), "jitter=1.5", "between 0 and 1"),

@@ -45,7 +45,7 @@ def test_a_retry_may_ask_for_no_wait_at_all() -> None:
     assert Ack.retry().delay is None
 
 
-@pytest.mark.parametrize("delay", [timedelta(seconds=-1), 5, "5s"])
+@pytest.mark.parametrize("delay", [timedelta(seconds=-1), -5, True, "5s"])
 def test_a_delay_that_is_no_length_of_time_is_refused(delay: Any) -> None:
     with pytest.raises(ConfigurationError, match="delay="):
         Ack.retry(delay=delay)

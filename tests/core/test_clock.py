@@ -133,8 +133,8 @@ async def test_the_system_clock_is_aware_and_rings_on_the_loop() -> None:
     await asyncio.wait_for(rang.wait(), LIMIT_SECONDS)
 
 
-@pytest.mark.parametrize("value", [5, 0.5, "5s", None])
-def test_a_duration_is_a_timedelta(value: Any) -> None:
+@pytest.mark.parametrize("value", [True, "5", None])
+def test_a_duration_is_a_timedelta_or_a_number(value: Any) -> None:
     with pytest.raises(ConfigurationError, match=r"grace=.* must be a timedelta"):
         check_duration("grace", value)
 

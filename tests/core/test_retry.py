@@ -186,7 +186,7 @@ def test_each_verb_gives_a_new_policy() -> None:
     [
         ({"max_attempts": 0}, "attempts=0"),
         ({"first": timedelta(seconds=-1)}, "first="),
-        ({"first": 5}, "first=5"),
+        ({"first": True}, "first=True"),
         ({"factor": 0.5}, "factor=0.5"),
         ({"factor": float("inf")}, "factor=inf"),
         ({"factor": float("nan")}, "factor=nan"),

@@ -317,7 +317,7 @@ def test_what_the_library_declares_itself_is_no_problem() -> None:
 @pytest.mark.parametrize(
     ("options", "named"),
     [
-        ({"ttl": 5}, "ttl=5"),
+        ({"ttl": True}, "ttl=True"),
         ({"ttl": timedelta()}, "ttl="),
         ({"lease": timedelta(seconds=-1)}, "lease="),
         ({"max_length": 0}, "max_length=0"),

@@ -327,7 +327,7 @@ async def test_a_task_in_a_process_has_the_options_of_its_call(jobs):
 @pytest.mark.parametrize(
     ("options", "text"),
     [
-        ({"expires_in": 60}, "timedelta"),
+        ({"expires_in": "60"}, "timedelta"),
         ({"expires_in": timedelta()}, "expires_in"),
         ({"expires_at": datetime(2027, 1, 1)}, "time zone"),
         ({"expires_at": datetime.max.replace(tzinfo=UTC)}, "ten years"),
@@ -335,7 +335,7 @@ async def test_a_task_in_a_process_has_the_options_of_its_call(jobs):
         ({"expires_in": HOUR, "delay": HOUR}, "before it is due"),
         ({"expires_at": START, "run_at": START}, "before it is due"),
         ({"expires_in": HOUR, "run_at": START}, "give expires_at="),
-        ({"timeout": 5}, "timedelta"),
+        ({"timeout": True}, "timedelta"),
         ({"timeout": -HOUR}, "timeout"),
         ({"dedupe": DEBOUNCE, "after": ["job"]}, "leave out after="),
     ],

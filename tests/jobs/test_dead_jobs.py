@@ -70,7 +70,7 @@ async def test_a_wrong_requeue_does_not_reach_the_store(sim, wrong):
 
 
 @pytest.mark.parametrize(
-    ("done", "dead", "text"), [(2 * HOUR, HOUR, "shorter"), (None, 5, "dead=5"), (timedelta(), None, "done=")]
+    ("done", "dead", "text"), [(2 * HOUR, HOUR, "shorter"), (None, -5, "dead=-5"), (timedelta(), None, "done=")]
 )
 async def test_a_wrong_retention_of_a_queue_does_not_reach_the_store(sim, done, dead, text):
     with pytest.raises(ConfigurationError, match=text):

@@ -83,14 +83,14 @@ LIMITS = {
         REFUSED,
     ),
     "dedupe": (enqueue("dedupe"), Dedupe("k", until=TEN_YEARS), ["k", Dedupe("k", until=TEN_YEARS + TICK)], WRONG),
-    "shortest delay": (enqueue("delay"), ZERO, [-TICK, 5], WRONG),
+    "shortest delay": (enqueue("delay"), ZERO, [-TICK, -5, True], WRONG),
     "longest delay": (enqueue("delay"), TEN_YEARS, [TEN_YEARS + TICK], REFUSED),
     "zone": (enqueue("run_at"), NOW, [NOW.replace(tzinfo=None), NOW.date(), 5], WRONG),
     "latest time": (enqueue("run_at"), NOW + TEN_YEARS, [NOW + TEN_YEARS + timedelta(days=1)], REFUSED),
     "highest priority": (enqueue("priority"), 100, [101, True, 1.0], WRONG),
     "lowest priority": (define("priority"), -100, [-101], WRONG),
-    "timeout": (define("timeout"), TICK, [ZERO, 5, timedelta.max], WRONG),
-    "age": (define("max_age"), TICK, [ZERO, 5, timedelta.max], WRONG),
+    "timeout": (define("timeout"), TICK, [ZERO, True, 1e9, timedelta.max], WRONG),
+    "age": (define("max_age"), TICK, [ZERO, True, 1e9, timedelta.max], WRONG),
     "redact": (define("redact"), ["text"], [["txet"], "text"], WRONG),
     "key": (
         define("idempotency", lambda key: JobIdempotency(key=key, retention=SECOND)),
@@ -116,9 +116,9 @@ LIMITS = {
         REFUSED,
     ),
     "concurrency": (work("concurrency"), 0, [-1, True, 1.5], WRONG),
-    "lease": (work("heartbeat_timeout"), 30 * SECOND, [30 * SECOND - TICK, 60], WRONG),
+    "lease": (work("heartbeat_timeout"), 30 * SECOND, [30 * SECOND - TICK, 29, "60"], WRONG),
     "grace": (work("stop_grace"), 20 * SECOND - TICK, [20 * SECOND], WRONG),
-    "lag": (lambda _, __, lag: JobLimits(lag={"q": lag}), (TICK, TICK), [(10, 60), (SECOND, TICK)], WRONG),
+    "lag": (lambda _, __, lag: JobLimits(lag={"q": lag}), (TICK, TICK), [(60, 10), "12", 5, (SECOND, TICK)], WRONG),
     "id": (lambda jobs, _, job: jobs.get(job), "a" * 36, ["a" * 37, "\0", None], REFUSED),
     "ids": (
         lambda jobs, _, ids: jobs.dead.purge(ids, by="amy"),
@@ -206,8 +206,8 @@ async def test_a_long_traceback_keeps_its_first_and_last_lines(sim):
 
 
 async def test_one_error_names_all_faults(sim):
-    with pytest.raises(WRONG, match=r"priority=101.*max_age=.*timeout=5"):
-        sim.jobs.task("take", priority=101, max_age=ZERO, timeout=5)
+    with pytest.raises(WRONG, match=r"priority=101.*max_age=.*timeout=True"):
+        sim.jobs.task("take", priority=101, max_age=ZERO, timeout=True)
     with pytest.raises(WRONG, match=r"concurrency=-1.*heartbeat_timeout=.*stop_grace="):
         sim.jobs.work("default", concurrency=-1, heartbeat_timeout=SECOND, drain=SECOND)
 

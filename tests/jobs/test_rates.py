@@ -153,7 +153,7 @@ async def test_bad_rates_are_refused_before_any_call_of_the_store(sim):
     for starts in (0, -1, 1.5, True, "10", None, 1_000_001):
         with pytest.raises(ConfigurationError, match=r"starts=.* from 1 to 1,000,000"):
             Rate(starts, per=SECOND)
-    for per in (1, None, timedelta(), -SECOND, timedelta(microseconds=999), timedelta(days=366, seconds=1)):
+    for per in (True, None, timedelta(), -SECOND, timedelta(microseconds=999), timedelta(days=366, seconds=1)):
         with pytest.raises(ConfigurationError, match="per="):
             Rate(1, per=per)
     for rate in (0, 10, "10/m"):

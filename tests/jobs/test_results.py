@@ -183,7 +183,7 @@ async def test_another_program_reads_the_result_by_id_until_its_time_is_over(sim
 
 async def test_bad_input_is_refused_before_any_call_of_the_store(sim):
     """JC-43."""
-    for keep in (60, True, timedelta(), timedelta(days=7, seconds=1)):
+    for keep in ("60", True, timedelta(), timedelta(days=7, seconds=1)):
         with pytest.raises(ConfigurationError, match="keep_result"):
             sim.jobs.task("t", keep_result=keep)
     sim.jobs.task("t", keep_result=timedelta(days=7))

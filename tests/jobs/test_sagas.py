@@ -451,7 +451,7 @@ async def of_two(job, order): ...
         (Saga("place", Order), {}, ConfigurationError, "has no steps"),
         (Shop().saga(), {"retry": RetryPolicy.forever()}, ConfigurationError, "a limit of attempts"),
         (Shop().saga(), {"max_age": HOUR}, (ConfigurationError, TypeError), "max_age"),
-        (Shop().saga(), {"timeout": 5}, ConfigurationError, "timeout"),
+        (Shop().saga(), {"timeout": True}, ConfigurationError, "timeout"),
         (Shop().saga(["x" * 91]), {}, JobRefusedError, "90 characters"),
         (Shop().saga(map(str, range(301))), {}, TaskDefinitionError, "more than 300 steps"),
         (Saga("place", Order).step("a", unresolvable), {}, TaskDefinitionError, "cannot record step 'a'"),

@@ -127,7 +127,7 @@ def test_two_tasks_with_one_name_are_refused():
 @pytest.mark.parametrize(
     ("options", "error", "says"),
     [
-        ({"delay": 5}, ConfigurationError, "timedelta"),
+        ({"delay": True}, ConfigurationError, "timedelta"),
         ({"delay": -timedelta(seconds=1)}, ConfigurationError, "zero or more"),
         ({"delay": timedelta(days=4_000)}, JobRefusedError, "ten years"),
         ({"run_at": datetime(2027, 1, 1)}, ConfigurationError, "time zone"),
@@ -285,7 +285,7 @@ async def test_an_error_that_no_retry_repairs_is_named_in_the_policy(jobs):
 
 @pytest.mark.parametrize(
     ("arguments", "reason"),
-    [(("fatl",), "Failure.FATAL"), (("throttled", 5), "retry_after"), (("throttled", -LIMIT), "retry_after")],
+    [(("fatl",), "Failure.FATAL"), (("throttled", "5"), "retry_after"), (("throttled", -LIMIT), "retry_after")],
 )
 def test_a_failure_of_an_unknown_kind_or_with_a_wrong_wait_is_refused(arguments, reason):
     with pytest.raises(ConfigurationError, match=reason):

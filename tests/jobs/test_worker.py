@@ -328,7 +328,8 @@ async def test_concurrency_changes_while_it_works(sim):
         {"stop_grace": timedelta(seconds=20)},
         {"on_heartbeat_lost": "stop"},
         {"poll": timedelta()},
-        {"drain": 20},
+        {"drain": "20"},
+        {"heartbeat": 30},
     ],
 )
 def test_bad_options_of_a_worker_are_refused(jobs, options):

@@ -336,7 +336,7 @@ async def test_two_runs_share_a_queue_and_lose_and_double_nothing(mq: AceMQ, que
         (lambda replay: replay.at_rate(float("nan")), "per_second=nan"),
         (lambda replay: replay.until(timedelta()), "more than zero"),
         (lambda replay: replay.until(datetime(2027, 1, 1)), "is naive"),
-        (lambda replay: replay.until(5), "must be a timedelta"),
+        (lambda replay: replay.until("5"), "must be a timedelta"),
         (lambda replay: replay.reporting(print, every=0), "every=0"),
         (lambda replay: replay.reporting(None), "must be a function"),
         (lambda replay: replay.where("error~timeout"), "takes a function"),

@@ -386,7 +386,7 @@ async def test_too_many_at_once_are_refused_before_anything_is_sent(
     ("options", "error", "match"),
     [
         ({"timeout": timedelta()}, ConfigurationError, "timeout"),
-        ({"timeout": 5}, ConfigurationError, "timedelta"),
+        ({"timeout": True}, ConfigurationError, "timedelta"),
         ({"reply_to": "x"}, TypeError, "reply_to"),
         ({"correlation_id": "x"}, TypeError, "correlation_id"),
         ({"delay": SECOND}, TypeError, "delay"),

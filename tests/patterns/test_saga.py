@@ -352,7 +352,7 @@ def any_saga() -> Any:
         (lambda: any_saga().step("a", nothing, timeout=timedelta()), "timeout"),
         (lambda: any_saga().step("a", nothing).undo(nothing, attempts=0), "attempts"),
         (lambda: any_saga().step("a", nothing).undo(nothing, delay=timedelta(seconds=-1)), "delay"),
-        (lambda: any_saga().step("a", nothing).undo(nothing, timeout=3), "timeout"),
+        (lambda: any_saga().step("a", nothing).undo(nothing, timeout=True), "timeout"),
     ],
 )
 def test_bad_input_is_refused_when_it_is_described(build: Any, match: str) -> None:

@@ -135,13 +135,13 @@ async def test_headers_arrive_where_the_delay_is_native_and_are_refused_on_rabbi
     ("call", "error", "match"),
     [
         (lambda later: later.after(timedelta(seconds=-1), "", "q", 1), ConfigurationError, "delay"),
-        (lambda later: later.after(5, "", "q", 1), ConfigurationError, "timedelta"),
+        (lambda later: later.after("5", "", "q", 1), ConfigurationError, "timedelta"),
         (lambda later: later.after(timedelta.max, "", "q", 1), ConfigurationError, "days"),
         (lambda later: later.after(SECOND, "", "", 1), ConfigurationError, "queue name"),
         (lambda later: later.after(SECOND, "", "q", 1, priority=3), TypeError, "priority"),
         (lambda later: later.after(SECOND, "", "q", object()), acemq.EncodeError, "object"),
     ],
-    ids=["negative", "no timedelta", "for ever", "nowhere", "unknown option", "no payload"],
+    ids=["negative", "text", "for ever", "nowhere", "unknown option", "no payload"],
 )
 async def test_bad_input_is_refused_at_the_call(mq: AceMQ, call: Any, error: type[Exception], match: str) -> None:
     async with mq.scheduler() as later:

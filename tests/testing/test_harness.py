@@ -294,7 +294,7 @@ class Row(TypedDict):
 
 MISTAKES: dict[str, tuple[Callable[[MessageHarness], Any], str]] = {
     "a clock that starts at text": (lambda h: MessageHarness(at="2027-01-01"), "at='2027-01-01' must be a datetime"),
-    "seconds to advance": (lambda h: h.advance(5), r"by=5 must be a timedelta"),
+    "text to advance": (lambda h: h.advance("5"), r"by='5' must be a timedelta"),
     "advance without end": (lambda h: h.advance(timedelta.max), "past the year 9999"),
     "published by number": (lambda h: h.published(5), "payload=5 must be one class"),
     "published by either class": (lambda h: h.published(Order | Invoice), "must be one class"),

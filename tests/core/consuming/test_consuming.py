@@ -199,7 +199,7 @@ async def test_a_handler_or_class_of_the_wrong_shape_is_refused_at_the_call(
         ({"prefetch": 0}, "prefetch"),
         ({"concurrency": 10, "prefetch": 5}, "prefetch=5"),
         ({"handler_timeout": timedelta()}, "handler_timeout"),
-        ({"handler_timeout": 5}, "timedelta"),
+        ({"handler_timeout": True}, "timedelta"),
         ({"max_deliveries": 0}, "max_deliveries"),
         ({"expired": "keep"}, "expired"),
     ],

@@ -317,7 +317,7 @@ async def test_a_priority_queue_delivers_nine_before_one_and_an_expired_message_
     [
         ({"version": 0}, "version"),
         ({"timeout": timedelta(seconds=-1)}, "timeout"),
-        ({"timeout": 5}, "timedelta"),
+        ({"timeout": True}, "timedelta"),
         ({"expires_in": timedelta()}, "expires_in"),
         ({"delay": timedelta(seconds=-1)}, "delay"),
         ({"message_id": "x" * 256}, "message_id"),

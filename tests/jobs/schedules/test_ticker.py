@@ -54,7 +54,7 @@ def note(sim, ran):
         ({"misfire": Misfire.ALL}, "overlap=Overlap.ALLOW"),
         ({"scope": "host"}, "cluster, node"),
         ({"window": 31 * DAY + timedelta.resolution}, "at most 31 days"),
-        ({"tolerance": 60, "version": 0}, "must be a timedelta.*1 or more"),
+        ({"tolerance": "60", "version": 0}, "must be a timedelta.*1 or more"),
         ({"node_timeout": timedelta()}, "more than zero"),
         ({"enabled": "no"}, "must be a bool"),
     ],

@@ -235,7 +235,7 @@ async def test_first_entry_after_next_is_not_lost_by_a_restart(h):
         ({"prefetch": 70_000}, "65,535"),
         ({"attempts": 0}, "attempts=0"),
         ({"save_every": "5"}, "save_every='5'"),
-        ({"delay": 3}, "timedelta"),
+        ({"delay": True}, "timedelta"),
         ({"delay": timedelta(hours=1), "attempts": 2}, "holding a delivery"),
         ({"start": 5}, "must be a From"),
         ({"on_failure": "skip"}, "StreamFailure.SKIP"),

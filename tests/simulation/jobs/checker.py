@@ -323,7 +323,7 @@ def one_job_of_a_key_does_the_work(scenario, history):
     jobs/guide.md: "Effects outside the store's database can happen twice: after a crash or a timeout"
     jobs/results.md: "A duplicate by idempotency key gets the first job's result, if that is still kept."
     jobs/guide.md: "While a job of this task holds the key, nothing is stored, and the handle's `was_new` is `False`."
-    jobs/guide.md: "The key is free again at `Until.STARTED`, at `Until.DONE`, or a `timedelta` after the enqueue."
+    jobs/guide.md: "The key is free again at `Until.STARTED`, at `Until.DONE`, or a duration after the enqueue."
     jobs/guide.md: "With `idempotency=`, first deploy the new name as an alias, or old workers repeat work."
     jobs/guide.md: "keep the old name in `aliases=` until its jobs and idempotency keys are gone."
     """

@@ -257,8 +257,8 @@ class Options(WithHarness):
             task_options(process=True)(pack)
         with pytest.raises(TypeError, match="'retries'; known: "):
             task_options(retries=3)
-        with pytest.raises(InvalidTask, match=r"no_task: timeout=30 must be a timedelta"):
-            task(task_options(timeout=30)(tasks.no_task))
+        with pytest.raises(InvalidTask, match=r"no_task: timeout=True must be a timedelta"):
+            task(task_options(timeout=True)(tasks.no_task))
         with pytest.raises(ConfigurationError, match="decorate its function with @task"):
             schedule("wrong", "* * * * *", tasks.no_task)
         with pytest.raises(TypeError, match="missing"):
