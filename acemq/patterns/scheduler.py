@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from acemq._util.aio import Closable, Opening
 from acemq._util.checks import check_option_names
 from acemq.core.ack import Ack
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import AnyCodec
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.consuming import INTERNAL_RETRY_DELAY, Consumer, DrainResult
@@ -40,7 +40,7 @@ class ScheduleOptions(TypedDict, total=False):
     """Writes the payload. Default: the codec of the connection."""
     content_type: str
     """Selects one of several codecs. For `bytes` it is only a label."""
-    timeout: timedelta
+    timeout: Duration
     """Time limit of the call. Default: `publish_timeout` of the connection."""
     headers: Mapping[str, HeaderValue]
     """Headers of your application. This and the options below do not work on RabbitMQ."""
@@ -105,14 +105,14 @@ class Scheduler(Closable):
         return self
 
     async def after(
-        self, delay: timedelta, exchange: str, routing_key: str, payload: object, **options: Unpack[ScheduleOptions]
+        self, delay: Duration, exchange: str, routing_key: str, payload: object, **options: Unpack[ScheduleOptions]
     ) -> Scheduled:
         """Publish a message after `delay`. Return once the broker has stored it.
 
         Raises as a publish does. The destination is not checked before the message is due.
         """
         if type(delay) is not timedelta or delay < _ZERO:
-            check_duration("delay", delay, zero=True)
+            delay = check_duration("delay", delay, zero=True)
         delays.check_max_delay(delay)
         due = self._runtime.clock.now() + delay
         return await self._schedule(due, delay, exchange, routing_key, payload, options)
@@ -130,7 +130,7 @@ class Scheduler(Closable):
             moment, delay = now, _ZERO
         return await self._schedule(moment, delay, exchange, routing_key, payload, options)
 
-    async def close(self, timeout: timedelta | None = None) -> DrainResult:
+    async def close(self, timeout: Duration | None = None) -> DrainResult:
         """Stop forwarding messages, and finish those under way. Idempotent, bounded by `timeout`."""
         self._is_closed = True
         return DrainResult() if self._consumer is None else await self._consumer.drain(timeout)

@@ -10,7 +10,7 @@ from acemq._util.checks import check_option_names
 from acemq.core.codec import AnyCodec
 from acemq.core.envelope import Envelope
 from acemq.core.message import current_message
-from acemq.core.publishing.options import PUBLISH_OPTIONS, PublishOptions, with_envelope
+from acemq.core.publishing.options import PUBLISH_OPTIONS, PublishOptions, delay_of, with_envelope
 from acemq.errors import ConfigurationError
 
 
@@ -74,7 +74,7 @@ class Draft:
 
     @property
     def delay(self) -> timedelta | None:
-        return self._options.get("delay")
+        return delay_of(self._options)
 
     def complete(self, envelope: Callable[[str, PublishOptions], Envelope], codec: AnyCodec) -> None:
         """Fill in what the connection decides. Refuses options that contradict each other."""

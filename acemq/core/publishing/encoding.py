@@ -9,14 +9,14 @@ from typing import Any, cast
 
 from acemq._util.checks import check_option_names
 from acemq.core import headers as h
-from acemq.core.clock import SYSTEM, Clock, check_duration
+from acemq.core.clock import SYSTEM, Clock, Duration, check_duration, optional_duration
 from acemq.core.codec import Codecs
 from acemq.core.envelope import MAX_EPOCH_MS, Envelope, new_id, to_millis, write
 from acemq.core.headers import Headers, HeaderValue
 from acemq.core.message import Message, current_message
 from acemq.core.publishing import delay_queues, delays
 from acemq.core.publishing.delays import DelayMethod
-from acemq.core.publishing.options import ENVELOPE_FIELDS, PUBLISH_OPTIONS, PublishOptions
+from acemq.core.publishing.options import ENVELOPE_FIELDS, PUBLISH_OPTIONS, PublishOptions, delay_of
 from acemq.core.topology import SCHEDULE_QUEUE, check_key, check_name, lane_queues_of
 from acemq.core.topology.names import MAX_NAME_BYTES
 from acemq.core.transport import AmqpProperties, Capabilities, Outgoing, Transport
@@ -129,12 +129,12 @@ class Encoder:
     ) -> Outgoing:
         method = self.check_options(exchange, routing_key, options)
         body, content_type = encoded or self.codecs_of(options).write(payload, options.get("content_type"))
-        delay = options.get("delay") or None
+        delay = delay_of(options) or None
         if method is DelayMethod.DELAY_QUEUES and delay is not None:
             return self._into_delay_queue(exchange, routing_key, delay, body, content_type)
         headers: Headers = self._build_headers(routing_key, options)
         identity = str(headers[h.ID])
-        expires_in = options.get("expires_in")
+        expires_in = optional_duration("expires_in", options.get("expires_in"))
         if expires_in is not None:
             now_ms = self._now_ms()
             expires_at = now_ms + expires_in // _MILLISECOND
@@ -232,7 +232,7 @@ class Encoder:
             advice = "" if exchange else _priority_advice(routing_key, priority)
             where = can.transport if exchange else f"queue {routing_key!r} on {can.transport}"
             raise CapabilityError(where, levels, f"priority={priority}", advice)
-        delay = options.get("delay")
+        delay = delay_of(options)
         method = (
             delays.choose_delay_method(exchange, delay, can, self._control_queue_capabilities)
             if delay
@@ -252,11 +252,11 @@ class Encoder:
             can.transport, "notification of unroutable messages", "mandatory=True", "Publish with mandatory=False"
         )
 
-    def delay_method(self, exchange: str, routing_key: str, delay: timedelta | None) -> DelayMethod | None:
+    def delay_method(self, exchange: str, routing_key: str, delay: Duration | None) -> DelayMethod | None:
         """Return how such a delay is kept. `None`: it is not possible. No I/O."""
         if not delay:
             return DelayMethod.NATIVE
-        check_duration("delay", delay, zero=True)
+        delay = check_duration("delay", delay, zero=True)
         return delays.choose_delay_method(
             exchange, delay, self.capabilities_of(exchange, routing_key), self._control_queue_capabilities
         )

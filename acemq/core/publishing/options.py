@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from datetime import timedelta
 from typing import TypedDict, cast
 
+from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import AnyCodec
 from acemq.core.envelope import Envelope
 from acemq.core.headers import HeaderValue
@@ -40,23 +41,31 @@ class PublishOptions(TypedDict, total=False):
     """Raise `UnroutableError` if no queue accepts the message. Default: true."""
     priority: int
     """Priority from 0 to 255, below the number of levels of the queue. With priority lanes: 0 low, 1 normal, 2 high."""
-    expires_in: timedelta
+    expires_in: Duration
     """Time after which the message is no longer handled. Must be longer than `delay`."""
-    delay: timedelta
+    delay: Duration
     """Time before the delivery. On RabbitMQ, a scheduler must be open, and the delivered message has a new envelope."""
     reply_to: str
     """Queue for the reply."""
     ordering_key: str
     """Key of the order, for queues that are declared with `ordered`."""
     transaction: object
-    """On a database: your session or connection. The message is sent when your transaction is committed."""
-    timeout: timedelta
+    """If the broker is your database: your session or connection, whose commit sends it. Otherwise use an outbox."""
+    timeout: Duration
     """Longest wait for the connection and the confirm. Default: `publish_timeout` of the connection."""
 
 
 PUBLISH_OPTIONS = frozenset(PublishOptions.__annotations__)
 ENVELOPE_FIELDS = ("headers", "message_id", "type", "version", "correlation_id", "causation_id", "claim")
 _ENVELOPE_OPTIONS = frozenset((*ENVELOPE_FIELDS, "envelope"))
+
+
+def delay_of(options: PublishOptions) -> timedelta | None:
+    return check_duration("delay", options["delay"], zero=True) if "delay" in options else None
+
+
+def timeout_of(options: PublishOptions, default: timedelta) -> timedelta:
+    return check_duration("timeout", options["timeout"]) if "timeout" in options else default
 
 
 def with_envelope(envelope: Envelope, options: PublishOptions | None = None) -> PublishOptions:

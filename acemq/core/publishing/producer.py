@@ -17,7 +17,7 @@ from opentelemetry.trace import Span
 from acemq._util.aio import OwnLoop
 from acemq.core import headers as h
 from acemq.core import transport as port
-from acemq.core.clock import SYSTEM, Clock, check_duration
+from acemq.core.clock import SYSTEM, Clock, Duration, check_duration
 from acemq.core.codec import Codecs
 from acemq.core.headers import HeaderValue
 from acemq.core.publishing import delays
@@ -27,7 +27,7 @@ from acemq.core.publishing.encoding import Encoder, check_destination, check_pri
 from acemq.core.publishing.gate import PAUSED_TEXT, Gate, WhenBlocked
 from acemq.core.publishing.lane_cache import LaneCache
 from acemq.core.publishing.missing_queues import MissingQueues
-from acemq.core.publishing.options import PublishOptions
+from acemq.core.publishing.options import PublishOptions, timeout_of
 from acemq.core.publishing.permits import Permits
 from acemq.core.publishing.public_errors import publish_error
 from acemq.core.telemetry import Telemetry, end_span, within_span
@@ -145,10 +145,9 @@ class Producer:
         self._check_usable()
         if self.hold is not None:
             await self.wait_for_start(options)
-        within = options.get("timeout", self.timeout) if options else self.timeout
+        within = timeout_of(options, self.timeout) if options else self.timeout
         transaction = self._check_transaction(options) if options and "transaction" in options else None
         if self.chain is not None or self.encoder.codecs_of(options).is_async:
-            check_duration("timeout", within)
             draft = build_draft(exchange, routing_key, payload, options)
             return await self._publish_draft(draft, within, internal, transaction)
         if options and ("priority" in options or "delay" in options):
@@ -189,7 +188,7 @@ class Producer:
             raise ConfigurationError(
                 "message_id and envelope belong to one message; publish_many gives each its own id"
             )
-        within = options.get("timeout", self.timeout) if options else self.timeout
+        within = timeout_of(options, self.timeout) if options else self.timeout
         if options and "transaction" in options:
             return await self._publish_many_in_transaction(
                 self._check_transaction(options), exchange, routing_key, payloads, options
@@ -264,7 +263,7 @@ class Producer:
                 except AcemqError as error:
                     results.append(error)
             return receipts_or_raise(results)
-        within = options.get("timeout", self.timeout)
+        within = timeout_of(options, self.timeout)
         routing_key, options = await self._choose_queue(exchange, routing_key, options, within)
         drafts = self.encoder.encode_many(exchange, routing_key, payloads, options)
         while window := _next_window(drafts, MAX_WINDOW_MESSAGES):
@@ -327,7 +326,8 @@ class Producer:
             raise ConfigurationError("transaction=None is not a transaction; leave the option out to send without one")
         can = self._transport.capabilities
         if not can.transactions:
-            raise CapabilityError(can.transport, "transactions with a database", "transaction", "Use the outbox")
+            advice = "Use the outbox: await outbox.bind(session).send(destination, payload)"
+            raise CapabilityError(can.transport, "transactions with a database", "transaction", advice)
         return transaction
 
     async def _take_permits(self, most: int, within: timedelta, to: str) -> tuple[int, AcemqError | None]:
@@ -390,7 +390,7 @@ class Producer:
 
     # Drafts, for hooks and for batches with several destinations
 
-    async def publish_batch(self, messages: Iterable[Draft], timeout: timedelta | None = None) -> list[Receipt]:
+    async def publish_batch(self, messages: Iterable[Draft], timeout: Duration | None = None) -> list[Receipt]:
         """Publish drafts like `publish_many`. If a hook or the codec refuses one, the others are still published."""
         self._check_usable()
         _check_payloads("messages", messages)

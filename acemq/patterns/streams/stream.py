@@ -105,7 +105,7 @@ class Stream(Generic[T]):
         """
         check_reader(handler, self._payload, options)
         runtime, store = self._runtime, options.get("offsets")
-        policy = RetryPolicy.fixed(options.get("attempts", 1), options.get("delay", timedelta(seconds=1)))
+        policy = RetryPolicy.fixed(options.get("attempts", 1), _delay_of(options))
         consuming: ConsumeOptions = {
             "concurrency": 1,
             "prefetch": options.get("prefetch", 100),
@@ -149,7 +149,7 @@ def check_reader(handler: Handler[Any], payload: Payload[Any], options: ReadOpti
     check_option_names("read", given, ReadOptions.__annotations__)
     for option in given.keys() & {"prefetch", "attempts", "save_every"}:
         check_count(option, given[option])
-    check_duration("delay", given.get("delay", timedelta()), zero=True)
+    _delay_of(options)
     if not isinstance(start := given.get("start", From.next()), From):
         raise ConfigurationError(f"start={start!r} must be a From, such as From.first() or From.offset(42)")
     if not isinstance(on_failure := given.get("on_failure", StreamFailure.STOP), StreamFailure):
@@ -157,6 +157,10 @@ def check_reader(handler: Handler[Any], payload: Payload[Any], options: ReadOpti
     store = given.get("offsets")
     if store is not None and (isinstance(store, type) or not implements(store, OffsetStore)):
         raise ConfigurationError(f"offsets= must be a store such as DbOffsetStore(…), not {type(store).__name__}")
+
+
+def _delay_of(options: ReadOptions) -> timedelta:
+    return check_duration("delay", options.get("delay", 1), zero=True)
 
 
 def check_own_offsets(stream: str, store: OffsetStore | None, of_others: Iterable[OffsetStore | None]) -> None:
