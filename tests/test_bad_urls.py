@@ -2,7 +2,7 @@
 
 import pytest
 
-from acemq import ConfigurationError
+from acemq import App, ConfigurationError, Jobs
 from acemq.core.transport_registry import transport_for
 from acemq.stores.sql import DbOutboxStore
 from acemq.stores.sql.source import EngineSource
@@ -50,6 +50,26 @@ def test_a_store_refuses_what_its_driver_cannot_read(url, reason):
     with pytest.raises(ConfigurationError, match=reason) as refusal:
         DbOutboxStore(url)
     assert "s3same" not in str(refusal.value)
+
+
+@pytest.mark.parametrize("comment", ["  # checked", "\t#checked", " #", " # ask amy@example.com, see a/b"])
+@pytest.mark.parametrize("url", ["sqlite:///shop.db", "postgresql://amy:s3same@localhost/shop", "redis://localhost"])
+@pytest.mark.parametrize("read", [transport_for, DbOutboxStore, Jobs])
+def test_the_comment_of_an_env_file_is_refused(read, url, comment):
+    with pytest.raises(ConfigurationError, match="the URL ends with a comment") as refusal:
+        read(url + comment)
+    assert "s3same" not in str(refusal.value)
+
+
+@pytest.mark.parametrize("url", ["sqlite:///shop #2/a.db", "sqlite:///a#2.db", "postgresql://amy:a #b@localhost/shop"])
+def test_a_hash_in_a_folder_or_password_is_not_a_comment(url):
+    transport_for(url)
+
+
+async def test_the_error_names_the_variable_that_has_a_comment(monkeypatch):
+    monkeypatch.setenv("ACEMQ_URL", "sqlite:///messages.db  # checked")
+    with pytest.raises(ConfigurationError, match=r"^ACEMQ_URL ends with a comment"):
+        await App().run()
 
 
 def test_a_command_refuses_a_scheme_with_two_drivers():

@@ -1,7 +1,11 @@
-"""Reads the parts that all URLs share: scheme, host, credentials, and keys that are options of `connect()`."""
+"""Reads the parts that all URLs share: scheme, host, credentials, and keys that are options of `connect()`.
+
+Variables of the environment are read here, too, as a .env file can spoil them in the same way.
+"""
 
 from __future__ import annotations
 
+import os
 import re
 from urllib.parse import parse_qsl
 
@@ -17,6 +21,8 @@ _LOGIN = re.compile(r"\A[^/?]*@")
 _SECRET_IN_QUERY = re.compile(r"([?&][\w-]*password=)[^&\s]*", re.IGNORECASE)
 _MISPLACED_KEY = re.compile(r"[^?]*(?:[&;]|\?.*[?;])((?:tls|ssl|sentinel)_[a-z_]+|\w*password)=", re.DOTALL)
 """Such a key would be ignored as a part of a name or a value, and errors would show its password."""
+_COMMENT = re.compile(r"\s#(\s|[^@/]*\Z)")
+"""A '#' after a space may also be in a password or in the name of a folder."""
 _NUMBER = re.compile(r"[0-9]{1,100}")
 """`int` also reads signs and the digits of other scripts, and raises for thousands of digits."""
 
@@ -46,6 +52,7 @@ def read_scheme(url: object) -> tuple[str, str]:
             f"the URL begins with {what}, not with its scheme; remove that, and what closes it. Some tools pass on the "
             "quotes of a .env file"
         )
+    _refuse_comment("the URL", rest)
     # The last '@' may end the login, or be a part of a password in the query.
     if misplaced := _MISPLACED_KEY.match(rest.rpartition("@")[2]) or _MISPLACED_KEY.match(_LOGIN.sub("", rest)):
         raise ConfigurationError(
@@ -53,6 +60,21 @@ def read_scheme(url: object) -> tuple[str, str]:
         )
     name, plus, driver = scheme.partition("+")
     return _SCHEME_ALIASES.get(name, name) + plus + driver, rest
+
+
+def read_variable(name: str) -> str:
+    """Return a variable of the environment, or an empty text. Refuses a value that ends with a comment."""
+    value = os.environ.get(name, "")
+    _refuse_comment(name, value)
+    return value
+
+
+def _refuse_comment(what: str, text: str) -> None:
+    if _COMMENT.search(text):
+        raise ConfigurationError(
+            f"{what} ends with a comment, which begins at ' #'; put that on a line of its own. Some tools, such as "
+            "`docker --env-file`, pass on the comments of a .env file"
+        )
 
 
 def without_secrets(text: str) -> str:

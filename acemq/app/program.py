@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import inspect
 import logging
-import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from datetime import timedelta
 from functools import cached_property
@@ -14,9 +13,11 @@ from typing import TYPE_CHECKING, Any, TypeAlias, cast
 import msgspec
 
 from acemq._util.aio import Opening
+from acemq._util.urls import read_variable
 from acemq.app.no_broker import NO_BROKER_URL
 from acemq.app.parts import HandlerPart, Input, Part, RelayPart
 from acemq.app.supervisor import Run
+from acemq.core.clock import check_duration
 from acemq.core.connection import runtime_of
 from acemq.core.connection.options import CLOSE_TIMEOUT, ConnectOptions, Control, check_control
 from acemq.core.consuming.shutdown import DrainResult
@@ -46,9 +47,13 @@ class JobWork(msgspec.Struct, frozen=True):
     queues: tuple[str, ...]
     options: WorkerOptions
 
+    @property
+    def drain(self) -> timedelta | None:
+        return check_duration("drain", self.options["drain"]) if "drain" in self.options else None
+
     def opening(self, limit: timedelta) -> Opening[Worker]:
         """Make its worker, for an `App` that stops within `limit`."""
-        if (drain := self.options.get("drain", limit)) > limit:
+        if (drain := self.drain or limit) > limit:
             text = "drain=%s is longer than close_timeout=%s, which limits the stop; raise close_timeout or remove it"
             log.warning(text, drain, limit)
         options: WorkerOptions = {"drain": min(max(limit, CLOSE_TIMEOUT), _LONGEST_DRAIN), **self.options}
@@ -149,9 +154,9 @@ class Program:
         `consume` and `wait` are those of `App.lifespan`.
         """
         options = cast("ConnectOptions", {**self.options})
-        drains = [each.options.get("drain", CLOSE_TIMEOUT) for each in self.workers if consume]
+        drains = [each.drain or CLOSE_TIMEOUT for each in self.workers if consume]
         limit = options["close_timeout"] = close_timeout or options.get("close_timeout", max([CLOSE_TIMEOUT, *drains]))
-        url = url or self.url or os.environ.get(URL_VARIABLE) or NO_BROKER_URL
+        url = url or self.url or read_variable(URL_VARIABLE) or NO_BROKER_URL
         if url != NO_BROKER_URL:
             mq = connection_to(url, options, wait=wait)
             may_consume = consume and bool(self.parts or self.services or self.start_hooks)
@@ -235,7 +240,7 @@ def _place(function: Any) -> str:
 
 def control_of(options: ConnectOptions, transport: str, *, consumes: bool) -> Control:
     """The variable overrides the program, so that an operator needs a restart and no new build."""
-    if text := os.environ.get(CONTROL_VARIABLE):
+    if text := read_variable(CONTROL_VARIABLE):
         return check_control(CONTROL_VARIABLE, text)
     # On AWS, each process would cost a queue.
     is_default = consumes and options.get("topology") is not TopologyMode.NONE and transport != "aws"

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import os
 from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack, suppress
 from functools import partial
@@ -14,6 +13,7 @@ import typer
 from msgspec.structs import replace
 
 from acemq._util.aio import run_to_end
+from acemq._util.urls import read_variable
 from acemq.cli.command import command
 from acemq.cli.jobs.access import By, operator
 from acemq.cli.logs import TEXT_FORMAT, PrintableFormatter
@@ -69,7 +69,7 @@ def serve_deck(
 
 
 def _shared_token(host: str) -> str | None:
-    token = os.environ.get(TOKEN_VARIABLE, "").strip()
+    token = read_variable(TOKEN_VARIABLE).strip()
     if not token and host in LOCAL_HOSTS:
         return None
     if len(token) < MIN_TOKEN_CHARACTERS:

@@ -8,7 +8,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import NamedTuple, cast
 
-from acemq._util.urls import without_secrets
+from acemq._util.urls import read_variable, without_secrets
 from acemq.core.topology import Topology
 from acemq.core.transport_registry import is_database
 from acemq.errors import ConfigurationError
@@ -18,15 +18,15 @@ DATABASE_VARIABLE, JOBS_VARIABLE = "ACEMQ_DATABASE_URL", "ACEMQ_JOBS_URL"
 
 
 def named_broker_url() -> str | None:
-    return os.environ.get(URL_VARIABLE) or _project_setting("url")
+    return read_variable(URL_VARIABLE) or _project_setting("url")
 
 
 def _named_jobs_url() -> str | None:
-    return os.environ.get(JOBS_VARIABLE) or _project_setting("jobs")
+    return read_variable(JOBS_VARIABLE) or _project_setting("jobs")
 
 
 def named_database_url() -> str | None:
-    return os.environ.get(DATABASE_VARIABLE) or _project_setting("database")
+    return read_variable(DATABASE_VARIABLE) or _project_setting("database")
 
 
 def broker_url(option: str | None, *, creates_tables: bool = False) -> str:
@@ -94,7 +94,7 @@ def find_topology(option: str | None) -> Topology | None:
 
     `None`: not given.
     """
-    where = option or os.environ.get(TOPOLOGY_VARIABLE) or _project_setting("topology")
+    where = option or read_variable(TOPOLOGY_VARIABLE) or _project_setting("topology")
     return _load_topology(where) if where else None
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import getpass
-import os
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
@@ -12,6 +11,7 @@ from typing import Annotated, TypeVar
 
 import typer
 
+from acemq._util.urls import read_variable
 from acemq.cli.options import TEN_SECONDS, Json, Timeout, Wide
 from acemq.cli.output import Output
 from acemq.cli.programs import load_app_or_jobs
@@ -127,6 +127,6 @@ def job_store_named(url: str, prefix: str, schema: str | None, may_be_new: bool 
 def operator(by: str | None) -> Actor:
     """Return the person who runs the command, for the audit."""
     try:
-        return actor_of(Actor(by=by or os.environ.get("ACEMQ_OPERATOR") or getpass.getuser(), via="cli"))
+        return actor_of(Actor(by=by or read_variable("ACEMQ_OPERATOR") or getpass.getuser(), via="cli"))
     except (KeyError, OSError):  # a container without users
         return Actor(by="unknown", via="cli")
