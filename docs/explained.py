@@ -159,8 +159,8 @@ DIAGNOSTICS = {
         "warning",
         "A worker runs a schedule that only another build or program declares. Remove it if it is obsolete.",
     ),
-    telemetry.JOB_WORKER_STARTED: ("info", "A worker has begun to fetch jobs."),
-    telemetry.JOB_WORKER_STOPPED: ("info", "A worker has drained."),
+    telemetry.JOB_WORKER_STARTED: ("info", "A worker has begun to fetch jobs. The log has it at level DEBUG."),
+    telemetry.JOB_WORKER_STOPPED: ("info", "A worker has drained. The log has it at level DEBUG."),
     telemetry.MOVE_FAILED: (
         "error",
         "A copy was not confirmed, so the original stays in its queue and is tried again. See"

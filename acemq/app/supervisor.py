@@ -9,16 +9,18 @@ from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, 
 from contextlib import asynccontextmanager, contextmanager
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, cast
+from weakref import WeakSet
 
 from acemq._util.aio import Deadline, is_cancelled, wait_until_done
 from acemq._util.urls import without_secrets
 from acemq.app.no_broker import NoBroker
 from acemq.app.parts import Started
 from acemq.core.connection import opening, runtime_of
-from acemq.core.connection.workers import drain_workers
+from acemq.core.connection.workers import AttachedWorker, drain_workers
 from acemq.core.consuming.any_consumer import AnyConsumer
+from acemq.core.consuming.message_stream import MessageStream
 from acemq.core.consuming.shutdown import DrainResult, Stage
-from acemq.core.message import callable_name
+from acemq.core.message import callable_name, is_in_handler
 from acemq.core.reasons import reason_text
 from acemq.core.telemetry import own_traceback
 from acemq.core.topology.names import ordered_queue_of
@@ -65,7 +67,10 @@ class Run:
         self._program, self._runtime, self._consume, self._wait = program, runtime_of(mq), consume, wait
         self._runs_jobs = runs_jobs
         self._parts: list[tuple[Stage, Started]] = []
-        self._consumers: list[AnyConsumer] = []
+        self._consumers: WeakSet[AnyConsumer] = WeakSet()
+        """Those of the parts, services and hooks. They stop before the services end."""
+        self._workers_of_services: WeakSet[AttachedWorker] = WeakSet()
+        self._runtime.consumers.on_add, self._runtime.scope_rules.on_worker = self._adopt, self._adopt_worker
         self.workers: list[Worker] = []
         self._services: list[_Service] = []
         self._are_start_hooks_done = self._ran_out_of_time = False
@@ -134,10 +139,12 @@ class Run:
         self._deadline_of_handlers.within(of_handlers)
         self._deadline_of_tasks.within(of_handlers)
         self._runtime.limit_stops(limit)
-        for consumer in self._consumers:
-            consumer.within(of_handlers)
-        for worker in self.workers:
-            worker.within(of_handlers)
+        for each in (*self._consumers, *self._all_workers):
+            each.within(of_handlers)
+
+    @property
+    def _all_workers(self) -> set[AttachedWorker]:
+        return {*self.workers, *self._workers_of_services, *self._runtime.workers}
 
     # Starting
 
@@ -185,9 +192,9 @@ class Run:
         private = [each.source for each in self._program.handlers if each.is_private]
         asked = dict.fromkeys(rules.end_start())  # an ordered queue stands for its partitions
         sources = ", ".join([*(each for each in asked if ordered_queue_of(each) not in asked), *private])
-        log.info(
-            "%s has started%s", self._program.name, f" and consumes {sources}" if sources and self._consume else ""
-        )
+        consumes = f" and consumes {sources}" if sources and self._consume else ""
+        works = "".join(f"; worker {each.id} works on {', '.join(each.queues)}" for each in self.workers)
+        log.info("%s has started%s%s", self._program.name, consumes, works)
 
     async def _start_services(self) -> None:
         program, mq = self._program, self.mq
@@ -209,9 +216,16 @@ class Run:
                 await part.declare(self.mq)
             for part in self._program.parts if self._consume else ():
                 if (fetching := part.opening(self.mq)) is not None:
-                    before = set(self._runtime.consumers)
                     self._parts.append((part.stage, await fetching))
-                    self._consumers += [each for each in self._runtime.consumers if each not in before]
+
+    def _adopt(self, consumer: AnyConsumer) -> None:
+        """Running handlers and the end of a service may need replies. A handler also needs what it has opened."""
+        if self._runtime.scope_rules.are_in_force and not is_in_handler() and consumer.stage < Stage.ANSWERS:
+            self._consumers.add(consumer)
+
+    def _adopt_worker(self, worker: AttachedWorker) -> None:
+        if asyncio.get_running_loop() is self.loop and not is_in_handler():
+            self._workers_of_services.add(worker)
 
     async def _start_workers(self) -> None:
         if self._consume and self._runs_jobs:
@@ -272,11 +286,12 @@ class Run:
             return DrainResult()
         consumers = tuple(self._runtime.consumers)  # those of services, too
         log.info("%s stops, within %.0f s", self._program.name, self._deadline.left.total_seconds())
-        workers = {*self.workers, *self._runtime.workers}
+        workers = self._all_workers
         try:
+            for ordered in self._runtime.consumers.ordered_queues.values():
+                ordered.pause()  # with `sharing`, it would take further partitions
             for stage in Stage:
-                stops = [part.drain(self._deadline_of_handlers.left) for at, part in self._parts if at is stage]
-                await asyncio.gather(*stops, drain_workers(self.workers), return_exceptions=True)
+                await self._drain(stage)
             await self._wait_for_tasks_of_handlers()
             for service in reversed(self._services):
                 service.leave()
@@ -302,6 +317,16 @@ class Run:
             self._program.name, drained.handled, drained.given_back, drained.abandoned,
         )  # fmt: skip
         return drained
+
+    async def _drain(self, stage: Stage) -> None:
+        left = self._deadline_of_handlers.left
+        stops = [part.drain(left) for at, part in self._parts if at is stage]
+        for consumer in self._consumers:
+            if isinstance(consumer, MessageStream):
+                consumer.pause()  # a drain would take away the message that the program's loop is handling
+            elif consumer.stage is stage:
+                stops.append(consumer.drain(left))
+        await asyncio.gather(*stops, drain_workers(self._all_workers), return_exceptions=True)
 
     async def _wait_for_tasks_of_handlers(self) -> None:
         if tasks := self.left_running():

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import itertools
 import logging
-import os
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextvars import Context
 from datetime import datetime, timedelta
@@ -19,9 +18,10 @@ from acemq._util.aio.forks import after_fork
 from acemq._util.aio.portal import call_in
 from acemq._util.checks import check_count, check_kind, check_option_kinds, check_option_names
 from acemq._util.inspection import check_plain_function
+from acemq._util.urls import read_variable
 from acemq.core.clock import SYSTEM, Clock, Duration, optional_duration
 from acemq.core.codec import AnyCodec, Codecs
-from acemq.core.connection import Health, HealthPart, Runtime, may_fetch_work
+from acemq.core.connection import Health, HealthPart, Runtime, add_worker_to_scope, may_fetch_work
 from acemq.core.message import callable_name
 from acemq.core.retry import RetryPolicy, check_retry
 from acemq.core.telemetry import Diagnostic, Reporter
@@ -137,7 +137,7 @@ class Jobs:
         if context is not None:
             check_plain_function("context", context, "returns headers, such as lambda: {'tenant': tenant.get()}")
             check_function("context", context)
-        given = os.environ.get("ACEMQ_NODE", "") if node is None else node
+        given = read_variable("ACEMQ_NODE") if node is None else node
         self._node = check_job_name("node", given, NODE_LIMIT) if given else ""
         self._retry, self._timeout = _check_policy(retry), check_span("timeout", timeout)
         self.retention = retention
@@ -407,6 +407,7 @@ class Jobs:
         except AcemqError:
             await worker.drain()
             raise
+        add_worker_to_scope(worker)
         return worker
 
     def _worker_ended(self, worker: Worker) -> None:

@@ -7,15 +7,16 @@ import logging
 import signal
 import threading
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 from contextvars import ContextVar
 from datetime import timedelta
+from functools import partial
 from typing import Any
 
 import pytest
 
 import acemq
-from acemq import AceMQ, AcemqError, App, ClosedError, ConfigurationError, Message, Topology, TopologyError
+from acemq import AceMQ, AcemqError, App, ClosedError, ConfigurationError, Message, Topology, TopologyError, testing
 from tests.services import free_ports
 from tests.waiting import LIMIT_SECONDS, until
 
@@ -288,6 +289,129 @@ async def test_consumers_of_a_service_share_the_time_limit_and_are_counted(event
     drained = await ended
     assert asyncio.get_running_loop().time() - stopped_at < 1.5
     assert (drained.finished, drained.queues) == (False, {"q": 1})
+
+
+@pytest.mark.parametrize("kind", ["consume", "in a task", "pipeline", "ordered", "subscribe", "receive"])
+async def test_a_consumer_of_a_service_stops_fetching_with_all_others(kind: str, events: list[str]) -> None:
+    app = app_with("exports", "q")
+
+    @app.consume("exports", int)
+    async def export(message: Message[int]) -> None:
+        await asyncio.sleep(10)
+
+    async def handle(message: Message[int]) -> None:
+        events.append("begins")
+        await asyncio.sleep(2)
+        events.append("ends")
+
+    async def step(number: int) -> None:
+        await handle(testing.message(number))
+
+    async def open_later(mq: AceMQ) -> None:
+        await asyncio.sleep(0.1)
+        await mq.consume("q", int, handle, concurrency=1)
+
+    async def iterate(stream: Any) -> None:
+        async for each in stream:
+            await handle(each)
+            assert await each.accept()
+
+    @app.running
+    async def own(mq: AceMQ) -> AsyncIterator[None]:
+        async with asyncio.TaskGroup() as tasks, AsyncExitStack() as stack:
+            send: Any = partial(mq.send, "q")
+            if kind == "consume":
+                await stack.enter_async_context(mq.consume("q", int, handle, concurrency=1))
+            elif kind == "in a task":
+                tasks.create_task(open_later(mq))
+            elif kind == "pipeline":
+                pipeline = mq.pipeline("p", int).step("one", step, concurrency=1)
+                send = (await stack.enter_async_context(pipeline.start())).send
+            elif kind == "ordered":
+                ordered = await mq.ordered("o", int).keyed_by(lambda _: "k").declare()
+                send = ordered.send
+                await stack.enter_async_context(ordered.consume(handle))
+            elif kind == "subscribe":
+                await mq.declare(Topology().exchange("e", "topic"))
+                send = partial(mq.publish, "e", "k")
+                await stack.enter_async_context(mq.subscribe("e", "k", int, handle, group=None, concurrency=1))
+            else:
+                tasks.create_task(iterate(await stack.enter_async_context(mq.receive("q", int))))
+            for number in range(9):
+                await send(number)
+            await mq.send("exports", 1)
+            yield
+            events.append("closes")
+
+    async with app.lifespan():
+        await asyncio.sleep(1)
+    assert events == ["begins", "ends", "closes"]
+
+
+async def test_a_worker_of_a_service_stops_fetching_with_all_others(events: list[str]) -> None:
+    app = app_with("exports")
+
+    @app.consume("exports", int)
+    async def export(message: Message[int]) -> None:
+        await asyncio.sleep(10)
+
+    @app.running
+    async def own(mq: AceMQ) -> AsyncIterator[None]:
+        jobs = acemq.Jobs(acemq.MemoryJobStore())
+
+        @jobs.task("slow")
+        async def slow() -> None:
+            await asyncio.sleep(2)
+            events.append("ends")
+
+        async with jobs.work("default", concurrency=1):
+            for _ in range(9):
+                await slow.enqueue()
+            await mq.send("exports", 1)
+            yield
+
+    async with app.lifespan():
+        await asyncio.sleep(1)
+    assert events == ["ends"]
+
+
+async def test_a_stop_leaves_replies_to_services_and_its_own_consumer_to_a_handler(events: list[str]) -> None:
+    app = app_with("exports", "parts", "prices", url="memory://leaving")
+
+    @app.consume("exports", int)
+    async def export(message: Message[int]) -> None:
+        async with app.mq.receive("parts", str) as parts:
+            await asyncio.sleep(2)
+            await app.mq.send("parts", "a part")
+            events.append((await anext(parts)).payload)
+
+    @app.running
+    async def own(mq: AceMQ) -> AsyncIterator[None]:
+        events.append(await mq.request("", "prices", "hello", str))
+        yield
+        events.append(await mq.request("", "prices", "goodbye", str))
+
+    async def answer(message: Message[str]) -> str:
+        return message.payload
+
+    async with acemq.connect("memory://leaving") as other:
+        await other.declare(Topology().queue("prices"))
+        async with other.respond("prices", str, answer), app.lifespan():
+            await app.mq.send("exports", 1)
+            await asyncio.sleep(1)
+    assert events == ["hello", "a part", "goodbye"]
+
+
+async def test_the_start_of_a_worker_is_one_line_of_the_log(caplog: pytest.LogCaptureFixture) -> None:
+    app, told = App(name="shop"), []
+    jobs = acemq.Jobs(acemq.MemoryJobStore(), on_diagnostic=told.append)
+    app.work(jobs, "default", drain=10)
+    with caplog.at_level(logging.INFO, "acemq"):
+        async with app.lifespan():
+            pass
+    (line,) = [each for each in caplog.messages if "started" in each]
+    assert line == f"shop has started; {told[0].message}"
+    assert [each.name for each in told] == ["acemq.job.worker.started", "acemq.job.worker.stopped"]
 
 
 # Failures

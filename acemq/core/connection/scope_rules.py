@@ -6,12 +6,20 @@ from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from contextvars import ContextVar
 
+from acemq.core.connection.workers import AttachedWorker
+
 _CURRENT: ContextVar[ScopeRules | None] = ContextVar("acemq_scope_rules", default=None)
 
 
 def may_fetch_work() -> bool:
     """Whether the caller may fetch work that needs no connection. The rules of any connection count for that."""
     return (rules := _CURRENT.get()) is None or rules.consumes
+
+
+def add_worker_to_scope(worker: AttachedWorker) -> None:
+    """Pass a new worker to the owner of the caller's scope, if there is one."""
+    if (rules := _CURRENT.get()) is not None and rules.on_worker is not None:
+        rules.on_worker(worker)
 
 
 class ScopeRules:
@@ -26,6 +34,8 @@ class ScopeRules:
         """Whether calls wait for the first connection without a limit. That ends with the stop."""
         self.store_checks: dict[type, Callable[[object], bool]] = {}
         """For a port, whether a store of it may be used. Tests keep real stores out in this way."""
+        self.on_worker: Callable[[AttachedWorker], None] | None = None
+        """Called with each worker for jobs that is opened in the scope, with or without a connection."""
         self._asked: dict[str, None] | None = {}
 
     @contextmanager

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
-from collections.abc import Awaitable, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from datetime import timedelta
 from typing import Protocol, TypeVar
 
@@ -42,6 +42,8 @@ class ConsumerRegistry:
         """Stage that is being drained. Consumers of this or an earlier stage can no longer start."""
         self.ordered_queues: dict[str, Pausable] = {}
         """Ordered queues that are consumed, by name. A connection can consume each of them only once."""
+        self.on_add: Callable[[AnyConsumer], None] | None = None
+        """Called with each new consumer, in the context of the task that opens it."""
 
     def __iter__(self) -> Iterator[AnyConsumer]:
         return iter(tuple(self._open))
@@ -55,6 +57,8 @@ class ConsumerRegistry:
         if self._stage is not None and consumer.stage <= self._stage:
             raise ClosedError("the connection is closed; connect again")
         self._open[consumer] = None
+        if self.on_add is not None:
+            self.on_add(consumer)
 
     async def start(self, consumer: C) -> C:
         """Add a consumer and start it. Remove it again if that fails."""

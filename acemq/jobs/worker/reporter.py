@@ -174,13 +174,18 @@ class JobReporter:
         self._report(Diagnostic(names.JOB_LEFT_RUNNING, "error", text))
 
     def worker_started(self, worker: str, queues: Sequence[str]) -> None:
-        self._report(Diagnostic(names.JOB_WORKER_STARTED, "info", f"worker {worker} works on {', '.join(queues)}"))
+        self._tell(Diagnostic(names.JOB_WORKER_STARTED, "info", f"worker {worker} works on {', '.join(queues)}"))
 
     def worker_stopped(self, worker: str, unsettled: Sequence[str]) -> None:
         if unsettled:
             text = f"the store has not recorded the end of {_some(unsettled)}; other workers recover them"
             self._report(Diagnostic(names.JOB_LEFT_RUNNING, "error", text))
-        self._report(Diagnostic(names.JOB_WORKER_STOPPED, "info", f"worker {worker} has stopped"))
+        self._tell(Diagnostic(names.JOB_WORKER_STOPPED, "info", f"worker {worker} has stopped"))
+
+    def _tell(self, diagnostic: Diagnostic) -> None:
+        """Log at level DEBUG only, as an `App` logs its own start and stop."""
+        self._report.log(diagnostic, quietly=True)
+        self._report.tell(diagnostic)
 
     def _named(self, failure: FailureText) -> str:
         is_text_shown = self._report.error_text or not failure.error_type
