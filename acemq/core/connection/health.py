@@ -206,7 +206,8 @@ class Checks:
         if idle >= IDLE_LIMIT.total_seconds():
             return _status("degraded", f"{where}: messages wait, and none was fetched for {idle:.0f} s")
         can = self._transport.capabilities_of("queue", consumer.queue)
-        if consumer.takes_max_deliveries and not can.counts_deliveries:
+        # The type of a queue that another connection has declared may be unknown. It then has the broker's limit.
+        if consumer.takes_max_deliveries and not can.counts_deliveries and can.delivery_limit is None:
             return _status("up", f"{where} keeps no count of deliveries: max_deliveries has no effect")
         return _status("up")
 

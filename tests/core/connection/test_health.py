@@ -116,6 +116,14 @@ async def test_a_classic_queue_says_that_max_deliveries_has_no_effect(mq: AceMQ,
     assert ("keeps no count of deliveries" in found.detail) == (mq.capabilities.transport == "rabbitmq")
 
 
+async def test_a_quorum_queue_of_another_connection_is_not_said_to_keep_no_count(rabbit_url: str, name: str) -> None:
+    async with acemq.connect(rabbit_url) as operator, acemq.connect(rabbit_url) as mq:
+        await operator.declare(Topology().queue(name, type="quorum"))
+        async with mq.consume(name, int, lambda message: None, declare=False):
+            found = part(await mq.health(), "consumer")
+    assert (found.status, found.detail) == ("up", "")
+
+
 @pytest.mark.virtual_time
 @pytest.mark.parametrize("url", ["memory"], indirect=True)
 async def test_one_that_raises_or_hangs_is_down_by_name_and_the_others_are_there(mq: AceMQ) -> None:
