@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from asyncio import CancelledError
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import cast
 
 from acemq.core.envelope import ERROR_LIMIT
@@ -46,6 +47,28 @@ def failure_text(error: BaseException, *, within: float | None = None) -> str:
     return next((text for kind, text in _WITHOUT_TEXT.items() if isinstance(error, kind)), type(error).__name__)
 
 
+_DEPENDENCY_NOTE = "raised by the dependency "
+
+
+def note_dependency(error: BaseException, name: str, phase: str) -> None:
+    """Name the dependency that has raised an error. The error keeps its class, by which retry policies decide."""
+    if _dependency_note(error) is None:
+        with suppress(AttributeError, TypeError):  # an error that cannot be changed
+            error.add_note(f"{_DEPENDENCY_NOTE}{name!r} in its {phase}")
+
+
+def with_dependency(text: str, error: BaseException) -> str:
+    """Return the text of an error, with the dependency that has raised it."""
+    note = _dependency_note(error)
+    return text if note is None else f"{text} ({note})"
+
+
+def _dependency_note(error: BaseException) -> str | None:
+    notes = vars(error).get("__notes__")
+    found = (each for each in cast("list[object]", notes if isinstance(notes, list) else []) if isinstance(each, str))
+    return next((each for each in found if each.startswith(_DEPENDENCY_NOTE)), None)
+
+
 def reason_text(why: BaseException | str | None) -> str:
     """Return the reason of a failure as text that fits into a header."""
     if isinstance(why, BaseExceptionGroup):
@@ -56,5 +79,7 @@ def reason_text(why: BaseException | str | None) -> str:
         text = "" if why is None else text_of(why).strip()
         if not text and isinstance(why, BaseException):  # a failed `assert` has no text
             text = type(why).__name__
+        if isinstance(why, BaseException):
+            text = with_dependency(text, why)
     # A lone surrogate, as in a file name that is not UTF-8, cannot be written into a header.
     return text[:ERROR_LIMIT].encode(errors="backslashreplace").decode()[:ERROR_LIMIT] or "no reason given"
