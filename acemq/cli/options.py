@@ -55,4 +55,5 @@ Names = Annotated[
     list[str] | None, typer.Argument(metavar="[QUEUE]...", help="Names of queues. Default: those of the topology.")
 ]
 
+SOURCE_HELP = "The queue, such as orders.dlq. For an ordered queue, that name covers all partitions."
 TEN_SECONDS = timedelta(seconds=10)

@@ -11,7 +11,7 @@ from acemq.cli.audit import Auditor
 from acemq.cli.brokers import BrokerAccess, Where
 from acemq.cli.bulk import DryRun
 from acemq.cli.command import command
-from acemq.cli.options import Yes
+from acemq.cli.options import SOURCE_HELP, Yes
 from acemq.ops import bulk_messages
 from acemq.ops.bulk import BulkResult, Pace
 
@@ -28,7 +28,7 @@ commands = typer.Typer()
 )
 def purge_messages(
     broker: BrokerAccess,
-    source: Annotated[str, typer.Argument(help="The queue, such as orders.dlq.")],
+    source: Annotated[str, typer.Argument(help=SOURCE_HELP)],
     where: Where = None,
     dry_run: DryRun = False,
     yes: Yes = False,

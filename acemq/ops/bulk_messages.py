@@ -18,7 +18,6 @@ from acemq.ops import filters
 from acemq.ops.audit import audit_act
 from acemq.ops.bulk import MAX_EXAMPLES, MAX_ITEMS, UNLIMITED, BulkResult, BulkScope, Pace, Preview, Tally
 from acemq.ops.dead_letters import DeadLetter, dead_letter_of
-from acemq.ops.queues import explain_missing_queue
 from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, Replay, ReplayResult, ReplayStopReason, target_of
 from acemq.patterns.replay.run import ReplayRun
 
@@ -71,8 +70,7 @@ async def preview(mq: AceMQ, verb: Literal["purge", "replay"], selection: Messag
 
     reader = selection.reader(mq, now)
     reader = msgspec.structs.replace(reader, filters=(count, *reader.filters, keep))
-    async with explain_missing_queue(mq, selection.source):
-        waiting = await reader.pending()
+    waiting = await reader.pending()
     found = await _run(reader, MAX_ITEMS, dry=True)
     more = found.stopped is not ReplayStopReason.DRAINED and found.looked_at < waiting
     return Preview(verb=verb, scope=BulkScope(most=found.replayed, before=now), examples=examples, more=more)

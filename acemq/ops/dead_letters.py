@@ -12,9 +12,9 @@ from acemq.core.connection import Connection, runtime_of
 from acemq.core.headers import HeaderValue
 from acemq.core.message import Message
 from acemq.core.transport import Settlement, Verb
-from acemq.errors import ConfigurationError
-from acemq.ops.queues import explain_missing_queue
-from acemq.patterns.replay import replay_count
+from acemq.errors import ConfigurationError, TopologyError
+from acemq.ops.queues import queues_named
+from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, replay_count
 
 MAX_MESSAGES = 1_000
 """Largest number of messages or records that one call reads or changes."""
@@ -78,13 +78,27 @@ async def peek(mq: Connection, source: str, *, limit: int = 20) -> list[DeadLett
 
     The broker marks them as redelivered, and a queue that counts deliveries counts this one. After four
     such deliveries, a message of a quorum queue moves to the end.
-    Raises `TopologyError` if the queue does not exist.
+    For an ordered queue, the partitions follow each other. Raises `TopologyError` if the queue does not exist.
     """
     check_limit(limit)
-    async with explain_missing_queue(mq, source):
-        fetched = await mq.pull_many(source, bytes, most=limit, wait=PULL_WAIT)
     try:
-        return [dead_letter_of(place, message) for place, message in enumerate(fetched, 1)]
+        return await _peek(mq, source, limit, 1)
+    except TopologyError:
+        # Not the partitions themselves: a message that is fetched there could be passed by a later one.
+        if not source.endswith(DEAD_LETTER_SUFFIXES) and await queues_named(mq, source) != [source]:
+            raise TopologyError(f"{source!r} is an ordered queue", advice=f"Name {source}.dlq") from None
+        queues = await queues_named(mq, source)
+    found: list[DeadLetter] = []
+    for queue in queues:
+        if len(found) < limit:
+            found += await _peek(mq, queue, limit - len(found), len(found) + 1)
+    return found
+
+
+async def _peek(mq: Connection, queue: str, limit: int, first_place: int) -> list[DeadLetter]:
+    fetched = await mq.pull_many(queue, bytes, most=limit, wait=PULL_WAIT)
+    try:
+        return [dead_letter_of(place, message) for place, message in enumerate(fetched, first_place)]
     finally:
         # Through the settler, which ends the renewal of their leases.
         await runtime_of(mq).pulling.settler.settle([Settlement(each.delivery, Verb.REQUEUE) for each in fetched])

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, Iterable, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Iterable, Sequence
 
 import msgspec
 
-from acemq.core.connection import Connection
+from acemq.core.connection import Connection, runtime_of
 from acemq.core.topology import Topology, check_name
-from acemq.core.topology.names import MAX_NAME_BYTES
 from acemq.core.transport import Depth
 from acemq.errors import ConfigurationError, TopologyError
-from acemq.patterns.replay import DEAD_LETTER_SUFFIXES
+from acemq.patterns.ordered.builder import count_partitions
+from acemq.patterns.ordered.keys import queues_of
+from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, sources_of_partitions
 
 MAX_QUEUES = 200
 """Largest number of queues in one call."""
@@ -45,14 +45,20 @@ class DeadLetterQueue(msgspec.Struct, frozen=True):
 
 
 async def list_queues(mq: Connection, names: Sequence[str], topology: Topology | None = None) -> list[QueueSummary]:
-    """Return the depths of these queues, or of all in the topology. Raises `TopologyError` if one does not exist."""
-    return await asyncio.gather(*(_summarize(mq, name) for name in queue_names(names, topology)))
+    """Return the depths of these queues, or of all in the topology. Raises `TopologyError` if one does not exist.
+
+    An ordered queue has a line for each partition.
+    """
+    found = await asyncio.gather(*(_summarize(mq, name) for name in queue_names(names, topology)))
+    return [line for lines in found for line in lines]
 
 
-async def _summarize(mq: Connection, name: str) -> QueueSummary:
-    async with explain_missing_queue(mq, name):
-        stats = await mq.stats(name)
-    return QueueSummary(stats.queue, _ready(stats.depth), _ready(stats.dead), _ready(stats.parked))
+async def _summarize(mq: Connection, name: str) -> list[QueueSummary]:
+    try:
+        found = [await mq.stats(name)]
+    except TopologyError:
+        found = [await mq.stats(each) for each in await queues_named(mq, name)]
+    return [QueueSummary(each.queue, _ready(each.depth), _ready(each.dead), _ready(each.parked)) for each in found]
 
 
 async def list_dead_letter_queues(
@@ -61,10 +67,10 @@ async def list_dead_letter_queues(
     """Return the existing `.dlq` and `.parked` of these queues. Their own names are accepted, too."""
     there: list[str] = []
     for name in queue_names(names, topology):
-        own = name.endswith(DEAD_LETTER_SUFFIXES)
-        found = [each for each in ([name] if own else [f"{name}.dlq", f"{name}.parked"]) if await mq.exists(each)]
-        if not found and (own or not await mq.exists(name)):
-            raise missing_queue(name)
+        if name.endswith(DEAD_LETTER_SUFFIXES):
+            found = await queues_named(mq, name)
+        elif not (found := await _dead_letter_queues(mq, name)):
+            found = [each for queue in await queues_named(mq, name) for each in await _dead_letter_queues(mq, queue)]
         there += [each for each in found if each not in there]
     depths = await asyncio.gather(*(mq.depth(source) for source in there))
     return [
@@ -73,26 +79,29 @@ async def list_dead_letter_queues(
     ]
 
 
-@asynccontextmanager
-async def explain_missing_queue(mq: Connection, name: str) -> AsyncGenerator[None]:
-    """Replace the advice of a `TopologyError` about this queue.
+async def _dead_letter_queues(mq: Connection, queue: str) -> list[str]:
+    return [each for each in (f"{queue}.dlq", f"{queue}.parked") if await mq.exists(each)]
 
-    The library advises to declare it first: right for the author of the program, wrong for its operator.
+
+async def queues_named(mq: Connection, name: str) -> list[str]:
+    """Return the queue of this name, or those of all partitions for `ledger` and `ledger.dlq`.
+
+    Raises `TopologyError` if there is neither.
     """
-    try:
-        yield
-    except TopologyError as error:
-        if await mq.exists(name):
-            raise
-        if len(name.encode()) < MAX_NAME_BYTES - 1 and await mq.exists(first := f"{name}.0"):
-            raise TopologyError(
-                f"there is no queue {name!r}, but {first!r}, as of an ordered queue",
-                advice="Name its partitions, which `acemq ordered ls` lists with their halts",
-            ) from error
-        raise missing_queue(name) from error
+    if await mq.exists(name):
+        return [name]
+    if (sources := await sources_of_partitions(mq, name)) is not None:
+        return sources
+    if count := await count_partitions(mq, name):
+        return list(queues_of(name, count))
+    raise await missing_queue(mq, name)
 
 
-def missing_queue(name: str) -> TopologyError:
+async def missing_queue(mq: Connection, name: str) -> TopologyError:
+    """Return the error for an operator, who declares no queues."""
+    if name.endswith(DEAD_LETTER_SUFFIXES):
+        advice = await runtime_of(mq).producer.missing_queues.advice(name) or ""
+        return TopologyError(f"there is no queue {name!r}", advice=advice[:1].upper() + advice[1:])
     return TopologyError(
         f"there is no queue {name!r}",
         advice="Check the name and the broker. To create the queue, start its service, "

@@ -15,8 +15,7 @@ from acemq.jobs.values import Acted, Actor
 from acemq.mq import AceMQ
 from acemq.ops import dead_letters, filters
 from acemq.ops.audit import audit_act
-from acemq.ops.queues import explain_missing_queue
-from acemq.patterns.replay import MAX_BATCH_SIZE, Replay, ReplayResult, target_of
+from acemq.patterns.replay import MAX_BATCH_SIZE, Replay, ReplayResult, note_on_hidden_partitions, target_of
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs
@@ -82,13 +81,13 @@ class ReplayPreview(msgspec.Struct, frozen=True):
     waiting: int
     total: int
     """Largest number of messages that the replay reads, or replays if there is a limit."""
+    note: str | None = None
+    """A warning about messages that the replay does not read."""
 
 
 async def preview(mq: AceMQ, request: ReplayRequest) -> ReplayPreview:
     """Count the waiting messages. Raises `TopologyError` if source or target does not exist. Moves nothing."""
-    replay = request.replay(mq)
-    async with explain_missing_queue(mq, request.source):
-        waiting = await replay.pending()
+    waiting = await request.replay(mq).pending()
     if not await mq.exists(request.target) and not await _has_other_targets(mq, request):
         raise TopologyError(
             f"there is no queue {request.target!r} to replay into. Nothing was moved",
@@ -96,13 +95,16 @@ async def preview(mq: AceMQ, request: ReplayRequest) -> ReplayPreview:
             "or run `acemq topology apply` with its topology",
         )
     total = waiting if request.limit is None else min(waiting, request.limit)
-    return ReplayPreview(request.source, request.target, waiting, total)
+    note = await note_on_hidden_partitions(mq, request.source)
+    return ReplayPreview(request.source, request.target, waiting, total, note)
 
 
 async def _has_other_targets(mq: AceMQ, request: ReplayRequest) -> bool:
     """Whether messages name queues of their own. Those that share a dead-letter queue need no queue of its name."""
     if request.into is not None:
         return False
+    if not await mq.exists(request.source):  # it stands for partitions
+        return True
     first = await dead_letters.peek(mq, request.source, limit=dead_letters.MAX_MESSAGES)
     return any(message.failed_queue not in (None, request.target) for message in first)
 

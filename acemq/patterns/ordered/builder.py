@@ -11,13 +11,14 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.aio import Opening, described
+from acemq._util.builders import builder
 from acemq._util.checks import check_range
 from acemq._util.inspection import check_plain_function
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import Payload
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.retry import RetryPolicy
-from acemq.core.topology import Topology
+from acemq.core.topology import MAX_NAME_BYTES, Topology
 from acemq.errors import ConfigurationError, PartitionCountError
 from acemq.patterns.ordered.consumer import Sharing
 from acemq.patterns.ordered.keys import check_count, queue_of, queues_of
@@ -29,6 +30,7 @@ T = TypeVar("T")
 log = logging.getLogger("acemq")
 
 
+@builder()
 class Ordered(msgspec.Struct, Generic[T], frozen=True):
     """Definition of an ordered queue. Each method returns a new one; `declare` creates the queue."""
 
@@ -46,6 +48,9 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
     if not TYPE_CHECKING:
         __await__ = __aenter__ = __aexit__ = described(".declare()")
 
+    def __post_init__(self) -> None:
+        runtime_of(self.connection).producer.missing_queues.patterns[self.name] = "ordered queue"
+
     def partitions(self, count: int) -> Ordered[T]:
         """Set the number of partitions. Default: 4. With a power of two, all libraries agree on a key's partition."""
         return replace(self, count=check_count(count))
@@ -56,7 +61,7 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
         return replace(self, key=key)
 
     def on_failure(
-        self, mode: PartitionFailure, *, attempts: int = 3, delay: timedelta = timedelta(seconds=1)
+        self, mode: PartitionFailure, *, attempts: int = 3, delay: Duration = timedelta(seconds=1)
     ) -> Ordered[T]:
         """Set what a failed message does to its partition, after how many attempts, and the delay between them.
 
@@ -68,7 +73,7 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
         described.policy()  # refuses the rest
         return described
 
-    def sharing(self, at_most: int, *, take_over_after: timedelta = timedelta(seconds=15)) -> Ordered[T]:
+    def sharing(self, at_most: int, *, take_over_after: Duration = timedelta(seconds=15)) -> Ordered[T]:
         """Let a process serve `at_most` partitions, and more only if they are free for `take_over_after`.
 
         It offers the surplus to other processes again. Without sharing, the first process serves all partitions.
@@ -119,10 +124,11 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
     async def _check_count(self) -> None:
         more = queue_of(self.name, self.count)
         if await self.connection.exists(more):
+            found = await count_partitions(self.connection, self.name, self.count + 1)
             raise PartitionCountError(
                 f"ordered queue {self.name!r} has more than {self.count} partitions: {more!r} exists. Stop its "
                 f"senders, wait until depths() are 0, delete {more!r} and those after it, then change the count",
-                name=self.name, wanted=self.count, found=await self._count_from(self.count + 1),
+                name=self.name, wanted=self.count, found=found,
             )  # fmt: skip
         there = [queue for queue in queues_of(self.name, self.count) if await self.connection.exists(queue)]
         if len(there) == self.count:
@@ -137,10 +143,12 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
                     name=self.name, wanted=self.count, found=len(there),
                 )  # fmt: skip
 
-    async def _count_from(self, known: int) -> int:
-        while await self.connection.exists(queue_of(self.name, known)):
-            known += 1
-        return known
+
+async def count_partitions(connection: Connection, name: str, known: int = 0) -> int:
+    """Return how many partitions an ordered queue has on the broker, of which `known` exist for certain."""
+    while len((queue := queue_of(name, known)).encode()) <= MAX_NAME_BYTES and await connection.exists(queue):
+        known += 1
+    return known
 
 
 async def _nothing_to_close(queue: OrderedQueue[T]) -> None:

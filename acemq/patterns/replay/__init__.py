@@ -11,3 +11,5 @@ from acemq.patterns.replay.result import ReplayResult as ReplayResult
 from acemq.patterns.replay.result import ReplayStopReason as ReplayStopReason
 from acemq.patterns.replay.result import name_counts as name_counts
 from acemq.patterns.replay.result import name_targets as name_targets
+from acemq.patterns.replay.sources import note_on_hidden_partitions as note_on_hidden_partitions
+from acemq.patterns.replay.sources import sources_of_partitions as sources_of_partitions

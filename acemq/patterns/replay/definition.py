@@ -11,9 +11,10 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.aio import described
+from acemq._util.builders import builder
 from acemq._util.checks import check_range
 from acemq._util.inspection import check_plain_function
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import Connection
 from acemq.core.message import Message
 from acemq.core.topology import check_name
@@ -21,6 +22,7 @@ from acemq.core.topology.names import DEAD_LETTER_SUFFIXES as DEAD_LETTER_SUFFIX
 from acemq.errors import ConfigurationError
 from acemq.patterns.replay.result import ReplayResult
 from acemq.patterns.replay.run import ReplayRun
+from acemq.patterns.replay.sources import source_depths
 
 MAX_HELD_MESSAGES = 10_000
 """Messages that a run may skip before a run stops, as each stays unacknowledged until the end."""
@@ -30,8 +32,12 @@ MessageFilter = Callable[[Message[bytes]], Awaitable[bool] | bool]
 ProgressListener = Callable[[ReplayResult], None]
 
 
+@builder(refuses=("where", "into"))
 class Replay(msgspec.Struct, frozen=True):
-    """Definition of a replay. Each method returns a new one; `run` starts it."""
+    """Definition of a replay. Each method returns a new one; `run` starts it.
+
+    For an ordered queue `ledger`, the source `ledger.dlq` or `ledger.parked` stands for those of all partitions.
+    """
 
     connection: Connection
     queue: str
@@ -74,13 +80,12 @@ class Replay(msgspec.Struct, frozen=True):
             raise ConfigurationError(f"per_second={per_second!r} must be more than 0, for example 50 or 0.5")
         return replace(self, rate=float(per_second))
 
-    def until(self, deadline: datetime | timedelta) -> Replay:
+    def until(self, deadline: datetime | Duration) -> Replay:
         """Stop as `DEADLINE` at this time, or this long after the start. The current messages are finished."""
-        if isinstance(deadline, datetime):
-            if deadline.utcoffset() is None:
-                raise ConfigurationError(f"deadline={deadline.isoformat()} is naive; give it a time zone, such as UTC")
-        else:
-            check_duration("deadline", deadline)
+        if not isinstance(deadline, datetime):
+            return replace(self, deadline=check_duration("deadline", deadline))
+        if deadline.utcoffset() is None:
+            raise ConfigurationError(f"deadline={deadline.isoformat()} is naive; give it a time zone, such as UTC")
         return replace(self, deadline=deadline)
 
     def reporting(self, progress: Callable[[ReplayResult], None], *, every: int = 100) -> Replay:
@@ -102,7 +107,7 @@ class Replay(msgspec.Struct, frozen=True):
 
     async def pending(self) -> int:
         """Return how many messages wait in the source, as the broker counts them."""
-        return (await self.connection.depth(self.queue)).ready
+        return sum(depth.ready for depth in (await source_depths(self.connection, self.queue)).values())
 
     async def run(self, limit: int | None = None) -> ReplayResult:
         """Replay the messages that wait now, in order, `limit` at most.

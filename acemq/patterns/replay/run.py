@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import logging
 import time
 from collections import Counter
 from collections.abc import Awaitable, Sequence
@@ -36,10 +37,13 @@ from acemq.core.transport import (
 from acemq.errors import AcemqError, ConfigurationError, ReplayError, RouteError
 from acemq.patterns.replay.copies import NewArrivals, build_replay_copy, has_moved_since
 from acemq.patterns.replay.result import ReplayResult, ReplayStopReason, name_counts, name_targets
+from acemq.patterns.replay.sources import note_on_hidden_partitions, source_depths
 
 if TYPE_CHECKING:
     from acemq.patterns.replay.definition import Replay
 
+
+log = logging.getLogger("acemq")
 
 T = TypeVar("T")
 
@@ -61,8 +65,23 @@ class _ReplayStopped(Exception):
         super().__init__(text)
 
 
+class _Source:
+    """A queue that a run reads, and how far it has come there."""
+
+    def __init__(self, queue: str, depth: Depth) -> None:
+        self.queue = queue
+        self.depth = depth
+        """Its depth at the start of the run."""
+        self.looked_at = self.removed = 0
+
+    @property
+    def unread(self) -> int:
+        """Messages that the broker has counted at the start, and that the run has not seen yet."""
+        return max(self.depth.ready - self.looked_at, 0)
+
+
 class ReplayRun:
-    """One run over a queue."""
+    """One run over a queue, or over those of all partitions, one after the other. Limits count over the whole run."""
 
     def __init__(self, replay: Replay, target: str, limit: int | None, dry: bool, *, copies: bool = True) -> None:
         """Without `copies` it is a purge, which only acknowledges the messages and counts them as replayed."""
@@ -70,7 +89,7 @@ class ReplayRun:
         self._replay, self._limit, self._dry = replay, limit, dry
         self._runtime = runtime_of(replay.connection)
         self._transport, self._settler = self._runtime.transport, self._runtime.pulling.settler
-        self._targets = ReplayTargets(self._runtime, target, is_fixed=replay.target is not None)
+        self._targets = ReplayTargets(self._runtime, replay.queue, target, is_fixed=replay.target is not None)
         clock = self._clock = self._runtime.clock
         self._began, self._began_at = time.monotonic(), clock.now()
         is_approximate = self._transport.capabilities.depth == "approximate"
@@ -85,7 +104,7 @@ class ReplayRun:
         self._unconfirmed_acks = 0
         """Acknowledgements after which the broker has not answered yet."""
         self._generation = 0
-        self._waiting_at_start = 0
+        self._sources: list[_Source] = []
         self._is_interrupted = self._has_lost_lease = False
         self._filtering: asyncio.Future[bool] | None = None
         self._pauses = InterruptibleSleep(clock)
@@ -103,10 +122,19 @@ class ReplayRun:
             self._filtering.cancel()
 
     async def _run(self) -> ReplayResult:
-        depth = await self._replay.connection.depth(self._replay.queue)
-        self._generation, self._waiting_at_start = self._transport.state.generation, depth.ready
+        connection, name = self._replay.connection, self._replay.queue
+        # All are counted first, so that no message is replayed that fails again during the run.
+        depths = await source_depths(connection, name)
+        if self._copies and self._targets.default in depths:
+            raise ConfigurationError(
+                f"replaying {name!r} into {self._targets.default!r}, a part of it, would never end"
+            )
+        if self._copies and name in depths and (note := await note_on_hidden_partitions(connection, name)):
+            log.warning("%s", note)
+        self._sources = [_Source(queue, depth) for queue, depth in depths.items()]
+        self._generation = self._transport.state.generation
         try:
-            stopped = await self._replay_all(depth)
+            stopped = await self._replay_all()
             result = await self._end(stopped)
         except _ReplayStopped as error:
             raise await self._failed(error) from error.__cause__
@@ -121,16 +149,28 @@ class ReplayRun:
 
     # Going through the queue
 
-    async def _replay_all(self, depth: Depth) -> ReplayStopReason:
+    async def _replay_all(self) -> ReplayStopReason:
+        for source in self._sources:
+            before = self._replayed.total()
+            try:
+                stopped = await self._replay_source(source)
+            finally:
+                source.removed = 0 if self._dry else self._replayed.total() - before
+            if stopped is not ReplayStopReason.DRAINED:
+                return stopped
+        return ReplayStopReason.DRAINED
+
+    async def _replay_source(self, source: _Source) -> ReplayStopReason:
         while True:
-            room = await self._wait_for_room(depth)
+            room = await self._wait_for_room(source)
             if isinstance(room, ReplayStopReason):
                 return room
-            some = await self._pull(room, depth)
+            some = await self._pull(room, source)
             if self._arrivals is None:
-                ours = some[: self._count_initial(some, depth)]
+                ours = some[: self._count_initial(some, source)]
             else:
                 ours = [delivery for delivery in some if not self._arrivals.is_new(delivery)]
+            source.looked_at += len(ours)
             await self._replay_batch(ours)
             if not some or (len(ours) < len(some) and self._arrivals is None):
                 return ReplayStopReason.DRAINED
@@ -139,15 +179,15 @@ class ReplayRun:
             # A transport may answer without waiting. Other tasks must run, too, during a long replay.
             await asyncio.sleep(0)
 
-    async def _wait_for_room(self, depth: Depth) -> int | ReplayStopReason:
+    async def _wait_for_room(self, source: _Source) -> int | ReplayStopReason:
         """Return how many messages may be pulled, when the rate allows it; or why none may."""
         while True:
-            if (stop := self._stop_reason(depth)) is not None:
+            if (stop := self._stop_reason(source)) is not None:
                 return stop
             most = min(_DRY_RUN_BATCH_SIZE if self._dry else self._replay.together, self._replay.hold - len(self._held))
             if self._arrivals is None:
                 # There may be more than the broker counts. Each of those is checked before the next one is pulled.
-                most = min(most, max(depth.ready - self._looked_at, 1))
+                most = min(most, max(source.unread, 1))
             if self._limit is not None:
                 most = min(most, self._limit - self._replayed.total())
             wait = self._rate_limit.wait() if self._rate_limit is not None else 0.0
@@ -155,7 +195,7 @@ class ReplayRun:
                 return self._rate_limit.due(most) if self._rate_limit is not None else most
             await self._sleep(wait)
 
-    def _stop_reason(self, depth: Depth) -> ReplayStopReason | None:
+    def _stop_reason(self, source: _Source) -> ReplayStopReason | None:
         if self._is_interrupted:
             return ReplayStopReason.CANCELLED
         if self._limit is not None and self._replayed.total() >= self._limit:
@@ -164,7 +204,7 @@ class ReplayRun:
             return ReplayStopReason.DEADLINE
         if len(self._held) >= self._replay.hold:
             return ReplayStopReason.HELD
-        return ReplayStopReason.DRAINED if depth.exact and self._looked_at >= depth.ready else None
+        return ReplayStopReason.DRAINED if source.depth.exact and not source.unread else None
 
     async def _sleep(self, seconds: float) -> None:
         """Wait, but not beyond the deadline or the end of the run."""
@@ -172,10 +212,10 @@ class ReplayRun:
             seconds = min(seconds, self._ends_at - self._clock.monotonic())
         await self._pauses.pause(seconds)
 
-    async def _pull(self, most: int, depth: Depth) -> Sequence[Delivery]:
+    async def _pull(self, most: int, source: _Source) -> Sequence[Delivery]:
         # Beyond the broker's count, do not wait for messages.
-        wait = _PULL_TIMEOUT if self._looked_at < depth.ready or self._arrivals is not None else timedelta()
-        some = await self._ask(pull_with_low_counts(self._settler, self._replay.queue, most, wait))
+        wait = _PULL_TIMEOUT if source.unread or self._arrivals is not None else timedelta()
+        some = await self._ask(pull_with_low_counts(self._settler, source.queue, most, wait))
         self._held.update(dict.fromkeys(some))
         if self._settler.leases is not None:
             self._settler.leases.track(some, self._lose_leases)
@@ -206,15 +246,15 @@ class ReplayRun:
         state = self._transport.state
         return state.generation != self._generation or state.phase is not Phase.CONNECTED
 
-    def _count_initial(self, some: Sequence[Delivery], depth: Depth) -> int:
+    def _count_initial(self, some: Sequence[Delivery], source: _Source) -> int:
         """Return how many of them were waiting when the run began.
 
         The broker may count too few, as it leaves out messages that a consumer had or was returning. Those are marked
         as redelivered, and were neither replayed nor dead-lettered since.
         """
-        counted = min(max(depth.ready - self._looked_at, 0), len(some))
+        counted = min(source.unread, len(some))
         for delivery in some[counted:]:
-            if depth.exact or not delivery.redelivered or has_moved_since(delivery.headers, self._began_at):
+            if source.depth.exact or not delivery.redelivered or has_moved_since(delivery.headers, self._began_at):
                 break
             counted += 1
         return counted
@@ -311,19 +351,20 @@ class ReplayRun:
         elif error is None and Settled.STALE in settled:
             raise _ReplayStopped("the broker has taken messages back before the run had ended")
         elif held and set(settled) == {Settled.DONE} and self._arrivals is None:
-            gone = 0 if self._dry else self._replayed.total()
-            await self._wait_until_counted(max(self._waiting_at_start - gone, len(held)))
+            await self._wait_until_counted(Counter(delivery.queue for delivery in held))
         return self._result(stopped, error)
 
-    async def _wait_until_counted(self, expected: int) -> None:
-        """Wait until the source has its messages again. RabbitMQ does not answer a requeue, and counts them later."""
+    async def _wait_until_counted(self, requeued: Counter[str]) -> None:
+        """Wait until the sources have their messages again. RabbitMQ answers no requeue, and counts them later."""
         with suppress(AcemqError, TimeoutError):
             async with asyncio.timeout(_MAX_REQUEUE_SECONDS):
-                while not self._is_interrupted:
-                    depth = await self._replay.connection.depth(self._replay.queue)
-                    if depth.exact or depth.ready >= expected:
-                        return
-                    await asyncio.sleep(_COUNT_AGAIN_SECONDS)
+                for source in self._sources:
+                    expected = max(source.depth.ready - source.removed, requeued[source.queue])
+                    while requeued[source.queue] and not self._is_interrupted:
+                        depth = await self._replay.connection.depth(source.queue)
+                        if depth.exact or depth.ready >= expected:
+                            break
+                        await asyncio.sleep(_COUNT_AGAIN_SECONDS)
 
     async def _failed(self, error: _ReplayStopped) -> ReplayError:
         result = await self._end(ReplayStopReason.FAILED, error)
@@ -408,17 +449,21 @@ def _is_nacked(result: PublishResult) -> bool:
 class ReplayTargets:
     """The targets of one run. Several queues can share a dead-letter queue, so each message names its own."""
 
-    def __init__(self, runtime: Runtime, default: str, *, is_fixed: bool) -> None:
+    def __init__(self, runtime: Runtime, source: str, default: str, *, is_fixed: bool) -> None:
         """`is_fixed`: the caller has chosen `default` for all messages."""
-        self._runtime, self._is_fixed = runtime, is_fixed
+        self._runtime, self._source, self._is_fixed = runtime, source, is_fixed
         self.default = default
         self._is_available = {default: True}
         """The default is not checked: a copy that it does not take ends the run with an error."""
 
     def of(self, delivery: Delivery) -> str:
-        failed_in = None if self._is_fixed else h.text(delivery.headers.get(h.FAILED_QUEUE))
+        if self._is_fixed:
+            return self.default
+        failed_in = h.text(delivery.headers.get(h.FAILED_QUEUE))
         # A message that has failed in a consumer of the source must not return to the source.
-        return failed_in if failed_in and failed_in != delivery.queue else self.default
+        if failed_in and failed_in != delivery.queue:
+            return failed_in
+        return self.default if delivery.queue == self._source else delivery.queue.rpartition(".")[0]  # its partition
 
     async def is_available(self, queue: str) -> bool:
         """Whether the queue exists, and a message may name it. The broker is asked once for each queue."""
