@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Annotated, TypeVar
+from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 
 import typer
 
@@ -15,9 +15,13 @@ from acemq.cli.settings import broker_url
 from acemq.mq import AceMQ, connect
 
 if TYPE_CHECKING:
+    from acemq.app.program import Program
     from acemq.jobs import Jobs
 
 T = TypeVar("T")
+
+CONNECT_OPTIONS = ("tls", "credentials", "sentinel_credentials", "engine")
+"""The options of an `App` that a command needs to reach its broker."""
 
 Where = Annotated[
     list[str] | None,
@@ -44,12 +48,25 @@ class BrokerAccess:
         self.url, self.topology, self.timeout = url, topology, timeout
         self.output = Output(as_json=as_json, wide=wide)
 
-    def run(self, work: Callable[[AceMQ], Awaitable[T]], *, interop: bool = False, creates_tables: bool = False) -> T:
-        """Run `work` with an open connection. Ctrl-C and SIGTERM cancel it, so that it cleans up."""
-        url = broker_url(self.url, creates_tables=creates_tables)
+    def run(
+        self,
+        work: Callable[[AceMQ], Awaitable[T]],
+        *,
+        interop: bool = False,
+        creates_tables: bool = False,
+        of: Program | None = None,
+    ) -> T:
+        """Run `work` with an open connection. Ctrl-C and SIGTERM cancel it, so that it cleans up.
+
+        `of`: a program. The connection writes messages as that does, and goes to its broker unless `--url` is given.
+        """
+        url = broker_url(self.url or (of.url if of else None), creates_tables=creates_tables)
+        wanted = ("codec", "interop", "topology", *(() if self.url else CONNECT_OPTIONS))
+        options: dict[str, Any] = {"interop": interop}
+        options |= {name: value for name, value in (of.options.items() if of else ()) if name in wanted}
 
         async def run() -> T:
-            async with connect(url, name="acemq-cli", connect_timeout=self.timeout, interop=interop) as mq:
+            async with connect(url, name="acemq-cli", connect_timeout=self.timeout, **options) as mq:
                 return await work(mq)
 
         return asyncio.run(run())

@@ -11,7 +11,7 @@ import typer
 
 from acemq import __version__
 from acemq._util.urls import without_secrets
-from acemq.cli import asyncapi, deck, overview, purging
+from acemq.cli import asyncapi, deck, overview, purging, sending
 from acemq.cli.audit import Auditor
 from acemq.cli.brokers import BrokerAccess, Where
 from acemq.cli.command import command
@@ -19,7 +19,7 @@ from acemq.cli.control import consumers, ordered
 from acemq.cli.exit_codes import ExitCode, PartlyDone, confirm
 from acemq.cli.jobs import jobs
 from acemq.cli.logs import printable
-from acemq.cli.options import Names, OldLimit, TopologyName, Yes, duration
+from acemq.cli.options import SOURCE_HELP, Names, OldLimit, TopologyName, Yes, duration
 from acemq.cli.outbox import outbox
 from acemq.cli.output import Output, counted, progress_bar
 from acemq.cli.run.command import EPILOG, run_app
@@ -83,6 +83,7 @@ def _main(
 
 app.add_typer(overview.commands)
 app.add_typer(deck.commands)
+app.add_typer(sending.commands)
 app.command("run", epilog=EPILOG)(run_app)
 app.command("asyncapi", epilog=asyncapi.EPILOG)(asyncapi.print_asyncapi)
 
@@ -130,7 +131,7 @@ def list_dead_letters(broker: BrokerAccess, names: Names = None) -> None:
 )
 def show_dead_letters(
     broker: BrokerAccess,
-    source: Annotated[str, typer.Argument(help="The queue, such as orders.dlq.")],
+    source: Annotated[str, typer.Argument(help=SOURCE_HELP)],
     id: Annotated[str | None, typer.Argument(help="Id of one message, or the beginning of it.")] = None,
     limit: Annotated[int, typer.Option(help="Number of messages, from the head of the queue: 1 to 1,000.")] = 20,
     most: OldLimit = None,
@@ -194,11 +195,11 @@ dlq.registered_commands += purging.commands.registered_commands
     example="acemq replay orders.dlq --where error~timeout --limit 100 --rate 50",
     codes="0, 1, 2, 3, 4, 5",
     note="Ctrl-C finishes the current message, returns the others, and shows the numbers.",
-    without=["topology", "wide"],
+    without=["wide"],
 )
 def replay(
     broker: BrokerAccess,
-    source: Annotated[str, typer.Argument(metavar="QUEUE", help="The queue, such as orders.dlq.")],
+    source: Annotated[str, typer.Argument(metavar="QUEUE", help=SOURCE_HELP)],
     into: Annotated[
         str | None,
         typer.Option(metavar="QUEUE", help="Target queue. Default: the one in which each message has failed."),
@@ -240,8 +241,12 @@ def replay(
         batch=batch,
         dry_run=dry_run,
     )
+    if broker.topology:  # only checked: the broker knows the partitions, also where the program is not installed
+        find_topology(broker.topology)
     # The preview has a connection of its own, so that none stays open while the operator decides.
     before = broker.run(lambda mq: replays.preview(mq, request))
+    if before.note:
+        output.line(f"Note: {before.note}.")
     if not dry_run and before.waiting:
         confirm(_replay_question(request, before), yes=yes)
     results: list[ReplayResult] = []

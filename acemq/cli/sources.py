@@ -15,6 +15,7 @@ import typer
 from acemq._util.inspection import implements
 from acemq.app.no_broker import NO_BROKER_URL
 from acemq.cli import settings
+from acemq.cli.brokers import CONNECT_OPTIONS
 from acemq.cli.databases import Ceiling, DatabaseUrl, Table, is_default_database, outbox_at
 from acemq.cli.jobs.access import PREFIX, Prefix, Schema, job_store_named
 from acemq.cli.options import Json, TopologyName, Url, Wide, duration
@@ -35,8 +36,6 @@ T = TypeVar("T")
 
 CLOSE_SECONDS = 1.0
 OUTBOX_TABLE = "acemq_outbox"
-_CONNECT_OPTIONS = ("tls", "credentials", "sentinel_credentials", "engine")
-"""The options of an `App` that a command needs to reach its broker."""
 _PASSWORDS = (
     re.compile(r"(//[^/:\s]*:)\S*(?=@)"),
     re.compile(r"(?i)([?&][\w.-]*(?:password|secret|token)[\w.-]*=)[^&]*"),
@@ -157,7 +156,7 @@ class SourcesAccess:
             return None
         self._options["broker"] = {"--url": None if given == setting else given}
         of_app: dict[str, Any] = {} if program is None or self._url else dict(program.options)
-        options = {name: value for name, value in of_app.items() if name in _CONNECT_OPTIONS}
+        options = {name: value for name, value in of_app.items() if name in CONNECT_OPTIONS}
         # The margin lets the transport say why it cannot connect.
         options |= {"name": "acemq-cli", "connect_timeout": self.timeout * 0.9}
         url, turn, opened = settings.broker_url(given), asyncio.Lock(), list[AceMQ]()

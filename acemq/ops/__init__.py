@@ -10,7 +10,7 @@
     tables.py        the tables of a program                  databases.py     URL and errors of a database
     control.py       status and acts of running processes     facts.py         what is shown of one message or job
     broker_survey.py processes and queues of a broker         worker_health.py the health of a process, over HTTP
-    wording.py       parts of sentences
+    wording.py       parts of sentences                       sending.py       one message from a shell
 
 `attention/` has the attention list, and `explain.py` the events of one id. Both read the `Sources` of `sources.py`.
 
