@@ -16,6 +16,7 @@ from typing import Generic, Self, TypeVar, Unpack
 
 from acemq._util import released
 from acemq._util.aio import LoopThread, Portal
+from acemq._util.builders import builder
 from acemq.core.ack import Ack
 from acemq.core.clock import Clock, Duration
 from acemq.core.codec import AsyncCodec, Codec, Payload
@@ -443,6 +444,7 @@ class BlockingBusConsumers:
         self.close()
 
 
+@builder(refuses=("where", "into"))
 class BlockingReplay:
     """A replay with blocking methods, which are those of `Replay`."""
 

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Literal
 import msgspec
 from msgspec.structs import force_setattr, replace
 
+from acemq._util.builders import builder
 from acemq._util.checks import check_range
 from acemq.core.clock import Duration, check_duration, convert_durations, optional_duration
 from acemq.errors import ConfigurationError
@@ -33,6 +34,7 @@ class RetryDecision(msgspec.Struct, frozen=True):
     gave_up: Literal["attempts", "age"] | None = None
 
 
+@builder()
 class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
     """How often to try a message, and how long to wait in between. For consumers and for steps of a pipeline.
 

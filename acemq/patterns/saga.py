@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from opentelemetry.trace import Span
 
 from acemq._util.aio import run_to_end, shield_from_anyio
+from acemq._util.builders import builder
 from acemq._util.checks import check_range
 from acemq._util.inspection import is_async, without_alias
 from acemq.core.clock import SYSTEM, Clock, Duration, check_duration, optional_duration, sleep
@@ -58,6 +59,7 @@ class SagaResult(msgspec.Struct, frozen=True, kw_only=True):
         return bool(self.unresolved)
 
 
+@builder(results=("SagaStep",))
 class Saga(Generic[S]):
     """Definition of a saga. Each method returns a new one. It can be defined at import, and run many times at once."""
 
@@ -96,6 +98,7 @@ class Saga(Generic[S]):
         return made
 
 
+@builder(results=("Saga",))
 class SagaStep(Saga[S], Generic[S, R]):
     """A saga whose last step can still get an undo function."""
 

@@ -13,6 +13,7 @@ from typing import Literal, TypeVar, Unpack
 import msgspec
 from msgspec.structs import replace
 
+from acemq._util.builders import builder
 from acemq._util.checks import check_option_types
 from acemq.core.clock import Duration
 from acemq.core.topology.names import (
@@ -58,6 +59,7 @@ class TopologyMode(StrEnum):
 # Objects
 
 
+@builder()
 class Topology(msgspec.Struct, frozen=True):
     """Exchanges, queues and bindings to declare. Each method returns a new topology; the order of calls is free."""
 

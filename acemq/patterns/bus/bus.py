@@ -8,6 +8,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, TypeVar, Unpack
 
 from acemq._util.aio import Closable, Opening, described
+from acemq._util.builders import builder
 from acemq.core.codec import Codecs, Reader
 from acemq.core.connection import Runtime
 from acemq.core.consuming import ConsumeOptions, Consumer, ConsumerCounters, DrainResult, check_handler, drain_all
@@ -34,6 +35,7 @@ from acemq.patterns.bus.subscriptions import Subscriptions
 T = TypeVar("T")
 
 
+@builder()
 class Bus:
     """Sends commands, publishes events, and handles both by their class.
 

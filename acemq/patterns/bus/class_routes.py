@@ -10,6 +10,7 @@ from typing import Any, is_typeddict
 import msgspec
 from msgspec.structs import replace
 
+from acemq._util.builders import builder
 from acemq._util.inspection import check_plain_function
 from acemq.core.topology import check_key, check_name
 from acemq.errors import ConfigurationError
@@ -71,6 +72,7 @@ class _Table:
         self.routes.append(route)
 
 
+@builder()
 class Routes(msgspec.Struct, frozen=True, eq=False):
     """Where commands and events go, by payload class. Each method returns new routes, which you can make at import."""
 

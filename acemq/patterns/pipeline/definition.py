@@ -8,6 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack, cast
 
 from acemq._util.aio import Opening, described
+from acemq._util.builders import builder
 from acemq._util.checks import check_option_names
 from acemq.core.ack import Ack
 from acemq.core.connection import Connection, runtime_of
@@ -26,6 +27,7 @@ T = TypeVar("T")
 _NAME = re.compile(r"[A-Za-z0-9_.-]{1,100}")
 
 
+@builder()
 class Pipeline(Generic[In, Out]):
     """Definition of a pipeline. Each method returns a new one; `start` runs it."""
 
@@ -47,6 +49,7 @@ class Pipeline(Generic[In, Out]):
             steps,
             form,
         )
+        runtime_of(connection).producer.missing_queues.patterns[name] = "pipeline"
 
     def step(
         self: Pipeline[In, T | Ack | None],
