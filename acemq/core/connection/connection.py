@@ -301,7 +301,8 @@ class Connection(ReleasedMembers, Closable):
             raise ConfigurationError(f"most={most} must lie between 1 and {MAX_MESSAGES_PER_PULL}")
         reader = Reader(Codecs.of(codec) if codec else self._runtime.codecs, payload)
         await self._runtime.until_declared()
-        return await self._runtime.pulling.pull(queue, reader, most, wait)
+        async with self._producer.missing_queues.explaining(queue):
+            return await self._runtime.pulling.pull(queue, reader, most, wait)
 
     # Topology
 
@@ -354,7 +355,8 @@ class Connection(ReleasedMembers, Closable):
     async def depth(self, queue: str) -> Depth:
         """Ask the broker how many messages a queue has. `TopologyError`: the queue does not exist."""
         await self._runtime.until_declared()
-        return await self._runtime.topology.depth(queue)
+        async with self._producer.missing_queues.explaining(queue):
+            return await self._runtime.topology.depth(queue)
 
     async def delete(self, name: str, kind: Kind = "queue", *, only_if_empty: bool = False) -> bool:
         """Delete a queue or an exchange. Returns False if it did not exist, or was not empty."""
@@ -364,7 +366,8 @@ class Connection(ReleasedMembers, Closable):
     async def purge(self, queue: str) -> int | None:
         """Remove all ready messages of a queue. Returns their number; `None`: the broker does not tell it."""
         await self._runtime.until_declared()
-        return await self._runtime.ask(self._runtime.transport.purge(queue))
+        async with self._producer.missing_queues.explaining(queue):
+            return await self._runtime.ask(self._runtime.transport.purge(queue))
 
     # Watching
 
@@ -390,7 +393,8 @@ class Connection(ReleasedMembers, Closable):
         """
         check_name("queue", queue)
         await self._runtime.until_declared()
-        return await self._runtime.statistics.of(queue, self._runtime.ask)
+        async with self._producer.missing_queues.explaining(queue):
+            return await self._runtime.statistics.of(queue, self._runtime.ask)
 
     # Closing
 

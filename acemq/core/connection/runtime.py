@@ -348,7 +348,8 @@ class Runtime:
             if declare_first is not None:
                 await declare_first()
             # Looked up first: a mistyped name must not leave its dead-letter queues behind.
-            await self.topology.require_queue(queue)
+            async with self.producer.missing_queues.explaining(queue):
+                await self.topology.require_queue(queue)
             if can.retention is not None:  # that of this queue is known only now
                 check_retry_waits(policy, self.transport.capabilities_of("queue", queue))
             if reads_lanes:

@@ -108,7 +108,7 @@ class Broker:
             return (queue,) if queue is not None else ()
         found = self.exchanges.get(exchange)
         if found is None:
-            raise ExchangeMissing(f"there is no exchange {exchange!r}; declare it first", code=404)
+            raise ExchangeMissing(f"there is no exchange {exchange!r}", code=404)
         return [self.queues[name] for name in found.route(key)]
 
     def missing_text(self, queue: str) -> str:
@@ -244,7 +244,7 @@ class Broker:
         the lock."""
         queue = self.queues.get(name)
         if queue is None:
-            raise QueueMissing(f"{self.missing_text(name)}; declare it first", code=404)
+            raise QueueMissing(self.missing_text(name), code=404)
         if queue.owner is not None and queue.owner is not link:
             raise AccessDenied(f"queue {name!r} is exclusive to another connection", code=405)
         return queue
