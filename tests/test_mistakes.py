@@ -634,7 +634,8 @@ async def test_one_payload_in_place_of_many_is_sent_in_its_parts_with_a_warning(
 
 async def test_a_topology_whose_verbs_were_taken_for_changes_is_told(caplog: pytest.LogCaptureFixture) -> None:
     topology = Topology()
-    topology.queue("q")
+    with pytest.warns(RuntimeWarning, match="changed copy"):
+        topology.queue("q")
     async with acemq.connect("memory://") as mq:
         await mq.declare(topology)
     assert "an empty topology is declared; its methods return a new one" in caplog.text

@@ -23,6 +23,7 @@ from acemq.core.connection.options import ConnectOptions
 from acemq.core.envelope import Envelope, EnvelopeChanges
 from acemq.core.headers import Headers
 from acemq.core.message import Message
+from acemq.core.publishing.missing_queues import GENERAL_ADVICE
 from acemq.core.topology import dead_letter_queue_of, parked_queue_of
 from acemq.core.transport import ApplyMode, Delivery, Transport
 from acemq.core.transport_registry import transport_for
@@ -262,7 +263,7 @@ class MessageHarness:
     async def _look(self, aside: str, queue: str, reader: Reader[T]) -> list[Message[T]]:
         stored = [each for each in self.broker.snapshot() if each.queue == aside]
         if not stored and not self.broker.queues.keys() & {aside, queue}:
-            raise TopologyError(f"there is no queue {queue!r}; declare it first")
+            raise TopologyError(f"there is no queue {queue!r}; {GENERAL_ADVICE}")
         deliveries = [_delivery(each) for each in stored]
         return [
             Message(

@@ -153,8 +153,7 @@ def test_a_name_is_kept_byte_for_byte(name: str) -> None:
 
 @pytest.mark.parametrize("key", ["k" * 256, "a\0b", None])
 def test_a_routing_key_has_255_bytes_at_most_and_may_be_empty(key: Any) -> None:
-    Topology().bind("q", "ex", "")
-    Topology().bind("q", "ex", "k" * 255)
+    assert len(Topology().bind("q", "ex", "").bind("q", "ex", "k" * 255).bindings) == 2
     with pytest.raises(ConfigurationError):
         Topology().bind("q", "ex", key)
 

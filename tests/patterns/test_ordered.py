@@ -905,7 +905,7 @@ def test_other_bad_input_is_refused_at_the_call(mq: AceMQ) -> None:
         lambda: described.keyed_by("key"),
         lambda: described.on_failure("stop"),
         lambda: described.on_failure(STOP, attempts=0),
-        lambda: described.on_failure(STOP, delay=1),
+        lambda: described.on_failure(STOP, delay=True),
         lambda: described.sharing(0),
         lambda: described.sharing(1, take_over_after=timedelta()),
     ):

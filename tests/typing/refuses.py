@@ -88,7 +88,7 @@ async def in_order(mq: AceMQ) -> None:
     described.keyed_by(key_of_priced)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     described.keyed_by(lambda order: 7)  # type: ignore[arg-type, return-value]  # pyright: ignore[reportArgumentType]
     described.on_failure("stop")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    described.sharing(at_most=4, take_over_after=15)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    described.sharing(at_most=4, take_over_after="15")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     ledger = await described.declare()
     await ledger.send(Priced(1))  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     await ledger.send(Order("1"), key=7)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
@@ -97,7 +97,7 @@ async def in_order(mq: AceMQ) -> None:
 
 def blocking(mq: BlockingMQ) -> None:
     mq.consume("o", Order, note)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    mq.replay("o.dlq").until(5)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    mq.replay("o.dlq").until("5")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     mq.send("o", Order("1"), delay=5)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     pulled = mq.pull("o", Order)
     if pulled:
