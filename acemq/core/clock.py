@@ -9,12 +9,14 @@ import time
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import Protocol, TypeAlias
+from typing import Protocol, TypeAlias, TypeVar
 
 from msgspec import Struct
 from msgspec.structs import force_setattr
 
 from acemq.errors import ConfigurationError
+
+T = TypeVar("T")
 
 Duration: TypeAlias = timedelta | float
 """A length of time: a `timedelta`, or a number of seconds."""
@@ -158,6 +160,24 @@ class _MovableTimer:
             self.loop.call_soon_threadsafe(self.call)
 
 
+class ClockWait(asyncio.Future[T]):
+    """A future that is not waiting for I/O: a timer of a clock ends it, or a call of the program.
+
+    A test harness moves its clock while a handler awaits one. For any other future, it waits in real time.
+    """
+
+
+def waits_for_clock(awaited: object) -> bool:
+    """Whether a task, or what it awaits, can go on only after a `ClockWait`. In doubt, the answer is no."""
+    # asyncio has no public way to see what a task or a `gather` awaits.
+    if isinstance(awaited, ClockWait):
+        return not awaited.done()
+    if (inner := getattr(awaited, "_fut_waiter", None)) is not None:
+        return waits_for_clock(inner)
+    left = [each for each in getattr(awaited, "_children", ()) if not each.done()]
+    return bool(left) and all(map(waits_for_clock, left))
+
+
 class InterruptibleSleep:
     """Waits on a clock that can be ended early, all at once."""
 
@@ -169,7 +189,7 @@ class InterruptibleSleep:
         """Return after `seconds`, or as soon as `end` is called. The caller has to find out which it was."""
         if seconds <= 0:
             return
-        pause: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        pause: ClockWait[None] = ClockWait()
         timer = self._clock.call_later(seconds, partial(_end, pause))
         self._under_way.add(pause)
         try:

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from datetime import timedelta
 from enum import StrEnum
 from functools import partial
-from typing import Any, Self, TypeVar
+from typing import Any, Self, TypeAlias, TypeVar
 
 import msgspec
 from msgspec.structs import replace
@@ -20,7 +20,7 @@ from acemq._util.aio import Closable, Pauses, TaskSet, mark_as_read, shielded
 from acemq._util.aio.deadline import Deadline
 from acemq._util.inspection import implements
 from acemq.core import headers as h
-from acemq.core.clock import Duration, sleep
+from acemq.core.clock import Duration, sleep, waits_for_clock
 from acemq.core.connection import Connection, HealthPart, Runtime, runtime_of
 from acemq.core.consuming import DrainResult, ShutdownOnce, is_transient
 from acemq.core.publishing import publish_error
@@ -44,6 +44,9 @@ from acemq.stores.outbox import describe_target
 log = logging.getLogger("acemq")
 
 T = TypeVar("T")
+
+Pace: TypeAlias = Callable[[OutboxStore, float, OutboxBatch], Awaitable[float]]
+"""Returns the seconds until the next fetch, given the store, the relay's interval and the last batch."""
 
 MAX_STORE_CALL_SECONDS = 60.0
 """Time limit of a call to the store. A connection to a server that has vanished may never report an error."""
@@ -113,6 +116,7 @@ class OutboxPublisher:
         self._targets = RelayTargets(runtime)
         self._delaying = store if implements(store, OutboxDelaying) else None
         self._next_due_check = self._clock.monotonic()
+        self.limits_due_checks = True
         self.counters = RelayCounters()
 
     async def sweep(self, most: int) -> RelaySweep:
@@ -135,7 +139,8 @@ class OutboxPublisher:
 
     async def fetch(self, most: int) -> tuple[OutboxBatch, float]:
         """Fetch a batch. Return it with the end of its lease."""
-        if self._delaying is not None and self._clock.monotonic() >= self._next_due_check:
+        may_check = self._clock.monotonic() >= self._next_due_check or not self.limits_due_checks
+        if self._delaying is not None and may_check:
             released = await _answer_of(self._delaying.release_due(self._clock.now(), most))
             if released < most:
                 self._next_due_check = self._clock.monotonic() + DUE_CHECK_SECONDS
@@ -330,6 +335,7 @@ class OutboxRelay(Closable):
         self.name = f"outbox {getattr(store, 'name', 'relay')}"
         """Name of its part in the connection's health."""
         self._wake, self._is_waiting = asyncio.Event(), False
+        self._pace: Pace | None = None
         self._tasks: list[asyncio.Task[None]] = []
         self._passes: set[asyncio.Task[RelaySweep]] = set()
         self._maintenance = TaskSet()
@@ -359,7 +365,12 @@ class OutboxRelay(Closable):
     def is_busy(self) -> bool:
         """Whether it fetches or publishes records, or is about to. Otherwise it waits for a commit or for its clock."""
         is_running = bool(self._tasks) and not self._tasks[0].done()
-        return is_running and (bool(self._passes) or self._wake.is_set() or not self._is_waiting)
+        is_publishing = not all(map(waits_for_clock, self._passes))
+        return is_running and (is_publishing or self._wake.is_set() or not self._is_waiting)
+
+    def _set_pace(self, pace: Pace) -> None:
+        """For a test harness, whose clock stands or jumps: `pace` chooses the waits between fetches."""
+        self._pace, self._publisher.limits_due_checks = pace, False
 
     def wake(self) -> None:
         """Fetch records now. Call it after a commit that the store cannot notice."""
@@ -425,7 +436,8 @@ class OutboxRelay(Closable):
             if batch.records or batch.unreadable:
                 self._start_pass(batch, lease_until)
             if len(batch.records) < self._batch:
-                await self._wait(self._interval)
+                pace = self._pace
+                await self._wait(self._interval if pace is None else await pace(self._store, self._interval, batch))
         if self._passes:
             await asyncio.wait(self._passes)
 

@@ -19,7 +19,7 @@ from acemq._util.aio import Opening, mark_as_read, shielded
 from acemq._util.checks import check_option_names
 from acemq.core import headers as h
 from acemq.core.ack import Ack
-from acemq.core.clock import check_duration, sleep
+from acemq.core.clock import ClockWait, check_duration, sleep
 from acemq.core.codec import OCTET_STREAM, AnyCodec, Codecs, Payload, PayloadType, Reader, media_type
 from acemq.core.connection import Runtime
 from acemq.core.consuming import ConsumeOptions, Consumer, ConsumerState, Decision, HandlerCall, Stage, check_handler
@@ -217,7 +217,7 @@ class Requester:
     ) -> Message[bytes]:
         runtime = self._runtime
         # Before the publish, as a reply may arrive before the confirm.
-        waiter: asyncio.Future[Message[bytes]] = asyncio.get_running_loop().create_future()
+        waiter: asyncio.Future[Message[bytes]] = ClockWait()
         self._waiting[identity] = waiter
         self.counters.waiting = len(self._waiting)
         late = RequestTimeoutError(

@@ -252,6 +252,10 @@ class OutboxDelaying(Protocol):
         """Let relays fetch up to `most` delayed records that are due at `now`, the earliest first. Returns how many."""
         ...
 
+    async def next_due(self) -> datetime | None:
+        """Return the due time of the earliest delayed record that is not released. `None`: there is none."""
+        ...
+
 
 @runtime_checkable
 class OutboxRetiring(Protocol):

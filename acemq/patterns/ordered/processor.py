@@ -14,7 +14,7 @@ from opentelemetry.trace import Span
 from acemq._util.aio import is_cancelled, shielded
 from acemq._util.inspection import implements
 from acemq.core.ack import ACCEPT
-from acemq.core.clock import sleep
+from acemq.core.clock import ClockWait, sleep
 from acemq.core.consuming import Case, ConsumerState, Decision, MessageProcessor, Processor, decide, give_up
 from acemq.core.message import Message, envelope_of
 from acemq.core.telemetry import OWNER_CHANGED, PARTITION_HALTED, Diagnostic
@@ -328,7 +328,7 @@ class PartitionProcessor(Processor):
         if blocked.is_due:
             await asyncio.sleep(0)  # without a pause, other tasks might never run
         elif self._subscriber.state is not ConsumerState.DRAINING and delivery not in self._settlements.taken_back:
-            turn = self._turn = asyncio.get_running_loop().create_future()
+            turn = self._turn = ClockWait()
             # Without exclusive consumers, another process would get the message and try it again.
             is_exclusive = self._settler.transport.capabilities.exclusive
             can_give_back = is_exclusive and implements(self._subscriber.subscription, GivesBack)

@@ -92,6 +92,9 @@ class MemoryOutboxStore:
             row.record = replace(row.record, created_at=at, due_at=None)
         return len(due)
 
+    async def next_due(self) -> datetime | None:
+        return min((row.record.due_at for row in self._pending() if row.record.due_at is not None), default=None)
+
     async def published(self, ids: Sequence[str], token: int, /) -> int:
         held = self._leased_rows(ids, token)
         for row in held:

@@ -296,6 +296,11 @@ class DbOutboxStore:
             await self._execute(sql.release_due, seqs=sorted(due))
         return len(due)
 
+    async def next_due(self) -> datetime | None:
+        with self._engine.translate_errors(self._table):
+            marked = await self._engine.run(lambda connection: connection.execute(self._statements.next_due).scalar())
+        return None if marked is None else from_millis(marked - DELAYED)
+
     async def published(self, ids: Sequence[str], token: int, /) -> int:
         statement = self._statements.published if self._keep else self._statements.delete_published
         return await self._execute(statement, ids=[self._text_parameter(id) for id in ids], token=token)

@@ -206,6 +206,7 @@ class OutboxStatements:
             f"SELECT seq FROM {t}{by_age} WHERE published_at IS NULL "
             f"AND {due.unlikely(f'created_at >= {DELAYED}')} AND created_at <= :until ORDER BY created_at LIMIT :most"
         )
+        self.next_due = sql(f"SELECT min(created_at) FROM {t} WHERE published_at IS NULL AND created_at >= {DELAYED}")
         self.release_due = sql(
             f"UPDATE {t} SET created_at = created_at - {DELAYED}, not_before = CASE WHEN attempts > 0 THEN not_before "
             f"END WHERE seq IN :seqs AND created_at >= {DELAYED}"

@@ -11,7 +11,7 @@ from typing import TypeVar, assert_never
 from weakref import WeakSet
 
 from acemq._util.checks import check_range
-from acemq.core.clock import Timer, check_duration, sleep
+from acemq.core.clock import ClockWait, Timer, check_duration, sleep
 from acemq.core.retry import Backoff
 from acemq.core.topology import Topology, without
 from acemq.core.transport import (
@@ -277,7 +277,7 @@ class MemoryTransport:
 
     async def _wait_for_change(self, until: float, waiter: asyncio.Future[None] | None = None) -> None:
         """Return when the phase or a control has changed, when `waiter` is resolved, or at `until`."""
-        waiter = waiter or asyncio.get_running_loop().create_future()
+        waiter = waiter or ClockWait()
         self._waiters.add(waiter)
         timer = self._clock.call_later(max(until - self._clock.monotonic(), 0.0), partial(resolve, waiter))
         try:
@@ -437,7 +437,7 @@ class MemoryTransport:
         )
         while True:
             link = await self._wait_connected(until)
-            waiter = None if self._is_past(until) else link.loop.create_future()
+            waiter: ClockWait[None] | None = None if self._is_past(until) else ClockWait(loop=link.loop)
             taken = link.broker.pull(queue, most, DeliveryHolder(link, seconds, link.pulled), waiter)
             if effect == "lose_answer":
                 raise TimedOut("no answer to pull")
