@@ -45,6 +45,7 @@ from acemq.core.consuming.outcomes import ConsumerCounters
 from acemq.core.consuming.pulling import PulledMessage
 from acemq.core.consuming.shutdown import DrainResult
 from acemq.core.consuming.subscriber import ConsumerState
+from acemq.core.dependencies import Depends
 from acemq.core.envelope import Envelope
 from acemq.core.headers import HeaderValue
 from acemq.core.message import FailureInfo, Handler, Message, SettlementResult, current_message
@@ -320,6 +321,7 @@ __all__ = [
     "DecryptError",
     "Dedupe",
     "Deliveries",
+    "Depends",
     "Depth",
     "Diagnostic",
     "Draft",

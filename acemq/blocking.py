@@ -31,7 +31,7 @@ from acemq.core.consuming.outcomes import ConsumerCounters
 from acemq.core.consuming.pulling import PulledMessage
 from acemq.core.consuming.shutdown import DrainResult
 from acemq.core.consuming.subscriber import ConsumerState
-from acemq.core.message import Message, is_in_handler
+from acemq.core.message import Handles, Message, is_in_handler
 from acemq.core.publishing.draft import Draft
 from acemq.core.publishing.interceptors import PublishInterceptor
 from acemq.core.publishing.options import PublishOptions
@@ -189,7 +189,7 @@ class BlockingMQ:
         self,
         queue: str,
         payload: Payload[T],
-        handler: Callable[[Message[T]], Ack | None],
+        handler: Handles[T, Ack | None],
         **options: Unpack[ConsumeOptions],
     ) -> BlockingConsumer:
         """Start a consumer. The handler runs in a thread, so it can block and call this connection."""
@@ -204,7 +204,7 @@ class BlockingMQ:
         exchange: str,
         pattern: str,
         payload: Payload[T],
-        handler: Callable[[Message[T]], Ack | None],
+        handler: Handles[T, Ack | None],
         *,
         group: str | None,
         **options: Unpack[ConsumeOptions],
@@ -391,11 +391,11 @@ class BlockingBus:
         return self._mq.run(lambda _: self._bus.publish_many(events, **options))
 
     def handle(
-        self, payload: type[T], handler: Callable[[Message[T]], Ack | None], *, deliveries: Deliveries | None = None
+        self, payload: type[T], handler: Handles[T, Ack | None], *, deliveries: Deliveries | None = None
     ) -> BlockingBus:
         return BlockingBus(self._mq, self._bus.handle(payload, handler, deliveries=deliveries))
 
-    def fallback(self, handler: Callable[[Message[bytes]], Ack | None]) -> BlockingBus:
+    def fallback(self, handler: Handles[bytes, Ack | None]) -> BlockingBus:
         return BlockingBus(self._mq, self._bus.fallback(handler))
 
     def topology(self) -> Topology:

@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from datetime import timedelta
+from collections.abc import Awaitable, Callable
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, TypeVar, Unpack, overload
 
 from acemq._util.aio import Opening, Portal
+from acemq.core.ack import Ack
+from acemq.core.clock import Duration
 from acemq.core.codec import Payload
 from acemq.core.connection import Connection, opening
 from acemq.core.connection.options import ConnectOptions
 from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.options import ConsumeOptions
 from acemq.core.envelope import Envelope
-from acemq.core.message import Handler, Message
+from acemq.core.message import Handler, HandlerFunction, Handles, Message
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.producer import Receipt
 from acemq.core.routes import Itinerary, RoutingSlip
@@ -24,9 +25,9 @@ from acemq.patterns.ordered.builder import Ordered
 from acemq.patterns.outbox import Outbox
 from acemq.patterns.pipeline import Pipeline
 from acemq.patterns.replay import Replay
-from acemq.patterns.request_reply import RequestCounters, Requester, RequestHandler, RequestOptions, Responder
+from acemq.patterns.request_reply import RequestCounters, Requester, RequestOptions, Responder
 from acemq.patterns.scheduler import Scheduler
-from acemq.patterns.unit_of_work import Once, UnitHandler
+from acemq.patterns.unit_of_work import Once, TakesUnit, UnitHandler
 from acemq.stores import RETENTION, OutboxStore, queue_and_id
 
 if TYPE_CHECKING:
@@ -100,26 +101,48 @@ class AceMQ(Connection):
         """Return an outbox: you write messages in your own transactions. Its relay publishes them after the commit."""
         return Outbox(self, store)
 
+    @overload
     def once(
         self,
-        handler: UnitHandler[T],
+        handler: TakesUnit[Message[T], ..., Awaitable[Ack | None]] | UnitHandler[T],
+        *,
+        session: async_sessionmaker[AsyncSession],
+        inbox: DbIdempotencyStore,
+        outbox: DbOutboxStore | None = ...,
+        key: Callable[[Message[Any]], str] = ...,
+        retention: Duration = ...,
+    ) -> Handler[T]: ...
+    @overload
+    def once(
+        self,
+        handler: TakesUnit[T, ..., Awaitable[Ack | None]],
+        *,
+        session: async_sessionmaker[AsyncSession],
+        inbox: DbIdempotencyStore,
+        outbox: DbOutboxStore | None = ...,
+        key: Callable[[Message[Any]], str] = ...,
+        retention: Duration = ...,
+    ) -> Handler[T]: ...
+    def once(
+        self,
+        handler: Callable[..., Awaitable[Ack | None]],
         *,
         session: async_sessionmaker[AsyncSession],
         inbox: DbIdempotencyStore,
         outbox: DbOutboxStore | None = None,
         key: Callable[[Message[Any]], str] = queue_and_id,
-        retention: timedelta = RETENTION,
-    ) -> Handler[T]:
+        retention: Duration = RETENTION,
+    ) -> Handler[Any]:
         """Wrap a handler for `consume`, so that its idempotency claim, writes and outbox messages are one transaction.
 
-        The message is acknowledged after the commit. Any other decision, and any exception, rolls back everything. A
-        second delivery within `retention` is acknowledged without a call. Session, inbox and outbox must use one
-        database.
+        The handler takes the payload or the message, then a `UnitOfWork`, then its dependencies. The message is
+        acknowledged after the commit. Any other decision, and any exception, rolls back everything. A second delivery
+        within `retention` is acknowledged without a call. Session, inbox and outbox must use one database.
         """
         if outbox is not None:
             outbox.check_same(inbox.engine, "inbox= is on")
-        bound = None if outbox is None else self.outbox(outbox)
-        return Once(handler, session=session, inbox=inbox, outbox=bound, key=key, retention=retention)
+        bound = None if outbox is None else self.outbox(outbox).bind
+        return Once(handler, session=session, inbox=inbox, bind_outbox=bound, key=key, retention=retention)
 
     def jobs(self, store: JobStore | None = None, **options: Unpack[JobsOptions]) -> Jobs:
         """Durable jobs that share the codec and the diagnostics of this connection. Their workers end with it.
@@ -150,7 +173,7 @@ class AceMQ(Connection):
         payload: object,
         reply: Payload[R],
         *,
-        timeout: timedelta = request_reply.TIMEOUT,
+        timeout: Duration = request_reply.TIMEOUT,
         **options: Unpack[RequestOptions],
     ) -> R:
         """Send a request and return the reply, decoded as `reply`.
@@ -162,7 +185,7 @@ class AceMQ(Connection):
         return await self._requests.ask(exchange, routing_key, payload, reply, timeout, options)
 
     def respond(
-        self, queue: str, payload: Payload[T], handler: RequestHandler[T], **options: Unpack[ConsumeOptions]
+        self, queue: str, payload: Payload[T], handler: Handles[T, object], **options: Unpack[ConsumeOptions]
     ) -> Opening[Responder]:
         """Answer each request in `queue` with the result of `handler`. Takes the options of `consume`, except `retry`.
 
@@ -180,7 +203,7 @@ class AceMQ(Connection):
         exchange: str,
         pattern: str,
         payload: Payload[T],
-        handler: Handler[T],
+        handler: HandlerFunction[T],
         *,
         group: str | None,
         **options: Unpack[ConsumeOptions],

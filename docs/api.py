@@ -32,7 +32,7 @@ SUBJECTS = {
     "publishing": "PublishOptions Publisher Draft Receipt WhenBlocked PublishInterceptor",
     "messages": "Message Envelope HeaderValue FailureInfo current_message",
     "outcomes": "Ack RetryPolicy SettlementResult",
-    "consuming": "Handler ConsumeOptions Consumer ConsumerState ConsumerCounters ConsumerGroup DrainResult "
+    "consuming": "Handler Depends ConsumeOptions Consumer ConsumerState ConsumerCounters ConsumerGroup DrainResult "
     "ConsumeInterceptor",
     "batches": "BatchHandler Batch",
     "pulling": "PulledMessage MessageStream",
@@ -66,7 +66,8 @@ SUBJECTS = {
     "EncryptedCodec Keyring AvroCodec FixedAvroCodec RegisteredAvroCodec",
     "schema-registries": "SchemaRegistry Schema DbSchemaRegistry MemorySchemaRegistry",
     "clocks": "Clock MovableClock SystemClock",
-    "harness": "testing.MessageHarness testing.JobsHarness testing.Sent testing.Handling testing.message",
+    "harness": "testing.MessageHarness testing.JobsHarness testing.Sent testing.Handling testing.message "
+    "testing.override_dependencies",
     "conformance": "testing.conformance.TransportConformance testing.conformance.SmallConformance "
     "testing.conformance.JobStoreConformance "
     "testing.conformance.Hooks testing.conformance.Faults testing.conformance.TcpFaults testing.conformance.Timing "

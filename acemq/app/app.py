@@ -8,7 +8,7 @@ import inspect
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, TypeVar, Unpack, cast
 
 from acemq._util.aio import Opening
 from acemq._util.checks import check_option_names
@@ -17,31 +17,33 @@ from acemq.app.outbox import AppOutbox
 from acemq.app.parts import HandlerPart, Input, RelayOptions, RelayPart
 from acemq.app.patterns import AppOrdered, AppPipeline
 from acemq.app.program import JobWork, Program
-from acemq.core.ack import Ack
-from acemq.core.codec import Payload, PayloadType
+from acemq.core.clock import Duration, optional_duration
+from acemq.core.codec import Payload
 from acemq.core.connection.options import ConnectOptions, check_connect
-from acemq.core.consuming.annotations import check_handler
-from acemq.core.consuming.batching import Batch
+from acemq.core.consuming.adapter import adapt_handler
+from acemq.core.consuming.batching import Batch, BatchDecorator
 from acemq.core.consuming.options import ConsumeOptions, normalized
 from acemq.core.consuming.shutdown import DrainResult
-from acemq.core.message import Message, callable_name
+from acemq.core.message import HandlerDecorator, Message, callable_name
 from acemq.core.topology import Topology, check_key, check_name
 from acemq.core.transport import ApplyMode
 from acemq.errors import ConfigurationError, LoopError
 from acemq.mq import AceMQ
 from acemq.patterns.bus.subscriptions import group_queue, group_topology
-from acemq.stores import OutboxStore
+from acemq.patterns.request_reply import ResponderDecorator
+from acemq.patterns.unit_of_work import Once, OnceDecorator, marked_as_once
+from acemq.stores import RETENTION, OutboxStore, queue_and_id
 
 if TYPE_CHECKING:
+    from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
+
     from acemq.app.bus import AppBus
     from acemq.app.streams import AppStream
     from acemq.jobs import Jobs, WorkerOptions
     from acemq.patterns.bus.class_routes import Routes
+    from acemq.stores.sql import DbIdempotencyStore, DbOutboxStore
 
 T = TypeVar("T")
-R = TypeVar("R")
-A = TypeVar("A", bound=Awaitable[Ack | None] | Ack | None)
-"""What a handler returns. The function keeps its exact type, so that a test can await it."""
 C = TypeVar("C", bound=Callable[..., Any])
 
 
@@ -68,9 +70,7 @@ class App:
         self._program.check_open("a topology")
         self._program.topologies.append((topology, mode))
 
-    def consume(
-        self, queue: str, payload: Payload[T], **options: Unpack[ConsumeOptions]
-    ) -> Callable[[Callable[[Message[T]], A]], Callable[[Message[T]], A]]:
+    def consume(self, queue: str, payload: Payload[T], **options: Unpack[ConsumeOptions]) -> HandlerDecorator[T]:
         """Decorate the handler of a queue. The options are those of `Connection.consume`.
 
         The decorator returns the function itself, so that a test can call it. A queue has one handler.
@@ -86,9 +86,9 @@ class App:
         payload: Payload[T],
         *,
         most: int = 100,
-        within: timedelta = timedelta(milliseconds=200),
+        within: Duration = timedelta(milliseconds=200),
         **options: Unpack[ConsumeOptions],
-    ) -> Callable[[Callable[[Batch[T]], A]], Callable[[Batch[T]], A]]:
+    ) -> BatchDecorator[T]:
         """Decorate the handler of a queue's batches. The options are those of `Connection.consume_batches`."""
         check_name("queue", queue)
         return self._register(
@@ -99,9 +99,7 @@ class App:
             takes=Batch,
         )
 
-    def respond(
-        self, queue: str, payload: Payload[T], **options: Unpack[ConsumeOptions]
-    ) -> Callable[[Callable[[Message[T]], R]], Callable[[Message[T]], R]]:
+    def respond(self, queue: str, payload: Payload[T], **options: Unpack[ConsumeOptions]) -> ResponderDecorator[T]:
         """Decorate the function that answers the requests in a queue. The options are those of `AceMQ.respond`."""
         check_name("queue", queue)
         return self._register(
@@ -110,7 +108,7 @@ class App:
 
     def subscribe(
         self, exchange: str, pattern: str, payload: Payload[T], *, group: str | None, **options: Unpack[ConsumeOptions]
-    ) -> Callable[[Callable[[Message[T]], A]], Callable[[Message[T]], A]]:
+    ) -> HandlerDecorator[T]:
         """Decorate the handler of a subscription. The arguments are those of `AceMQ.subscribe`."""
         check_name("exchange", exchange)
         check_key("pattern", pattern)
@@ -122,6 +120,34 @@ class App:
             subscription=(exchange, pattern),
             is_private=group is None,
         )
+
+    def once(
+        self,
+        *,
+        session: async_sessionmaker[AsyncSession],
+        inbox: DbIdempotencyStore,
+        outbox: AppOutbox | DbOutboxStore | None = None,
+        key: Callable[[Message[Any]], str] = queue_and_id,
+        retention: Duration = RETENTION,
+    ) -> OnceDecorator:
+        """Decorate a handler whose effects happen once, below the decorator of its queue. See `AceMQ.once`.
+
+        A direct call of the decorated function claims and commits nothing: a test gives it the `UnitOfWork`.
+        """
+        if outbox is not None and not isinstance(outbox, AppOutbox):
+            outbox = AppOutbox(self._program, outbox)
+        if outbox is not None and (check_same := getattr(outbox.store, "check_same", None)) is not None:
+            check_same(inbox.engine, "inbox= is on")
+        bind = None if outbox is None else outbox.bind
+
+        def once(handler: Callable[..., Any]) -> Once[Any]:
+            return Once(handler, session=session, inbox=inbox, bind_outbox=bind, key=key, retention=retention)
+
+        def decorate(handler: Callable[..., Any]) -> Callable[..., Any]:
+            once(handler)  # refuses bad arguments here
+            return marked_as_once(handler, once)
+
+        return cast("OnceDecorator", decorate)
 
     def ordered(self, name: str, payload: Payload[T]) -> AppOrdered[T]:
         """Add an ordered queue. Describe it as that of `AceMQ.ordered`. Its `consume()` decorates the handler."""
@@ -283,8 +309,11 @@ class App:
         normalized(options)  # refuses unknown options here
 
         def decorate(handler: C) -> C:
-            check_handler(handler, payload.into if isinstance(payload, PayloadType) else payload, takes)
-            codec, time_limit = options.get("codec"), options.get("handler_timeout")
+            adapt_handler(handler, payload, takes)  # refuses one that does not fit here
+            codec, time_limit = (
+                options.get("codec"),
+                optional_duration("handler_timeout", options.get("handler_timeout")),
+            )
             added = Input(handler, source, payload, codec, time_limit, subscription, is_private, replies)
             own = Topology() if subscription is None or is_private else group_topology(*subscription, source)
             self._program.check_new(added)

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, Unpack, cast
 
 from acemq._util.aio import Opening
 from acemq.app.parts import Input
 from acemq.app.patterns import PatternPart
 from acemq.core.ack import Ack
+from acemq.core.clock import optional_duration
 from acemq.core.consuming.options import ConsumeOptions
-from acemq.core.message import Message
+from acemq.core.message import HandlerDecorator, Message, Takes
 from acemq.core.publishing import Address, Encoder
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.producer import Receipt
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
     from acemq.app.program import Program
 
 T = TypeVar("T")
+P = ParamSpec("P")
 A = TypeVar("A", bound=Awaitable[Ack | None] | Ack | None)
 
 
@@ -43,9 +45,10 @@ class _BusPart(PatternPart[Bus, Bus]):
             else:
                 continue
             if name in queues and (taken := queues[name].handlers.get(route.payload)) is not None:
-                codec, limit = self.options.get("codec"), self.options.get("handler_timeout")
+                codec = self.options.get("codec")
+                limit = optional_duration("handler_timeout", self.options.get("handler_timeout"))
                 types = (route.type, *route.aliases)
-                found.append(Input(taken.handler, name, route.payload, codec, limit, subscription, types=types))
+                found.append(Input(taken.function, name, route.payload, codec, limit, subscription, types=types))
         return found
 
     def topology(self) -> Topology:
@@ -65,21 +68,20 @@ class AppBus:
         self._part = _BusPart(program, "a bus", described)
         self._part.options = options
 
-    def handle(
-        self, payload: type[T], *, deliveries: Deliveries | None = None
-    ) -> Callable[[Callable[[Message[T]], A]], Callable[[Message[T]], A]]:
+    def handle(self, payload: type[T], *, deliveries: Deliveries | None = None) -> HandlerDecorator[T]:
         """Decorate the handler of a class. See `Bus.handle`."""
 
-        def decorate(handler: Callable[[Message[T]], A]) -> Callable[[Message[T]], A]:
+        def decorate(handler: Any) -> Any:
             self._part.change(self._part.described.handle(payload, handler, deliveries=deliveries))
             return handler
 
         return decorate
 
-    def fallback(self, handler: Callable[[Message[bytes]], A]) -> Callable[[Message[bytes]], A]:
+    def fallback(self, handler: Takes[Message[bytes], P, A] | Takes[bytes, P, A]) -> Callable[P, A]:
         """Decorate the handler of all other types. See `Bus.fallback`."""
-        self._part.change(self._part.described.fallback(handler))
-        return handler
+        given: Any = handler
+        self._part.change(self._part.described.fallback(given))
+        return cast("Callable[P, A]", handler)
 
     async def send(self, command: object, **options: Unpack[PublishOptions]) -> Receipt:
         """See `Bus.send`."""

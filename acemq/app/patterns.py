@@ -7,16 +7,16 @@ from abc import abstractmethod
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar, Unpack, cast
+from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar, Unpack, cast, overload
 
 from msgspec.structs import replace
 
 from acemq._util.aio import Opening
 from acemq.app.parts import Input, Part
 from acemq.core.ack import Ack
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration, optional_duration
 from acemq.core.connection import runtime_of
-from acemq.core.message import Message, callable_name
+from acemq.core.message import HandlerDecorator, Takes, callable_name
 from acemq.core.publishing import Address, Encoder
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.producer import Receipt
@@ -36,7 +36,6 @@ T = TypeVar("T")
 In = TypeVar("In")
 Out = TypeVar("Out", covariant=True)
 Next = TypeVar("Next")
-A = TypeVar("A", bound=Awaitable[Ack | None] | Ack | None)
 D = TypeVar("D")
 B = TypeVar("B")
 
@@ -139,11 +138,11 @@ class AppOrdered(Generic[T]):
         """See `Ordered.keyed_by`."""
         return self._as(self._part.described.keyed_by(key))
 
-    def on_failure(self, mode: PartitionFailure, *, attempts: int = 3, delay: timedelta = timedelta(seconds=1)) -> Self:
+    def on_failure(self, mode: PartitionFailure, *, attempts: int = 3, delay: Duration = timedelta(seconds=1)) -> Self:
         """See `Ordered.on_failure`."""
         return self._as(self._part.described.on_failure(mode, attempts=attempts, delay=delay))
 
-    def sharing(self, at_most: int, *, take_over_after: timedelta = timedelta(seconds=15)) -> Self:
+    def sharing(self, at_most: int, *, take_over_after: Duration = timedelta(seconds=15)) -> Self:
         """See `Ordered.sharing`."""
         return self._as(self._part.described.sharing(at_most, take_over_after=take_over_after))
 
@@ -159,20 +158,20 @@ class AppOrdered(Generic[T]):
         self,
         *,
         prefetch: int = 1,
-        handler_timeout: timedelta | None = None,
+        handler_timeout: Duration | None = None,
         idempotency: IdempotencyStore | Idempotency | None = None,
-        hold: timedelta = HOLD,
-    ) -> Callable[[Callable[[Message[T]], A]], Callable[[Message[T]], A]]:
+        hold: Duration = HOLD,
+    ) -> HandlerDecorator[T]:
         """Decorate its one handler. The options are those of `OrderedQueue.consume`."""
         part = self._part
         options: dict[str, Any] = {
             "prefetch": prefetch,
-            "handler_timeout": handler_timeout,
+            "handler_timeout": optional_duration("handler_timeout", handler_timeout),
             "idempotency": idempotency,
             "hold": hold,
         }
 
-        def decorate(handler: Callable[[Message[T]], A]) -> Callable[[Message[T]], A]:
+        def decorate(handler: Any) -> Any:
             if part.handler is not None:
                 raise ConfigurationError(f"{part.name} has a handler already: {callable_name(part.handler)!r}")
             OrderedQueue(part.described).consume(handler, **options).drop()  # refuses bad arguments here
@@ -203,7 +202,7 @@ class _PipelinePart(PatternPart[Pipeline[In, Any], RunningPipeline[In, Any]]):
     def inputs(self) -> Sequence[Input]:
         it = self.described
         return [
-            Input(step.call, it.queue_for(step.name), step.takes, time_limit=step.options.get("handler_timeout"))
+            Input(step.call, it.queue_for(step.name), step.takes, time_limit=step.time_limit)
             for step in it.steps
             if step.call is not None
         ]
@@ -230,15 +229,24 @@ class AppPipeline(Generic[In, Out]):
     def __init__(self, program: Program, described: Pipeline[In, Out]) -> None:
         self._part: _PipelinePart[In] = _PipelinePart(program, f"pipeline {described.name!r}", described)
 
+    @overload
     def step(
         self: AppPipeline[In, T | Ack | None],
         name: str,
-        call: Callable[[T], Awaitable[Next]],
+        call: Callable[[T], Awaitable[Next]] | Takes[T, ..., Awaitable[Next]],
         **options: Unpack[StepOptions],
-    ) -> AppPipeline[In, Next]:
+    ) -> AppPipeline[In, Next]: ...
+    @overload
+    def step(
+        self: AppPipeline[In, T | Ack | None],
+        name: str,
+        call: Callable[[T], Next] | Takes[T, ..., Next],
+        **options: Unpack[StepOptions],
+    ) -> AppPipeline[In, Next]: ...
+    def step(self, name: str, call: Any, **options: Unpack[StepOptions]) -> AppPipeline[In, Any]:
         """See `Pipeline.step`."""
         self._part.change(self._part.described.step(name, call, **options))
-        return cast("AppPipeline[In, Next]", self)
+        return self
 
     def elsewhere(self, name: str, gives: type[Next]) -> AppPipeline[In, Next]:
         """See `Pipeline.elsewhere`."""

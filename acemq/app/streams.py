@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable
-from typing import TYPE_CHECKING, Generic, TypeVar, Unpack
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack
 
 from acemq.app.parts import HandlerPart, Input
-from acemq.core.ack import Ack
+from acemq.core.clock import optional_duration
 from acemq.core.codec import Payload
-from acemq.core.message import Message, callable_name
+from acemq.core.message import HandlerDecorator, callable_name
 from acemq.core.publishing import Address, Encoder
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.producer import Receipt
@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from acemq.app.program import Program
 
 T = TypeVar("T")
-A = TypeVar("A", bound=Awaitable[Ack | None] | Ack | None)
 
 
 class AppStream(Generic[T]):
@@ -29,17 +28,17 @@ class AppStream(Generic[T]):
         self.name = check_name("stream", name)
         self._program, self._payload = program, payload
 
-    def read(self, **options: Unpack[ReadOptions]) -> Callable[[Callable[[Message[T]], A]], Callable[[Message[T]], A]]:
+    def read(self, **options: Unpack[ReadOptions]) -> HandlerDecorator[T]:
         """Decorate the handler of a reader. The options are those of `Stream.read`.
 
         A stream can have many readers. Each process that runs the `App` reads every entry.
         """
         program, name, payload, store = self._program, self.name, self._payload, options.get("offsets")
 
-        def decorate(handler: Callable[[Message[T]], A]) -> Callable[[Message[T]], A]:
+        def decorate(handler: Any) -> Any:
             check_reader(handler, payload, options)
             check_own_offsets(name, store, (each.offsets for each in program.handlers if each.source == name))
-            codec, limit = options.get("codec"), options.get("handler_timeout")
+            codec, limit = options.get("codec"), optional_duration("handler_timeout", options.get("handler_timeout"))
             received = Input(handler, name, payload, codec, limit, is_stream=True, offsets=store)
             part = HandlerPart(received, lambda mq: mq.stream(name, payload).read(handler, **options), Topology())
             program.add(part, f"handler {callable_name(handler)!r}")

@@ -6,7 +6,7 @@ import functools
 from collections.abc import Awaitable, Callable, Sequence
 from contextvars import ContextVar
 from datetime import datetime, timedelta
-from typing import Any, Generic, TypeAlias, TypeVar
+from typing import Any, Generic, ParamSpec, Protocol, TypeAlias, TypeVar, overload
 
 import msgspec
 
@@ -27,6 +27,10 @@ from acemq.core.transport import Delivery
 
 T = TypeVar("T")
 T_co = TypeVar("T_co", covariant=True)
+T_contra = TypeVar("T_contra", contravariant=True)
+R_co = TypeVar("R_co", covariant=True)
+P = ParamSpec("P")
+A = TypeVar("A", bound=Awaitable[Ack | None] | Ack | None)
 
 
 class FailureInfo(msgspec.Struct, frozen=True):
@@ -62,6 +66,7 @@ class Message(Generic[T_co]):
 
     __slots__ = (
         "__weakref__",
+        "_attempt",
         "_clock",
         "_declared_queue",
         "_envelope",
@@ -77,6 +82,7 @@ class Message(Generic[T_co]):
         self._payload, self._clock = payload, clock
         self.delivery = delivery
         """The delivery of the transport, for the library itself."""
+        self._attempt = 0
         self._declared_queue: str | None = None
         self._envelope: Envelope | None = None
         self._headers: Headers | None = None
@@ -186,7 +192,12 @@ class Message(Generic[T_co]):
 
     @property
     def attempt(self) -> int:
-        return attempt_in(self.delivery.headers)
+        """Number of this try, from 1. On an ordered queue or a stream, it counts the tries of this process."""
+        return self._attempt or attempt_in(self.delivery.headers)
+
+    def count_as(self, attempt: int) -> None:
+        """Set `attempt` of a message that is tried in its place, and keeps its headers; for the library itself."""
+        self._attempt = attempt
 
     @property
     def correlation_id(self) -> str:
@@ -211,6 +222,31 @@ class Message(Generic[T_co]):
 
 Handler: TypeAlias = Callable[[Message[T]], Awaitable[Ack | None] | Ack | None]
 """Type alias: a function from `Message[T]` to `Ack` or `None`, `async` or not. `consume()` calls it."""
+
+
+class Takes(Protocol[T_contra, P, R_co]):  # pyright: ignore[reportInvalidTypeVarUse]
+    """A function with the parameters `P`, whose first one takes a `T`.
+
+    Unlike `Concatenate`, it keeps the name and class of that parameter. Type checkers do not infer the parameter of a
+    lambda from it, which is right: a lambda has no annotation, so it never gets the payload instead of the message.
+    """
+
+    @overload
+    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> R_co: ...
+    @overload
+    def __call__(self, first: T_contra, /, *args: Any, **kwargs: Any) -> Any: ...
+
+
+Handles: TypeAlias = Callable[[Message[T]], R_co] | Takes[Message[T], ..., R_co] | Takes[T, ..., R_co]
+HandlerFunction: TypeAlias = Handles[T, Awaitable[Ack | None] | Ack | None]
+"""Type alias: a `Handler[T]`, or a function that takes the payload instead, or one of these with dependencies."""
+
+
+class HandlerDecorator(Protocol[T_co]):
+    """Registers a handler of `T`, and returns the function itself."""
+
+    def __call__(self, handler: Takes[Message[T_co], P, A] | Takes[T_co, P, A], /) -> Callable[P, A]: ...
+
 
 CURRENT: ContextVar[Message[Any] | None] = ContextVar("acemq_message", default=None)
 """Read it with `current_message()`: a task keeps the message with which it was started."""

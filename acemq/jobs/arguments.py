@@ -11,8 +11,10 @@ from typing import Any
 
 import msgspec
 
+from acemq._util.annotations import Annotations
 from acemq._util.inspection import signature_of
 from acemq.core.codec import Codecs, Reader
+from acemq.core.dependencies import Injection, dependencies_among, is_success
 from acemq.core.message import callable_name
 from acemq.errors import (
     ConfigurationError,
@@ -37,10 +39,17 @@ class Arguments:
         if codecs.is_async:
             raise ConfigurationError("this codec has to be awaited, which a call of a task cannot do; give another one")
         self._task, self._codecs = task, codecs
-        parameters = _parameters(task, function)
+        parameters, marked = _parameters(task, function)
+        try:
+            self.dependencies = dependencies_of_task(function)
+            """Calls the function with its dependencies. `None`: it has none."""
+        except HandlerTypeError as error:
+            raise TaskDefinitionError(f"task {task!r}: {error}") from None
         self.takes_context = bool(parameters) and _is_context(parameters[0])
         if self.takes_context:
             del parameters[0]
+        self._with_dependencies = inspect.Signature(parameters)
+        parameters = [each for each in parameters if each.name not in marked]
         for parameter in parameters:
             _check_parameter(task, parameter, codecs)
         self._signature = inspect.Signature(parameters)
@@ -67,6 +76,12 @@ class Arguments:
             elif name in kwargs:
                 bound[name] = kwargs[name]
         return bound
+
+    def bind_direct(self, args: tuple[object, ...], kwargs: Mapping[str, object]) -> dict[str, object]:
+        """The same for a direct call, which may also give values for dependencies."""
+        given = self._with_dependencies.bind_partial(*args, **kwargs).arguments
+        self.bind((), {name: value for name, value in given.items() if name in self.names})
+        return given
 
     def with_defaults(self, arguments: Mapping[str, object]) -> dict[str, object]:
         """Return the arguments together with the default values of the others."""
@@ -106,26 +121,48 @@ class Arguments:
         return arguments
 
 
-def _parameters(task: str, function: Callable[..., Any]) -> list[inspect.Parameter]:
-    """Return the parameters with their annotations resolved, without those that a `partial` supplies."""
+def dependencies_of_task(function: Callable[..., Any]) -> Injection | None:
+    """Return what calls a function with its dependencies. `None`: it has none."""
+    signature = signature_of(function)
+    marked = dependencies_among(function, signature)
+    parameters = [each for name, each in signature.parameters.items() if name in marked]
+    return Injection(function, parameters, (JobContext,)) if parameters else None
+
+
+def has_succeeded(_: JobContext, result: object) -> bool:
+    return is_success(result)
+
+
+def _parameters(task: str, function: Callable[..., Any]) -> tuple[list[inspect.Parameter], set[str]]:
+    """Return the parameters that no `partial` supplies, with resolved annotations, and the names of dependencies."""
     try:
-        parameters = None if inspect.isclass(function) else signature_of(function).parameters
+        signature = None if inspect.isclass(function) else signature_of(function)
     except (TypeError, ValueError):
-        parameters = None
-    if parameters is None:
+        signature = None
+    if signature is None:
         raise TaskDefinitionError(f"task {task!r}: {function!r} must be a function with named parameters")
+    try:
+        marked = dependencies_among(function, signature)
+    except HandlerTypeError as error:
+        raise TaskDefinitionError(f"task {task!r}: {error}") from None
     supplied: set[str] = set()
     while isinstance(function, partial):
         supplied.update(function.keywords)
         function = function.func
-    hints = _annotations(task, function)
-    return [each.replace(annotation=hints.get(name, Any)) for name, each in parameters.items() if name not in supplied]
+    own = [each for name, each in signature.parameters.items() if name not in supplied]
+    hints = _annotations(task, function, own, marked)
+    return [each.replace(annotation=hints.get(each.name, Any)) for each in own], marked
 
 
-def _annotations(task: str, function: Callable[..., Any]) -> Mapping[str, Any]:
+def _annotations(
+    task: str, function: Callable[..., Any], parameters: Iterable[inspect.Parameter], marked: set[str]
+) -> Mapping[str, Any]:
     function = inspect.unwrap(function)
     target = function if inspect.isroutine(function) else getattr(function, "__call__", function)  # noqa: B004
     try:
+        if marked:  # whose classes may be imported for type checkers only
+            written = {each.name: each.annotation for each in parameters if each.name not in marked}
+            return Annotations(function).hints(written, include_extras=True)
         return typing.get_type_hints(target, include_extras=True)
     except Exception as error:
         raise TaskDefinitionError(

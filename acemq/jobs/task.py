@@ -6,16 +6,19 @@ import copy
 import inspect
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, overload
+from functools import partial
+from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, cast, overload
 
 import msgspec
-from msgspec.structs import replace
+from msgspec.structs import force_setattr, replace
 
 from acemq._util.checks import check_kind
 from acemq._util.inspection import check_plain_function, is_async, signature_of
+from acemq.core.clock import Duration
+from acemq.core.dependencies import Injection
 from acemq.core.retry import RetryPolicy
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError, JobRefusedError, TaskDefinitionError
-from acemq.jobs.arguments import Arguments
+from acemq.jobs.arguments import Arguments, has_succeeded
 from acemq.jobs.context import DirectCall, JobContext
 from acemq.jobs.headers import REDACT_HEADER, SAGA_HEADER, check_headers, option_headers
 from acemq.jobs.limits import (
@@ -54,12 +57,12 @@ class JobIdempotency(msgspec.Struct, frozen=True, kw_only=True):
 
     key: Callable[..., str]
     """Called with those of the task's parameters that it names. An empty key claims nothing."""
-    retention: timedelta
+    retention: Duration
     """How long a completed key is remembered."""
 
     def __post_init__(self) -> None:
         check_plain_function("key", self.key, "returns the key of a job, such as lambda order: order.id")
-        check_span("retention", self.retention)
+        force_setattr(self, "retention", check_span("retention", self.retention))
 
 
 class TaskOptions(msgspec.Struct, frozen=True, kw_only=True):
@@ -162,7 +165,7 @@ class ConfiguredTask(Generic[P, R_co]):
     def options(
         self,
         *,
-        delay: timedelta | None = None,
+        delay: Duration | None = None,
         run_at: datetime | None = None,
         priority: int | None = None,
         dedupe: Dedupe | None = None,
@@ -172,9 +175,9 @@ class ConfiguredTask(Generic[P, R_co]):
         lock: str | None = None,
         after: Iterable[JobHandle | str | int] | None = None,
         after_end: bool | None = None,
-        expires_in: timedelta | None = None,
+        expires_in: Duration | None = None,
         expires_at: datetime | None = None,
-        timeout: timedelta | None = None,
+        timeout: Duration | None = None,
         headers: Mapping[str, str | None] | None = None,
     ) -> ConfiguredTask[P, R_co]:
         """Return the task with these options for the jobs that are enqueued through it.
@@ -192,8 +195,7 @@ class ConfiguredTask(Generic[P, R_co]):
             check_kind("after_end", after_end, bool)
             if after_end and after is None and not self._options.after:
                 raise ConfigurationError("after_end=True names no job to wait for; give after= with it")
-        check_due(delay, run_at)
-        check_expiry(expires_in, expires_at)
+        delay, expires_in = check_due(delay, run_at), check_expiry(expires_in, expires_at)
         if dedupe is not None:
             check_kind("dedupe", dedupe, Dedupe)
             check_text("dedupe key", dedupe.key, KEY_LIMIT)
@@ -337,10 +339,25 @@ class Task(ConfiguredTask[P, R_co]):
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R_co:
         function: Callable[..., R_co] = self._function
+        if self.arguments.dependencies is not None:
+            return cast("R_co", self._call_with_dependencies(self.arguments.dependencies, args, kwargs))
         if not self.arguments.takes_context:
             return function(*args, **kwargs)
         context = DirectCall(self, self.arguments.bind(args, kwargs)).context(self._enqueuer.runtime.clock.now())
         return function(context, *args, **kwargs)
+
+    def _call_with_dependencies(
+        self, dependencies: Injection, args: tuple[object, ...], kwargs: Mapping[str, object]
+    ) -> object:
+        """The caller may give some of the dependencies. The others are called."""
+        given = self.arguments.bind_direct(args, kwargs)
+        arguments = {name: value for name, value in given.items() if name in self.arguments.names}
+        context = DirectCall(self, arguments).context(self._enqueuer.runtime.clock.now())
+        call, first = partial(self._function, **given), (context,) if self.arguments.takes_context else ()
+        remaining = dependencies.without(given)
+        if self.is_async:
+            return remaining.run(call, first, [context], has_succeeded)
+        return remaining.run_in_thread(call, first, [context], has_succeeded, None)
 
     @property
     def function(self) -> Callable[..., Any]:

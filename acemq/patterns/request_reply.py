@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from contextvars import Context
 from datetime import timedelta
-from typing import Any, TypeAlias, TypedDict, TypeVar, cast
+from typing import Any, ParamSpec, Protocol, TypeAlias, TypedDict, TypeVar, cast
 
 import msgspec
 
@@ -19,13 +19,13 @@ from acemq._util.aio import Opening, mark_as_read, shielded
 from acemq._util.checks import check_option_names
 from acemq.core import headers as h
 from acemq.core.ack import Ack
-from acemq.core.clock import ClockWait, check_duration, sleep
-from acemq.core.codec import OCTET_STREAM, AnyCodec, Codecs, Payload, PayloadType, Reader, media_type
+from acemq.core.clock import ClockWait, Duration, check_duration, sleep
+from acemq.core.codec import OCTET_STREAM, AnyCodec, Codecs, Payload, Reader, media_type
 from acemq.core.connection import Runtime
-from acemq.core.consuming import ConsumeOptions, Consumer, ConsumerState, Decision, HandlerCall, Stage, check_handler
+from acemq.core.consuming import ConsumeOptions, Consumer, ConsumerState, Decision, HandlerCall, Stage, adapt_handler
 from acemq.core.envelope import new_id, to_millis, write
 from acemq.core.headers import HeaderValue
-from acemq.core.message import Message, current_message
+from acemq.core.message import Handles, Message, Takes, current_message
 from acemq.core.publishing import AllowedTargets, PublishOptions, is_too_large, translate_errors
 from acemq.core.reasons import reason_text
 from acemq.core.retry import RetryPolicy
@@ -48,6 +48,8 @@ from acemq.errors import (
 )
 
 T = TypeVar("T")
+T_co = TypeVar("T_co", covariant=True)
+P = ParamSpec("P")
 R = TypeVar("R")
 
 TIMEOUT = timedelta(seconds=30)
@@ -64,6 +66,13 @@ _RELEASE_PAUSE_SECONDS = 1.0
 """Time before a request is requeued whose reply the broker has refused."""
 _MAX_SHORT_REASON = 100
 """Length to which a reason is cut that does not fit into the largest message."""
+
+
+class ResponderDecorator(Protocol[T_co]):
+    """Registers the function that answers requests of `T`, and returns the function itself."""
+
+    def __call__(self, handler: Takes[Message[T_co], P, R] | Takes[T_co, P, R], /) -> Callable[P, R]: ...
+
 
 RequestHandler: TypeAlias = Callable[[Message[T]], Awaitable[object] | object]
 """Type alias: a function from `Message[T]` to the reply, `async` or not. `respond()` calls it."""
@@ -92,7 +101,7 @@ class RequestOptions(TypedDict, total=False):
     """The request survives a restart of the broker. Default: true."""
     priority: int
     """Priority from 0 to 255, below the number of levels of the queue. With priority lanes: 0 low, 1 normal, 2 high."""
-    expires_in: timedelta
+    expires_in: Duration
     """Time after which the request is no longer handled."""
     ordering_key: str
     """Key of the order, for queues that are declared with `ordered`."""
@@ -136,10 +145,11 @@ class Requester:
         routing_key: str,
         payload: object,
         reply: Payload[R],
-        timeout: timedelta,
+        timeout: Duration,
         options: RequestOptions,
     ) -> R:
-        self._check(exchange, routing_key, timeout, options)
+        timeout = check_duration("timeout", timeout)
+        self._check(exchange, routing_key, options)
         await self._runtime.hold_service()
         began = time.perf_counter()
         reader = self._reader_of(reply, options)
@@ -185,10 +195,9 @@ class Requester:
             self._readers[reply] = reader
         return reader
 
-    def _check(self, exchange: str, routing_key: str, timeout: timedelta, options: RequestOptions) -> None:
+    def _check(self, exchange: str, routing_key: str, options: RequestOptions) -> None:
         """Refuse bad arguments before any I/O, such as the declaration of the reply queue."""
         check_option_names("request", options, _OPTIONS)
-        check_duration("timeout", timeout)
         check_key("routing key", routing_key)
         self._runtime.producer.check_options(exchange, routing_key, cast("PublishOptions", options))
         if h.REPLY_TO in options.get("headers", {}):
@@ -502,13 +511,13 @@ class _CheckedCall(HandlerCall):
 
 
 def responder(
-    runtime: Runtime, queue: str, payload: Payload[T], handler: RequestHandler[T], options: ConsumeOptions
+    runtime: Runtime, queue: str, payload: Payload[T], handler: Handles[T, object], options: ConsumeOptions
 ) -> Opening[Responder]:
     if "retry_for" in options or options.get("retry", RetryPolicy.none()) != RetryPolicy.none():
         raise ConfigurationError(
             "retry= is not for respond(): the requester gets the error at once and can send the request again"
         )
-    check_handler(handler, payload.into if isinstance(payload, PayloadType) else payload)
+    handler = adapt_handler(handler, payload, is_success=lambda reply: not isinstance(reply, Ack))
     codecs = Codecs.of(options["codec"]) if "codec" in options else runtime.codecs
 
     def make(queue: str, **made: Any) -> Responder:

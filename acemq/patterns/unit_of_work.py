@@ -2,26 +2,46 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, Unpack, runtime_checkable
+from inspect import Parameter, Signature
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Generic,
+    ParamSpec,
+    Protocol,
+    TypeAlias,
+    TypeVar,
+    Union,
+    Unpack,
+    cast,
+    overload,
+    runtime_checkable,
+)
 
-from acemq._util.inspection import check_plain_function, implements, is_async, signature_of
-from acemq.core.ack import DUPLICATE, Ack, Verdict
-from acemq.core.clock import check_duration
-from acemq.core.consuming import resolve_annotations
+from acemq._util.annotations import Annotations, Unresolved
+from acemq._util.inspection import check_plain_function, implements, is_async
+from acemq.core.ack import DUPLICATE, Ack
+from acemq.core.clock import Duration, check_duration
+from acemq.core.consuming import WRAPPER_ATTRIBUTE, in_time, is_accepted, split_parameters, takes_payload
+from acemq.core.dependencies import Injection
 from acemq.core.message import Message, callable_name
 from acemq.core.publishing import PublishOptions
 from acemq.core.reasons import flatten_errors
 from acemq.core.telemetry import text_of
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError
-from acemq.patterns.outbox import BoundOutbox, Outbox, Target
+from acemq.patterns.outbox import BoundOutbox, Target
 from acemq.stores import PUT_BACK_AFTER, IdempotencyClaim, OutboxRecord, check_claim_key
 
 if TYPE_CHECKING:
     from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 
 T = TypeVar("T")
+T_contra = TypeVar("T_contra", contravariant=True)
+P = ParamSpec("P")
+A_co = TypeVar("A_co", bound=Awaitable[Ack | None], covariant=True)
 
 
 class Inbox(Protocol):
@@ -80,7 +100,22 @@ class UnitOfWork:
         return self._outbox
 
 
+class TakesUnit(Protocol[T_contra, P, A_co]):  # pyright: ignore[reportInvalidTypeVarUse]
+    """A function with the parameters `P`, whose first two take a `T` and a `UnitOfWork`."""
+
+    @overload
+    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> A_co: ...
+    @overload
+    def __call__(self, first: T_contra, unit: UnitOfWork, /, *args: Any, **kwargs: Any) -> Any: ...
+
+
 UnitHandler: TypeAlias = Callable[[Message[T], UnitOfWork], Awaitable[Ack | None]]
+
+
+class OnceDecorator(Protocol):
+    """The decorator that `App.once` returns. The function keeps its type."""
+
+    def __call__(self, handler: TakesUnit[Any, P, A_co], /) -> Callable[P, A_co]: ...
 
 
 class Once(Generic[T]):
@@ -88,37 +123,38 @@ class Once(Generic[T]):
 
     def __init__(
         self,
-        handler: UnitHandler[T],
+        handler: Callable[..., Awaitable[Ack | None]],
         *,
         session: async_sessionmaker[AsyncSession],
         inbox: Inbox,
-        outbox: Outbox | None,
+        bind_outbox: Callable[[AsyncSession], BoundOutbox] | None,
         key: Callable[[Message[Any]], str],
-        retention: timedelta,
+        retention: Duration,
     ) -> None:
         if not is_async(handler):
             raise HandlerTypeError(
-                f"{callable_name(handler)!r} must be `async def`, and take a message and a UnitOfWork"
+                f"{callable_name(handler)!r} must be `async def`, and take a payload or message and a UnitOfWork"
             )
         check_plain_function("key", key, "returns the key of a message")
         if not hasattr(inbox, "claim_within"):
             raise ConfigurationError(
                 f"inbox={type(inbox).__name__} cannot claim in a transaction; pass a DbIdempotencyStore"
             )
-        takes = signature_of(handler)
-        try:
-            takes.bind(None, None)
-        except TypeError as error:
-            raise HandlerTypeError(
-                f"handler {callable_name(handler)!r} must take two arguments, the Message and the UnitOfWork: {error}"
-            ) from None
-        self.__name__ = callable_name(handler)
-        first = next(iter(takes.parameters.values()))
+        (first, _), further = split_parameters(handler, 2, "two arguments, the payload or Message and the UnitOfWork")
+        self.__name__, self._annotations = callable_name(handler), Annotations(handler)
+        self._injection = Injection(handler, further, (Message, UnitOfWork)) if further else None
+        self._annotation, kinds = first.annotation, self._annotations.members(first.annotation)
+        self._takes_payload: bool | None = None
+        """`None`: the annotation is known by its name only, which the first message is needed for."""
+        annotated: Any = Message
+        if not any(isinstance(kind, Unresolved) for kind in kinds):
+            self._takes_payload = takes_payload(self.__name__, first.annotation, self._annotations, Any)
+            annotated = Union[tuple(kinds)]  # noqa: UP007 - made at run time
+            annotated = cast("Any", Message)[annotated] if self._takes_payload else annotated
         # `consume` compares the annotation with the payload class.
-        self.__signature__ = takes.replace(
-            parameters=[first.replace(annotation=resolve_annotations(handler).get(first.name, first.empty))]
-        )
-        self._handler, self._session, self._inbox, self._outbox = handler, session, inbox, outbox
+        self.__signature__ = Signature([Parameter("message", Parameter.POSITIONAL_OR_KEYWORD, annotation=annotated)])
+        self._handler: Callable[..., Awaitable[Ack | None]] = handler
+        self._session, self._inbox, self._bind_outbox = session, inbox, bind_outbox
         self._key, self._retention = key, check_duration("retention", retention)
         bind = session.kw.get("bind")
         if bind is not None:
@@ -164,13 +200,13 @@ class Once(Generic[T]):
 
         await session.run_sync(lambda own: refuse_commit_after_rollback(own.connection()))
         transaction = session.sync_session.get_transaction()
-        outbox = None if self._outbox is None else self._outbox.bind(session)
+        outbox = None if self._bind_outbox is None else self._bind_outbox(session)
         with _CommitGuard(session) as attempts:
-            answer = await self._handler(message, UnitOfWork(session, token, outbox))
+            answer = await self._call(message, UnitOfWork(session, token, outbox))
         if attempts or session.sync_session.get_transaction() is not transaction:
             # What the handler has written after that is not in the transaction of the claim.
             raise FatalError(f"handler {self.__name__!r} {_ENDED_TEXT}")
-        if answer is not None and (not isinstance(answer, Ack) or answer.verdict is not Verdict.ACCEPT):  # pyright: ignore[reportUnnecessaryIsInstance]
+        if not is_accepted(answer):
             await session.rollback()
             return answer
         # A crash before this leaves nothing. After it, or if the answer is lost, the redelivery finds the claim.
@@ -180,6 +216,27 @@ class Once(Generic[T]):
             await session.rollback()  # SQLite keeps the transaction open, and the next attempt would find its claim
             raise
         return answer
+
+    def _call(self, message: Message[T], unit: UnitOfWork) -> Awaitable[Ack | None]:
+        """Dependencies are cleaned up before the commit of the unit, so a failure there rolls it back."""
+        if self._takes_payload is None:
+            kind = type(message.payload)
+            self._takes_payload = takes_payload(self.__name__, self._annotation, self._annotations, kind)
+        first = message.payload if self._takes_payload else message
+        if self._injection is None:
+            return self._handler(first, unit)
+        return self._injection.run(self._handler, (first, unit), [message, unit], in_time(is_accepted))
+
+
+def marked_as_once(handler: Callable[..., Any], once: Callable[[Any], Once[Any]]) -> Callable[..., Any]:
+    """Return a function that a test can call like `handler`, and that a consumer wraps with `once`."""
+
+    @functools.wraps(handler)
+    async def marked(*args: Any, **kwargs: Any) -> Any:
+        return await handler(*args, **kwargs)
+
+    vars(marked)[WRAPPER_ATTRIBUTE] = once
+    return marked
 
 
 _ENDED_TEXT = "ended the transaction of its unit by itself; leave commit and rollback to once(), and return or raise"

@@ -3,7 +3,8 @@
 `acemq.testing.conformance` needs pytest: install the extra `testing`. The rest works with any test runner.
 """
 
+from acemq.core.dependencies import override_dependencies
 from acemq.testing.harness import Handling, MessageHarness, Sent, message
 from acemq.testing.jobs_harness import JobsHarness
 
-__all__ = ["Handling", "JobsHarness", "MessageHarness", "Sent", "message"]
+__all__ = ["Handling", "JobsHarness", "MessageHarness", "Sent", "message", "override_dependencies"]

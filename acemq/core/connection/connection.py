@@ -7,19 +7,19 @@ import logging
 from collections.abc import Awaitable, Callable, Iterable
 from contextvars import Context, copy_context
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, TypeVar, Unpack
+from typing import TYPE_CHECKING, TypeVar, Unpack
 
 from acemq._util.aio import Closable, Opening
 from acemq._util.checks import check_range
 from acemq.core.clock import Clock, Duration, check_duration, optional_duration
-from acemq.core.codec import AnyCodec, Codecs, Payload, PayloadType, Reader
+from acemq.core.codec import AnyCodec, Codecs, Payload, Reader
 from acemq.core.connection.health import Health, HealthPart
 from acemq.core.connection.options import ConnectOptions
 from acemq.core.connection.released import ReleasedMembers
 from acemq.core.connection.runtime import Runtime
 from acemq.core.connection.stats import QueueStats
-from acemq.core.consuming.annotations import check_handler
-from acemq.core.consuming.batching import Batch, BatchHandler, BatchProcessor, check_batch_size
+from acemq.core.consuming.adapter import adapt_handler
+from acemq.core.consuming.batching import Batch, BatchFunction, BatchProcessor, check_batch_size
 from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.group import ConsumerGroup
 from acemq.core.consuming.interceptors import ConsumeInterceptor
@@ -28,7 +28,7 @@ from acemq.core.consuming.options import ConsumeOptions, check_prefetch
 from acemq.core.consuming.priority_lanes import PriorityLanes, check_lane_prefetch
 from acemq.core.consuming.pulling import PulledMessage
 from acemq.core.consuming.shutdown import DrainResult
-from acemq.core.message import Handler
+from acemq.core.message import HandlerFunction
 from acemq.core.publishing.draft import Draft
 from acemq.core.publishing.interceptors import PublishInterceptor
 from acemq.core.publishing.options import PublishOptions
@@ -166,23 +166,26 @@ class Connection(ReleasedMembers, Closable):
     # Consuming
 
     def consume(
-        self, queue: str, payload: Payload[T], handler: Handler[T], **options: Unpack[ConsumeOptions]
+        self, queue: str, payload: Payload[T], handler: HandlerFunction[T], **options: Unpack[ConsumeOptions]
     ) -> Opening[Consumer]:
         """Consume a queue: call `handler` with each message, up to `concurrency` at once.
+
+        A handler whose first parameter is annotated with the payload class gets the payload, any other the `Message`.
+        Further parameters are dependencies, see `Depends`.
 
         `None` or `Ack.accept()` acknowledges the message. An exception retries it by the policy. The documentation has
         a table of all outcomes. Opening returns when the broker has accepted the subscription, and raises
         `TopologyError` if the queue does not exist. It declares `{queue}.dlq`, `{queue}.parked` and the retry queues of
         the policy, but never the queue itself.
         """
-        check_handler(handler, _class_of(payload))
+        handler = adapt_handler(handler, payload)
         return self._runtime.create_consumer(Consumer, queue, payload, handler, options, may_postpone=True)
 
     def consume_batches(
         self,
         queue: str,
         payload: Payload[T],
-        handler: BatchHandler[T],
+        handler: BatchFunction[T],
         *,
         most: int = 100,
         within: Duration = timedelta(milliseconds=200),
@@ -194,7 +197,7 @@ class Connection(ReleasedMembers, Closable):
         raises applies to every message that it did not `settle`; each keeps its own attempt. `concurrency` counts
         batches (default: 1), and `handler_timeout` is for a batch. `prefetch` is raised to `most` times `concurrency`.
         """
-        check_handler(handler, _class_of(payload), Batch)
+        handler = adapt_handler(handler, payload, Batch)
         within = check_duration("within", within)
         if "idempotency" in options:
             raise ConfigurationError("idempotency= claims one message at a time; use consume()")
@@ -209,14 +212,20 @@ class Connection(ReleasedMembers, Closable):
         )
 
     def consume_group(
-        self, queue: str, payload: Payload[T], handler: Handler[T], *, size: int, **options: Unpack[ConsumeOptions]
+        self,
+        queue: str,
+        payload: Payload[T],
+        handler: HandlerFunction[T],
+        *,
+        size: int,
+        **options: Unpack[ConsumeOptions],
     ) -> Opening[ConsumerGroup]:
         """Consume a queue with `size` consumers, each with its own channel and prefetch. They stop together.
 
         If one of them cannot start, opening closes the others and raises its error.
         """
         check_range("size", size, 1)
-        check_handler(handler, _class_of(payload))
+        handler = adapt_handler(handler, payload)
         runtime = self._runtime
         base = options.get("name") or runtime.consumers.name(queue)
 
@@ -425,7 +434,3 @@ def opening(connection: C) -> Opening[C]:
 def runtime_of(connection: Connection) -> Runtime:
     """Return the part of a connection on which patterns, jobs and workers build."""
     return connection._runtime  # pyright: ignore[reportPrivateUsage]
-
-
-def _class_of(payload: Payload[Any]) -> Any:
-    return payload.into if isinstance(payload, PayloadType) else payload

@@ -3,8 +3,15 @@
 Import these names from here, and not from the modules of the package.
 """
 
+from acemq.core.consuming.adapter import WRAPPER_ATTRIBUTE, adapt, adapt_handler, in_time, is_accepted, payload_of
 from acemq.core.consuming.admission import Admission
-from acemq.core.consuming.annotations import check_handler, is_assignable, resolve_annotations
+from acemq.core.consuming.annotations import (
+    check_function,
+    is_assignable,
+    resolve_annotations,
+    split_parameters,
+    takes_payload,
+)
 from acemq.core.consuming.any_consumer import AnyConsumer
 from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.count_resets import pull_with_low_counts
@@ -25,6 +32,7 @@ from acemq.core.consuming.workers import Processor
 __all__ = [
     "CLOSING",
     "INTERNAL_RETRY_DELAY",
+    "WRAPPER_ATTRIBUTE",
     "Admission",
     "AnyConsumer",
     "Case",
@@ -44,15 +52,22 @@ __all__ = [
     "Settler",
     "ShutdownOnce",
     "Stage",
-    "check_handler",
+    "adapt",
+    "adapt_handler",
+    "check_function",
     "check_prefetch",
     "decide",
     "drain_all",
     "give_up",
+    "in_time",
+    "is_accepted",
     "is_assignable",
     "is_transient",
     "normalized",
+    "payload_of",
     "pull_with_low_counts",
     "resolve_annotations",
+    "split_parameters",
+    "takes_payload",
     "unexplained_deliveries",
 ]

@@ -9,6 +9,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Self
 
 from acemq._util.aio import Closable
+from acemq.core.clock import Duration
 from acemq.core.consuming.settler import Settler
 from acemq.core.consuming.shutdown import DrainResult, ShutdownOnce, Stage
 from acemq.core.consuming.subscriber import ConsumerState, Subscriber
@@ -79,7 +80,7 @@ class AnyConsumer(Closable):
     async def start(self) -> Self: ...
 
     @abstractmethod
-    async def drain(self, timeout: timedelta | None = None) -> DrainResult: ...
+    async def drain(self, timeout: Duration | None = None) -> DrainResult: ...
 
     async def close(self) -> DrainResult:
         """The same as `drain()`."""

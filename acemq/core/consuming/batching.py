@@ -6,7 +6,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterable, Mapping, Sequence
 from datetime import timedelta
-from typing import Any, Generic, TypeAlias, TypeVar, overload
+from typing import Any, Generic, ParamSpec, Protocol, TypeAlias, TypeVar, overload
 
 from opentelemetry.trace import Span
 
@@ -17,13 +17,15 @@ from acemq.core.consuming.interceptors import ConsumeChain
 from acemq.core.consuming.processor import MessageProcessor
 from acemq.core.consuming.subscriber import ConsumerState
 from acemq.core.consuming.workers import Processor
-from acemq.core.message import CURRENT, IN_BATCH, Message
+from acemq.core.message import CURRENT, IN_BATCH, Message, Takes
 from acemq.core.telemetry import end_batch_span, within_span
 from acemq.core.transport import Delivery
 from acemq.errors import ClosedError, ConfigurationError
 
 T = TypeVar("T")
 T_co = TypeVar("T_co", covariant=True)
+P = ParamSpec("P")
+A = TypeVar("A", bound=Awaitable[Ack | None] | Ack | None)
 
 
 class Batch(Sequence[Message[T_co]], Generic[T_co]):
@@ -70,6 +72,16 @@ class Batch(Sequence[Message[T_co]], Generic[T_co]):
 
 BatchHandler: TypeAlias = Callable[[Batch[T]], Awaitable[Ack | None] | Ack | None]
 """Type alias: a function from `Batch[T]` to `Ack` or `None`, `async` or not. `consume_batches()` calls it."""
+
+_Result: TypeAlias = Awaitable[Ack | None] | Ack | None
+BatchFunction: TypeAlias = BatchHandler[T] | Takes[Batch[T], ..., _Result] | Takes[list[T], ..., _Result]
+"""Type alias: a `BatchHandler[T]`, or a function that takes a list of payloads, or one of these with dependencies."""
+
+
+class BatchDecorator(Protocol[T]):
+    """Registers a handler of batches of `T`, and returns the function itself."""
+
+    def __call__(self, handler: Takes[Batch[T], P, A] | Takes[list[T], P, A], /) -> Callable[P, A]: ...
 
 
 class BatchProcessor(Processor):

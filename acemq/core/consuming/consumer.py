@@ -10,6 +10,7 @@ from datetime import timedelta
 from typing import Any, Self
 
 from acemq._util.aio.deadline import Deadline
+from acemq.core.clock import Duration, optional_duration
 from acemq.core.codec import Reader
 from acemq.core.consuming.admission import Admission
 from acemq.core.consuming.any_consumer import AnyConsumer
@@ -105,7 +106,7 @@ class Consumer(AnyConsumer):
             interceptors,
             queue=queue,
             task_name=f"{name} handles a message",
-            time_limit=options.get("handler_timeout"),
+            time_limit=optional_duration("handler_timeout", options.get("handler_timeout")),
             context=context,
             telemetry=settler.telemetry,
             clock=settler.clock,
@@ -237,7 +238,7 @@ class Consumer(AnyConsumer):
 
     # Stopping
 
-    async def drain(self, timeout: timedelta | None = None) -> DrainResult:
+    async def drain(self, timeout: Duration | None = None) -> DrainResult:
         """Stop fetching, wait for running handlers, cancel those left after `timeout`, requeue the rest. Idempotent.
 
         Messages that no handler has started, or that wait for a retry, are requeued and use no attempt. A cancelled
@@ -247,6 +248,7 @@ class Consumer(AnyConsumer):
 
         A handler that does not end keeps its idempotency claim, and an exclusive queue until the connection closes.
         """
+        timeout = optional_duration("timeout", timeout, zero=True)
         if self.exclude_current_task() and not self._stop.is_over:
             self._stop.ask(self._drain, timeout, self._drain_timeout())
             return await self.wait_for_others()

@@ -8,6 +8,7 @@ from datetime import timedelta
 
 from acemq._util.aio import Closable, Opening, wait_until_done
 from acemq._util.checks import check_range
+from acemq.core.clock import Duration, optional_duration
 from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.options import check_prefetch
 from acemq.core.consuming.outcomes import ConsumerCounters
@@ -92,8 +93,9 @@ class ConsumerGroup(Closable):
         for member in self._members:
             member.resume()
 
-    async def drain(self, timeout: timedelta | None = None) -> DrainResult:
+    async def drain(self, timeout: Duration | None = None) -> DrainResult:
         """Drain all consumers at once, within one time limit. Idempotent."""
+        timeout = optional_duration("timeout", timeout, zero=True)
         if timeout is None and not self._closed:
             timeout = self._drain_timeout()
         self._closed = True
@@ -131,8 +133,9 @@ class ConsumerGroup(Closable):
             raise ClosedError(f"the group of consumers of {self.queue!r} is closed; make a new one")
 
 
-async def drain_all(consumers: Sequence[Consumer], timeout: timedelta | None) -> DrainResult:
+async def drain_all(consumers: Sequence[Consumer], timeout: Duration | None) -> DrainResult:
     """Drain all consumers at once, within one time limit. Cancelling the call cancels their handlers at once."""
+    timeout = optional_duration("timeout", timeout, zero=True)
 
     def on_cancel() -> None:
         for consumer in consumers:

@@ -7,16 +7,21 @@ import functools
 import inspect
 import logging
 from collections.abc import Awaitable, Callable
+from contextvars import ContextVar
 from datetime import timedelta
 from typing import Any
+from weakref import WeakKeyDictionary
 
 from acemq._util.aio import ThreadPool, shielded
 from acemq._util.inspection import is_async
 from acemq.core.clock import Clock
 from acemq.core.message import callable_name
-from acemq.errors import HandlerTimeoutError
+from acemq.errors import ClosedError, HandlerTimeoutError
 
 log = logging.getLogger("acemq")
+
+CURRENT_CALL: ContextVar[HandlerCall | None] = ContextVar("acemq_call", default=None)
+"""The call of the consumer in whose handler the code runs."""
 
 
 class HandlerCall:
@@ -28,7 +33,11 @@ class HandlerCall:
         self._abandons_threads = False
         self.abandoned: dict[object, asyncio.Future[Any]] = {}
         """Threads that still ran at the time limit of a stop, by their message or batch."""
+        self.late: WeakKeyDictionary[object, timedelta] = WeakKeyDictionary()
+        """Messages and batches whose handlers have reached their time limit, with that limit."""
         self.is_async = is_async(handler)
+        self.loop: asyncio.AbstractEventLoop | None = None
+        """Event loop of the consumer, once that has started."""
 
     def __call__(self, given: Any) -> Awaitable[object]:
         """`given`: the one argument of the handler, a message or a batch."""
@@ -40,6 +49,13 @@ class HandlerCall:
         Await the returned object for the handler's result. If this call is cancelled, the handler does not run.
         """
         return self.handler(given) if self.is_async else self._result_of(given, await self._start_thread(given))
+
+    def check_in_time(self, given: object) -> None:
+        """Raise if the handler's result no longer counts. A thread cannot be cancelled, so it may still return one."""
+        if self.late and (limit := self.late.get(given)) is not None:
+            raise HandlerTimeoutError(limit)
+        if given in self.abandoned:
+            raise ClosedError(f"handler {self.name!r} has ended after its stop; the broker delivers its message again")
 
     def abandon_threads(self) -> None:
         """From now on, let a cancelled call end without waiting for its thread, which cannot be cancelled."""
@@ -80,10 +96,13 @@ class HandlerCall:
 
 
 async def run_within(
-    handling: Awaitable[object], limit: timedelta, clock: Clock, *, on_stuck: Callable[[], None]
+    handling: Awaitable[object], limit: timedelta, clock: Clock, *, on_late: Callable[..., None]
 ) -> object:
-    """Await a handler, and cancel it at its time limit. If it still runs at twice the limit, call `on_stuck`."""
-    twice = clock.call_later(2 * limit.total_seconds(), on_stuck)
+    """Await a handler, and cancel it at its time limit.
+
+    It calls `on_late(is_stuck=False)` at the limit, and `on_late()` if the handler still runs at twice the limit.
+    """
+    twice = clock.call_later(2 * limit.total_seconds(), on_late)
     task = asyncio.current_task()
     assert task is not None
     late = False
@@ -91,6 +110,7 @@ async def run_within(
     def expire() -> None:
         nonlocal late
         late = True
+        on_late(is_stuck=False)
         task.cancel()
 
     once = clock.call_later(limit.total_seconds(), expire)

@@ -18,7 +18,7 @@ from acemq._util.aio import start_eagerly
 from acemq._util.aio.run_scope import run_scope
 from acemq.core.ack import Ack
 from acemq.core.clock import Clock
-from acemq.core.consuming.handler import HandlerCall, run_within
+from acemq.core.consuming.handler import CURRENT_CALL, HandlerCall, run_within
 from acemq.core.consuming.interceptors import ConsumeChain, ConsumerInterceptors
 from acemq.core.message import CURRENT, IN_BATCH, Message
 from acemq.core.reasons import contains_error
@@ -73,11 +73,12 @@ class HandlerRunner:
 
     def open(self) -> None:
         """Prepare the context of the tasks. Called before the first task, in the event loop of the consumer."""
-        self._loop = asyncio.get_running_loop()
+        self._loop = self._call.loop = asyncio.get_running_loop()
         self._context = copy_context() if self._context is None else self._context.copy()
         # A handler may start this consumer. Its message is not the current one here.
         self._context.run(CURRENT.set, None)
         self._context.run(IN_BATCH.set, None)
+        self._context.run(CURRENT_CALL.set, self._call)
 
     def create_task(self, work: Coroutine[Any, Any, T], name: str) -> asyncio.Task[T]:
         """Start a task in a copy of the consumer's context."""
@@ -151,11 +152,14 @@ class HandlerRunner:
         assert limit is not None
         try:
             handling = await self._call.begin(given)
-            return await run_within(handling, limit, self._clock, on_stuck=lambda: self._report_stuck(given, limit))
+            return await run_within(handling, limit, self._clock, on_late=partial(self._report_late, given, limit))
         finally:
             self.stuck.discard(given)
 
-    def _report_stuck(self, given: object, limit: timedelta) -> None:
+    def _report_late(self, given: object, limit: timedelta, *, is_stuck: bool = True) -> None:
+        self._call.late[given] = limit
+        if not is_stuck:
+            return
         self.stuck.add(given)
         text = (
             f"the handler was cancelled after {limit.total_seconds():g} s and still runs; it counts towards concurrency"

@@ -7,6 +7,7 @@ from datetime import timedelta
 from typing import Any, Generic, Self, TypeVar
 
 from acemq._util.aio.deadline import Deadline
+from acemq.core.clock import Duration, optional_duration
 from acemq.core.codec import Reader
 from acemq.core.consuming.any_consumer import AnyConsumer
 from acemq.core.consuming.due import ExpiredDeliveries
@@ -103,8 +104,9 @@ class MessageStream(AnyConsumer, AsyncIterator[PulledMessage[T_co]], Generic[T_c
 
     # Stopping
 
-    async def drain(self, timeout: timedelta | None = None) -> DrainResult:
+    async def drain(self, timeout: Duration | None = None) -> DrainResult:
         """Stop fetching, finish copies that are being published, requeue the rest. Idempotent, bounded by `timeout`."""
+        timeout = optional_duration("timeout", timeout, zero=True)
         return await self._stop.once(self._drain, timeout, self._drain_timeout())
 
     async def _drain(self, deadline: Deadline) -> DrainResult:

@@ -10,7 +10,7 @@ from acemq._util.checks import check_option_kinds, check_option_names, check_opt
 from acemq._util.inspection import check_plain_function
 from acemq._util.released import CONSUME_OPTIONS as RELEASED_OPTIONS
 from acemq._util.released import ReleasedConsumeOptions
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import AnyCodec
 from acemq.core.consuming.interceptors import ConsumeInterceptor
 from acemq.core.headers import HeaderValue
@@ -41,7 +41,7 @@ class ConsumeOptions(ReleasedConsumeOptions, total=False):
     The number of attempts and the age continue to count. acemq does not call it if the handler returns `Ack.retry()`
     without an exception. Add long waits to `retry` with `with_rungs`, or they are spent in the consumer.
     """
-    handler_timeout: timedelta
+    handler_timeout: Duration
     """Time limit of a handler. It is then cancelled and fails with `HandlerTimeoutError`. Default: none."""
     max_deliveries: int | None
     """Deliveries after which a message that crashes its process is dead-lettered. `None`: no limit. Default: 15.

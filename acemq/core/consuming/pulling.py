@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 
 from acemq._util.aio import shielded
 from acemq.core.ack import Ack
-from acemq.core.clock import Clock
+from acemq.core.clock import Clock, Duration
 from acemq.core.codec import Reader
 from acemq.core.consuming.count_resets import pull_with_low_counts
 from acemq.core.consuming.due import EarlyDeliveries, ExpiredDeliveries
@@ -67,7 +67,7 @@ class PulledMessage(Message[T_co]):
         """
         return await self._settle(Ack.accept())
 
-    async def retry(self, error: BaseException | str | None = None, *, delay: timedelta | None = None) -> bool:
+    async def retry(self, error: BaseException | str | None = None, *, delay: Duration | None = None) -> bool:
         """Retry by the policy of the connection. If no retry queue can take the wait, the call lasts that long."""
         return await self._settle(Ack.retry(error, delay=delay))
 

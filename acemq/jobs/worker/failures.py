@@ -13,7 +13,7 @@ import msgspec
 
 from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Duration, convert_durations
-from acemq.core.reasons import contains_error, flatten_errors, reason_text
+from acemq.core.reasons import contains_error, flatten_errors, reason_text, with_dependency
 from acemq.core.telemetry import own_traceback, text_of
 from acemq.core.telemetry.logs import is_foreign, traceback_text
 from acemq.errors import ChildDiedError, ConfigurationError, HandlerTimeoutError, UnreadableResultError
@@ -221,7 +221,9 @@ def describe(task: Task[..., object], reason: str, error: BaseException | str | 
     is_group = issubclass(type(error), BaseExceptionGroup)
     return FailureText(
         error_type=cut(kind, 255),
-        text=cut(reason_text(error) if is_group else text_of(error).strip() or kind, ERROR_LIMIT),
+        text=cut(
+            reason_text(error) if is_group else with_dependency(text_of(error).strip() or kind, error), ERROR_LIMIT
+        ),
         traceback="" if trace is None else cut(traceback_text(error, trace), TRACEBACK_LIMIT),
         fault=_digest(task.name, reason, *causes),
     )

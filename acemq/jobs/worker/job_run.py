@@ -19,7 +19,8 @@ from msgspec import UNSET
 from acemq._util.aio import shield_from_anyio, shielded, start_eagerly
 from acemq._util.aio.run_scope import run_scope
 from acemq.core.ack import Ack
-from acemq.core.clock import Timer, sleep
+from acemq.core.clock import Timer, check_duration, sleep
+from acemq.core.dependencies import is_success
 from acemq.core.telemetry import within_span
 from acemq.errors import CapabilityError, FatalError, LeaseLostError, StoreError
 from acemq.jobs.context import CURRENT_JOB, CancelReason, JobContext
@@ -228,19 +229,32 @@ class JobRun:
         if task.defaults.idempotency is not None and (instead := await self._claim(task.defaults.idempotency)):
             return instead
         first = (context,) if task.arguments.takes_context else ()
-        if task.is_async:
+        dependencies = task.arguments.dependencies
+        if task.is_async and dependencies is None:
             value = await task.function(*first, **self.arguments)
+        elif task.is_async and dependencies is not None:
+            value = await dependencies.run(partial(task.function, **self.arguments), first, [context], self._succeeded)
         elif task.defaults.process and self._worker.children is not None:
             try:
                 value = await self._call_in_child(self._worker.children)
             except NotStartedError as error:
                 log.warning("job %s is put off, as no child process can be started: %s", self.job.job.id, error)
                 return Snooze(job=self.job.job, delay=BUSY_DELAY)
-        else:
+        elif dependencies is None:
             value = await self._call_in_thread(partial(task.function, *first, **self.arguments))
+        else:
+            call, loop = partial(task.function, **self.arguments), self._worker.loop
+            run = partial(dependencies.run_in_thread, call, first, [context], self._succeeded, loop)
+            value = await self._call_in_thread(run)
         if task.result_codec is not None and not isinstance(value, Ack | BaseException | JobOutcome):
             self.result = task.kept(value)
         return value
+
+    def _succeeded(self, _: JobContext, result: object) -> bool:
+        """Whether dependencies may commit. A result counts after a cancel, but not when another run may have begun."""
+        if self.is_over or self.cancelled is CancelReason.LEASE_LOST:
+            raise self._lost()
+        return is_success(result)
 
     async def _call_in_child(self, children: ChildPool) -> object:
         """The time limit stands still while the child starts and imports the function."""
@@ -296,7 +310,7 @@ class JobRun:
             case "in_progress":
                 return Snooze(job=job, delay=BUSY_DELAY)
             case "claimed":
-                self.completed = CompletedKey(key, idempotency.retention)
+                self.completed = CompletedKey(key, check_duration("retention", idempotency.retention))
                 return None
 
     async def _is_begun_saga(self) -> bool:

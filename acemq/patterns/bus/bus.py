@@ -9,10 +9,11 @@ from typing import TYPE_CHECKING, Any, TypeVar, Unpack
 
 from acemq._util.aio import Closable, Opening, described
 from acemq._util.builders import builder
+from acemq.core.clock import Duration
 from acemq.core.codec import Codecs, Reader
 from acemq.core.connection import Runtime
-from acemq.core.consuming import ConsumeOptions, Consumer, ConsumerCounters, DrainResult, check_handler, drain_all
-from acemq.core.message import Handler, callable_name
+from acemq.core.consuming import ConsumeOptions, Consumer, ConsumerCounters, DrainResult, adapt_handler, drain_all
+from acemq.core.message import HandlerFunction, callable_name
 from acemq.core.publishing import Address, Encoder, PublishOptions, Receipt
 from acemq.core.topology import Topology, check_name, union
 from acemq.errors import ConfigurationError
@@ -95,29 +96,29 @@ class Bus:
 
     # Handling
 
-    def handle(self, payload: type[T], handler: Handler[T], *, deliveries: Deliveries | None = None) -> Bus:
+    def handle(self, payload: type[T], handler: HandlerFunction[T], *, deliveries: Deliveries | None = None) -> Bus:
         """Handle the messages of a class, and of its subclasses without a handler of their own.
 
         `deliveries` selects between commands and events if the class is routed as both. Default: what it is routed for.
         """
         check_class(payload)
-        check_handler(handler, payload)
+        adapted = adapt_handler(handler, payload)
         if payload in self._handled:
             first = callable_name(self._handled[payload].handler)
             raise ConfigurationError(f"{payload.__name__} has a handler already: {first!r}")
-        taken = HandledClass(payload, handler, check_deliveries(self.routes, payload, deliveries, self.group))
+        taken = HandledClass(payload, handler, adapted, check_deliveries(self.routes, payload, deliveries, self.group))
         return self._with({**self._handled, payload: taken}, self._fallback)
 
-    def fallback(self, handler: Handler[bytes]) -> Bus:
+    def fallback(self, handler: HandlerFunction[bytes]) -> Bus:
         """Handle messages without a handler for their type. The payload is the body as it was sent.
 
         Without a fallback, they are retried by the policy, because a newer process of the group may know the type. Then
         they are dead-lettered.
         """
-        check_handler(handler, bytes)
+        adapted = adapt_handler(handler, bytes)
         if self._fallback is not None:
             raise ConfigurationError(f"the bus has a fallback already: {callable_name(self._fallback)!r}")
-        return self._with(self._handled, handler)
+        return self._with(self._handled, adapted)
 
     def _with(self, handled: Mapping[type[Any], HandledClass], fallback: AnyHandler | None) -> Bus:
         return Bus(
@@ -232,7 +233,7 @@ class BusConsumers(Closable):
         for consumer in self.consumers.values():
             consumer.resume()
 
-    async def drain(self, timeout: timedelta | None = None) -> DrainResult:
+    async def drain(self, timeout: Duration | None = None) -> DrainResult:
         """Drain all consumers at once. See `Consumer.drain`."""
         return await drain_all(tuple(self.consumers.values()), timeout)
 

@@ -33,6 +33,8 @@ class Deliveries(Flag):
 
 class HandledClass(msgspec.Struct, frozen=True, eq=False):
     payload: type[Any]
+    function: Callable[..., Any]
+    """The handler as it was given."""
     handler: AnyHandler
     deliveries: Deliveries
 

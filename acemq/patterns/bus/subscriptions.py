@@ -12,10 +12,10 @@ from typing import Any, TypeVar
 from msgspec.structs import replace
 
 from acemq._util.aio import Opening
-from acemq.core.codec import Payload, PayloadType, Reader
+from acemq.core.codec import Payload, Reader
 from acemq.core.connection import Runtime
-from acemq.core.consuming import ConsumeOptions, Consumer, check_handler, normalized
-from acemq.core.message import Handler
+from acemq.core.consuming import ConsumeOptions, Consumer, adapt_handler, normalized
+from acemq.core.message import HandlerFunction
 from acemq.core.publishing import translate_errors
 from acemq.core.retry import RetryPolicy, check_retry
 from acemq.core.topology import Topology, check_key, check_name
@@ -37,12 +37,12 @@ class Subscriptions:
         exchange: str,
         pattern: str,
         payload: Payload[T],
-        handler: Handler[T],
+        handler: HandlerFunction[T],
         group: str | None,
         options: ConsumeOptions,
     ) -> Opening[Consumer]:
         """See `AceMQ.subscribe`."""
-        check_handler(handler, payload.into if isinstance(payload, PayloadType) else payload)
+        handler = adapt_handler(handler, payload)
         check_name("exchange", exchange)
         check_key("pattern", pattern)
         if group is None:

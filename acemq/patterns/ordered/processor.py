@@ -196,6 +196,7 @@ class PartitionProcessor(Processor):
         if isinstance(admitted, Decision):
             return await self._reject(admitted, delivery)
         message = admitted
+        message.count_as(1 if blocked is None else blocked.tries + (skipped is None))
         if skipped is not None:
             if await self._settle_and_wait(skipped, message):
                 self._finish_skip()

@@ -18,9 +18,9 @@ from acemq._util.checks import check_option_names
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import Connection, runtime_of
-from acemq.core.consuming import ConsumeOptions, check_handler, check_prefetch
+from acemq.core.consuming import ConsumeOptions, adapt_handler, check_prefetch
 from acemq.core.idempotency import with_default_lease
-from acemq.core.message import Handler
+from acemq.core.message import HandlerFunction
 from acemq.core.publishing import PUBLISH_OPTIONS, Address, Draft, Encoder, PublishOptions, Receipt, receipts_or_raise
 from acemq.core.telemetry import text_of
 from acemq.core.topology import check_key
@@ -179,7 +179,7 @@ class OrderedQueue(Generic[T]):
 
     def consume(
         self,
-        handler: Handler[T],
+        handler: HandlerFunction[T],
         *,
         prefetch: int = 1,
         handler_timeout: Duration | None = None,
@@ -195,7 +195,7 @@ class OrderedQueue(Generic[T]):
         SQS has no standby: it gives a partition's next messages to any process, once the earlier ones are settled. A
         halted message is kept there for 12 h; `hold` has no effect.
         """
-        check_handler(handler, self._described.payload)
+        handler = adapt_handler(handler, self._described.payload)
         check_prefetch(prefetch)
         hold = check_duration("hold", hold)
         transport = self._runtime.transport

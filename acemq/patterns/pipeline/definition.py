@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Awaitable, Callable, Collection
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack, cast
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack, cast, overload
 
 from acemq._util.aio import Opening, described
 from acemq._util.builders import builder
@@ -13,11 +13,12 @@ from acemq._util.checks import check_option_names
 from acemq.core.ack import Ack
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.consuming import ConsumeOptions, Consumer, is_assignable
+from acemq.core.message import Takes
 from acemq.core.topology import Topology
 from acemq.errors import ConfigurationError
 from acemq.patterns.pipeline.course import Course, SlipForm
 from acemq.patterns.pipeline.running import RunningPipeline
-from acemq.patterns.pipeline.steps import PipelineStep, StepOptions, annotated_types, misfit, result_of
+from acemq.patterns.pipeline.steps import PipelineStep, StepOptions, misfit, read_step, result_of
 
 In = TypeVar("In")
 Out = TypeVar("Out", covariant=True)
@@ -51,20 +52,29 @@ class Pipeline(Generic[In, Out]):
         )
         runtime_of(connection).producer.missing_queues.patterns[name] = "pipeline"
 
+    @overload
     def step(
         self: Pipeline[In, T | Ack | None],
         name: str,
-        call: Callable[[T], Awaitable[Next]],
+        call: Callable[[T], Awaitable[Next]] | Takes[T, ..., Awaitable[Next]],
         **options: Unpack[StepOptions],
-    ) -> Pipeline[In, Next]:
+    ) -> Pipeline[In, Next]: ...
+    @overload
+    def step(
+        self: Pipeline[In, T | Ack | None],
+        name: str,
+        call: Callable[[T], Next] | Takes[T, ..., Next],
+        **options: Unpack[StepOptions],
+    ) -> Pipeline[In, Next]: ...
+    def step(self, name: str, call: Any, **options: Unpack[StepOptions]) -> Pipeline[In, Any]:
         """Add a step: a function that takes the result of the step before. If it returns `None`, the run ends early.
 
         If it returns an `Ack`, that decides about its message. Type checkers refuse a function that does not fit.
-        Here it raises `PipelineTypeError`.
+        Here it raises `PipelineTypeError`. A plain function runs in a thread, and further parameters are dependencies.
         """
         self._check_new(name)
         check_option_names("step", options, StepOptions.__annotations__)
-        takes, gives = annotated_types(name, call)
+        takes, gives, handler = read_step(name, call)
         before = self._output_before(name)
         asked = options.get("takes", takes)
         if asked is not None and before is not Any and not is_assignable(before, asked):
@@ -79,7 +89,7 @@ class Pipeline(Generic[In, Out]):
         # Made and not opened, to refuse bad options here.
         queue = self.queue_for(name)
         runtime_of(self.connection).create_consumer(Consumer, queue, payload, call, consuming).drop()
-        return self._with_step(PipelineStep(name, call, payload, gives, consuming))
+        return self._with_step(PipelineStep(name, call, payload, gives, consuming, handler))
 
     def elsewhere(self, name: str, gives: type[Next]) -> Pipeline[In, Next]:
         """Add a step that another service runs. Its queue is declared, and not consumed here."""

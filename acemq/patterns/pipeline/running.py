@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import inspect
-from collections.abc import Mapping, Sequence, Set
+from collections.abc import Awaitable, Callable, Mapping, Sequence, Set
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar, Unpack
 
@@ -12,7 +12,9 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.aio import Closable
+from acemq._util.inspection import is_async
 from acemq.core.ack import Ack, Verdict
+from acemq.core.clock import Duration
 from acemq.core.connection import runtime_of
 from acemq.core.consuming import Consumer, DrainResult, drain_all
 from acemq.core.envelope import Envelope
@@ -20,7 +22,7 @@ from acemq.core.headers import HeaderValue
 from acemq.core.message import Message
 from acemq.core.publishing import Address, Encoder, PublishOptions, Receipt, with_envelope
 from acemq.core.routes import Itinerary, ItineraryStop, Slip
-from acemq.errors import ConfigurationError, FatalError
+from acemq.errors import ConfigurationError
 from acemq.patterns.pipeline.course import Course
 from acemq.patterns.pipeline.hand_over import hand_over
 from acemq.patterns.pipeline.steps import PipelineStep, check_route
@@ -115,14 +117,14 @@ class RunningPipeline(Closable, Generic[In, Out]):
         """Return how many messages wait at each step, as the broker counts them."""
         return {step: (await self._described.connection.depth(self.queue_for(step))).ready for step in self.steps}
 
-    async def close(self, timeout: timedelta | None = None) -> DrainResult:
+    async def close(self, timeout: Duration | None = None) -> DrainResult:
         """Drain all steps at once, within one time limit. Their results wait in the queues of the next steps.
 
         Cancelling this cancels the running steps.
         """
         return await drain_all(self._consumers, self._runtime.time_left() if timeout is None else timeout)
 
-    async def drain(self, timeout: timedelta | None = None) -> DrainResult:
+    async def drain(self, timeout: Duration | None = None) -> DrainResult:
         """The same as `close()`."""
         return await self.close(timeout)
 
@@ -164,24 +166,31 @@ class RunningPipeline(Closable, Generic[In, Out]):
         if "idempotency" in options:
             options["idempotency"] = idempotency_of_step(self._course, step.name, options["idempotency"])
 
-        async def handle(message: Message[Any]) -> Any:
-            return await self._run(step, message)
-
-        handle.__name__ = step.name
+        handle = self._handler_of(step)
         make = functools.partial(Consumer, follow_up=functools.partial(self._go_on, step))
         return await self._runtime.create_consumer(
             make, self.queue_for(step.name), step.takes, handle, options, may_postpone=True
         )
 
-    async def _run(self, step: PipelineStep, message: Message[Any]) -> _Outcome:
-        # Route and target are checked first, so that a bad one does not waste the work.
-        arrival = self._course.arrival(message, step.name)
-        addresses = self._allowed_addresses(arrival.slip.advance())
-        assert step.call is not None
-        answer = step.call(message.payload)
-        if not inspect.isawaitable(answer):
-            raise FatalError(f"step {step.name!r} returned {type(answer).__name__}, not an awaitable")
-        return _Outcome(await answer, arrival.envelope, arrival.slip, addresses)
+    def _handler_of(self, step: PipelineStep) -> Callable[[Message[Any]], Any]:
+        """Route and target are checked before the call, so that a bad one does not waste the work."""
+        call = step.handler
+        assert call is not None
+
+        async def handle(message: Message[Any]) -> _Outcome:
+            arrival = self._course.arrival(message, step.name)
+            addresses = self._allowed_addresses(arrival.slip.advance())
+            return _Outcome(await call(message), arrival.envelope, arrival.slip, addresses)
+
+        def handle_in_thread(message: Message[Any]) -> _Outcome | Awaitable[_Outcome]:
+            arrival = self._course.arrival(message, step.name)
+            addresses = self._allowed_addresses(arrival.slip.advance())
+            done = _Outcome(call(message), arrival.envelope, arrival.slip, addresses)
+            return _awaited(done, done.result) if inspect.isawaitable(done.result) else done
+
+        chosen = handle if is_async(call) else handle_in_thread
+        chosen.__name__ = step.name
+        return chosen
 
     def _allowed_addresses(self, slip: Slip) -> Sequence[ItineraryStop]:
         if slip.is_finished:
@@ -214,6 +223,10 @@ class RunningPipeline(Closable, Generic[In, Out]):
         self._counters = replace(self._counters, **{outcome: getattr(self._counters, outcome) + 1})
         age = message.age or timedelta()
         self._runtime.telemetry.run_finished(self.name, step, outcome, age.total_seconds())
+
+
+async def _awaited(done: _Outcome, result: Awaitable[object]) -> _Outcome:
+    return replace(done, result=await result)
 
 
 def idempotency_of_step(course: Course, step: str, given: IdempotencyStore | Idempotency) -> Idempotency:

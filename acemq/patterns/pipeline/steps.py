@@ -10,12 +10,15 @@ from typing import Any, TypedDict, Union, get_args, get_origin, is_typeddict
 
 import msgspec
 
+from acemq._util.annotations import Annotations, layers_of
 from acemq._util.inspection import is_async, is_union, signature_of, type_name, without_alias
 from acemq.core.ack import Ack
-from acemq.core.consuming import ConsumeOptions, is_assignable, resolve_annotations
-from acemq.core.message import callable_name
+from acemq.core.clock import Duration, optional_duration
+from acemq.core.consuming import ConsumeOptions, adapt, check_function, is_assignable, payload_of, split_parameters
+from acemq.core.dependencies import Injection, is_success
+from acemq.core.message import Message, callable_name
 from acemq.core.retry import RetryPolicy
-from acemq.errors import ConfigurationError, PipelineTypeError
+from acemq.errors import ConfigurationError, HandlerTypeError, PipelineTypeError
 from acemq.stores import Idempotency, IdempotencyStore
 
 _SCALARS = (bool, int, float, str)
@@ -27,7 +30,7 @@ class StepOptions(TypedDict, total=False):
     concurrency: int
     prefetch: int
     retry: RetryPolicy
-    handler_timeout: timedelta
+    handler_timeout: Duration
     """Time limit of the function. Sending its result does not count."""
     idempotency: IdempotencyStore | Idempotency
     """Its keys contain the queue of the step, so that one store can serve all steps and pipelines."""
@@ -37,31 +40,46 @@ class StepOptions(TypedDict, total=False):
 
 class PipelineStep(msgspec.Struct, frozen=True):
     name: str
-    call: Callable[[Any], Awaitable[Any]] | None
+    call: Callable[..., Any] | None
     """`None`: another service runs the step."""
     takes: Any
     """Payload class of the queue."""
     gives: Any
     """Class of the result, without `None` and `Ack`. `None`: the step returns no data. `Any`: not known."""
     options: ConsumeOptions = msgspec.field(default_factory=ConsumeOptions)
+    handler: Callable[[Message[Any]], Any] | None = None
+    """Calls the function for a message. If it is a plain function, it belongs in a thread."""
+
+    @property
+    def time_limit(self) -> timedelta | None:
+        return optional_duration("handler_timeout", self.options.get("handler_timeout"))
 
 
-def annotated_types(step: str, call: Any) -> tuple[Any, Any]:
-    """Return the class that a function takes, or `None`, and the data that it gives. Refuses what cannot be a step."""
+def read_step(step: str, call: Any) -> tuple[Any, Any, Callable[[Message[Any]], Any]]:
+    """Return the class that a function takes, or `None`, the data that it gives, and its call for a message.
+
+    Refuses what cannot be a step.
+    """
     if not callable(call):
         raise ConfigurationError(f"step {step!r}: {call!r} is not a function")
     try:
-        signature = signature_of(call)
-        signature.bind(None)
-    except (TypeError, ValueError) as error:
-        raise ConfigurationError(
-            f"step {step!r}: {callable_name(call)!r} must take one argument, the payload: {error}"
-        ) from None
-    annotations = resolve_annotations(call)
-    gives = without_alias(annotations.get("return", Any))
-    if not is_async(call) and gives is not Any and not _is_a(gives, Awaitable):
-        raise ConfigurationError(f"step {step!r}: {callable_name(call)!r} must be `async def`")
-    return annotations.get(next(iter(signature.parameters))), _data_in(gives)
+        check_function(call)
+        (first,), further = split_parameters(call, 1, "one argument, the payload")
+        injection = Injection(call, further, (Message,)) if further else None
+    except HandlerTypeError as error:
+        raise HandlerTypeError(f"step {step!r}: {error}") from None
+    try:
+        hints = Annotations(call).hints({"first": first.annotation, "return": signature_of(call).return_annotation})
+    except Exception:  # a type checker reports these; the payload class decides
+        hints = {}
+    gives = without_alias(hints.get("return", Any))
+    gives_awaitable = not is_async(call) and _is_a(gives, Awaitable)
+    if gives_awaitable:
+        gives = (get_args(gives) or (Any,))[-1]
+    # A lambda passes arguments on, and may need the event loop for that: `lambda order: loop.run_in_executor(…)`.
+    on_loop = gives_awaitable or any(is_async(each) or callable_name(each) == "<lambda>" for each in layers_of(call))
+    handler = adapt(call, payload_of, injection, is_success, on_loop=on_loop)
+    return hints.get("first"), _data_in(gives), handler
 
 
 def _data_in(gives: Any) -> Any:

@@ -116,6 +116,7 @@ class EntryProcessor(Processor):
             unread: Message[Any] = Message(None, delivery, self._runtime.clock)
             await self._copy(message, unread, offset, messages.open_span(unread), time.perf_counter())
             return False
+        message.count_as(self._tries + 1)
         span, began = messages.start_observing(message)
         if failure is not None:
             return await self._failed(self._decide(failure), message, offset, span, began)

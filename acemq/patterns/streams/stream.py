@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import timedelta
 from functools import partial
-from typing import Any, Generic, TypedDict, TypeVar, Unpack
+from typing import Generic, TypedDict, TypeVar, Unpack
 
 from acemq._util.aio import Opening
 from acemq._util.checks import check_count, check_option_names
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
-from acemq.core.codec import AnyCodec, Payload, PayloadType
+from acemq.core.codec import AnyCodec, Payload
 from acemq.core.connection import Runtime
-from acemq.core.consuming import ConsumeOptions, check_handler
-from acemq.core.message import Handler
+from acemq.core.consuming import ConsumeOptions, adapt_handler
+from acemq.core.message import Handler, HandlerFunction
 from acemq.core.publishing import Address, Encoder, PublishOptions, Receipt
 from acemq.core.retry import RetryPolicy
 from acemq.core.topology import check_name
@@ -96,14 +96,14 @@ class Stream(Generic[T]):
         """Called by an outbox that sends to this stream."""
         return stream_address(self.name, key, options)
 
-    def read(self, handler: Handler[T], **options: Unpack[ReadOptions]) -> Opening[StreamReader]:
+    def read(self, handler: HandlerFunction[T], **options: Unpack[ReadOptions]) -> Opening[StreamReader]:
         """Call `handler` with each entry, one at a time and in order. Each reader gets every entry.
 
         `Ack.reject()` and `Ack.park()` copy the entry to `{stream}.dlq` or `{stream}.parked`, and reading continues.
         Opening declares these two queues. It raises `TopologyError` if the stream does not exist, and the error of
         `offsets` if the saved offset cannot be loaded.
         """
-        check_reader(handler, self._payload, options)
+        handler = check_reader(handler, self._payload, options)
         runtime, store = self._runtime, options.get("offsets")
         policy = RetryPolicy.fixed(options.get("attempts", 1), _delay_of(options))
         consuming: ConsumeOptions = {
@@ -140,9 +140,9 @@ class Stream(Generic[T]):
         return Opening(f"reader of stream {self.name!r}", open_reader, lambda reader: reader.close())
 
 
-def check_reader(handler: Handler[Any], payload: Payload[Any], options: ReadOptions) -> None:
-    """Refuse the arguments of a reader that are wrong on any connection."""
-    check_handler(handler, payload.into if isinstance(payload, PayloadType) else payload)
+def check_reader(handler: HandlerFunction[T], payload: Payload[T], options: ReadOptions) -> Handler[T]:
+    """Refuse the arguments of a reader that are wrong on any connection. Return what its consumer calls."""
+    adapted = adapt_handler(handler, payload)
     for option in _OF_CONSUMERS.keys() & options.keys():
         raise ConfigurationError(f"{option}= is not for a stream: {_OF_CONSUMERS[option]}")
     given: dict[str, object] = dict(options)
@@ -157,6 +157,7 @@ def check_reader(handler: Handler[Any], payload: Payload[Any], options: ReadOpti
     store = given.get("offsets")
     if store is not None and (isinstance(store, type) or not implements(store, OffsetStore)):
         raise ConfigurationError(f"offsets= must be a store such as DbOffsetStore(…), not {type(store).__name__}")
+    return adapted
 
 
 def _delay_of(options: ReadOptions) -> timedelta:

@@ -21,9 +21,11 @@ from acemq._util.aio.memory import resident_bytes
 from acemq._util.aio.run_scope import run_scope
 from acemq._util.aio.signals import StopSignals
 from acemq.core.ack import Ack
+from acemq.core.dependencies import Injection
 from acemq.core.telemetry import text_of
 from acemq.core.telemetry.spans import context_of, span_context_in
 from acemq.errors import FatalError
+from acemq.jobs.arguments import dependencies_of_task, has_succeeded
 from acemq.jobs.context import CURRENT_JOB
 from acemq.jobs.worker.children.context import ChildContext, ChildRun
 from acemq.jobs.worker.children.logs import Forwarder
@@ -44,7 +46,7 @@ class _Child:
     def __init__(self, incoming: int, outgoing: int) -> None:
         self._pid, self._pipes, self._channel = os.getpid(), (incoming, outgoing), Channel(incoming, outgoing)
         self._forwarder = Forwarder(self._channel)
-        self._functions: dict[str, Callable[..., object]] = {}
+        self._functions: dict[str, tuple[Callable[..., object], Injection | None]] = {}
         self._is_prepared = False
         # Not `SIG_IGN`, which the programs that a task starts would inherit.
         self._signals = StopSignals(lambda: None)
@@ -84,7 +86,8 @@ class _Child:
             self._is_prepared = True
             for prepare in loads(load.hooks):
                 prepare()
-        self._functions[load.task] = loads(load.function)
+        function = loads(load.function)
+        self._functions[load.task] = function, dependencies_of_task(function)
         self._forwarder.take_over(load.log_levels)
         self._signals.begin()  # the module may have installed handlers for the worker
 
@@ -101,7 +104,13 @@ class _Child:
         attach(context_of(span_context_in(call.trace)))
         with closing(run):
             first = (context,) if call.takes_context else ()
-            value = run_scope.in_thread(partial(self._functions[call.task], *first, **arguments))
+            function, dependencies = self._functions[call.task]
+            if dependencies is None:
+                work = partial(function, *first, **arguments)
+            else:
+                bound = partial(function, **arguments)
+                work = partial(dependencies.run_in_thread, bound, first, [context], has_succeeded, None)
+            value = run_scope.in_thread(work)
             if inspect.isawaitable(value):  # a plain decorator around an `async def` has not done the work yet
                 value = asyncio.run(_awaited(value))
         return value if call.keeps_result or isinstance(value, Ack | BaseException) else None

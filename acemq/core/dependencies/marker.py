@@ -1,0 +1,59 @@
+"""`Depends`, which marks a parameter as a dependency, and how to recognise it and that of FastAPI."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
+
+from acemq._util.annotations import Annotations, layers_of, origin_of
+from acemq.errors import HandlerTypeError
+
+
+@dataclass(frozen=True, eq=False)
+class Dependency:
+    dependency: Any
+    use_cache: bool
+
+
+def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = True) -> Any:
+    """Ask for the value of a function: `session: Annotated[Session, Depends(get_session)]`, or as a default value.
+
+    `dependency` is a function or a generator with one `yield`, `async` or not. Default: the annotated class. It is
+    called once in each run; with `use_cache=False`, again for this parameter. The code after its `yield` runs before
+    the run counts as a success, and gets the error of a failed run. FastAPI's `Depends` works in its place.
+    """
+    return Dependency(dependency, use_cache)
+
+
+def dependency_of(parameter: inspect.Parameter, annotations: Annotations) -> Dependency | None:
+    """Return what a parameter depends on. `None`: it is not marked."""
+    kind, metadata = annotations.resolve(parameter.annotation)
+    for marker in (parameter.default, *reversed(metadata)):
+        if isinstance(marker, Dependency) or is_of_fastapi(marker, "Depends"):
+            if getattr(marker, "scope", None) == "lifespan" or getattr(marker, "max_concurrency", None) is not None:
+                raise HandlerTypeError(
+                    f"parameter {parameter.name!r}: a dependency is called anew in each run, so scope='lifespan' and "
+                    "max_concurrency= would have no effect; use a Depends without them"
+                )
+            return Dependency(origin_of(kind) if marker.dependency is None else marker.dependency, marker.use_cache)
+    return None
+
+
+def dependencies_among(function: Any, signature: inspect.Signature) -> set[str]:
+    """Return the names of a function's parameters that are marked, without those that a `partial` supplies."""
+    annotations = Annotations(function)
+    marked = {name for name, each in signature.parameters.items() if dependency_of(each, annotations) is not None}
+    return marked - bound_names(function)
+
+
+def bound_names(function: Any) -> set[str]:
+    """Return the names of the parameters that a `partial` supplies."""
+    return {name for each in layers_of(function) if isinstance(each, partial) for name in each.keywords}
+
+
+def is_of_fastapi(value: object, *classes: str) -> bool:
+    """Whether a value is of one of these classes in `fastapi.params`, which need not be installed."""
+    return any(each.__module__ == "fastapi.params" and each.__name__ in classes for each in type(value).__mro__)

@@ -1,0 +1,126 @@
+"""The order in which the dependencies of a function are called. Making it refuses those that could not be called."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import asynccontextmanager, contextmanager
+from typing import Any, NamedTuple, TypeAlias
+
+from acemq._util.annotations import Annotations, Unresolved, layers_of, names_class
+from acemq._util.inspection import signature_of, type_name
+from acemq.core.dependencies.marker import Dependency, bound_names, dependency_of, is_of_fastapi
+from acemq.core.dependencies.overrides import replacement_of
+from acemq.core.message import callable_name
+from acemq.errors import HandlerTypeError
+
+Arguments: TypeAlias = tuple[tuple[str, int], ...]
+"""Names of parameters, each with the position of its value in a run: the supplied values, then one for each call."""
+
+_ANY: Any = print
+_CONTEXT_MANAGERS = (contextmanager(_ANY).__code__, asynccontextmanager(_ANY).__code__)
+"""Code of the functions that these two decorators return."""
+
+
+class DependencyCall(NamedTuple):
+    name: str
+    call: Callable[..., Any]
+    arguments: Arguments
+    is_generator: bool
+    """`call` returns a context manager for it."""
+    is_async_generator: bool
+
+
+class Plan:
+    """The calls that give some parameters of a function their values."""
+
+    def __init__(
+        self, function: Any, parameters: Iterable[inspect.Parameter], supplied: Sequence[type], *, overridden: bool
+    ) -> None:
+        """`supplied`: classes of the values that a run has, such as `Message`. `overridden`: use the replacements."""
+        self.calls: list[DependencyCall] = []
+        self._supplied, self._overridden = supplied, overridden
+        self._shared: list[tuple[Any, int]] = []
+        """Dependencies and the positions of their values. No dict, as a callable object may have no hash."""
+        self.arguments = self._arguments_of(parameters, (function,))
+
+    def _arguments_of(self, parameters: Iterable[inspect.Parameter], path: tuple[Any, ...]) -> Arguments:
+        """`path`: the function with these parameters, after those that depend on it."""
+        annotations, arguments = Annotations(path[-1]), list[tuple[str, int]]()
+        bound = bound_names(path[-1])
+        for parameter in parameters:
+            if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD) or parameter.name in bound:
+                continue
+            if (dependency := dependency_of(parameter, annotations)) is not None:
+                position: int | None = self._add(dependency, parameter, path)
+            else:
+                kinds = annotations.members(parameter.annotation)
+                fitting = (at for at, each in enumerate(self._supplied) if any(names_class(k, each) for k in kinds))
+                position = next(fitting, None)
+            if position is not None and parameter.kind is not parameter.POSITIONAL_ONLY:
+                arguments.append((parameter.name, position))
+            elif position is not None:
+                raise HandlerTypeError(f"{_place(parameter, path)} gets its value by name; move it behind the `/`")
+            elif parameter.default is parameter.empty or is_of_fastapi(parameter.default, "Param", "Body"):
+                raise self._unsupplied(parameter, path, annotations)
+        return tuple(arguments)
+
+    def _add(self, asked: Dependency, parameter: inspect.Parameter, path: tuple[Any, ...]) -> int:
+        """Add the call of a dependency after those that it needs. Return the position of its value."""
+        shared = next((position for each, position in self._shared if each == asked.dependency), None)
+        if shared is not None and asked.use_cache:
+            return shared
+        call = replacement_of(asked.dependency) if self._overridden else asked.dependency
+        _check_dependency(call, parameter, path)
+        try:
+            parameters = tuple(signature_of(call).parameters.values())
+        except ValueError:
+            parameters = ()  # a builtin without a signature
+        self.calls.append(_call_of(call, self._arguments_of(parameters, (*path, call))))
+        position = len(self._supplied) + len(self.calls) - 1
+        self._shared.append((asked.dependency, position))
+        return position
+
+    def _unsupplied(self, parameter: inspect.Parameter, path: tuple[Any, ...], annotations: Annotations) -> Exception:
+        kind, metadata = annotations.resolve(parameter.annotation)
+        if (missing := next((each for each in (*metadata, kind) if isinstance(each, Unresolved)), None)) is not None:
+            return _unresolved(missing, parameter, path)
+        return HandlerTypeError(
+            f"nothing supplies {_place(parameter, path)}{'' if kind is parameter.empty else f', a {type_name(kind)}'}; "
+            f"mark it with Depends(), give it a plain default value, or annotate it as "
+            f"{' or '.join(each.__name__ for each in self._supplied)}"
+        )
+
+
+def _check_dependency(call: Any, parameter: inspect.Parameter, path: tuple[Any, ...]) -> None:
+    if isinstance(call, Unresolved):
+        raise _unresolved(call, parameter, path)
+    if call is parameter.empty or not callable(call):
+        raise HandlerTypeError(
+            f"{_place(parameter, path)} depends on {'nothing' if call is parameter.empty else repr(call)}; "
+            "give Depends() a function, without calling it"
+        )
+    if call in path:
+        cycle = " -> ".join(map(callable_name, (*path[path.index(call) :], call)))
+        raise HandlerTypeError(f"the dependencies of {callable_name(path[0])!r} form a cycle: {cycle}; remove one")
+
+
+def _call_of(call: Any, arguments: Arguments) -> DependencyCall:
+    layers, name = tuple(layers_of(call)), callable_name(call)
+    is_async = any(map(inspect.isasyncgenfunction, layers))
+    is_generator = is_async or any(map(inspect.isgeneratorfunction, layers))
+    if is_generator and not any(getattr(each, "__code__", None) in _CONTEXT_MANAGERS for each in layers):
+        call = asynccontextmanager(call) if is_async else contextmanager(call)
+    return DependencyCall(name, call, arguments, is_generator, is_async)
+
+
+def _unresolved(missing: Unresolved, parameter: inspect.Parameter, path: tuple[Any, ...]) -> Exception:
+    return HandlerTypeError(
+        f"the annotation of {_place(parameter, path)} names {missing.__name__!r}, which its module lacks at run time; "
+        "define or import it above, outside of functions and of `if TYPE_CHECKING`, or write `= Depends(function)`"
+    )
+
+
+def _place(parameter: inspect.Parameter, path: tuple[Any, ...]) -> str:
+    owners = ", a dependency of ".join(repr(callable_name(each)) for each in reversed(path))
+    return f"parameter {parameter.name!r} of {owners}"
