@@ -10,12 +10,13 @@ from pathlib import Path
 import pytest
 from sqlalchemy import MetaData, create_engine, text
 
-from acemq import ConfigurationError, DbIdempotencyStore, DbOutboxStore
+from acemq import ConfigurationError, DbIdempotencyStore, DbJobStore, DbOutboxStore, SchemaMissingError, TopologyError
 from acemq._drivers.sql import install_lock
+from acemq.transports.sql.schema import tables
 from tests.services import MariaDB
 from tests.stores.places import Sql, engine_for
 from tests.stores.test_relay import record
-from tests.transports.sql.test_alembic import differences
+from tests.transports.sql.test_alembic import differences, statements_of
 
 ROOT = Path(__file__).parents[2]
 
@@ -144,6 +145,35 @@ async def test_the_table_for_alembic_makes_it_too(place: Sql) -> None:
     await store.create()  # on MySQL, the rows of the slots
     await claims.check()
     assert await place.add(store, record("m", key="k")) == [True]
+
+
+async def test_a_naming_convention_changes_no_constraint(place: Sql) -> None:
+    database = place.engine.dialect.name
+    store, metadata = DbOutboxStore(place.engine), MetaData(naming_convention={"uq": "uq_%(column_0_name)s"})
+    await store.create()
+    store.table(metadata)
+    tables(metadata, database)
+    url = place.engine.url.render_as_string(hide_password=False)
+    assert await differences(url, metadata, *statements_of(database)) == []
+    if database == "postgresql":  # as a migration with the convention has named it
+        rename = "ALTER TABLE acemq_outbox RENAME CONSTRAINT acemq_outbox_id_key TO uq_id"
+        assert await differences(url, metadata, rename) == []
+
+
+@pytest.mark.parametrize("place", ["postgresql"], indirect=True)
+async def test_tables_in_the_schema_of_the_metadata_are_found_by_the_advice(place: Sql) -> None:
+    metadata = MetaData(schema="app")
+    outbox, claims, jobs = DbOutboxStore(place.engine), DbIdempotencyStore(place.engine), DbJobStore(place.engine)
+    outbox.table(metadata), claims.table(metadata), jobs.tables(metadata)
+    async with place.engine.begin() as connection:
+        await connection.execute(text("CREATE SCHEMA app"))
+        await connection.run_sync(metadata.create_all)
+    for check in (outbox.check, claims.check, jobs.open):
+        with pytest.raises((TopologyError, SchemaMissingError), match="give acemq the same schema="):
+            await check()
+    for store in (DbOutboxStore(place.engine, schema="app"), DbIdempotencyStore(place.engine, schema="app")):
+        await store.check()
+        assert store.table(MetaData()).schema == "app"
 
 
 @pytest.mark.full

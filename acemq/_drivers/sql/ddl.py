@@ -12,6 +12,8 @@ from sqlalchemy.schema import CreateIndex, CreateSchema, ExecutableDDLElement
 from .dialects import find_dialect
 from .storage_parameters import table_statements
 
+OTHER_SCHEMA_ADVICE = "If Alembic has used the schema of your MetaData(schema=…), give acemq the same schema="
+
 
 class TableLocation(NamedTuple):
     """The place of the tables of a transport or store."""
@@ -22,6 +24,16 @@ class TableLocation(NamedTuple):
     """Name of the main table."""
     engine: AsyncEngine | sa.Engine | None
     """Its engine, which may be the application's."""
+
+
+def leave_unique_unnamed(table: sa.Table) -> None:
+    """Remove the names that a `naming_convention` has given to unique constraints.
+
+    Alembic then finds each by its columns, whether the database or a migration has named it.
+    """
+    for constraint in table.constraints:
+        if isinstance(constraint, sa.UniqueConstraint):
+            constraint.name = None
 
 
 def creating(

@@ -450,8 +450,8 @@ class DbOutboxStore:
         `create()`, or the last two statements of `create_table_sql()`, insert the rows of that table.
         """
         if self._engine.kind == "mysql":
-            slots_table(self.name, metadata)
-        return outbox_table(self.name, metadata, self._engine.kind)
+            slots_table(self.name, metadata, self._metadata.schema)
+        return outbox_table(self.name, metadata, self._engine.kind, self._metadata.schema)
 
     async def create(self) -> None:
         """Create the table if it is missing. Safe when many processes do it at once. Raises `TopologyError` if a table

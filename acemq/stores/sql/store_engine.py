@@ -17,7 +17,7 @@ from sqlalchemy.pool import SingletonThreadPool, StaticPool
 
 from acemq._drivers.sql.caller_transaction import sqlite_connection
 from acemq._drivers.sql.database import Work, retry_transaction, run_transaction
-from acemq._drivers.sql.ddl import create_schema, creating
+from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema, creating
 from acemq._drivers.sql.dialects import MYSQL, POSTGRESQL, SQLITE, DatabaseKind, ErrorKind, find_dialect
 from acemq._drivers.sql.errors import error_code, is_rolled_back
 from acemq._drivers.sql.install_lock import install_lock, lock_of
@@ -45,7 +45,7 @@ class StoreEngine:
         """`part`: the store's name in `acemq tables create --only`."""
         self._create_advice = (
             f"Create it: `acemq tables create --only {part}`, create_table_sql(), table(metadata) for Alembic, "
-            "or await create()"
+            f"or await create(). {OTHER_SCHEMA_ADVICE}"
         )
         self.sync_engine = engine.sync_engine if isinstance(engine, AsyncEngine) else engine
         self.dialect = self.sync_engine.dialect

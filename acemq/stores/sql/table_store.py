@@ -14,13 +14,15 @@ from acemq.stores.sql.store_engine import StoreEngine, check_identifier, store_m
 class TableStore:
     """The engine and the table of a store."""
 
-    def __init__(self, source: EngineSource, name: str, define: Callable[[str, MetaData], Table], *, part: str) -> None:
+    def __init__(
+        self, source: EngineSource, name: str, define: Callable[[str, MetaData, str | None], Table], *, part: str
+    ) -> None:
         """`define`: adds the table to a `MetaData`. `part`: the store's name in `acemq tables create --only`."""
         self._source, self._define = source, define
         self.name = check_identifier("table", name)
         self._engine = StoreEngine(source.engine, part)
         self._metadata = store_metadata(source.options["schema"])
-        self._table = define(name, self._metadata)
+        self._table = define(name, self._metadata, None)
         self.location = TableLocation(source.engine.url, self._metadata.schema, name, source.engine)
 
     async def close(self) -> None:
@@ -34,7 +36,7 @@ class TableStore:
 
     def table(self, metadata: MetaData) -> Table:
         """Return the table, for Alembic and for queries."""
-        return self._define(self.name, metadata)
+        return self._define(self.name, metadata, self._metadata.schema)
 
     async def create(self) -> None:
         """Create the table if it is missing. Safe when many processes do it at once. Raises `TopologyError` if a table

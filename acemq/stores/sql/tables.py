@@ -1,4 +1,4 @@
-"""SQLAlchemy tables of the stores, also for Alembic."""
+"""SQLAlchemy tables of the stores, also for Alembic. Without a `schema`, a table is in that of its metadata."""
 
 from __future__ import annotations
 
@@ -23,6 +23,7 @@ from sqlalchemy import (
 )
 from sqlalchemy.dialects import mysql
 
+from acemq._drivers.sql.ddl import leave_unique_unnamed
 from acemq._drivers.sql.dialects import DatabaseKind
 from acemq._drivers.sql.storage_parameters import storage_parameters
 from acemq.core.codec.schemas import MAX_NAME_BYTES
@@ -45,7 +46,7 @@ def _key_type(length: int) -> String:
     return String(length).with_variant(mysql.VARBINARY(length), *_MYSQL)
 
 
-def outbox_table(name: str, metadata: MetaData, kind: DatabaseKind) -> Table:
+def outbox_table(name: str, metadata: MetaData, kind: DatabaseKind, schema: str | None = None) -> Table:
     table = Table(
         name,
         metadata,
@@ -71,8 +72,10 @@ def outbox_table(name: str, metadata: MetaData, kind: DatabaseKind) -> Table:
         Column("published_at", BigInteger),
         **storage_parameters(fillfactor=70),  # an update then stays on its page and changes no index
         sqlite_autoincrement=True,  # never gives a number twice
+        schema=schema,
         **_MYSQL_OPTIONS,
     )
+    leave_unique_unnamed(table)
     c = table.c
     if kind == "mysql":
         # Each index begins with columns that find the few pending records, however many were published.
@@ -91,7 +94,7 @@ def _partial(part: ColumnElement[bool] | TextClause) -> dict[str, Any]:
     return {"postgresql_where": part, "sqlite_where": part}
 
 
-def schemas_table(name: str, metadata: MetaData) -> Table:
+def schemas_table(name: str, metadata: MetaData, schema: str | None = None) -> Table:
     return Table(
         name,
         metadata,
@@ -103,20 +106,22 @@ def schemas_table(name: str, metadata: MetaData) -> Table:
         Column("fingerprint", String(64), nullable=False),
         UniqueConstraint("subject", "version", name=f"{name}_version"),
         UniqueConstraint("subject", "fingerprint", name=f"{name}_fingerprint"),
+        schema=schema,
         **_MYSQL_OPTIONS,
     )
 
 
-def slots_table(name: str, metadata: MetaData) -> Table:
+def slots_table(name: str, metadata: MetaData, schema: str | None = None) -> Table:
     return Table(
         f"{name}_slots",
         metadata,
         Column("slot", SmallInteger, primary_key=True, autoincrement=False),
+        schema=schema,
         **_MYSQL_OPTIONS,
     )
 
 
-def offsets_table(name: str, metadata: MetaData) -> Table:
+def offsets_table(name: str, metadata: MetaData, schema: str | None = None) -> Table:
     return Table(
         name,
         metadata,
@@ -124,11 +129,12 @@ def offsets_table(name: str, metadata: MetaData) -> Table:
         Column("stream", _key_type(255), primary_key=True),
         Column("last_offset", BigInteger, nullable=False),
         Column("saved_at", BigInteger, nullable=False),
+        schema=schema,
         **_MYSQL_OPTIONS,
     )
 
 
-def claims_table(name: str, metadata: MetaData) -> Table:
+def claims_table(name: str, metadata: MetaData, schema: str | None = None) -> Table:
     return Table(
         name,
         metadata,
@@ -139,5 +145,6 @@ def claims_table(name: str, metadata: MetaData) -> Table:
         Column("recorded_at", BigInteger, nullable=False),
         Column("expires_at", BigInteger, nullable=False),
         Index(f"{name}_expiry", "expires_at"),
+        schema=schema,
         **_MYSQL_OPTIONS,
     )

@@ -7,7 +7,7 @@ from uuid import uuid4
 import msgspec
 import sqlalchemy as sa
 
-from acemq._drivers.sql.ddl import create_schema
+from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema
 from acemq._drivers.sql.install_lock import install_lock, lock_of
 from acemq._drivers.sql.statements import decode_text
 from acemq.errors import SchemaMissingError
@@ -49,7 +49,7 @@ class Found(msgspec.Struct, frozen=True):
 def create_advice(dialect: str) -> str:
     return (
         "Create the tables: run `acemq tables create --only jobs`, or call `await store.create()` once. "
-        f"`acemq jobs schema {dialect}` prints their SQL"
+        f"`acemq jobs schema {dialect}` prints their SQL. {OTHER_SCHEMA_ADVICE}"
     )
 
 

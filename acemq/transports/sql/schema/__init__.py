@@ -14,7 +14,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy import exc
 
-from acemq._drivers.sql.ddl import create_schema, script
+from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema, script
 from acemq._drivers.sql.dialects import DIALECTS, Dialect, ErrorKind
 from acemq._drivers.sql.install_lock import install_lock
 from acemq._drivers.sql.statements import Statements, TableNames, decode_text
@@ -99,7 +99,7 @@ def check(version: int, dialect: Dialect, tables: TableNames, where: str) -> Non
     what = f"are of version {version}, and {VERSION} is wanted" if version else "are missing"
     raise SchemaMissing(
         f"the tables of acemq in {where} ({meta} and others) {what}. Run `acemq tables create`, or connect with "
-        "create_schema=true in the URL"
+        f"create_schema=true in the URL. {OTHER_SCHEMA_ADVICE}"
     )
 
 

@@ -7,6 +7,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.dialects import mysql
 
+from acemq._drivers.sql.ddl import leave_unique_unnamed
 from acemq._drivers.sql.dialects import DIALECTS
 from acemq._drivers.sql.statements import TableNames
 from acemq._drivers.sql.storage_parameters import storage_parameters
@@ -118,7 +119,9 @@ class _TableBuilder:
             own["sqlite_autoincrement"] = name in ("queue", "message")
         if self._database == "postgresql":
             own |= options
-        return sa.Table(self._prefix + name, self._metadata, *columns, schema=self._schema or None, **own)
+        table = sa.Table(self._prefix + name, self._metadata, *columns, schema=self._schema or None, **own)
+        leave_unique_unnamed(table)
+        return table
 
     def _number(self, name: str, type: sa.types.TypeEngine[Any]) -> sa.Column[Any]:
         """A number that the database assigns, each only once."""
