@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, TypeVar, Unpack, overload
+from typing import TYPE_CHECKING, Any, Concatenate, TypeVar, Unpack, overload
 
 from acemq._util.aio import Opening, Portal
 from acemq.core.ack import Ack
@@ -27,7 +27,7 @@ from acemq.patterns.pipeline import Pipeline
 from acemq.patterns.replay import Replay
 from acemq.patterns.request_reply import RequestCounters, Requester, RequestOptions, Responder
 from acemq.patterns.scheduler import Scheduler
-from acemq.patterns.unit_of_work import Once, TakesUnit, UnitHandler
+from acemq.patterns.unit_of_work import Once, UnitOfWork
 from acemq.stores import RETENTION, OutboxStore, queue_and_id
 
 if TYPE_CHECKING:
@@ -104,7 +104,7 @@ class AceMQ(Connection):
     @overload
     def once(
         self,
-        handler: TakesUnit[Message[T], ..., Awaitable[Ack | None]] | UnitHandler[T],
+        handler: Callable[Concatenate[Message[T], UnitOfWork, ...], Awaitable[Ack | None]],
         *,
         session: async_sessionmaker[AsyncSession],
         inbox: DbIdempotencyStore,
@@ -115,7 +115,7 @@ class AceMQ(Connection):
     @overload
     def once(
         self,
-        handler: TakesUnit[T, ..., Awaitable[Ack | None]],
+        handler: Callable[Concatenate[T, UnitOfWork, ...], Awaitable[Ack | None]],
         *,
         session: async_sessionmaker[AsyncSession],
         inbox: DbIdempotencyStore,
@@ -142,7 +142,7 @@ class AceMQ(Connection):
         if outbox is not None:
             outbox.check_same(inbox.engine, "inbox= is on")
         bound = None if outbox is None else self.outbox(outbox).bind
-        return Once(handler, session=session, inbox=inbox, bind_outbox=bound, key=key, retention=retention)
+        return Once[Any](handler, session=session, inbox=inbox, bind_outbox=bound, key=key, retention=retention)
 
     def jobs(self, store: JobStore | None = None, **options: Unpack[JobsOptions]) -> Jobs:
         """Durable jobs that share the codec and the diagnostics of this connection. Their workers end with it.

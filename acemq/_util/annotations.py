@@ -8,7 +8,7 @@ import sys
 import typing
 from collections.abc import Iterator, Mapping
 from types import SimpleNamespace
-from typing import Annotated, Any, ForwardRef, NewType, TypeVar, Union
+from typing import Annotated, Any, ForwardRef, NewType, TypeVar, Union, cast
 
 from acemq._util.inspection import is_union, without_alias
 
@@ -90,9 +90,9 @@ class Annotations:
         names = dict(self._locals)
         for _ in range(_MAX_STEPS):
             try:
-                if sys.version_info >= (3, 14) and not isinstance(annotation, str):
-                    return annotation.evaluate(globals=self._globals, locals=names)
-                return eval(text, self._globals, names)
+                if isinstance(annotation, str) or sys.version_info < (3, 14):
+                    return eval(text, self._globals, names)
+                return cast("Any", annotation).evaluate(globals=self._globals, locals=names)
             except NameError as error:
                 if error.name is None or error.name in names:
                     break

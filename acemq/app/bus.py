@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, Unpack, cast
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, Unpack, overload
 
 from acemq._util.aio import Opening
 from acemq.app.parts import Input
@@ -77,11 +77,14 @@ class AppBus:
 
         return decorate
 
-    def fallback(self, handler: Takes[Message[bytes], P, A] | Takes[bytes, P, A]) -> Callable[P, A]:
+    @overload
+    def fallback(self, handler: Takes[Message[bytes], P, A]) -> Callable[P, A]: ...
+    @overload
+    def fallback(self, handler: Takes[bytes, P, A]) -> Callable[P, A]: ...
+    def fallback(self, handler: Any) -> Any:
         """Decorate the handler of all other types. See `Bus.fallback`."""
-        given: Any = handler
-        self._part.change(self._part.described.fallback(given))
-        return cast("Callable[P, A]", handler)
+        self._part.change(self._part.described.fallback(handler))
+        return handler
 
     async def send(self, command: object, **options: Unpack[PublishOptions]) -> Receipt:
         """See `Bus.send`."""

@@ -245,7 +245,10 @@ HandlerFunction: TypeAlias = Handles[T, Awaitable[Ack | None] | Ack | None]
 class HandlerDecorator(Protocol[T_co]):
     """Registers a handler of `T`, and returns the function itself."""
 
-    def __call__(self, handler: Takes[Message[T_co], P, A] | Takes[T_co, P, A], /) -> Callable[P, A]: ...
+    @overload
+    def __call__(self, handler: Takes[Message[T_co], P, A], /) -> Callable[P, A]: ...
+    @overload
+    def __call__(self, handler: Takes[T_co, P, A], /) -> Callable[P, A]: ...
 
 
 CURRENT: ContextVar[Message[Any] | None] = ContextVar("acemq_message", default=None)

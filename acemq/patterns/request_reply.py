@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from contextvars import Context
 from datetime import timedelta
-from typing import Any, ParamSpec, Protocol, TypeAlias, TypedDict, TypeVar, cast
+from typing import Any, ParamSpec, Protocol, TypeAlias, TypedDict, TypeVar, cast, overload
 
 import msgspec
 
@@ -71,7 +71,10 @@ _MAX_SHORT_REASON = 100
 class ResponderDecorator(Protocol[T_co]):
     """Registers the function that answers requests of `T`, and returns the function itself."""
 
-    def __call__(self, handler: Takes[Message[T_co], P, R] | Takes[T_co, P, R], /) -> Callable[P, R]: ...
+    @overload
+    def __call__(self, handler: Takes[Message[T_co], P, R], /) -> Callable[P, R]: ...
+    @overload
+    def __call__(self, handler: Takes[T_co, P, R], /) -> Callable[P, R]: ...
 
 
 RequestHandler: TypeAlias = Callable[[Message[T]], Awaitable[object] | object]

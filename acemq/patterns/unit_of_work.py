@@ -12,7 +12,6 @@ from typing import (
     Generic,
     ParamSpec,
     Protocol,
-    TypeAlias,
     TypeVar,
     Union,
     Unpack,
@@ -107,9 +106,6 @@ class TakesUnit(Protocol[T_contra, P, A_co]):  # pyright: ignore[reportInvalidTy
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> A_co: ...
     @overload
     def __call__(self, first: T_contra, unit: UnitOfWork, /, *args: Any, **kwargs: Any) -> Any: ...
-
-
-UnitHandler: TypeAlias = Callable[[Message[T], UnitOfWork], Awaitable[Ack | None]]
 
 
 class OnceDecorator(Protocol):

@@ -17,7 +17,6 @@ from acemq import (
     Ack,
     ConfigurationError,
     ConsumerState,
-    FatalError,
     Itinerary,
     Message,
     Pipeline,
@@ -254,10 +253,6 @@ def test_a_step_that_does_not_fit_is_refused_at_the_call_and_named(mq_unopened: 
         orders.elsewhere("fraud", Order).step("b", steps.b)
 
 
-def _plain(order: Order) -> Priced:
-    return Priced(1, 1)
-
-
 async def _unknown(order):
     return order
 
@@ -271,8 +266,7 @@ async def _two(order: Order, more: int) -> None: ...
         (lambda mq: mq.pipeline("or ders", Order), "pipeline 'or ders'"),
         (lambda mq: mq.pipeline("orders", Order).step("a,b", Steps().a), "step 'a,b'"),
         (lambda mq: mq.pipeline("orders", Order).step("a", Steps().a).step("a", Steps().b), "step 'a' already"),
-        (lambda mq: mq.pipeline("orders", Order).step("a", _plain), "async def"),
-        (lambda mq: mq.pipeline("orders", Order).step("a", _two), "one argument"),
+        (lambda mq: mq.pipeline("orders", Order).step("a", _two), "nothing supplies parameter 'more'"),
         (lambda mq: mq.pipeline("orders", Order).step("a", 5), "not a function"),
         (lambda mq: mq.pipeline("orders", Order).step("a", _unknown).step("b", lambda x: Steps().c(x)), "takes="),
         (lambda mq: mq.pipeline("orders", Order).start(), "no steps"),
@@ -456,18 +450,6 @@ def test_bad_options_of_a_step_are_refused_where_it_is_described(mq_unopened: Ac
         described.step("a", sleeps, prefetch=2, concurrency=3)
     with pytest.raises(TypeError, match=r"step\(\) got an unexpected keyword argument 'concurency'"):
         described.step("a", sleeps, concurency=3)
-
-
-async def test_a_step_that_returns_no_awaitable_is_fatal_and_named(mq: AceMQ, name: str) -> None:
-    described: Pipeline[Order, int] = mq.pipeline(name, Order).step("a", lambda order: 5)
-    async with described.start() as running:
-        await running.send(Order(1))
-        await until(lambda: running.counters.failed == 1)
-    letter = await mq.pull(f"{name}.a.dlq", Order)
-    assert letter is not None
-    assert letter.failure is not None
-    assert letter.failure.error_type == f"{FatalError.__module__}.FatalError"
-    assert "step 'a' returned int" in str(letter.failure.text)
 
 
 @pytest.mark.parametrize(

@@ -25,13 +25,13 @@ async def gives_text(message: Message[Order]) -> str:
 
 def chains(mq: AceMQ) -> None:
     orders = mq.pipeline("orders", Order)
-    orders.step("ship", ship)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    orders.step("price", price).step("price", price)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    orders.step("price", price).step("done", wants_shipped)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    orders.step("maybe", maybe).step("done", wants_shipped)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    orders.elsewhere("fraud", Shipped).step("ship", ship)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    orders.step("price", price, concurency=2)  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
-    orders.step("price", price, retry=3)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    orders.step("ship", ship)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType, reportCallIssue]
+    orders.step("price", price).step("price", price)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType, reportCallIssue]
+    orders.step("price", price).step("done", wants_shipped)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType, reportCallIssue]
+    orders.step("maybe", maybe).step("done", wants_shipped)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType, reportCallIssue]
+    orders.elsewhere("fraud", Shipped).step("ship", ship)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType, reportCallIssue]
+    orders.step("price", price, concurency=2)  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue]
+    orders.step("price", price, retry=3)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
 
 
 def consumers(mq: AceMQ) -> None:
@@ -141,15 +141,15 @@ async def outboxes(mq: AceMQ, sessions: async_sessionmaker[AsyncSession], store:
 def units(mq: AceMQ, sessions: async_sessionmaker[AsyncSession], inbox: DbIdempotencyStore) -> None:
     once = mq.once(bill, session=sessions, inbox=inbox)
     mq.consume("o", Priced, once)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    mq.once(note, session=sessions, inbox=inbox)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    mq.once(note, session=sessions, inbox=inbox)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType, reportCallIssue]
 
 
 def application(app: App) -> None:
-    app.consume("o", Priced)(note)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    app.consume("o", Order)(gives_text)  # type: ignore[type-var]  # pyright: ignore[reportArgumentType]
+    app.consume("o", Priced)(note)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
+    app.consume("o", Order)(gives_text)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
     app.consume("o", Order, prefech=4)  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
     app.subscribe("prices", "price.#", Order)(note)  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
-    app.respond("o", Priced)(note)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    app.respond("o", Priced)(note)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
     app.running(note)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     app.on_start(note)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     App(clos_timeout=timedelta(seconds=3))  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
@@ -158,10 +158,10 @@ def application(app: App) -> None:
 async def patterns_of_application(app: App) -> None:
     ledger = app.ordered("ledger", Order).partitions(2)
     ledger.keyed_by(key_of_priced)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    ledger.consume()(of_priced)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    ledger.consume()(of_priced)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
     await ledger.send("o-1")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     payments = app.pipeline("payments", Order).step("price", price)
     await payments.send("o-1")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    payments.step("ship", wants_shipped)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    app.bus(Routes()).handle(Order)(of_priced)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    app.consume_batches("o", Order)(batch_of_priced)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    payments.step("ship", wants_shipped)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType, reportCallIssue]
+    app.bus(Routes()).handle(Order)(of_priced)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]
+    app.consume_batches("o", Order)(batch_of_priced)  # type: ignore[call-overload]  # pyright: ignore[reportArgumentType, reportCallIssue]

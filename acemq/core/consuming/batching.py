@@ -78,10 +78,13 @@ BatchFunction: TypeAlias = BatchHandler[T] | Takes[Batch[T], ..., _Result] | Tak
 """Type alias: a `BatchHandler[T]`, or a function that takes a list of payloads, or one of these with dependencies."""
 
 
-class BatchDecorator(Protocol[T]):
+class BatchDecorator(Protocol[T]):  # pyright: ignore[reportInvalidTypeVarUse]
     """Registers a handler of batches of `T`, and returns the function itself."""
 
-    def __call__(self, handler: Takes[Batch[T], P, A] | Takes[list[T], P, A], /) -> Callable[P, A]: ...
+    @overload
+    def __call__(self, handler: Takes[Batch[T], P, A], /) -> Callable[P, A]: ...
+    @overload
+    def __call__(self, handler: Takes[list[T], P, A], /) -> Callable[P, A]: ...
 
 
 class BatchProcessor(Processor):

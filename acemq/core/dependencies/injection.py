@@ -82,7 +82,7 @@ class Injection:
         try:
             for each, manager in reversed(entered):
                 # A generator that swallows the error changes nothing: the work has not been done.
-                failed = (None, None, None) if error is None else (type(error), error, error.__traceback__)
+                failed: Any = (None, None, None) if error is None else (type(error), error, error.__traceback__)
                 try:
                     if not each.is_async_generator:
                         manager.__exit__(*failed)

@@ -86,7 +86,7 @@ class Plan:
         if (missing := next((each for each in (*metadata, kind) if isinstance(each, Unresolved)), None)) is not None:
             return _unresolved(missing, parameter, path)
         return HandlerTypeError(
-            f"nothing supplies {_place(parameter, path)}{'' if kind is parameter.empty else f', a {type_name(kind)}'}; "
+            f"nothing supplies {_place(parameter, path)}{'' if kind is parameter.empty else f' ({type_name(kind)})'}; "
             f"mark it with Depends(), give it a plain default value, or annotate it as "
             f"{' or '.join(each.__name__ for each in self._supplied)}"
         )

@@ -140,12 +140,12 @@ async def test_a_handler_may_take_a_union(mq: AceMQ, queue: str, takes: object) 
 
 
 @pytest.mark.on_each_server
-async def test_a_handler_that_takes_a_union_of_payloads_is_refused(mq: AceMQ, queue: str) -> None:
+async def test_a_handler_that_takes_a_union_of_other_payloads_is_refused(mq: AceMQ, queue: str) -> None:
     async def handle(order): ...
 
     handle.__annotations__ = {"order": int | None}
-    with pytest.raises(HandlerTypeError, match=r"takes int \| None.*, but is given a Message"):
-        mq.consume(queue, int, handle)
+    with pytest.raises(HandlerTypeError, match=r"takes int \| None.*, but the payload class is str"):
+        mq.consume(queue, str, handle)
 
 
 async def test_an_error_names_the_classes_of_a_union(mq: AceMQ, queue: str) -> None:

@@ -177,9 +177,9 @@ def takes_payload(order: Order) -> None: ...
     ("payload", "handler", "match"),
     [
         (Order, takes_nothing, "one argument"),
-        (Order, takes_two, "one argument"),
+        (Order, takes_two, "nothing supplies parameter 'more'"),
         (Order, takes_refund, r"Message\[Refund\].*Order"),
-        (Order, takes_payload, "is given a Message"),
+        (Refund, takes_payload, "takes Order, but the payload class is Refund"),
         (Order, "ship", "is not a handler"),
         (Hidden, lambda m: None, "'share' of Hidden.*Fraction"),
         (acemq.one_of(Order, Refund), lambda m: None, "names="),
