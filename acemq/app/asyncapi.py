@@ -13,6 +13,7 @@ from acemq._util.urls import read_scheme, without_secrets
 from acemq.app.parts import Input
 from acemq.app.program import Program
 from acemq.core.codec import OCTET_STREAM, Codecs, PayloadType
+from acemq.core.codec.pydantic_types import for_msgspec
 from acemq.core.headers import REPLY_TO, TYPE
 from acemq.core.message import callable_name
 from acemq.core.topology import Exchange, Queue
@@ -126,7 +127,7 @@ class _Schemas:
         self.components: Document = {}
         try:
             schemas, components = msgspec.json.schema_components(
-                self._classes, schema_hook=self._of_foreign, ref_template=_SCHEMAS + "{name}"
+                [*map(for_msgspec, self._classes)], schema_hook=self._of_foreign, ref_template=_SCHEMAS + "{name}"
             )
         except (NameError, TypeError, ValueError, RuntimeError) as error:  # the last is that of pydantic
             lines = str(error).splitlines()  # msgspec names the class last, pydantic first

@@ -11,6 +11,7 @@ import msgspec
 
 from acemq._util.inspection import check_plain_function, implements
 from acemq.core.clock import Duration, convert_durations
+from acemq.core.codec import without_marks
 from acemq.core.message import Message
 from acemq.core.routes import visit_of
 from acemq.core.topology import MAX_NAME_BYTES, check_key
@@ -140,7 +141,7 @@ def _fits(key: str) -> bool:
 
 def body_fingerprint(message: Message[Any]) -> bytes:
     """Return the SHA-256 hash of the body."""
-    return sha256(message.body).digest()
+    return sha256(without_marks(message.body)).digest()
 
 
 class Idempotency(msgspec.Struct, frozen=True, kw_only=True):

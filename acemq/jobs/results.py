@@ -30,8 +30,9 @@ _STANDARD_TYPES = {kind.__name__: kind for kind in (UUID, datetime, date, time, 
 class ResultCodec:
     """Encodes and decodes the results of one type. `what` names the result in errors.
 
-    A result is stored as `{"result": …}`, as not every codec writes a bare value. It may have two more fields: `type`
-    is one of the standard types, and `unfit` is an annotation that would change the value, with the reason.
+    A result is stored as `{"result": …}`, as not every codec writes a bare value. It may have one more field: `type`
+    is one of the standard types, `subclass` is the annotation and the name of the class that extends it, and `unfit` is
+    an annotation that would change the value, with the reason.
     """
 
     def __init__(self, kind: Any, codecs: Codecs) -> None:
@@ -53,9 +54,12 @@ class ResultCodec:
             return self._write({"result": value, "type": type(value).__name__}, what)
         encoded = self._write({"result": value}, what)
         try:
-            change = self._change(value, self.decode(encoded, what))
+            decoded = self.decode(encoded, what)
         except UnreadableResultError:
             return encoded
+        change = self._change(value, decoded)
+        if change is not None and (named := self._as_subclass(value, decoded, what)) is not None:
+            return named
         return encoded if change is None else self._write({"result": value, "unfit": [repr(self._kind), change]}, what)
 
     def decode(self, encoded: EncodedResult, what: str) -> Any:
@@ -65,10 +69,16 @@ class ResultCodec:
             raise UnreadableResultError(
                 f"{what} changes when it is decoded: {read.unfit[1]}; give the function a return annotation that fits"
             )
+        if read.subclass is not None:
+            try:
+                return self._read_subclass(encoded, read.result.__class__, read.subclass[1], what)
+            except UnreadableResultError:
+                if read.subclass[0] == repr(self._kind):  # otherwise the annotation has been corrected
+                    raise
         return read.result
 
     def check(self, encoded: EncodedResult, what: str) -> None:
-        """Raise as `decode` does, but leave bytes that an annotation garbles to the reader. The work is done."""
+        """Raise as `decode` does, but leave a value that the annotation changes to the reader. The work is done."""
         if self._kind is Any:
             self.decode(encoded, what)
         else:
@@ -86,6 +96,35 @@ class ResultCodec:
             ) from error
         return read
 
+    def _as_subclass(self, value: object, decoded: object, what: str) -> EncodedResult | None:
+        """Encode an object of a subclass with the name of its class. `None`: that does not bring it back.
+
+        A refusal would come after the work is done, so the result keeps its class if it can.
+        """
+        if type(value) is type(decoded) or not isinstance(value, type(decoded)):
+            return None
+        named = self._write({"result": value, "subclass": [repr(self._kind), _name_of(type(value))]}, what)
+        try:
+            read = self.decode(named, what)
+        except UnreadableResultError:
+            return None
+        return named if type(read) is type(value) and self._change(value, read) is None else None
+
+    def _read_subclass(self, encoded: EncodedResult, base: type, name: str, what: str) -> Any:
+        # Only loaded subclasses count: a stored name must not import code.
+        kinds = [kind for kind in _subclasses_of(base) if kind.__qualname__ == name.partition(":")[2]]
+        # The module may be `__main__` in one process only. `slots=True` leaves an earlier class of the same name.
+        kinds = [kind for kind in kinds if _name_of(kind) == name][-1:] or kinds
+        if len({*map(_name_of, kinds)}) != 1:
+            raise UnreadableResultError(
+                f"{what} is of class {name}, which is no loaded subclass of {base.__name__}; import it, or give the "
+                "function a return annotation that fits"
+            )
+        try:
+            return _reader_of(kinds[-1], self._codecs).read(*from_stored(encoded.payload, encoded.content_type)).result
+        except (DecodeError, HandlerTypeError) as error:
+            raise UnreadableResultError(f"{what} does not fit its class {name}: {error}") from error
+
     def _change(self, value: object, decoded: object) -> str | None:
         if self._kind is not Any:
             return find_garbling("result", value, decoded)
@@ -102,6 +141,14 @@ class ResultCodec:
                 "store the data elsewhere, and return its key"
             )
         return EncodedResult(*to_stored(body, content_type))
+
+
+def _name_of(kind: type) -> str:
+    return f"{kind.__module__}:{kind.__qualname__}"
+
+
+def _subclasses_of(base: type) -> list[type]:
+    return [each for kind in type.__subclasses__(base) for each in (kind, *_subclasses_of(kind))]
 
 
 def result_type(function: Callable[..., object], *classes: type) -> Any:
@@ -139,5 +186,6 @@ def _value_type(annotation: Any) -> Any:
 
 @lru_cache(maxsize=_READER_CACHE_SIZE)
 def _reader_of(kind: Any, codecs: Codecs) -> Reader[Any]:
-    fields: list[Any] = [("result", kind), ("type", str, ""), ("unfit", tuple[str, str] | None, None)]
+    fields: list[Any] = [("result", kind), ("type", str, "")]
+    fields += [(name, tuple[str, str] | None, None) for name in ("subclass", "unfit")]
     return Reader(codecs, msgspec.defstruct("Result", fields, module=__name__))

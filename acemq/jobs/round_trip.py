@@ -1,7 +1,7 @@
 """Finds data that is garbled when a value is encoded and then decoded by an annotation.
 
-Another form of the same data is fine: a tuple may arrive as a list, a UUID as text, and a dataclass as a dict. So is
-the loss of a field that the annotation does not ask for, such as that of a subclass.
+Another form of the same data is fine: a tuple may arrive as a list, a UUID as text, and a dataclass as a dict. An
+object of a subclass must not arrive as its base class.
 """
 
 from __future__ import annotations
@@ -12,13 +12,14 @@ from typing import Any
 
 import msgspec
 
-from acemq.core.codec.foreign_classes import is_pydantic
+from acemq.core.codec.class_parts import COLLECTIONS, is_pydantic, is_record, without_parameters
 
 _BYTES = (bytes, bytearray, memoryview)
-_COLLECTIONS = (list, tuple, set, frozenset)
 
 
 def are_equal(given: object, decoded: object) -> bool:
+    if given.__class__ is not decoded.__class__ and is_record(decoded.__class__):
+        return False  # a class may compare by its id alone
     try:
         return bool(given == decoded)
     except Exception:  # a class may compare in any way, as an array of NumPy does
@@ -27,10 +28,10 @@ def are_equal(given: object, decoded: object) -> bool:
 
 def find_garbling(name: str, given: object, decoded: object) -> str | None:
     """Describe the first garbled part, and its place within `name`. The text has no values, as they may be secret."""
-    left: list[tuple[str, Any, Any]] = [(name, given, decoded)]
+    left: list[tuple[str, Any, Any, bool]] = [(name, given, decoded, False)]
     seen: set[tuple[int, int]] = set()  # a part may refer to its parent, in a field that is not encoded
     while left:
-        place, before, after = left.pop()
+        place, before, after, is_in_model = left.pop()
         if (pair := (id(before), id(after))) in seen or are_equal(before, after):
             continue
         seen.add(pair)
@@ -38,7 +39,17 @@ def find_garbling(name: str, given: object, decoded: object) -> str | None:
             return f"`{place}` is bytes, and would arrive as base64 text"
         if _is_garbled(after, before):
             return f"`{place}` is text, and would be decoded as base64 into other bytes"
-        left += [(place + inner, one, other) for inner, one, other in _parts(before, after)]
+        kind, arrived = without_parameters(before.__class__), without_parameters(after.__class__)
+        # Unrelated classes with the same fields are another form of the data. In a model, they are members of a union.
+        if (
+            kind is not arrived
+            and is_record(kind)
+            and is_record(arrived)
+            and (is_in_model or issubclass(kind, arrived))
+        ):
+            return f"`{place}` is of class {kind.__name__}, and would arrive as {arrived.__name__}"
+        is_in_model = is_in_model or (kind is arrived and is_pydantic(kind))
+        left += [(place + inner, one, other, is_in_model) for inner, one, other in _parts(before, after)]
     return None
 
 
@@ -50,7 +61,7 @@ def _is_garbled(data: Any, text: object) -> bool:
 def _parts(given: Any, decoded: Any) -> Iterator[tuple[str, object, object]]:
     """Yield the place of each part, the given part, and the decoded one."""
     kinds: tuple[type, type] = given.__class__, decoded.__class__
-    if all(issubclass(kind, _COLLECTIONS) for kind in kinds):
+    if all(issubclass(kind, COLLECTIONS) for kind in kinds):
         yield from (("[…]", *pair) for pair in zip(given, decoded, strict=False))
     elif all(issubclass(kind, dict) for kind in kinds):
         converted = (key for key in decoded if key not in given)  # such as 1 to "1"; they keep their order

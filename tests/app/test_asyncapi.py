@@ -7,7 +7,7 @@ import subprocess
 import sys
 from datetime import datetime
 from functools import partial
-from typing import Annotated
+from typing import Annotated, Literal
 
 import msgspec
 import pydantic
@@ -110,6 +110,14 @@ def test_classes_of_one_name_stay_apart():
     fields = [list(schema["properties"]) for schema in document["components"]["schemas"].values()]
     assert fields == [["cents"], ["euros"]]
     assert len(document["operations"]) == 2
+
+
+def test_a_union_of_models_has_a_schema():
+    mail, sms = (pydantic.create_model(name, kind=(Literal[name], ...)) for name in ("Mail", "Sms"))
+    app = App("memory://")
+    app.consume("q", Annotated[mail | sms, pydantic.Field(discriminator="kind")])(lambda message: None)
+    (schema,) = document_of(app)["components"]["schemas"].values()
+    assert len(schema["oneOf"]) == len(schema["$defs"]) == 2
 
 
 def test_a_class_without_a_schema_is_refused():

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 from datetime import date
-from typing import Any, TypedDict
+from typing import Any, Generic, TypedDict, TypeVar
 from uuid import UUID
 
 import attrs
@@ -11,6 +11,8 @@ import pydantic
 import pytest
 
 from acemq import JobRefusedError, Jobs, MemoryJobStore
+
+T = TypeVar("T")
 
 
 @dataclass
@@ -54,6 +56,35 @@ class Tree(pydantic.BaseModel):
             child.parent = self
 
 
+@dataclass(eq=False)
+class Entity:
+    name: str
+
+    def __eq__(self, other):
+        return self.name == other.name
+
+    __hash__ = None
+
+
+class SpecialEntity(Entity): ...
+
+
+class Created(pydantic.BaseModel):
+    id: str
+
+
+class Deleted(pydantic.BaseModel):
+    id: str
+
+
+class Change(pydantic.BaseModel):
+    what: Created | Deleted
+
+
+class Page(pydantic.BaseModel, Generic[T]):
+    items: list[T]
+
+
 def call(annotation, value):
     def take(value): ...
 
@@ -73,7 +104,11 @@ def call(annotation, value):
         (set[str], {b"hunter2"}, "is bytes"),
         (Event, Event(b"hunter2"), "`value.userName` is bytes"),
         (Label, Label(b"hunter2"), "`value.text` is bytes"),
-        (User, Admin(b"hunter2", "all"), "`value.name` is bytes"),
+        (User, Admin("hunter2", "all"), "`value` is of class Admin, and would arrive as User"),
+        (dict[str, list[User]], {"a": [User("a"), Admin("hunter2", "all")]}, r"`value\[…\]\[…\]` is of class Admin"),
+        (File, SignedFile(data=b"", signature="hunter2"), "would arrive as File"),
+        (Entity, SpecialEntity("hunter2"), "would arrive as Entity"),
+        (Change, Change(what=Deleted(id="hunter2")), "`value.what` is of class Deleted, and would arrive as Created"),
     ],
 )
 def test_an_argument_that_would_be_garbled_is_refused_without_its_value(annotation, value, text):
@@ -95,6 +130,10 @@ def test_an_argument_that_would_be_garbled_is_refused_without_its_value(annotati
         (File, {"data": "text"}),
         (Label, Label("a")),
         (Tree, Tree(children=[Tree()])),
+        (User, Entity("a")),
+        (Any, Admin("a", "all")),
+        (Page, Page[int](items=[1])),
+        (Page[int], Page(items=[1])),
     ],
 )
 def test_another_form_of_the_same_data_is_accepted(annotation, value):
@@ -104,10 +143,8 @@ def test_another_form_of_the_same_data_is_accepted(annotation, value):
 @pytest.mark.parametrize(
     ("annotation", "value"),
     [
-        (User, Admin("a", "all")),
         (Event, {"userName": "a", "source": b"web"}),
         (Named, {"name": "a", "rights": "all"}),
-        (File, SignedFile(data=b"", signature="amy")),
     ],
 )
 def test_an_argument_may_have_more_fields_than_its_annotation(annotation, value):

@@ -88,11 +88,44 @@ async def test_a_result_has_the_type_of_the_return_annotation(codec, value, anno
         assert await result_of(jobs, returning(value, annotation)) == value
 
 
-async def test_a_subclass_comes_back_as_the_annotated_class(jobs):
-    class Employee(Person):
-        team: str
+class Employee(Person):
+    team: str
 
-    assert await result_of(jobs, returning(Employee(name="amy", team="ops"), Person)) == Person(name="amy")
+
+@dataclass(slots=True)
+class Overdraft(Balance):
+    limit: int
+
+
+@pytest.mark.parametrize(
+    ("value", "annotation"),
+    [(Employee(name="amy", team="ops"), Person), (Overdraft(Decimal(1), date(2027, 1, 1), 5), Balance | None)],
+)
+async def test_a_subclass_comes_back_as_itself_from_a_step_and_a_job(jobs, value, annotation):
+    async def run(job: JobContext):
+        return await job.step("decide", returning(value, annotation))
+
+    run.__annotations__["return"] = annotation
+    assert await result_of(jobs, run) == value
+
+
+async def test_a_subclass_within_a_result_is_not_read_as_its_base_class(jobs):
+    with pytest.raises(UnreadableResultError, match="is of class Employee, and would arrive as Person"):
+        await result_of(jobs, returning([Employee(name="amy", team="ops")], list[Person]))
+
+
+async def test_a_subclass_that_the_reader_lacks_is_named_and_another_annotation_reads_it(jobs):
+    class Trainee(Employee): ...
+
+    handle = await jobs.task("t", keep_result=HOUR)(returning(Trainee(name="amy", team="ops"), Person)).enqueue()
+    async with jobs.work("default", **times()):
+        await handle.wait(LONG)
+    Trainee.__qualname__ = "Apprentice"
+    with pytest.raises(UnreadableResultError, match="Trainee, which is no loaded subclass of Person"):
+        await handle.result()
+    async with Jobs(jobs.store) as corrected:
+        task = corrected.task("t", keep_result=HOUR)(returning(None, Employee))
+        assert (await task.handle(handle.id).result()).team == "ops"
 
 
 async def test_a_job_succeeds_with_a_garbled_result_which_a_corrected_annotation_reads(jobs):

@@ -9,9 +9,9 @@ from acemq.core.codec.claim_check import (
     MemoryPayloadStore,
     PayloadStore,
 )
+from acemq.core.codec.class_parts import MAX_CACHED_CLASSES
 from acemq.core.codec.codecs import Codecs
 from acemq.core.codec.encryption import EncryptedCodec, Keyring
-from acemq.core.codec.foreign_classes import MAX_CACHED_CLASSES
 from acemq.core.codec.formats import (
     OCTET_STREAM,
     AnyCodec,
@@ -25,6 +25,8 @@ from acemq.core.codec.formats import (
     media_type,
 )
 from acemq.core.codec.reader import Payload, PayloadType, Reader, one_of
+from acemq.core.codec.subclasses import check_not_subclass
+from acemq.core.codec.unset_fields import without_marks
 
 __all__ = [
     "DEFAULT_THRESHOLD_BYTES",
@@ -50,6 +52,8 @@ __all__ = [
     "Reader",
     "TextCodec",
     "WrappingCodec",
+    "check_not_subclass",
     "media_type",
     "one_of",
+    "without_marks",
 ]

@@ -5,29 +5,27 @@ from __future__ import annotations
 import copy
 import dataclasses
 import gc
-import logging
 import re
 import sys
 from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property, lru_cache
 from math import isfinite
-from typing import Any, get_args
+from typing import Any
 
 import msgspec
 from msgspec import inspect
 
 from acemq._util.inspection import signature_of
+from acemq.core.codec.class_parts import COLLECTIONS, MAX_CACHED_CLASSES, is_pydantic, is_row
+from acemq.core.codec.pydantic_models import dump_model, refused_by_pydantic, validated
+from acemq.core.codec.pydantic_types import StandIn, adapter_of, is_pydantic_type
+from acemq.core.codec.unset_fields import mark_unset, warn_of_unset
 from acemq.core.headers import to_builtin
 from acemq.core.telemetry import text_of
 
-log = logging.getLogger("acemq")
-
-MAX_CACHED_CLASSES = 1_000
-"""Size of each cache. It has a limit because a program may create classes in a function."""
 SECRET_MASK = b"**********"
 """Text that pydantic writes in place of a secret."""
-_COLLECTIONS = (list, tuple, set, frozenset)
-_CONTAINERS = (dict, *_COLLECTIONS)
+_CONTAINERS = (dict, *COLLECTIONS)
 _NOT_FINITE = re.compile(rb"\xcb[\x7f\xff][\xf0-\xff]")
 """Finds infinity and NaN in MessagePack. In rare cases, other bytes match, too."""
 
@@ -67,9 +65,19 @@ def unreadable_in(into: Any) -> type | None:
 @lru_cache(MAX_CACHED_CLASSES)
 def _unreadable_in(into: Any) -> type | None:
     for each in _types_in(into, needed=True):
-        if isinstance(each, inspect.CustomType) and each.cls is not object and not is_pydantic(each.cls):
-            return each.cls
+        kind: Any = getattr(each, "cls", None)
+        if is_pydantic(kind) or kind is object or isinstance(kind, StandIn):
+            continue
+        if isinstance(each, inspect.CustomType) or (is_row(kind) and _has_mapped_fields(each)):
+            return kind
     return None
+
+
+def _has_mapped_fields(row: Any) -> bool:
+    """Whether a dataclass has fields of the type `Mapped[…]`, as a `MappedAsDataclass` of SQLAlchemy has."""
+    return any(
+        isinstance(field.type, inspect.CustomType) and field.type.cls.__name__ == "Mapped" for field in row.fields
+    )
 
 
 def has_bytes(into: Any) -> bool:
@@ -84,44 +92,32 @@ def _classes_in(into: Any) -> Iterator[Any]:
 # pydantic
 
 
-def is_pydantic(kind: Any) -> bool:
-    return isinstance(kind, type) and hasattr(kind, "__pydantic_validator__")
-
-
 def encode_foreign(value: Any) -> Any:
     """Encoding hook of msgspec: turn a value of an unknown class into one that msgspec can encode."""
+    return dump_model(value) if is_pydantic(type(value)) else encode_single(value)
+
+
+def encode_for_json(value: Any) -> Any:
+    return mark_unset(value, dump_model(value)) if is_pydantic(type(value)) else encode_single(value)
+
+
+def encode_for_msgpack(value: Any) -> Any:
     if is_pydantic(type(value)):
-        _warn_of_aliases(value.__class__)
-        return value.model_dump(mode="json", by_alias=True)
-    return to_builtin(value)
+        warn_of_unset(value, "MessagePack")
+        return dump_model(value)
+    return encode_single(value)
 
 
-@lru_cache(MAX_CACHED_CLASSES)
-def _warn_of_aliases(model: Any) -> None:
-    """Warn once of fields that a model writes under a name that it does not read, and then fills with their default.
-
-    It is no error, because the consumer may have another class.
-    """
-    left, seen = [model], {model}
-    while left:
-        kind = left.pop()
-        fields: Mapping[str, Any] = getattr(kind, "model_fields", {}) if is_pydantic(kind) else {}
-        for name, field in fields.items():
-            written, alias = field.serialization_alias or name, field.validation_alias or name
-            by_name = kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name")
-            is_read = written in getattr(alias, "choices", (alias,)) or (by_name and written == name)
-            if not (is_read or field.is_required() or field.exclude):
-                log.warning(
-                    "%s.%s is written as %r, which its class does not read: a consumer with this class gets the "
-                    "default. Give the field one alias=",
-                    *(kind.__name__, name, written),
-                )
-        for inner in (*get_args(kind), *(field.annotation for field in fields.values())):
-            if not is_pydantic(inner):
-                left.append(inner)
-            elif inner not in seen:
-                seen.add(inner)
-                left.append(inner)
+def encode_single(value: Any) -> Any:
+    """Convert a value that has no fields, such as a URL of pydantic."""
+    kind: Any = value.__class__
+    if issubclass(kind, (str, int, float)) or not is_pydantic_type(kind):
+        return to_builtin(value)
+    if hasattr(value, "get_secret_value"):
+        raise TypeError(
+            f"class {kind.__name__} is not supported, as it is written as asterisks; send the value that it hides"
+        )
+    return adapter_of(kind).dump_python(value, mode="json")
 
 
 def decode_foreign(kind: Any, value: Any) -> Any:
@@ -129,19 +125,12 @@ def decode_foreign(kind: Any, value: Any) -> Any:
     if kind is object:
         return value
     if is_pydantic(kind):
-        return _validated(kind.__pydantic_validator__, value)
+        return validated(kind.__pydantic_validator__, value)
+    if isinstance(kind, StandIn):
+        return kind.read(value)
+    if is_pydantic_type(kind):
+        return validated(adapter_of(kind), value)
     raise TypeError(f"a body cannot be decoded into {kind.__name__}")
-
-
-def _validated(validator: Any, value: Any, **names: bool) -> Any:
-    try:
-        return validator.validate_python(value, **names)
-    except ValueError:
-        # In strict mode, pydantic accepts text as a date and a list as a tuple only if they come from JSON.
-        try:
-            return validator.validate_json(msgspec.json.encode(value), **names)
-        except ValueError as error:
-            raise _refused_by_pydantic(error) from None
 
 
 def pydantic_reader(into: Any) -> Callable[[Any], Any] | None:
@@ -152,15 +141,15 @@ def pydantic_reader(into: Any) -> Callable[[Any], Any] | None:
         return None
     import pydantic
 
-    adapter_of: Any = pydantic.TypeAdapter
-    if "by_name" not in signature_of(adapter_of.validate_python).parameters:
+    make: Any = pydantic.TypeAdapter
+    if "by_name" not in signature_of(make.validate_python).parameters:
         return None  # before pydantic 2.11
     try:
-        adapter = adapter_of(into)
+        adapter = make(into)
     except pydantic.errors.PydanticSchemaGenerationError:  # it also has classes that only msgspec knows
         return None
     # acemq writes the names of the fields. Other services may write the aliases.
-    return lambda value: _validated(adapter, value, by_alias=True, by_name=True)
+    return lambda value: validated(adapter, value, by_alias=True, by_name=True)
 
 
 # attrs
@@ -244,7 +233,7 @@ def _completed(value: Any) -> Any:
     kind = value.__class__
     if issubclass(kind, dict):
         return {key: _completed(each) for key, each in value.items()}
-    if issubclass(kind, _COLLECTIONS):
+    if issubclass(kind, COLLECTIONS):
         return [_completed(each) for each in value]
     if not _leads_to_incomplete(kind):
         return value
@@ -272,7 +261,7 @@ def converted(value: Any) -> Any:
     kind = value.__class__
     if kind is dict:
         return {key: converted(each) for key, each in value.items()}
-    if kind in _COLLECTIONS:
+    if kind in COLLECTIONS:
         return value.__class__(map(converted, value))
     if fields := _attrs_of(kind):
         made = kind(**{field.alias: converted(getattr(value, field.name)) for field in fields if field.init})
@@ -308,7 +297,7 @@ def _made_by_pydantic(kind: Any, value: Any) -> Any:
     try:
         kind.__pydantic_validator__.validate_python(ArgsKwargs((), given), self_instance=made, by_name=True)
     except ValueError as error:
-        raise _refused_by_pydantic(error) from None
+        raise refused_by_pydantic(error) from None
     return made
 
 
@@ -339,24 +328,6 @@ def _refused_by_attrs(error: BaseException) -> str | None:
         return None
     field = trace.tb_frame.f_locals["attr"]
     return f"{field.name}: refused by {field.validator!r}"
-
-
-def _refused_by_pydantic(error: ValueError) -> ValueError:
-    errors: Callable[..., list[dict[str, Any]]] | None = getattr(error, "errors", None)
-    if errors is None:
-        return error
-    return ValueError("; ".join(map(_refusal, errors(include_url=False, include_input=False)[:_MAX_REFUSED])))
-
-
-def _refusal(error: Mapping[str, Any]) -> str:
-    where = ".".join(map(str, error["loc"]))
-    tag = error.get("ctx", {}).get("tag")
-    said = error["msg"] if tag is None else error["msg"].replace(f"'{tag}' ", "", 1)
-    return f"{where}: {said}" if where else said
-
-
-_MAX_REFUSED = 10
-"""Largest number of refused fields in an error. A list may have thousands."""
 
 
 # Values for which something else would be written
@@ -400,7 +371,7 @@ def _compare(value: Any, written: Any, path: str) -> None:
     if issubclass(kind, dict) and issubclass(written.__class__, dict):
         for name, each, other in zip(value, value.values(), written.values(), strict=False):
             _compare(each, other, f"{path}.{name}")
-    elif issubclass(kind, _COLLECTIONS) and issubclass(written.__class__, list):
+    elif issubclass(kind, COLLECTIONS) and issubclass(written.__class__, list):
         for each, other in zip(value, written, strict=False):
             _compare(each, other, path)
     elif hasattr(value, "get_secret_value") and written == SECRET_MASK.decode():

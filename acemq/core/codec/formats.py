@@ -9,21 +9,25 @@ from typing import Any, Protocol, TypeAlias, runtime_checkable
 import msgspec
 
 from acemq._util.inspection import type_name
+from acemq.core.codec.class_parts import MAX_CACHED_CLASSES
 from acemq.core.codec.foreign_classes import (
-    MAX_CACHED_CLASSES,
     PLAIN_CLASSES,
     SECRET_MASK,
     check_numbers,
     check_secrets,
     converted,
     decode_foreign,
-    encode_foreign,
+    encode_for_json,
+    encode_for_msgpack,
     has_bytes,
     has_converters,
     pydantic_reader,
     with_all_fields,
     without_refused_value,
 )
+from acemq.core.codec.pydantic_models import contains_rows, may_have_unset_fields, with_validated_rows
+from acemq.core.codec.pydantic_types import as_original, for_msgspec
+from acemq.core.codec.unset_fields import keeping_unset
 from acemq.core.telemetry import text_of
 from acemq.errors import DecodeError, EncodeError
 
@@ -82,7 +86,7 @@ class JsonCodec:
     content_type = "application/json"
 
     def __init__(self) -> None:
-        self._encoder = msgspec.json.Encoder(enc_hook=encode_foreign)
+        self._encoder = msgspec.json.Encoder(enc_hook=encode_for_json)
         self._decoders = Decoders(msgspec.json.Decoder)
 
     def can_decode(self, content_type: str | None) -> bool:
@@ -119,7 +123,7 @@ class MsgpackCodec:
     content_type = "application/msgpack"
 
     def __init__(self) -> None:
-        self._encoder = msgspec.msgpack.Encoder(enc_hook=encode_foreign)
+        self._encoder = msgspec.msgpack.Encoder(enc_hook=encode_for_msgpack)
         self._decoders = Decoders(msgspec.msgpack.Decoder)
 
     def can_decode(self, content_type: str | None) -> bool:
@@ -191,6 +195,20 @@ class Decoders(dict[Any, Callable[[Any], Any]]):
 
 
 def _decoder(kind: Callable[..., Any], into: Any) -> Callable[[bytes], Any]:
+    readable = for_msgspec(into)
+    decode = _decoder_by_msgspec(kind, readable)
+    if readable is not into:
+        decode = _then(decode, as_original)
+    if contains_rows(into):
+        decode = _then(decode, with_validated_rows)
+    return keeping_unset(decode) if kind is msgspec.json.Decoder and may_have_unset_fields(into) else decode
+
+
+def _then(decode: Callable[[bytes], Any], finish: Callable[[Any], Any]) -> Callable[[bytes], Any]:
+    return lambda body: finish(decode(body))
+
+
+def _decoder_by_msgspec(kind: Callable[..., Any], into: Any) -> Callable[[bytes], Any]:
     convert = pydantic_reader(into)
     if convert is None:
         decode: Callable[[bytes], Any] = kind(into, dec_hook=decode_foreign).decode

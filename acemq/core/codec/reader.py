@@ -11,13 +11,11 @@ from typing import Any, Generic, TypeAlias, TypeVar, cast, overload
 import msgspec
 
 from acemq._util.inspection import annotation_texts, is_union, type_name
+from acemq.core.codec.class_parts import is_pydantic, is_row
 from acemq.core.codec.codecs import Codecs, is_async_class
-from acemq.core.codec.foreign_classes import (
-    decode_foreign,
-    is_pydantic,
-    unreadable_in,
-)
+from acemq.core.codec.foreign_classes import decode_foreign, unreadable_in
 from acemq.core.codec.formats import AnyCodec
+from acemq.core.codec.pydantic_types import for_msgspec, is_pydantic_type
 from acemq.errors import ConfigurationError, DecodeError, HandlerTypeError, PayloadStoreError
 
 T = TypeVar("T")
@@ -58,7 +56,7 @@ def one_of(
     first: type[A], second: type[B], third: type[C], fourth: type[D], /, *, names: Mapping[str, type[Any]] | None = None
 ) -> PayloadType[A | B | C | D]: ...
 def one_of(*kinds: Any, names: Mapping[str, type[Any]] | None = None) -> PayloadType[Any]:
-    """A payload that is one of several classes: optional with `None`, tagged structs, or told apart by envelope type.
+    """A payload that is one of several classes: optional with `None`, told apart by a tag, or by envelope type.
 
     Two or more classes that look alike on the wire need `names`, a map from envelope type to class; a type that is
     missing there is a `DecodeError`.
@@ -86,10 +84,8 @@ class Reader(Generic[T]):
             self._into = Any  # what the codec makes by itself: dicts, lists, numbers
         for into in self._names.values() if self._names else (self._into,):
             check_payload(into)
-            if codecs.are_builtin and into is not bytes and (unreadable := unreadable_in(into)) is not None:
-                raise HandlerTypeError(
-                    f"{type_name(into)} cannot be read: no codec makes a {unreadable.__name__}; make it a dataclass"
-                )
+            if codecs.are_builtin and into is not bytes:
+                _check_readable(into)
         self.by_name = self._names is not None
         """Whether `read` needs the envelope's type."""
         self._by_type: dict[str | None, AnyCodec | None] = {}
@@ -152,7 +148,7 @@ def check_payload(into: Any) -> None:
     if into is bytes or is_pydantic(into):
         return
     try:
-        msgspec.json.Decoder(into, dec_hook=decode_foreign)
+        msgspec.json.Decoder(for_msgspec(into), dec_hook=decode_foreign)
     except NameError as error:
         raise HandlerTypeError(_unresolved(into, error)) from error
     except TypeError as error:
@@ -161,11 +157,25 @@ def check_payload(into: Any) -> None:
         ) from error
 
 
+def _check_readable(into: Any) -> None:
+    if (kind := unreadable_in(for_msgspec(into))) is None:
+        return
+    advice = "make it a dataclass"
+    if is_row(kind):
+        advice = "it is a row of SQLAlchemy, so send its id, or copy its values into a class without a table"
+    elif is_pydantic_type(kind):
+        advice = "put that field into a pydantic model"
+    raise HandlerTypeError(f"{type_name(into)} cannot be read: no codec makes a {kind.__name__}; {advice}")
+
+
 def _advice(into: Any, error: TypeError) -> str:
     if inspect.isroutine(into):
         return "; the payload class stands before the handler"
     if "union" in str(error).lower():
-        return "; give one_of() names=, a map from envelope type to class"
+        return (
+            "; tag the classes: structs with tag=True, or pydantic models with a field such as `kind: Literal['a']`. "
+            "For messages, you can also give one_of() names=, a map from envelope type to class"
+        )
     return "" if callable(into) or is_union(into) else "; give the class itself, for example dict"
 
 

@@ -9,9 +9,11 @@ from typing import Any
 
 import msgspec
 
-from acemq.core.codec.foreign_classes import PLAIN_CLASSES, is_pydantic, with_all_fields
+from acemq.core.codec.class_parts import is_pydantic
+from acemq.core.codec.foreign_classes import PLAIN_CLASSES, encode_single, with_all_fields
 from acemq.core.codec.formats import Decoders
-from acemq.core.headers import to_builtin
+from acemq.core.codec.pydantic_models import dump_model
+from acemq.core.codec.unset_fields import warn_of_unset
 
 NATIVE_TYPES = (bytes, bytearray, datetime, date, time, Decimal)
 """Classes that Avro has, and that msgspec would write as text."""
@@ -24,8 +26,9 @@ def builtins_of(payload: object) -> Any:
 
 def _foreign(value: Any) -> Any:
     if is_pydantic(type(value)):
-        return value.model_dump(by_alias=True)
-    return str(value) if type(value).__module__ == "pydantic.networks" else to_builtin(value)
+        warn_of_unset(value, "Avro")
+        return dump_model(value, "python")
+    return str(value) if type(value).__module__ == "pydantic.networks" else encode_single(value)
 
 
 def converters() -> Decoders:

@@ -1,0 +1,92 @@
+"""Finds the classes that an annotation names, also in annotations that msgspec cannot read."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing
+from collections.abc import Callable, Iterator, Mapping
+from typing import Annotated, Any, Literal, get_args, get_origin
+
+MAX_CACHED_CLASSES = 1_000
+"""Size of each cache. It has a limit because a program may create classes in a function."""
+COLLECTIONS = (list, tuple, set, frozenset)
+
+
+def is_pydantic(kind: Any) -> bool:
+    """Whether it is a model or a dataclass of pydantic."""
+    return _is_class(kind) and hasattr(kind, "__pydantic_validator__")
+
+
+def is_model(kind: Any) -> bool:
+    return is_pydantic(kind) and not hasattr(kind, "__dataclass_fields__")
+
+
+def _is_class(kind: Any) -> bool:
+    return isinstance(kind, type)
+
+
+def is_record(kind: Any) -> bool:
+    """Whether it is a class with named fields: a dataclass, or a class of msgspec, attrs or pydantic."""
+    marks = ("__dataclass_fields__", "__struct_fields__", "__attrs_attrs__", "__pydantic_validator__")
+    return _is_class(kind) and any(hasattr(kind, mark) for mark in marks)
+
+
+def is_row(kind: Any) -> bool:
+    """Whether SQLAlchemy maps the class to a table."""
+    return _is_class(kind) and hasattr(kind, "_sa_class_manager")
+
+
+def without_parameters(kind: Any) -> Any:
+    """Return `Page` for `Page[int]`, which pydantic makes a subclass. Other classes stay as they are."""
+    return (is_model(kind) and kind.__pydantic_generic_metadata__["origin"]) or kind
+
+
+def field_types(kind: Any) -> Mapping[str, Any]:
+    """Return the annotations of the fields of a record, a `TypedDict` or a named tuple. Empty for other classes."""
+    if is_model(kind):
+        return {name: field.annotation for name, field in kind.model_fields.items()}
+    names = _field_names(kind) if _is_class(kind) else []
+    if not names:
+        return {}
+    try:
+        hints = typing.get_type_hints(kind, include_extras=True)
+    except Exception:  # its objects can still be encoded
+        hints = {}
+    return {name: hints.get(name, Any) for name in names}
+
+
+def _field_names(kind: Any) -> list[str]:
+    if hasattr(kind, "__dataclass_fields__"):
+        return [field.name for field in dataclasses.fields(kind)]
+    if hasattr(kind, "__attrs_attrs__"):
+        return [field.name for field in kind.__attrs_attrs__]
+    if hasattr(kind, "__required_keys__"):
+        return [*kind.__required_keys__, *kind.__optional_keys__]
+    return [*getattr(kind, "_fields" if tuple in kind.__mro__ else "__struct_fields__", ())]
+
+
+def parts_of(annotation: Any, *, fields_of: Callable[[Any], bool] = lambda _: True) -> Iterator[Any]:
+    """Yield an annotation and all that it is made of, also the fields of the classes that `fields_of` selects."""
+    left, seen = [annotation], dict[int, Any]()
+    while left:
+        each = left.pop()
+        if id(each) in seen:
+            continue
+        seen[id(each)] = each  # kept, so that no other part gets its id
+        yield each
+        left += inner_parts(each)
+        if isinstance(each, type) and fields_of(each):
+            left += field_types(each).values()
+
+
+def inner_parts(annotation: Any) -> tuple[Any, ...]:
+    """Return the annotations directly within one: its parameters, or what its name stands for."""
+    origin = get_origin(annotation)
+    if origin is Annotated:
+        return get_args(annotation)[:1]
+    if origin is not None:
+        return () if origin is Literal else (origin, *get_args(annotation))
+    if isinstance(annotation, typing.NewType):
+        return (annotation.__supertype__,)
+    # By name: before Python 3.12, the class is that of typing_extensions.
+    return (annotation.__value__,) if annotation.__class__.__name__ == "TypeAliasType" else ()

@@ -1,0 +1,98 @@
+"""A sender that knows the class of its consumers refuses an object that would arrive as its base class."""
+
+import pickle
+from dataclasses import dataclass
+from typing import Annotated, Any, Generic, TypedDict, TypeVar
+
+import msgspec
+import pydantic
+import pytest
+
+from acemq import Codecs, EncodeError, JsonCodec, one_of
+from acemq.core.codec import check_not_subclass
+
+T = TypeVar("T")
+
+
+@dataclass
+class Refund:
+    order: str
+
+
+@dataclass
+class PartialRefund(Refund):
+    cents: int
+
+
+@dataclass
+class Batch:
+    refunds: dict[str, list[Refund]]
+
+
+@dataclass
+class Box(Generic[T]):
+    content: T
+
+
+class Typed(TypedDict):
+    refund: Refund
+
+
+class Event(msgspec.Struct, tag=True): ...
+
+
+class Paid(Event): ...
+
+
+class Page(pydantic.BaseModel, Generic[T]):
+    items: list[T]
+
+
+PARTIAL = PartialRefund("o-7", 500)
+
+
+@pytest.mark.parametrize(
+    ("into", "payload"),
+    [
+        (Refund, PARTIAL),
+        (one_of(Refund, None), PARTIAL),
+        (Annotated[Refund, []], PARTIAL),
+        (Batch, Batch({"a": [Refund("o-1"), PARTIAL]})),
+        (Box[Refund], Box(PARTIAL)),
+        (Typed, {"refund": PARTIAL}),
+        (Page[Refund], Page[Refund](items=[PARTIAL])),
+        (Event, Paid()),
+    ],
+)
+def test_an_object_of_a_subclass_is_refused(into, payload):
+    with pytest.raises(EncodeError, match=r"class (PartialRefund would arrive as Refund|Paid would arrive as Event)"):
+        check_not_subclass(payload, into, Codecs.default())
+
+
+@pytest.mark.parametrize(
+    ("into", "payload"),
+    [
+        (Refund, Refund("o-7")),
+        (Refund, {"order": "o-7"}),
+        (Refund, b"{}"),
+        (Any, PARTIAL),
+        (dict, PARTIAL),
+        (Batch, Batch({"a": [Refund("o-1")]})),
+        (one_of(Event, Paid), Paid()),
+        (one_of(Refund, PartialRefund, names={"all": Refund, "part": PartialRefund}), PARTIAL),
+        (Page, Page[int](items=[1])),
+    ],
+)
+def test_any_other_payload_passes(into, payload):
+    check_not_subclass(payload, into, Codecs.default())
+
+
+def test_a_codec_that_keeps_classes_may_send_a_subclass():
+    class Pickle(JsonCodec):
+        def encode(self, payload):
+            return pickle.dumps(payload)
+
+        def decode(self, body, into):
+            return pickle.loads(body)
+
+    check_not_subclass(PARTIAL, Refund, Codecs(Pickle()))
