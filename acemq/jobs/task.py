@@ -28,6 +28,7 @@ from acemq.jobs.limits import (
     LONGEST_DELAY,
     TAG_LIMIT,
     JobLimits,
+    check_addable,
     check_due,
     check_expiry,
     check_id,
@@ -200,7 +201,7 @@ class ConfiguredTask(Generic[P, R_co]):
             check_kind("dedupe", dedupe, Dedupe)
             check_text("dedupe key", dedupe.key, KEY_LIMIT)
             if isinstance(dedupe.until, timedelta):
-                check_span("until", dedupe.until)
+                check_addable("until", dedupe.until)
         changed, old = copy.copy(self), self._options
         if delay is None and run_at is None:
             delay, run_at = old.delay, old.run_at

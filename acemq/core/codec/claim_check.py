@@ -15,7 +15,7 @@ from typing import Any, Protocol, TypeVar
 
 from acemq._util.aio import is_cancelled
 from acemq._util.inspection import implements
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.core.codec.formats import AnyCodec, WrappingCodec, as_bytes
 from acemq.core.envelope import new_id
 from acemq.errors import ConfigurationError, DecodeError, PayloadStoreError
@@ -142,7 +142,7 @@ class ClaimCheckCodec:
         store: PayloadStore,
         *,
         threshold: int = DEFAULT_THRESHOLD_BYTES,
-        timeout: timedelta = timedelta(seconds=30),
+        timeout: Duration = timedelta(seconds=30),
     ) -> None:
         if threshold < 0:
             raise ConfigurationError(f"threshold={threshold} must be 0 or more bytes; 0 stores everything")

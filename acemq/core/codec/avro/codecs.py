@@ -10,7 +10,7 @@ from typing import Any, ClassVar
 from weakref import WeakValueDictionary
 
 from acemq._util.checks import check_object
-from acemq.core.clock import check_duration
+from acemq.core.clock import Duration, check_duration
 from acemq.core.codec.avro.payloads import builtins_of, converters
 from acemq.core.codec.avro.schema import AvroSchema
 from acemq.core.codec.foreign_classes import without_refused_value
@@ -42,7 +42,7 @@ class AvroCodec:
 
     @staticmethod
     def registered(
-        registry: SchemaRegistry, subject: str, definition: str, *, timeout: timedelta = timedelta(seconds=10)
+        registry: SchemaRegistry, subject: str, definition: str, *, timeout: Duration = timedelta(seconds=10)
     ) -> RegisteredAvroCodec:
         """Return a codec that writes with `definition`, and converts bodies of other schemas to it.
 
@@ -100,7 +100,7 @@ class RegisteredAvroCodec(AvroCodec):
 
     content_type = "application/vnd.acemq.avro"
 
-    def __init__(self, registry: SchemaRegistry, subject: str, definition: str, timeout: timedelta) -> None:
+    def __init__(self, registry: SchemaRegistry, subject: str, definition: str, timeout: Duration) -> None:
         super().__init__(definition)
         check_object("registry", registry)
         check_registration(subject, _KIND, definition)
