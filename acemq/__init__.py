@@ -11,7 +11,7 @@ from acemq._drivers import django as _django
 from acemq._util import released as _released
 from acemq._util.aio import Opening
 from acemq.core.ack import Ack
-from acemq.core.clock import Clock, MovableClock, SystemClock
+from acemq.core.clock import Clock, Duration, MovableClock, SystemClock
 from acemq.core.codec import (
     AnyCodec,
     AsyncCodec,
@@ -326,6 +326,7 @@ __all__ = [
     "Diagnostic",
     "Draft",
     "DrainResult",
+    "Duration",
     "DriftError",
     "EncodeError",
     "EncryptedCodec",

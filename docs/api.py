@@ -65,7 +65,7 @@ SUBJECTS = {
     "codecs": "Codec AsyncCodec AnyCodec Codecs JsonCodec MsgpackCodec TextCodec BytesCodec ClaimCheckCodec "
     "EncryptedCodec Keyring AvroCodec FixedAvroCodec RegisteredAvroCodec",
     "schema-registries": "SchemaRegistry Schema DbSchemaRegistry MemorySchemaRegistry",
-    "clocks": "Clock MovableClock SystemClock",
+    "clocks": "Duration Clock MovableClock SystemClock",
     "harness": "testing.MessageHarness testing.JobsHarness testing.Sent testing.Handling testing.message "
     "testing.override_dependencies",
     "conformance": "testing.conformance.TransportConformance testing.conformance.SmallConformance "

@@ -92,14 +92,14 @@ def test_the_site_shows_the_programs_as_they_are_run(site: Path) -> None:
 def test_the_api_reference_shows_signatures_and_hides_internal_members(site: Path) -> None:
     shown = (site / "reference" / "consumers" / "index.html").read_text()
     assert 'id="acemq.Consumer.drain"' in shown
-    assert "timedelta | None" in _text(site / "reference" / "consumers" / "index.html")
+    assert "Duration | None" in _text(site / "reference" / "consumers" / "index.html")
     assert 'id="acemq.Consumer.deliver"' not in shown
     assert "CONTRACT.md" not in shown
 
 
 @pytest.mark.full
 def test_the_site_shows_union_types_without_a_backslash(site):
-    assert "timedelta | None" in _text(site / "jobs" / "operating" / "index.html")
+    assert "Duration | None" in _text(site / "jobs" / "operating" / "index.html")
 
 
 @pytest.mark.full
