@@ -58,8 +58,12 @@ class JobIdempotency(msgspec.Struct, frozen=True, kw_only=True):
 
     key: Callable[..., str]
     """Called with those of the task's parameters that it names. An empty key claims nothing."""
-    retention: Duration
+    retention: timedelta
     """How long a completed key is remembered."""
+
+    if TYPE_CHECKING:  # the constructor also takes seconds
+
+        def __init__(self, *, key: Callable[..., str], retention: Duration) -> None: ...
 
     def __post_init__(self) -> None:
         check_plain_function("key", self.key, "returns the key of a job, such as lambda order: order.id")

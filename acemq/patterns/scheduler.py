@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from acemq._util.aio import Closable, Opening
 from acemq._util.checks import check_option_names
 from acemq.core.ack import Ack
-from acemq.core.clock import Duration, check_duration
+from acemq.core.clock import Duration, check_duration, optional_duration
 from acemq.core.codec import AnyCodec
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.consuming import INTERNAL_RETRY_DELAY, Consumer, DrainResult
@@ -132,6 +132,7 @@ class Scheduler(Closable):
 
     async def close(self, timeout: Duration | None = None) -> DrainResult:
         """Stop forwarding messages, and finish those under way. Idempotent, bounded by `timeout`."""
+        timeout = optional_duration("timeout", timeout, zero=True)
         self._is_closed = True
         return DrainResult() if self._consumer is None else await self._consumer.drain(timeout)
 
