@@ -52,6 +52,7 @@ class AppStream(Generic[T]):
 
     def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
         """Called by an outbox that sends to this stream."""
+        encoder.check_class(payload, self._payload, options)
         return stream_address(self.name, key, options)
 
     async def publish_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:

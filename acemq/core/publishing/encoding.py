@@ -10,7 +10,7 @@ from typing import Any, cast
 from acemq._util.checks import check_option_names
 from acemq.core import headers as h
 from acemq.core.clock import SYSTEM, Clock, Duration, check_duration, optional_duration
-from acemq.core.codec import Codecs
+from acemq.core.codec import Codecs, check_not_subclass
 from acemq.core.envelope import MAX_EPOCH_MS, Envelope, new_id, to_millis, write
 from acemq.core.headers import Headers, HeaderValue
 from acemq.core.message import Message, current_message
@@ -115,6 +115,10 @@ class Encoder:
         if "envelope" not in rest and self.delay_method("", lane, rest.get("delay")) is not DelayMethod.DELAY_QUEUES:
             rest.setdefault("type", queue)
         return lane, rest
+
+    def check_class(self, payload: object, into: Any, options: PublishOptions | None = None) -> None:
+        """Raise `EncodeError` if a consumer of the class `into` would get an object of a subclass as its base class."""
+        check_not_subclass(payload, into, options.get("codec", self.codecs) if options else self.codecs)
 
     def codecs_of(self, options: PublishOptions | None) -> Codecs:
         return Codecs.of(options["codec"]) if options and "codec" in options else self.codecs

@@ -33,6 +33,7 @@ from acemq.errors import (
     CapabilityError,
     ClosedError,
     ConfigurationError,
+    EncodeError,
     PublishingPausedError,
     PublishRefusedError,
     TopologyError,
@@ -85,6 +86,7 @@ class OrderedQueue(Generic[T]):
         one key in order, await the first one.
         """
         queue = self.queues[self.partition_of(self._key_of(payload) if key is None else key)]
+        self._runtime.producer.encoder.check_class(payload, self._described.payload, options)
         receipt = await self._runtime.producer.publish("", queue, payload, check_order(options) if options else None)
         self._counters.sent += 1
         return receipt
@@ -93,6 +95,7 @@ class OrderedQueue(Generic[T]):
         """Called by an outbox that sends to this queue."""
         key = self._key_of(payload) if key is None else key
         queue = self.queues[self.partition_of(key)]
+        encoder.check_class(payload, self._described.payload, options)
         target = None if self._described.moves_keys else ordered_target(len(self.queues), key)
         return Address("", queue, check_order(options), _storable(key), target)
 
@@ -118,6 +121,7 @@ class OrderedQueue(Generic[T]):
     ) -> list[Receipt | Exception]:
         results: list[Receipt | Exception] = [_NOT_SENT] * len(payloads)
         waiting: dict[str, deque[int]] = {}
+        refused: dict[int, EncodeError] = {}
         for at, payload in enumerate(payloads):
             try:
                 key = self._key_of(payload)
@@ -125,8 +129,17 @@ class OrderedQueue(Generic[T]):
             except ConfigurationError as error:
                 results[at] = error
                 continue
+            try:
+                self._runtime.producer.encoder.check_class(payload, self._described.payload, options)
+            except EncodeError as error:
+                refused[at] = error
             waiting.setdefault(key, deque()).append(at)
         while waiting:
+            if refused:  # each fails in its turn, so that the earlier messages of its key are sent
+                for key, places in waiting.items():
+                    if places[0] in refused and key not in failed:
+                        results[places[0]] = failed[key] = refused[places[0]]
+                        places.popleft()
             for key in waiting.keys() & failed.keys():
                 for at in waiting.pop(key):
                     results[at] = _not_sent_after(key, failed[key])

@@ -35,17 +35,21 @@ async def hand_over(
     runtime: Runtime,
     handled: Message[Any],
     result: object,
+    declared: Any,
     envelope: Envelope,
     addresses: Sequence[ItineraryStop],
     policy: RetryPolicy,
 ) -> None:
     """Return when a queue at one of the addresses has the result. Raises `FatalError` if none will take it.
 
+    `declared`: the class of the result by the step's annotation.
+
     It waits without a limit for a broker or store that is away. Other failures get as many tries as `policy` allows.
     """
     tries = counted = 0
     while True:
         try:
+            runtime.producer.encoder.check_class(result, declared)
             return await _publish(runtime, result, envelope, addresses)
         except ClosedError:
             raise

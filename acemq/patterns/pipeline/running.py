@@ -91,14 +91,14 @@ class RunningPipeline(Closable, Generic[In, Out]):
             raise ConfigurationError(f"via={via!r} must be a list, also for one step: via=[…]")
         if via is not None:
             check_route(payload, [self._step(name) for name in via])
-        to = self._first_address(self._runtime.producer.encoder, self.steps if via is None else via, options)
+        to = self._first_address(self._runtime.producer.encoder, payload, self.steps if via is None else via, options)
         receipt = await self._runtime.producer.publish(to.exchange, to.routing_key, payload, to.options)
         self._counters = replace(self._counters, entered=self._counters.entered + 1)
         return receipt
 
     def address_of(self, payload: In, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
         """Called by an outbox that sends to this pipeline."""
-        return replace(self._first_address(encoder, self.steps, options), key=key)
+        return replace(self._first_address(encoder, payload, self.steps, options), key=key)
 
     async def resume(self, payload: object, wire_headers: Mapping[str, HeaderValue]) -> Receipt:
         """Continue the run of a message at the step that it had reached, with the same id, attempt 1 and no error.
@@ -148,10 +148,11 @@ class RunningPipeline(Closable, Generic[In, Out]):
             raise ConfigurationError(f"pipeline {self.name!r} has no step {name!r}; it has {', '.join(self.steps)}")
         return self._described.steps[self.steps.index(name)]
 
-    def _first_address(self, encoder: Encoder, steps: Sequence[str], options: PublishOptions) -> Address:
+    def _first_address(self, encoder: Encoder, payload: In, steps: Sequence[str], options: PublishOptions) -> Address:
         if "envelope" in options:
             raise ConfigurationError("envelope= cannot start a new run; use resume() for a message that has one")
         slip = self._course.start(steps, self._described.form)
+        encoder.check_class(payload, self._step(steps[0]).takes, options)
         return self._address(slip, encoder.envelope(self.name, options), options, interop=encoder.interop)
 
     def _address(self, slip: Slip, envelope: Envelope, options: PublishOptions, *, interop: bool) -> Address:
@@ -216,7 +217,7 @@ class RunningPipeline(Closable, Generic[In, Out]):
             onward = slip.advance(now=runtime.clock.now()) if isinstance(slip, Itinerary) else slip.advance()
             hop = envelope_of_hop(done.envelope, done.addresses[0], interop=runtime.interop)
             envelope = onward.on(hop.replace(attempt=1, error=None))
-            await hand_over(runtime, message, result, envelope, done.addresses, policy)
+            await hand_over(runtime, message, result, step.gives, envelope, done.addresses, policy)
         return None
 
     def _finish_run(self, message: Message[Any], step: str, outcome: str) -> None:

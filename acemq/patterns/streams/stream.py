@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from datetime import timedelta
 from functools import partial
 from typing import Generic, TypedDict, TypeVar, Unpack
@@ -77,6 +77,7 @@ class Stream(Generic[T]):
 
     async def publish(self, payload: T, **options: Unpack[PublishOptions]) -> Receipt:
         """Append an entry. Returns and raises as `Connection.send` does."""
+        self._runtime.producer.encoder.check_class(payload, self._payload, options)
         try:
             return await self._runtime.producer.publish("", self.name, payload, _for_stream(options))
         except UnroutableError as error:  # its advice would create a queue of this name
@@ -90,10 +91,14 @@ class Stream(Generic[T]):
 
     async def publish_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
         """Append many entries, in order. Returns and raises as `Connection.send_many` does."""
+        if isinstance(payloads, Collection):  # all before the first is sent; an iterator can be read only once
+            for payload in payloads:
+                self._runtime.producer.encoder.check_class(payload, self._payload, options)
         return await self._runtime.producer.publish_many("", self.name, payloads, _for_stream(options))
 
     def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
         """Called by an outbox that sends to this stream."""
+        encoder.check_class(payload, self._payload, options)
         return stream_address(self.name, key, options)
 
     def read(self, handler: HandlerFunction[T], **options: Unpack[ReadOptions]) -> Opening[StreamReader]:

@@ -8,7 +8,7 @@ import msgspec
 import pydantic
 import pytest
 
-from acemq import Codecs, EncodeError, JsonCodec, one_of
+from acemq import App, BatchPublishError, Codecs, EncodeError, JsonCodec, MemoryOutboxStore, connect, one_of
 from acemq.core.codec import check_not_subclass
 
 T = TypeVar("T")
@@ -96,3 +96,39 @@ def test_a_codec_that_keeps_classes_may_send_a_subclass():
             return pickle.loads(body)
 
     check_not_subclass(PARTIAL, Refund, Codecs(Pickle()))
+
+
+async def test_an_ordered_queue_refuses_a_subclass_and_sends_nothing_later_of_its_key():
+    async with connect("memory://") as mq:
+        refunds = await mq.ordered("refunds", Refund).keyed_by(lambda refund: refund.order).declare()
+        with pytest.raises(EncodeError, match="would arrive as Refund"):
+            await refunds.send(PARTIAL)
+        with pytest.raises(BatchPublishError) as raised:
+            await refunds.send_many([Refund("o-7"), PARTIAL, Refund("o-7"), Refund("o-8")])
+        kinds = [type(each).__name__ for each in raised.value.results]
+        assert kinds == ["Receipt", "EncodeError", "PublishRefusedError", "Receipt"]
+
+
+async def test_a_pipeline_refuses_a_subclass_at_its_start_and_from_a_step():
+    async def decide(refund: Refund) -> Refund:
+        return PARTIAL
+
+    async def pay(refund: Refund) -> None: ...
+
+    async with connect("memory://") as mq:
+        refunds = await mq.pipeline("refunds", Refund).step("decide", decide).step("pay", pay).start()
+        with pytest.raises(EncodeError, match="would arrive as Refund"):
+            await refunds.send(PARTIAL)
+        await refunds.send(Refund("o-7"))
+        dead = await mq.pull(f"{refunds.queue_for('decide')}.dlq", Refund, wait=30)
+        assert "PartialRefund would arrive as Refund" in dead.failure.text
+
+
+@pytest.mark.filterwarnings("ignore:InMemoryOutboxStore is no outbox")
+async def test_an_outbox_refuses_a_subclass_for_an_ordered_queue_and_a_stream():
+    app, store = App("memory://"), MemoryOutboxStore()
+    ordered = app.ordered("refunds", Refund).keyed_by(lambda refund: refund.order)
+    async with connect("memory://") as mq:
+        for destination in (ordered, app.stream("log", Refund)):
+            with pytest.raises(EncodeError, match="would arrive as Refund"):
+                await mq.outbox(store).bind(None).send(destination, PARTIAL)
