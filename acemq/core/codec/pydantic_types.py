@@ -80,7 +80,8 @@ def _for_msgspec(into: Any, _order: str = "") -> Any:
     try:
         return _stand_in(into)
     except TypeError:
-        if _can_build(into):  # it reads the bodies that have no value for pydantic's type, which may be optional
+        # msgspec reads the bodies that have no value for pydantic's type, which may be optional.
+        if _can_build(into) and not is_pydantic_type(into):
             return into
         raise
 

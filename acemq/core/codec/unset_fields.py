@@ -10,6 +10,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable
 from functools import lru_cache
+from operator import attrgetter
 from typing import Any
 
 import msgspec
@@ -26,6 +27,7 @@ _MARKED_NULL = msgspec.Raw(_MARK + b"null")
 _SUFFIX = "\0"
 """Ends the keys of marked fields in a parsed body."""
 _MARKED_BY_SUFFIX = b'\\u0000":'
+_fields_set_of = attrgetter("__pydantic_fields_set__")
 
 
 def mark_unset(model: Any, dumped: Any) -> Any:
@@ -40,6 +42,11 @@ def _mark(model: Any, layout: Layout, dumped: dict[str, Any]) -> None:
         if name not in given and key in dumped:
             value = dumped[key]
             dumped[key] = _MARKED_NULL if value is None else msgspec.Raw(_MARK + msgspec.json.encode(value))
+
+
+def _are_all_set(models: Any, layout: Layout) -> bool:
+    names = frozenset(name for name, _ in layout.optional)
+    return not names or all(map(names.issubset, map(_fields_set_of, models)))
 
 
 def without_marks(body: bytes) -> bytes:
@@ -99,6 +106,8 @@ def _visit_models(value: Any, plain: Any, visit: Callable[[Any, Layout, dict[str
         kinds = set[type](map(type, value))
         layout = layout_of(kinds.pop()) if len(kinds) == 1 else None
         flat = layout if layout and not layout.nested else None  # the usual long list, which needs no recursion
+        if flat is not None and visit is _mark and _are_all_set(value, flat):
+            return
         for each, inner in zip(value, plain, strict=True):
             if flat is not None and inner.__class__ is dict:
                 visit(each, flat, inner)
