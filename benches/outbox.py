@@ -14,6 +14,7 @@ from benches.targets import Target
 
 POSTGRESQL, SQLITE = "PostgreSQL", "SQLite"
 RELAY = "relay from {}"
+ORDERED = "relay from {} into an ordered queue with 1,000 keys"
 ADD = "add a record on {}"
 ONCE = "a handler in once() on {}, time in the database"
 CLAIM = "fetch 100 records on {}"
@@ -26,6 +27,7 @@ RAW = "aio-pika, publish only, 256 awaiting a confirm"
 INSERT, WITHOUT, BOTH = "INSERT alone", "without once()", "NOTIFY, then a publish"
 SMALL, FULL = "1,000 rows", "2,000,000 rows, half of them sent"
 STALE, FRESH = "analysed while idle", "analysed after the burst"
+PLAIN = "into a plain queue"
 FAILING, GOOD = "they fail", "they are published"
 _QUEUE = "bench"
 
@@ -42,8 +44,9 @@ def _targets() -> list[Target]:
             Target(name=f"{claim}, p99, {FULL}", measure=claim, ours=FULL, peer=SMALL, figure="p99_ms", at_most=3.0),
             Target(name=f"{idle}, queries a second", measure=idle, ours="acemq", figure="queries", at_most=1.0),
         ]
-        burst, behind = BURST.format(database), BEHIND.format(database)
+        burst, behind, ordered = (each.format(database) for each in (BURST, BEHIND, ORDERED))
         found += [
+            Target(name=f"{ordered}, of the rate {PLAIN}", measure=ordered, ours="acemq", peer=PLAIN, at_least=0.8),
             Target(name=f"{burst}, {STALE}", measure=burst, ours=STALE, peer=FRESH, figure="p50_ms", at_most=1.5),
             Target(name=f"{behind}, if {FAILING}", measure=behind, ours=FAILING, peer=GOOD, figure="ms", at_most=2.0),
         ]
@@ -70,6 +73,10 @@ def measures(broker: str, databases: Mapping[str, str], *, quick: bool = False) 
             Measure(
                 name=RELAY.format(name),
                 candidates={"acemq": run("relay", count=relayed), RAW: partial(_publish, raw)},
+            ),
+            Measure(
+                name=ORDERED.format(name),
+                candidates={"acemq": run("ordered", count=relayed, keys=1_000), PLAIN: run("plain", count=relayed)},
             ),
             Measure(
                 name=ADD.format(name), candidates={"acemq": run("add", count=few), INSERT: run("insert", count=few)}

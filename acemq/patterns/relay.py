@@ -56,8 +56,8 @@ MAX_CONCURRENT_PASSES = 3
 """Passes at the same time: one fetches records while others wait for confirms and marks."""
 BLOCKED_POLL_SECONDS = 0.2
 """Time after which a relay that cannot publish checks the connection again. That needs no query and no I/O."""
-DUE_CHECK_SECONDS = 0.1
-"""Shortest time between two searches for delayed records that are due. A busy relay fetches far more often."""
+DUE_CHECK_SECONDS = 0.9
+"""Time between two searches for delayed records: each poll at the default interval, not each fetch of a busy relay."""
 MAINTENANCE_INTERVAL = timedelta(seconds=30)
 """Time between two purges. The age of the oldest record is measured, too."""
 PURGE_BATCH_SIZE = 1_000
@@ -110,12 +110,12 @@ class RelayCounters(msgspec.Struct):
 class OutboxPublisher:
     """Publishes records in passes. Several may run side by side, as they never fetch the same records."""
 
-    def __init__(self, runtime: Runtime, store: OutboxStore) -> None:
+    def __init__(self, runtime: Runtime, store: OutboxStore, interval: float = 1.0) -> None:
         self._runtime, self._store = runtime, store
         self._producer, self._telemetry, self._clock = runtime.producer, runtime.telemetry, runtime.clock
         self._targets = RelayTargets(runtime)
         self._delaying = store if implements(store, OutboxDelaying) else None
-        self._next_due_check = self._clock.monotonic()
+        self._next_due_check, self._due_check = self._clock.monotonic(), DUE_CHECK_SECONDS * min(interval, 1.0)
         self.limits_due_checks = True
         self.counters = RelayCounters()
 
@@ -139,15 +139,21 @@ class OutboxPublisher:
 
     async def fetch(self, most: int) -> tuple[OutboxBatch, float]:
         """Fetch a batch. Return it with the end of its lease."""
-        may_check = self._clock.monotonic() >= self._next_due_check or not self.limits_due_checks
-        if self._delaying is not None and may_check:
-            released = await _answer_of(self._delaying.release_due(self._clock.now(), most))
-            if released < most:
-                self._next_due_check = self._clock.monotonic() + DUE_CHECK_SECONDS
+        has_records = await self._release_due(most)
         asked = self._clock.monotonic()  # before the call, because its duration counts towards the lease
-        batch = await _answer_of(self._store.claim(most))
+        batch = await _answer_of(self._store.claim(most)) if has_records else OutboxBatch()
         self.counters.sweeps += 1
         return batch, asked + batch.lease.total_seconds()
+
+    async def _release_due(self, most: int) -> bool:
+        """Release the delayed records that are due. Return False if that has shown the outbox to be idle."""
+        began = self._clock.monotonic()
+        if self._delaying is None or (self.limits_due_checks and began < self._next_due_check):
+            return True
+        released = await _answer_of(self._delaying.release_due(self._clock.now(), most))
+        if released != most:
+            self._next_due_check = began + self._due_check
+        return released is not None
 
     async def publish_and_mark(self, batch: OutboxBatch, lease_until: float) -> RelaySweep:
         """Publish a batch and mark it. If the store fails to mark, that is tried again while the lease runs."""
@@ -328,7 +334,7 @@ class OutboxRelay(Closable):
     def __init__(self, connection: Connection, store: OutboxStore, *, interval: timedelta, batch: int) -> None:
         self._runtime, self._store = runtime_of(connection), store
         self._interval, self._batch = interval.total_seconds(), batch
-        self._publisher = OutboxPublisher(self._runtime, store)
+        self._publisher = OutboxPublisher(self._runtime, store, self._interval)
         self.counters = self._publisher.counters
         self.state = RelayState.RUNNING
         self.last_error: str | None = None

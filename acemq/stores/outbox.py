@@ -248,8 +248,11 @@ class OutboxKeeper(Protocol):
 class OutboxDelaying(Protocol):
     """A store that keeps records with `due_at` out of its batches until a relay releases them."""
 
-    async def release_due(self, now: datetime, most: int, /) -> int:
-        """Let relays fetch up to `most` delayed records that are due at `now`, the earliest first. Returns how many."""
+    async def release_due(self, now: datetime, most: int, /) -> int | None:
+        """Let relays fetch up to `most` delayed records that are due at `now`, and return their number.
+
+        `None`: no other record is pending either, so an idle relay needs no second query.
+        """
         ...
 
     async def next_due(self) -> datetime | None:

@@ -88,14 +88,43 @@ async def relay(task: Task) -> Figures:
         async with place.session() as session, session.begin():
             for _ in range(task.count):
                 await place.outbox.add(record(task.queue), session)
-        await place.analyze()
-        meter = Meter(task.count, task.limit)
-        meter.start()
-        async with mq.outbox(place.outbox).relay(batch=256) as relaying:
-            while relaying.counters.published < task.count and not meter.late:
-                await asyncio.sleep(0.002)
-            meter.messages = relaying.counters.published
-            meter.stop()
+        return await _relayed(task, place, mq, batch=256)
+
+
+async def ordered(task: Task) -> Figures:
+    """Relay into an ordered queue, with the defaults of both."""
+    async with place_at(task.database) as place, acemq.connect(task.url) as mq:
+        queue = await mq.ordered(f"{task.queue}-ordered", object).declare()
+        async with place.session() as session, session.begin():
+            for number in range(task.count):
+                await mq.outbox(place.outbox).bind(session).send(queue, new_order(), key=f"key-{number % task.keys}")
+        figures = await _relayed(task, place, mq)
+        for partition in queue.queues:
+            await mq.delete(partition)
+        return figures
+
+
+async def plain(task: Task) -> Figures:
+    """Relay records without keys into one queue, of the type that partitions have."""
+    async with place_at(task.database) as place, acemq.connect(task.url) as mq:
+        (queue,) = (await mq.ordered(f"{task.queue}-plain", object).partitions(1).declare()).queues
+        async with place.session() as session, session.begin():
+            for _ in range(task.count):
+                await mq.outbox(place.outbox).bind(session).send(queue, new_order())
+        figures = await _relayed(task, place, mq)
+        await mq.delete(queue)
+        return figures
+
+
+async def _relayed(task: Task, place: Place, mq: acemq.AceMQ, *, batch: int = 100) -> Figures:
+    await place.analyze()
+    meter = Meter(task.count, task.limit)
+    meter.start()
+    async with mq.outbox(place.outbox).relay(batch=batch) as relaying:
+        while relaying.counters.published < task.count and not meter.late:
+            await asyncio.sleep(0.002)
+        meter.messages = relaying.counters.published
+        meter.stop()
     return meter.figures()
 
 
@@ -347,4 +376,4 @@ def _times(took: list[float]) -> Figures:
 
 if __name__ == "__main__":
     jobs = (relay, wake, notify, idle, add, insert, claim, stale, fresh, behind_failing, behind_good, once, without)
-    serve({job.__name__: job for job in jobs})
+    serve({job.__name__: job for job in (*jobs, ordered, plain)})

@@ -267,11 +267,20 @@ async def with_store(call):
 asyncio.run(with_store(lambda store: store.create()))
 store = DbOutboxStore(create_async_engine({url!r}))
 {OUTBOX}
+from django.db import connection
+from acemq import App
+app = App()
+ledger, outbox = app.ordered("ledger", str).keyed_by(str), app.outbox(store)
+for is_rolled_back in (False, True):
+    with transaction.atomic():
+        outbox.bind_sync(connection).send(ledger, "ada")
+        outbox.bind_sync(connection).send("reminders", "ada", delay=60)
+        transaction.set_rollback(is_rolled_back)
 print(asyncio.run(with_store(lambda store: store.pending_count())))
 """
     done = subprocess.run([sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
-    assert done.stdout.splitlines()[-1] == "2"
+    assert done.stdout.splitlines()[-1] == "4"
 
 
 WORKER = """

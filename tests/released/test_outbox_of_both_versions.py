@@ -4,9 +4,11 @@ import asyncio
 import subprocess
 import sys
 from contextlib import contextmanager
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from acemq import Envelope, OutboxRecord
 from tests.stores.places import place_at, url_for
@@ -83,3 +85,19 @@ async def test_each_record_is_claimed_by_one_of_both_versions(kind, each_release
     assert sorted(old_ids + new_ids) == sorted(ids)
     assert old_ids
     assert new_ids
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", ["sqlite", *WAITING])
+async def test_a_released_relay_fetches_a_delayed_record_only_when_it_is_due(kind, each_release, request, tmp_path):
+    url, now = url_for(kind, request, tmp_path), datetime.now(UTC)
+    async with place_at(kind, url) as place:
+        store = await place.outbox()
+        for id, hours in (("waits", 1), ("due", -1)):
+            record = OutboxRecord.of("", "q", 1, envelope=Envelope.of("t", id=id))
+            await place.add(store, replace(record, due_at=now + timedelta(hours=hours)))
+        with program(each_release, url, CLAIMING) as (tell, said):
+            tell("")
+            first = said()  # both would be in one batch
+            await place.execute("DELETE FROM acemq_outbox")
+            assert [first, *iter(said, "")] == ["due"]

@@ -62,9 +62,10 @@ def nothing_is_lost(scenario, history):
             yield f"{letter.label} is in {letter.queue} as {letter.how}, which its handler never said"
     for run in history.runs:
         tries = [sent for sent in history.sent_of(run.label) if sent.result != "refused"]
+        early = 1.5 if _passes_delay_queues(scenario, run.label) else 0.001  # an outbox keeps milliseconds
         if not tries:
             yield f"{run.label} was handled although it was refused or rolled back"
-        elif run.began < tries[0].at + scenario.send_of(run.label).delay - (1.5 if scenario.is_rabbitmq else 0):
+        elif run.began < tries[0].at + scenario.send_of(run.label).delay - early:
             yield f"{run.label} was handled before its delay had passed"
     for label in sorted(set(history.announced) - set(history.committed)):
         yield f"{label} was announced by a transaction that was rolled back"
@@ -123,7 +124,11 @@ def repeats_are_explained(scenario, history):
 
 def _keeps_its_id(scenario, label):
     # patterns/delayed-messages.md: "On RabbitMQ, the delivered message has a new id"
-    return not (scenario.is_rabbitmq and scenario.send_of(label).delay)
+    return not (_passes_delay_queues(scenario, label) and scenario.send_of(label).delay)
+
+
+def _passes_delay_queues(scenario, label):
+    return scenario.is_rabbitmq and not scenario.flow_of(label).has_outbox
 
 
 def _record_may_be_missing(scenario, flow, history, run):

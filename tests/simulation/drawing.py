@@ -40,7 +40,23 @@ def draw(seed):
         kinds.append("deploy")
     events = [_event(random, kind, processes) for kind in kinds for _ in range(random.choice((1, 1, 2, 3)))]
     events.sort(key=lambda event: event.at)
-    return Scenario(seed, random.choice(BROKERS), processes, flows, tuple(sends), tuple(events))
+    scenario = Scenario(seed, random.choice(BROKERS), processes, flows, tuple(sends), tuple(events))
+    return _through_the_outbox(scenario, random) if random.random() < 0.15 else scenario
+
+
+def _through_the_outbox(scenario, random):
+    """Let transactions send all messages: to ordered queues, to pipelines, and to queues with their delays."""
+    flows = tuple(replace(flow, has_outbox=True) for flow in scenario.flows)
+    sends = (
+        replace(send, via=None, is_rolled_back=random.random() < 0.2, work_seconds=_work_behind_a_relay(send))
+        for send in scenario.sends
+    )
+    return replace(scenario, flows=flows, sends=tuple(sends))
+
+
+def _work_behind_a_relay(send):
+    """A relay never marks a message that crashes its process at once: see the limits of the outbox."""
+    return send.work_seconds or (0.3 if (send.trouble, send.times) == ("crash", ALWAYS) else 0)
 
 
 def draw_for_aws(seed):
@@ -108,10 +124,9 @@ def _sends(random, flow, processes, troubles):
             known = [step for step in flow.steps if step != flow.added_step]
             options["via"] = tuple(random.choices(known, k=random.randint(1, 3)))
         work_seconds = random.choice((0, 0, 0.3, 2, 6))
-        if flow.has_outbox and (options.get("trouble"), options.get("times")) == ("crash", ALWAYS):
-            work_seconds = work_seconds or 0.3  # otherwise the relay never marks it: see the limits of the outbox
         key = random.choice("kkmnp")
-        yield Send(flow.name, number, at, random.randrange(processes), key, work_seconds=work_seconds, **options)
+        send = Send(flow.name, number, at, random.randrange(processes), key, work_seconds=work_seconds, **options)
+        yield replace(send, work_seconds=_work_behind_a_relay(send)) if flow.has_outbox else send
 
 
 def _trouble(random, flow, trouble):

@@ -376,12 +376,12 @@ async def test_a_relay_goes_on_when_its_store_was_away(
         return batch
 
     store.claim = flaky
+    await place.add(store, record("m"))
     away.set()
     async with mq.outbox(store).relay(interval=timedelta(milliseconds=10)) as relay:
         await until(lambda: relay.state is RelayState.FAILING)
         health = {part.name: part for part in (await mq.health()).parts}
         assert health["outbox acemq_outbox"].status == "down"
-        await place.add(store, record("m"))
         away.clear()
         await drained(store)
         await until(lambda: relay.state is RelayState.RUNNING)

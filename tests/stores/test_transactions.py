@@ -357,7 +357,7 @@ async def test_an_sqlite_driver_that_begins_late_is_warned_of_once(place: Sql) -
 async def test_options_that_a_record_does_not_keep_are_refused(place: Sql, mq: AceMQ) -> None:
     async with outbox_at(place, mq) as outbox, place.session() as session:
         bound: Any = outbox.bind(session)
-        for option, value in (("delay", 1), ("persistent", False), ("priority", 3), ("reply_to", "q"), ("timeout", 1)):
+        for option, value in (("persistent", False), ("priority", 3), ("reply_to", "q"), ("timeout", 1)):
             with pytest.raises(ConfigurationError, match=f"{option}= is not kept"):
                 await bound.send("announced", 1, **{option: value})
         with pytest.raises(TypeError, match="unexpected"):

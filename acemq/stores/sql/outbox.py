@@ -119,6 +119,8 @@ class DbOutboxStore:
         self._add_keyed = self._statements.add_keyed
         self._first_group = stable_hash("groups", schema or "", table) // KEY_GROUPS * KEY_GROUPS
         self._fetches_until_retries = 0
+        self._rows_beyond_time: list[int] = []
+        """Rows whose `created_at` is too large for a time, such as microseconds. The next fetch retires them."""
         self._commits = _COMMITS_BY_TABLE.setdefault((database.identity, self._table.fullname), CommitNotifier())
 
     # Adding records
@@ -226,14 +228,17 @@ class DbOutboxStore:
                 self._fetches_until_retries = _FETCHES_BETWEEN_RETRIES
         token = max((row.lease_token for row in rows), default=0)
         records, unreadable = list[OutboxRecord](), list[OutboxRecord]()
+        if seqs := self._rows_beyond_time:
+            self._rows_beyond_time, read = [], self._statements.read_leased
+            rows = [*rows, *await self._engine.run(lambda connection: connection.execute(read, {"seqs": seqs}).all())]
         for row in rows:
             record, faults = self._read(row)
             if faults:
                 error = f"{'; '.join(faults)}. Correct the row, then release it"
-                given = {"seq": row.seq, "token": token, "ceiling": self.max_attempts}
+                given = {"seq": row.seq, "token": row.lease_token, "ceiling": self.max_attempts}
                 await self._record_errors({"error": error}, self._statements.retire_unreadable, **given)
                 unreadable.append(replace(record, attempts=self.max_attempts, last_error=error))
-            else:
+            elif row.seq not in seqs:
                 records.append(record)
         records.sort(key=lambda each: (each.created_at, each.id))
         return OutboxBatch(records, token, self._lease, unreadable)
@@ -288,13 +293,14 @@ class DbOutboxStore:
         connection.execute(self._statements.lease, {"seqs": seqs, "token": token, "lease": due["lease"]})
         return connection.execute(self._statements.read_leased, {"seqs": seqs}).all()
 
-    async def release_due(self, now: datetime, most: int, /) -> int:
-        sql, given = self._statements, {"until": DELAYED + to_millis(now), "most": most}
+    async def release_due(self, now: datetime, most: int, /) -> int | None:
+        sql, given = self._statements, {"until": DELAYED + to_millis(now), "most": most, "ceiling": self.max_attempts}
         with self._engine.translate_errors(self._table):
-            due = await self._engine.run(lambda connection: connection.execute(sql.find_due, given).scalars().all())
-        if due:
-            await self._execute(sql.release_due, seqs=sorted(due))
-        return len(due)
+            rows = await self._engine.run(lambda connection: connection.execute(sql.find_due, given).all())
+        self._rows_beyond_time = [row.seq for row in rows if row.is_beyond]
+        if due := sorted(row.seq for row in rows if row.is_delayed):
+            await self._execute(sql.release_due, seqs=due)
+        return len(due) if rows else None
 
     async def next_due(self) -> datetime | None:
         with self._engine.translate_errors(self._table):

@@ -13,6 +13,7 @@ from sqlalchemy.types import TypeEngine
 
 from acemq._drivers.sql.dialects import DatabaseKind
 from acemq._drivers.sql.plans import TableSize
+from acemq.core.envelope import MAX_EPOCH_MS
 from acemq.stores.sql.store_engine import NOW_MILLISECONDS, quoted_name
 from acemq.stores.sql.tables import LEGACY_SLOTS
 
@@ -202,9 +203,14 @@ class OutboxStatements:
             sql(f"UPDATE {t} SET last_error = :error, leased_until = NULL, attempts = :ceiling WHERE {it} AND {still}")
             for it in ("id = :id", "seq = :seq")
         )
+        # Backwards, so that the delayed records come first, and then any others. The second part finds rows whose
+        # `created_at` is no time. Another program wrote them, and they lie behind the range that a fetch reads.
+        pending = f"FROM {t}{by_age} WHERE published_at IS NULL"
         self.find_due = sql(
-            f"SELECT seq FROM {t}{by_age} WHERE published_at IS NULL "
-            f"AND {due.unlikely(f'created_at >= {DELAYED}')} AND created_at <= :until ORDER BY created_at LIMIT :most"
+            f"SELECT * FROM (SELECT seq, created_at >= {DELAYED} AS is_delayed, 1 = 0 AS is_beyond {pending} "
+            f"AND {due.unlikely('created_at <= :until')} ORDER BY created_at DESC LIMIT :most) due UNION ALL "
+            f"SELECT * FROM (SELECT seq, 1 = 0 AS is_delayed, 1 = 1 AS is_beyond {pending} AND attempts < :ceiling "
+            f"AND {due.unlikely(f'created_at >= {MAX_EPOCH_MS}')} ORDER BY created_at LIMIT :most) beyond"
         )
         self.next_due = sql(f"SELECT min(created_at) FROM {t} WHERE published_at IS NULL AND created_at >= {DELAYED}")
         self.release_due = sql(

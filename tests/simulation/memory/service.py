@@ -180,12 +180,13 @@ class Service:
             await self.mq.send(flow.name, send.label, **options)
 
     async def _write(self, flow, send, sent):
-        queue = flow.name if sent.partition is None else self.ordered[flow.name].queues[sent.partition]
+        destination = self.ordered.get(flow.name) or self.pipelines.get(flow.name) or flow.name
+        options = {"delay": send.delay} if send.delay else {"key": send.key}
         if send.is_rolled_back:
             sent.result = "refused"
         async with self._sessions() as session:
             outbox = self.mq.outbox(self._outbox).bind(session)
-            await outbox.send(queue, send.label, key=f"{flow.name} {send.key}", message_id=send.label)
+            await outbox.send(destination, send.label, message_id=send.label, **options)
             await (session.rollback() if send.is_rolled_back else session.commit())
 
 
