@@ -224,8 +224,9 @@ class OutboxPublisher:
             self.counters.published += len(out)
             await mark(lambda: store.published(out, token), len(out))
         to_retry: list[tuple[OutboxRecord, BaseException]] = []
-        for record, result in failures:
-            error = publish_error(result, _outgoing(record))
+        refusals = [publish_error(result, _outgoing(record)) for record, result in failures]
+        await self._producer.missing_queues.explain(refusals)
+        for (record, result), error in zip(failures, refusals, strict=True):
             errors.append(error)
             self.counters.failed += 1
             if retiring is not None and isinstance(result.error, MessageRefused):
