@@ -12,6 +12,7 @@ import re
 import sys
 import warnings
 from collections.abc import Callable, Collection
+from itertools import takewhile
 from types import FrameType, FunctionType
 from typing import Any, TypeVar
 
@@ -20,13 +21,16 @@ from acemq.errors import ConfigurationError
 C = TypeVar("C", bound=type)
 
 _CACHE, _POP_TOP = dis.opmap["CACHE"], dis.opmap["POP_TOP"]
+_LOADS = ("LOAD_ATTR", "LOAD_METHOD")
+_ENDS = ("POP_TOP", "STORE_", "RETURN_", "RAISE_")
+"""Beginnings of the names of instructions with which a statement ends."""
 
 
 def builder(*, results: Collection[str] = (), refuses: Collection[str] = ()) -> Callable[[C], C]:
     """Decorate a class, so that each public method that returns a changed copy warns if the copy is dropped.
 
-    The methods are found by their return annotation: the class itself, or one of the names in `results`. Those in
-    `refuses` raise `ConfigurationError` instead, as the work would do damage without their change.
+    The methods are found by their return annotation: the class itself, or one of the names in `results`. A
+    statement that calls one of `refuses` raises `ConfigurationError` instead, as the work would do damage without it.
     """
 
     def decorate(kind: C) -> C:
@@ -34,25 +38,29 @@ def builder(*, results: Collection[str] = (), refuses: Collection[str] = ()) -> 
             if isinstance(method, FunctionType) and not name.startswith("_"):
                 returned = re.match(r"\w*", str(method.__annotations__.get("return")))
                 if returned and returned[0] in (kind.__name__, *results):
-                    setattr(kind, name, _checked(method, is_refused=name in refuses))
+                    setattr(kind, name, _checked(method, refuses))
         return kind
 
     return decorate
 
 
-def _checked(method: FunctionType, *, is_refused: bool) -> Callable[..., object]:
+def _checked(method: FunctionType, refuses: Collection[str]) -> Callable[..., object]:
     name = method.__name__
 
     @functools.wraps(method)
     def call(*arguments: Any, **options: Any) -> object:
         copy = method(*arguments, **options)
         caller = sys._getframe().f_back  # pyright: ignore[reportPrivateUsage]
-        if caller is not None and _drops_result(caller) and _called_name(caller) == name:
+        if caller is None or not _drops_result(caller):
+            return copy
+        done = [each for each in dis.get_instructions(caller.f_code) if each.offset <= caller.f_lasti][::-1]
+        if _called_name(done) == name:
             text = (
                 f"{method.__qualname__}() returns a changed copy, which this statement drops, so it has no effect; "
                 f"keep the result: x = x.{name}(…)"
             )
-            if is_refused:
+            chain = takewhile(lambda each: not each.opname.startswith(_ENDS), done)
+            if name in refuses or any(each.opname in _LOADS and each.argval in refuses for each in chain):
                 raise ConfigurationError(text)
             warnings.warn(text, RuntimeWarning, stacklevel=2)
         return copy
@@ -67,12 +75,11 @@ def _drops_result(caller: FrameType) -> bool:
     return at < len(code) and code[at] == _POP_TOP
 
 
-def _called_name(caller: FrameType) -> str | None:
-    """Return the method that the frame calls now. In `parts.extend(map(base.queue, names))`, that is `extend`."""
-    done = [each for each in dis.get_instructions(caller.f_code) if each.offset <= caller.f_lasti]
-    for each in reversed(done):
+def _called_name(backwards: list[dis.Instruction]) -> str | None:
+    """Return the method whose result is dropped. In `parts.extend(map(base.queue, names))`, that is `extend`."""
+    for each in backwards:
         # A call begins in the source where the expression of its method begins.
-        if each.opname in ("LOAD_ATTR", "LOAD_METHOD") and _start(each) == _start(done[-1]):
+        if each.opname in _LOADS and _start(each) == _start(backwards[0]):
             return str(each.argval)
     return None
 

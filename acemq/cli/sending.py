@@ -116,7 +116,7 @@ def _body(payload: str | None, file: str | None) -> bytes:
         if os.path.isfile(payload.removeprefix("@")):
             advice = f"For the file, write --file {payload.removeprefix('@')}"
         return _checked_json(payload.encode(errors="surrogateescape"), "the payload", f". {advice}")
-    if payload is None and file is None and sys.stdin.isatty():
+    if not sys.stdin or (payload is None and file is None and sys.stdin.isatty()):
         raise ConfigurationError("there is no payload; give it as JSON text, with --file, or on standard input")
     return _checked_json(sys.stdin.buffer.read(), "standard input")
 
@@ -134,7 +134,8 @@ def _checked_json(data: bytes, origin: str, advice: str = "") -> bytes:
     except json.JSONDecodeError as error:
         if error.msg == "Extra data" and not advice:
             advice = ". One command sends one value"
-        place = f"line {error.lineno}, column {error.colno}"
+        near = text[max(error.pos - 20, 0) : error.pos + 20]
+        place = f"line {error.lineno}, column {error.colno}, near {near!r}"
         raise ConfigurationError(f"{origin} is not JSON: {error.msg} ({place}){advice}") from None
     except (ValueError, RecursionError) as error:
         raise ConfigurationError(f"{origin} cannot be sent as JSON: {error}") from None

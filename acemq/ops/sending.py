@@ -44,7 +44,7 @@ async def send(
     Raises `ConfigurationError`, and sends nothing, if the target is missing or the payload does not fit the program.
     """
     part = _pattern_of(program, name)
-    described: Ordered[Any] | Pipeline[Any, Any] | None = part and part.described
+    described: Ordered[Any] | Pipeline[Any, Any] | None = None if part is None else part.described
     if isinstance(described, Ordered):
         return await _send_ordered(mq, replace(described, connection=mq), body, options, key, is_of_program=True)
     if part is None and not await mq.exists(name):

@@ -266,7 +266,8 @@ async def test_an_unknown_queue_is_refused_by_name(run: Run, words: tuple[str, .
     refused = await run(*words)
     assert refused.code == ExitCode.USAGE
     assert "no-such-queue" in refused.err
-    assert "`acemq topology apply`" in refused.err, "which a person at a terminal can do"
+    step = "creates its .dlq" if "no-such-queue.dlq" in refused.err else "`acemq topology apply`"
+    assert step in refused.err, "a dead-letter queue is not declared by hand"
     assert "declare" not in refused.err
     assert refused.out == ""
 

@@ -82,9 +82,9 @@ class MissingQueues:
                 )
             case None:
                 pass
-        if (of := ordered_queue_of(queue)) is not None and await self._meaning(of) == "ordered queue":
+        if (whole := ordered_queue_of(queue)) is not None and await self._meaning(whole) == "ordered queue":
             return (
-                f"that is a partition of the ordered queue {of!r}. Declare it with mq.ordered({of!r}, …) or "
+                f"that is a partition of the ordered queue {whole!r}. Declare it with mq.ordered({whole!r}, …) or "
                 "app.ordered(…), with the same number of partitions in all programs"
             )
         return None

@@ -1,0 +1,23 @@
+"""A program for `acemq send --app`."""
+
+from dataclasses import dataclass
+
+from acemq import App, MsgpackCodec, Topology
+
+
+@dataclass
+class Entry:
+    account: str
+    cents: int
+
+
+async def check(entry: Entry) -> Entry:
+    return entry
+
+
+app = App()
+ledger = app.ordered("ledger", Entry).partitions(8).keyed_by(lambda entry: entry.account)
+payments = app.pipeline("payments", Entry).step("check", check).elsewhere("book", Entry)
+
+packed = App(codec=MsgpackCodec())
+packed.declare(Topology().queue("orders"))
