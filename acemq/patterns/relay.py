@@ -20,7 +20,7 @@ from acemq._util.aio import Closable, Pauses, TaskSet, mark_as_read, shielded
 from acemq._util.aio.deadline import Deadline
 from acemq._util.inspection import implements
 from acemq.core import headers as h
-from acemq.core.clock import Duration, sleep, waits_for_clock
+from acemq.core.clock import Duration, optional_duration, sleep, waits_for_clock
 from acemq.core.connection import Connection, HealthPart, Runtime, runtime_of
 from acemq.core.consuming import DrainResult, ShutdownOnce, is_transient
 from acemq.core.publishing import publish_error
@@ -388,7 +388,7 @@ class OutboxRelay(Closable):
 
         Records that are not marked by then are published again after their lease.
         """
-        await self._stop.once(self._close, timeout, timedelta(seconds=10))
+        await self._stop.once(self._close, optional_duration("timeout", timeout, zero=True), timedelta(seconds=10))
 
     async def drain(self, timeout: Duration | None = None) -> None:
         """The same as `close()`."""
