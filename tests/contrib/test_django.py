@@ -374,7 +374,7 @@ assert [connection().pull("q", dict).payload for _ in range(2)] == [{"n": 1}, {"
 
 def test_a_wrong_argument_is_refused_before_the_commit(tmp_path):
     program = """
-for queue, options in [("", {}), ("q", {"delay": 5}), ("q", {"message_id": 5}), ("q", {"headers": {"a": object()}})]:
+for queue, options in [("", {}), ("q", {"delay": -5}), ("q", {"message_id": 5}), ("q", {"headers": {"a": object()}})]:
     with pytest.raises(ConfigurationError), transaction.atomic():
         publish_on_commit("", queue, 1, **options)
 """

@@ -585,7 +585,7 @@ REFUSED: dict[str, tuple[Callable[[], object], str]] = {
         lambda: bus().handle(BookCourier, handle, deliveries=untyped("sent")),
         r"deliveries='sent' must be Deliveries\.SENT",
     ),
-    "a time limit in seconds": (lambda: bus().publish(OrderPlaced("1"), timeout=untyped(5)), r"timedelta\(seconds=5\)"),
+    "a time limit as text": (lambda: bus().publish(OrderPlaced("1"), timeout=untyped("5")), "a number of seconds"),
     "an id as envelope": (lambda: bus().publish(OrderPlaced("1"), envelope=untyped("1")), "must be an Envelope"),
     "no aliases": (lambda: Routes().event(OrderPlaced, aliases=untyped(None)), "aliases=None must be a collection"),
     "a naming that is no function": (lambda: Routes(naming=untyped(5)), "naming=5 must be a function"),

@@ -241,7 +241,7 @@ async def test_a_server_that_evicts_is_refused_unless_that_is_allowed(store_clas
         ("redis://host", {"prefx": "a"}, "'prefx' of this store is unknown"),
         ("redis://host?replicas=1", {}, "'replicas' of this store is unknown"),
         ("redis://host?allow_eviction=maybe", {}, "true or false"),
-        ("redis://host", {"retention": 30}, "retention"),
+        ("redis://host", {"retention": "30"}, "retention"),
     ],
 )
 def test_bad_input_is_refused_without_connecting(store_class, address, options, text):

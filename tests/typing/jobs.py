@@ -47,12 +47,12 @@ async def check(store: JobStore) -> None:
 
     BlockingJobs(jobs).enqueue(plain, "1")  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue, reportArgumentType]
     await jobs.queues.pause("default")  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
-    await jobs.work("default", drain=20)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    await jobs.work("default", drain="20")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     await report.enqueue("a")  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue]
     await report.enqueue(1, month="b")  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue, reportArgumentType]
     await report.enqueue("a", moth="b")  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue]
     await plain.enqueue("1")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    plain.options(delay=5)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    plain.options(delay="5")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     Dedupe("key")  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
 
 
@@ -64,5 +64,5 @@ async def sagas(jobs: Jobs) -> None:
     assert_type(await jobs.read.saga("id"), SagaProgress | None)
 
     await placing.enqueue("o")  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue, reportArgumentType]
-    jobs.saga(place, timeout=5)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    jobs.saga(place, timeout="5")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     jobs.saga(place, process=True)  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
