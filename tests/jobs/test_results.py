@@ -227,7 +227,7 @@ async def test_bad_input_is_refused_before_any_call_of_the_store(sim):
         await sim.jobs.task("plain")(balance).handle("j-1").result()
     task = sim.jobs.task("t", keep_result=HOUR)(balance)
     with pytest.raises(ConfigurationError, match="timeout"):
-        await task.handle("j-1").result(30)
+        await task.handle("j-1").result("30")
     with pytest.raises(JobRefusedError, match="job id"):
         task.handle(7)
     assert not sim.link.calls

@@ -32,7 +32,7 @@ async def results(jobs: Jobs, session: AsyncSession, plain_session: Session) -> 
 
     jobs.task("c", keep_result=True)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     jobs.task("d", rate="10/m")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    Rate(1, per=60)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    Rate(1, per="60")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
 
 
 async def steps(job: JobContext) -> None:

@@ -50,7 +50,7 @@ def batches(mq: AceMQ) -> None:
     mq.consume_batches("o", Order, batch_of_priced)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     mq.consume_batches("o", Priced, load)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     mq.consume_batches("o", Order, note)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    mq.consume_batches("o", Order, load, within=0.2)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    mq.consume_batches("o", Order, load, within="0.2")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
 
 
 async def settled(batch: Batch[Order]) -> None:
@@ -63,7 +63,7 @@ async def settled(batch: Batch[Order]) -> None:
 async def in_hand(mq: AceMQ) -> None:
     publisher = mq.publisher("orders-events", "order.placed", Order)
     await publisher.publish(Priced(1))  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    await mq.send("o", Order("1"), delay=5)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    await mq.send("o", Order("1"), delay="5")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     async with mq.receive("o", Order) as receiving:
         priced: Priced = (await anext(receiving)).payload  # type: ignore[assignment]  # pyright: ignore[reportAssignmentType]
         print(priced)
@@ -80,7 +80,7 @@ async def buses(mq: AceMQ) -> None:
     bus = mq.bus(routes)
     bus.handle(Priced, note)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     bus.fallback(note)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    await bus.send(Order("1"), delay=5)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    await bus.send(Order("1"), delay="5")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
 
 
 async def in_order(mq: AceMQ) -> None:
@@ -98,7 +98,7 @@ async def in_order(mq: AceMQ) -> None:
 def blocking(mq: BlockingMQ) -> None:
     mq.consume("o", Order, note)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     mq.replay("o.dlq").until("5")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
-    mq.send("o", Order("1"), delay=5)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    mq.send("o", Order("1"), delay="5")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     pulled = mq.pull("o", Order)
     if pulled:
         cents: int = pulled.payload  # type: ignore[assignment]  # pyright: ignore[reportAssignmentType]
@@ -108,14 +108,14 @@ def blocking(mq: BlockingMQ) -> None:
 async def requests(mq: AceMQ) -> None:
     cents: int = await mq.request("pricing", "quote", Order("o"), Priced)  # type: ignore[arg-type]  # pyright: ignore[reportAssignmentType]
     print(cents)
-    await mq.request("pricing", "quote", Order("o"), Priced, timeout=2)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    await mq.request("pricing", "quote", Order("o"), Priced, timeout="2")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     await mq.request("pricing", "quote", Order("o"), Priced, reply_to="q")  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
     mq.respond("pricing.quotes", Order, of_priced)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
 
 
 async def schedules(mq: AceMQ) -> None:
     async with mq.scheduler() as later:
-        await later.after(5, "", "q", 1)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+        await later.after("5", "", "q", 1)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
         await later.after(timedelta(hours=1), "", "q", 1, priority=3)  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
 
 
