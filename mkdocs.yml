@@ -20,6 +20,7 @@ nav:
       - Connecting: guide/connecting.md
       - Publishing: guide/publishing.md
       - Consuming: guide/consuming.md
+      - Dependencies: guide/dependencies.md
       - Retries and dead letters: guide/retries.md
       - Scaling consumers: guide/scaling.md
       - Pull and receive: guide/pulling.md

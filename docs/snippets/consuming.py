@@ -3,7 +3,7 @@ import os
 from dataclasses import dataclass
 
 import acemq
-from acemq import Message, Topology
+from acemq import Topology
 
 URL = os.environ.get("ACEMQ_URL", "memory://")
 
@@ -14,8 +14,8 @@ class Order:
     cents: int
 
 
-async def ship(message: Message[Order]) -> None:
-    print("shipping", message.payload.id)
+async def ship(order: Order) -> None:
+    print("shipping", order.id)
 
 
 async def main() -> None:
