@@ -12,6 +12,14 @@ from benches.targets import Target
 THROUGH = "send and consume, one process"
 STANDING = "send and consume beside waiting messages"
 GROWTH = "memory growth over 100,000 messages"
+HANDLING = "consume waiting messages, by kind of handler"
+
+_HANDLERS = {
+    "takes the message": "of_message",
+    "takes the payload": "of_payload",
+    "depends on a function": "with_function",
+    "depends on a generator": "with_generator",
+}
 
 TARGETS = (
     Target(
@@ -35,6 +43,17 @@ TARGETS = (
         ours="acemq",
         figure="grown_mb",
         at_most=20,
+    ),
+    *(
+        Target(
+            name=f"processor time of a handler that {ours}",
+            measure=HANDLING,
+            ours=ours,
+            peer="takes the message",
+            figure="cpu_per_10k",
+            at_most=limit,
+        )
+        for ours, limit in (("takes the payload", 1.2), ("depends on a function", 1.5), ("depends on a generator", 1.5))
     ),
 )
 
@@ -61,9 +80,12 @@ def measures(*, quick: bool = False, count: int | None = None) -> Sequence[Measu
             },
         ),
         Measure(name=GROWTH, candidates={"acemq": _run("growth", count or 100_000)}, most_rounds=1),
+        Measure(
+            name=HANDLING, candidates={name: _run("handling", standing, 0, (kind,)) for name, kind in _HANDLERS.items()}
+        ),
     )
 
 
-def _run(job: str, count: int, waiting: int = 0) -> Callable[[], Figures]:
-    task = Task(job=job, count=count, waiting=waiting, limit=30)
+def _run(job: str, count: int, waiting: int = 0, promises: tuple[str, ...] = ()) -> Callable[[], Figures]:
+    task = Task(job=job, count=count, waiting=waiting, promises=promises, limit=30)
     return partial(run_client, python_client("memory", task), patience=120)

@@ -56,7 +56,7 @@ class Task(msgspec.Struct, frozen=True, kw_only=True):
     keys: int = 0
     """Keys over which outbox records are spread. 0: they have none."""
     promises: tuple[str, ...] = ()
-    """What is switched on: guarantees for `clients/costs.py`, and telemetry for `clients/watching.py`."""
+    """What is switched on: guarantees for `clients/costs.py`, telemetry for `clients/watching.py`, or a handler."""
     limit: float = 8.0
     """Seconds after which the client stops and reports what it has done."""
     loop: Literal["asyncio", "uvloop"] = "asyncio"

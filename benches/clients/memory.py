@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 
 import acemq
-from acemq import Message, Topology
+from acemq import Depends, Message, Topology
 from benches.order import Order, new_order, orders
 from benches.running import Figures, Meter, Task, rss_mb, serve
 
@@ -49,6 +49,38 @@ async def engine(task: Task) -> Figures:
             meter.start()
             await _produce(lambda: mq.send(QUEUE, order.stamped()), meter, task)
         assert consumer.counters.acked >= meter.messages
+    return meter.figures()
+
+
+async def handling(task: Task) -> Figures:
+    """Consume waiting messages with the kind of handler that `task.promises` names."""
+    meter = Meter(task.count, task.limit)
+
+    async def get_value() -> Meter:
+        return meter
+
+    async def get_resource() -> AsyncIterator[Meter]:
+        yield meter
+
+    async def of_message(message: Message[Order]) -> None:
+        meter.hit()
+
+    async def of_payload(order: Order) -> None:
+        meter.hit()
+
+    async def with_function(order: Order, given: Meter = Depends(get_value)) -> None:
+        given.hit()
+
+    async def with_generator(order: Order, given: Meter = Depends(get_resource)) -> None:
+        given.hit()
+
+    handlers = {each.__name__: each for each in (of_message, of_payload, with_function, with_generator)}
+    async with acemq.connect("memory://") as mq:
+        await mq.declare(Topology().queue(QUEUE))
+        await mq.send_many(QUEUE, orders(task.count))
+        meter.start()
+        async with mq.consume(QUEUE, Order, handlers[task.promises[0]], prefetch=task.prefetch):
+            await meter.over.wait()
     return meter.figures()
 
 
@@ -108,4 +140,4 @@ async def growth(task: Task) -> Figures:
 
 
 if __name__ == "__main__":
-    serve({job.__name__: job for job in (queue, engine, standing, growth)})
+    serve({job.__name__: job for job in (queue, engine, handling, standing, growth)})

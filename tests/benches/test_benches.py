@@ -280,6 +280,8 @@ def test_memory_runs_from_the_processes_to_the_file_which_tells_nothing_of_this_
         (memory.STANDING, "1,000 waiting"),
         (memory.STANDING, "100,000 waiting"),
         (memory.GROWTH, "acemq"),
+        *((memory.HANDLING, f"takes the {each}") for each in ("message", "payload")),
+        *((memory.HANDLING, f"depends on a {each}") for each in ("function", "generator")),
     }
     assert all(run.figures["messages"] == 300 for run in done if run.measure != memory.GROWTH)
     assert all(verdict.median is not None for verdict in results.verdicts)
