@@ -17,7 +17,7 @@ from pathlib import Path
 
 from opentelemetry import trace
 
-from acemq import Ack, JobContext, JobSnooze, current_job
+from acemq import Ack, Depends, JobContext, JobSnooze, current_job
 
 log = logging.getLogger("shop")
 kept = []
@@ -156,3 +156,15 @@ def prepare(name):
 
 def read_kept() -> list[str]:
     return kept
+
+
+async def get_ledger(job: JobContext):
+    rows = [os.getpid()]
+    yield rows
+    if "conflict" in rows:
+        raise OSError(f"the commit of {job.task} is refused")
+
+
+def book(entry: str, ledger: list = Depends(get_ledger)) -> int:
+    ledger.append(entry)
+    return ledger[0]

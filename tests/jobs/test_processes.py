@@ -453,3 +453,12 @@ async def test_jobs_that_spin_crash_and_leak_cost_a_thousand_good_jobs_nothing(t
     assert all("SIGSEGV" in job.last_error for job in records if job.task == "die")
     assert max(map(children.count, children)) <= 4
     assert not any(map(is_running, children))
+
+
+async def test_dependencies_are_called_in_the_child():
+    jobs = Jobs(MemoryJobStore())
+    book = in_child(jobs, child_tasks.book)
+    async with jobs, jobs.work("default"):
+        assert await result_of(book, "entry") != os.getpid()
+        failed = await ended(await book.enqueue("conflict"))
+    assert "the commit of book is refused (raised by the dependency 'get_ledger' in its clean-up)" in failed.last_error

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
 from contextlib import nullcontext, suppress
+from dataclasses import dataclass
 from datetime import timedelta
 from pathlib import Path
 from typing import Any
@@ -17,9 +18,11 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from acemq import (
     AceMQ,
     Ack,
+    App,
     ConfigurationError,
     DbIdempotencyStore,
     DbOutboxStore,
+    Depends,
     Handler,
     HandlerTypeError,
     Message,
@@ -27,6 +30,8 @@ from acemq import (
     Topology,
     UnitOfWork,
 )
+from acemq.stores.sql import with_savepoints
+from acemq.testing import MessageHarness
 from tests.services.databases import MariaDB
 from tests.stores.places import Sql
 from tests.waiting import until, until_async
@@ -444,3 +449,52 @@ async def test_a_claim_that_waited_in_vain_uses_no_attempt_where_the_server_then
             await until(lambda: consumer.counters.in_progress + consumer.counters.dead_lettered == 1)
             assert consumer.counters.in_progress == 1
     await engine.dispose()
+
+
+async def test_an_app_declares_a_unit_whose_dependencies_end_before_its_commit(tmp_path: Path) -> None:
+    engine = with_savepoints(create_async_engine(f"sqlite+aiosqlite:///{tmp_path}/shop.db"))
+    app, inbox, store = App(retry=RetryPolicy.none()), DbIdempotencyStore(engine), DbOutboxStore(engine)
+    app.declare(Topology().queue("orders").queue("invoices"))
+    outbox, ran = app.outbox(store, relay=False), []
+
+    async def get_audit(message: Message[int], unit: UnitOfWork) -> AsyncIterator[list[int]]:
+        yield ran
+        await unit.send("invoices", message.payload)
+        if message.payload == 13:
+            raise OSError("the audit has failed")
+
+    @app.consume("orders", int, concurrency=1)
+    @app.once(session=async_sessionmaker(engine), inbox=inbox, outbox=outbox)
+    async def book(order: int, unit: UnitOfWork, audit: list[int] = Depends(get_audit)) -> None:
+        """Books an order."""
+        audit.append(order)
+
+    await inbox.create()
+    await store.create()
+    async with MessageHarness(app) as h:
+        for order in (1, 1, 13):
+            await h.mq.send("orders", order, message_id=f"o-{order}")
+        await h.run_until_idle()
+        assert [each.payload for each in await h.dead_letters("orders", int)] == [13]
+    assert (ran, await store.pending_count()) == ([1, 13], 1)
+    await engine.dispose()
+
+    await book(7, None, ran)
+    assert (ran[-1], book.__doc__) == (7, "Books an order.")
+    with pytest.raises(HandlerTypeError, match="but the payload class is str"):
+        app.consume("texts", str)(book)
+
+
+async def test_a_unit_takes_the_payload_of_a_local_class(shop: Shop, mq: AceMQ) -> None:
+    @dataclass
+    class Order:
+        id: int
+
+    seen = []
+
+    async def book(order: Order, unit: UnitOfWork) -> None:
+        seen.append(order)
+
+    async with mq.consume("orders", Order, shop.once(book)):
+        await mq.send("orders", Order(1))
+        await until(lambda: seen == [Order(1)])

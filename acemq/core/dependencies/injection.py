@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from collections.abc import Callable, Container, Iterable, Sequence
+import logging
+from collections.abc import AsyncGenerator, Callable, Container, Generator, Iterable, Sequence
 from contextlib import closing
 from types import CoroutineType
 from typing import Any, TypeAlias
@@ -12,9 +13,14 @@ from typing import Any, TypeAlias
 from acemq.core.ack import Ack, Verdict
 from acemq.core.dependencies.loop_task import LoopTask
 from acemq.core.dependencies.overrides import OVERRIDES
-from acemq.core.dependencies.plan import DependencyCall, Plan
+from acemq.core.dependencies.plan import Arguments, DependencyCall, Plan
 from acemq.core.reasons import note_dependency
 from acemq.errors import AcemqError
+
+log = logging.getLogger("acemq")
+
+_END = object()
+_SECOND_YIELD = "the generator has a second `yield`; a dependency yields once"
 
 Succeeded: TypeAlias = Callable[[Any, object], bool]
 """Takes the first supplied value and the function's result. Raises if that result has come too late to count."""
@@ -57,49 +63,49 @@ class Injection:
         try:
             for each in plan.calls:
                 try:
-                    value = each.call(**{name: values[position] for name, position in each.arguments})
-                    if each.is_generator:
-                        manager = value
-                        if each.is_async_generator:
-                            value = await manager.__aenter__() if task is None else task.wait_for(manager.__aenter__())
-                        else:
-                            value = manager.__enter__()
-                        entered.append((each, manager))
-                    elif isinstance(value, CoroutineType):
-                        value = await value if task is None else task.wait_for(value)  # pyright: ignore[reportUnknownArgumentType, reportUnknownVariableType]
+                    value = each.call(**_named(each.arguments, values)) if each.arguments else each.call()
+                    if each.is_async_generator:
+                        first_step = anext(generator := value, _END)
+                        value = await first_step if task is None else task.wait_for(first_step)
+                    elif each.is_generator:
+                        value = next(generator := value, _END)
+                    else:
+                        generator = None
+                        if _is_coroutine(value):
+                            value = await value if task is None else task.wait_for(value)
+                    if value is _END:
+                        raise RuntimeError("the generator has ended without a `yield`")
                 except Exception as failure:
                     note_dependency(failure, each.name, "set-up")
                     raise
                 values.append(value)
-            result = call(*first, **{name: values[position] for name, position in plan.arguments})
-            if isinstance(result, CoroutineType) or inspect.isawaitable(result):
-                result = await result if task is None else task.wait_for(result)  # pyright: ignore[reportUnknownArgumentType, reportUnknownVariableType]
-            if entered and not succeeded(values[0], result):  # pyright: ignore[reportUnknownArgumentType]
-                shown = f"Ack.{result.verdict}()" if isinstance(result, Ack) else f"a {type(result).__name__}"  # pyright: ignore[reportUnknownArgumentType]
+                if generator is not None:
+                    entered.append((each, generator))
+            result = call(*first, **_named(plan.arguments, values))
+            if _is_coroutine(result) or _is_awaitable(result):
+                result = await result if task is None else task.wait_for(result)
+            if entered and not succeeded(values[0], result):
+                shown = f"Ack.{result.verdict}()" if isinstance(result, Ack) else f"a {type(result).__name__}"
                 error = refusal = AcemqError(f"the run has returned {shown}, so its work must not be committed")
         except BaseException as failure:
             error = failure
         try:
-            for each, manager in reversed(entered):
-                # A generator that swallows the error changes nothing: the work has not been done.
-                failed: Any = (None, None, None) if error is None else (type(error), error, error.__traceback__)
+            while entered:
+                each, generator = entered.pop()
                 try:
                     if not each.is_async_generator:
-                        manager.__exit__(*failed)
+                        _finish(generator, error)
                     elif task is None:
-                        await manager.__aexit__(*failed)
+                        await _finish_async(generator, error)
                     else:
-                        task.wait_for(manager.__aexit__(*failed))
+                        task.wait_for(_finish_async(generator, error))
                 except BaseException as failure:
-                    if isinstance(failure, Exception):
-                        note_dependency(failure, each.name, "clean-up")
-                    if error is None or isinstance(error, Exception):  # a cancellation is not replaced
-                        error = failure
-            if error is not refusal and error is not None:
+                    error = _prevailing(error, failure, each.name)
+            if error is not None and error is not refusal:
                 raise error
-            return result  # pyright: ignore[reportUnknownVariableType]
+            return result
         finally:
-            error = refusal = failed = None  # or an error would keep itself alive: its traceback has this frame
+            error = refusal = None  # or an error would keep itself alive: its traceback has this frame
 
     def run_in_thread(
         self,
@@ -121,3 +127,54 @@ class Injection:
 def is_success(result: object) -> bool:
     """Whether a function that may return data has done its work."""
     return result.verdict is Verdict.ACCEPT if isinstance(result, Ack) else not isinstance(result, BaseException)
+
+
+def _named(arguments: Arguments, values: list[Any]) -> dict[str, Any]:
+    named: dict[str, Any] = {}
+    for name, position in arguments:  # faster than a comprehension before Python 3.12
+        named[name] = values[position]
+    return named
+
+
+def _is_coroutine(value: object) -> bool:
+    return type(value) is CoroutineType
+
+
+def _is_awaitable(value: object) -> bool:
+    return value is not None and inspect.isawaitable(value)
+
+
+# A generator that swallows the error changes nothing, as the work has not been done. `contextlib` would also take
+# half of the time that a dependency may add to a message.
+
+
+def _finish(generator: Generator[object], error: BaseException | None) -> None:
+    try:
+        if (next(generator, _END) if error is None else generator.throw(error)) is _END:
+            return
+    except StopIteration:
+        return
+    generator.close()
+    raise RuntimeError(_SECOND_YIELD)
+
+
+async def _finish_async(generator: AsyncGenerator[object], error: BaseException | None) -> None:
+    try:
+        if await (anext(generator, _END) if error is None else generator.athrow(error)) is _END:
+            return
+    except StopAsyncIteration:
+        return
+    await generator.aclose()
+    raise RuntimeError(_SECOND_YIELD)
+
+
+def _prevailing(error: BaseException | None, raised: BaseException, dependency: str) -> BaseException:
+    """Return the error of a run after a clean-up has raised one. A cancellation is not replaced."""
+    if raised is error or not isinstance(raised, Exception):
+        return raised
+    if error is None or isinstance(error, Exception):
+        note_dependency(raised, dependency, "clean-up")
+        return raised
+    # Without its text, which may hold what `error_text` keeps out of logs.
+    log.warning("the clean-up of dependency %r has raised %s in a cancelled run", dependency, type(raised).__name__)
+    return error

@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import asynccontextmanager, contextmanager
+from functools import partial
 from typing import Any, NamedTuple, TypeAlias
 
 from acemq._util.annotations import Annotations, Unresolved, layers_of, names_class
@@ -27,7 +28,6 @@ class DependencyCall(NamedTuple):
     call: Callable[..., Any]
     arguments: Arguments
     is_generator: bool
-    """`call` returns a context manager for it."""
     is_async_generator: bool
 
 
@@ -109,9 +109,13 @@ def _call_of(call: Any, arguments: Arguments) -> DependencyCall:
     layers, name = tuple(layers_of(call)), callable_name(call)
     is_async = any(map(inspect.isasyncgenfunction, layers))
     is_generator = is_async or any(map(inspect.isgeneratorfunction, layers))
-    if is_generator and not any(getattr(each, "__code__", None) in _CONTEXT_MANAGERS for each in layers):
-        call = asynccontextmanager(call) if is_async else contextmanager(call)
+    if is_generator and any(getattr(each, "__code__", None) in _CONTEXT_MANAGERS for each in layers):
+        call = partial(_generator_in, call)
     return DependencyCall(name, call, arguments, is_generator, is_async)
+
+
+def _generator_in(context_manager: Callable[..., Any], /, **arguments: object) -> Any:
+    return context_manager(**arguments).gen
 
 
 def _unresolved(missing: Unresolved, parameter: inspect.Parameter, path: tuple[Any, ...]) -> Exception:
