@@ -91,6 +91,7 @@ class IdempotencyStatements:
             else f"DELETE FROM {t} WHERE message_id IN ({gone})"
         )
         self.longest_remaining = sql(f"SELECT MAX(expires_at) - {now} FROM {t} WHERE expires_at < {_NEVER_EXPIRES}")
+        self.become_writer = sql(f"DELETE FROM {t} WHERE 1 = 0")
         self.read_marker = sql(f"SELECT recorded_at - {now} FROM {t} WHERE message_id = :key")
         self.write_marker = sql(
             f"INSERT{' IGNORE' if kind == 'mysql' else ''} INTO {t} ({columns}) "

@@ -44,6 +44,9 @@ class LegacyClaims:
 
     def _remaining_milliseconds(self, connection: Connection, marker: str) -> int:
         """Return for how many milliseconds legacy claims can still matter."""
+        if self._statements.kind == "sqlite":
+            # After these reads, the claim's write would fail if another transaction had committed meanwhile.
+            connection.execute(self._statements.become_writer)
         noted: int | None = connection.execute(
             self._statements.read_marker, {"key": self._statements.key_parameter(connection, marker)}
         ).scalar()
