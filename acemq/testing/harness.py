@@ -16,7 +16,7 @@ from acemq._util.checks import check_kind
 from acemq._util.inspection import implements
 from acemq.app import App, Program, Run, program_of
 from acemq.core import headers as h
-from acemq.core.clock import MovableClock, check_duration
+from acemq.core.clock import Duration, MovableClock, check_duration
 from acemq.core.codec import BytesCodec, Codecs, Payload, Reader
 from acemq.core.connection import opening, runtime_of
 from acemq.core.connection.options import ConnectOptions
@@ -35,7 +35,8 @@ from acemq.mq import AceMQ
 from acemq.patterns.streams.reader import StreamConsumer
 from acemq.stores import OffsetStore, OutboxStore
 from acemq.testing.isolated_jobs import IsolatedJobs
-from acemq.testing.outboxes import may_relay, relays_of, wait_for_relays
+from acemq.testing.message_work import MessageWork
+from acemq.testing.outboxes import may_relay
 from acemq.testing.recording import Handling, HandlingRecorder, Log, LoopErrors, PublishRecorder, Sent
 from acemq.testing.streams import WithStreams, without_streams
 from acemq.testing.timeline import Timeline
@@ -53,9 +54,12 @@ class MessageHarness:
     Within the block, `app.lifespan()` joins the running `App`, so that a web application can be tested with it.
 
     With an `App` or `jobs`, every `Jobs` of the process has a memory store on this clock, unless a `JobsHarness` or a
-    running worker has it. Jobs run in the queues of `App.work`, and in all queues of `jobs`. The clock stands while a
-    job runs, for `patience` of real time at most. Outbox, idempotency and payload stores are not replaced.
-    So the `App` relays only outboxes in memory or in a temporary SQLite file, and those of `outbox`.
+    running worker has it. Jobs run in the queues of `App.work`, and in all queues of `jobs`. Outbox, idempotency and
+    payload stores are not replaced. So the `App` relays only outboxes in memory or in a temporary SQLite file, and
+    those of `outbox`.
+
+    The clock stands while a handler, step, job or relay waits for anything but the clock, such as its database. It
+    stands for `patience` of real time at most, and then moves on, so that a time limit can end the run.
 
     If the `App` declares a stream, or with a profile of RabbitMQ, streams are lists in memory that remove nothing.
     The readers of the `App` ignore their `offsets`, as those belong to the real streams.
@@ -74,7 +78,7 @@ class MessageHarness:
         outbox: OutboxStore | Sequence[OutboxStore] = (),
         profile: Profile = Profile.FULL,
         at: datetime = datetime(2027, 1, 1, tzinfo=UTC),
-        patience: timedelta = timedelta(seconds=10),
+        patience: Duration = timedelta(seconds=10),
         **options: Unpack[ConnectOptions],
     ) -> None:
         if "clock" in options:
@@ -91,7 +95,7 @@ class MessageHarness:
             raise ConfigurationError(f"outbox= must be an outbox store, not {type(others[0]).__name__}")
         self.clock = MovableClock(at)
         self.broker = MemoryBroker(clock=self.clock, profile=profile)
-        self._log = Log()
+        self._log = Log(self.clock)
         self._program = None if app is None else program_of(app)
         self._patience = check_span("patience", patience)
         self._jobs = IsolatedJobs(self.clock, self._program, more, self._patience)
@@ -116,6 +120,7 @@ class MessageHarness:
             OutboxStore: partial(may_relay, outboxes),
         }
         self._log.consumers = self._runtime.consumers
+        self._work = MessageWork(self._runtime, self._log, self._patience)
         self._errors = LoopErrors(self._log)
         self._was_entered = False
 
@@ -124,6 +129,7 @@ class MessageHarness:
             raise ClosedError("a MessageHarness can be entered once; make a new one for each test")
         self._was_entered = True
         async with AsyncExitStack() as stack:
+            stack.enter_context(self._work.on_its_clock())
             if self._has_jobs:
                 await stack.enter_async_context(self._jobs.isolating())
             if self._program is None:
@@ -173,23 +179,20 @@ class MessageHarness:
         except Exception as error:
             self._log.failed(f"the App has ended, because {run.why_failed}", error)
 
-    async def advance(self, by: timedelta) -> None:
+    async def advance(self, by: Duration) -> None:
         """Move the clock forward. Retries, delays, expiries, jobs and occurrences happen in order, each at its time."""
-        await (self._timeline() if self._jobs.workers else self.clock).advance(by)
+        await self._timeline().advance(by)
 
-    async def run_until_idle(self, bound: timedelta = timedelta(seconds=10)) -> None:
-        """Move the clock, by `bound` at most, until all messages are settled and no job is due within it.
+    async def run_until_idle(self, bound: Duration = timedelta(seconds=10)) -> None:
+        """Move the clock, by `bound` at most, until all messages are settled, and no job or record is due within it.
 
-        Jobs that are due later stay in the store. Dead-lettered and parked messages do not count. Raises
-        `AssertionError` with the open messages. The clock stands while a `def` handler runs or a relay publishes, for
-        `patience` at most.
+        Jobs and delayed outbox records that are due later stay in their stores. Dead-lettered and parked messages do
+        not count. Raises `AssertionError` with the open messages.
         """
         timeline, began = self._timeline(), self.clock.now()
-        check_duration("bound", bound, zero=True)
-        for relay in relays_of(self._runtime):
-            relay.wake()  # the notice of a commit may still be on its way
-        await self._settle(timeline)
-        while (open := self._open()) or (timeline.has_job_until(began + bound) and await self._jobs.has_unfinished()):
+        bound = check_duration("bound", bound, zero=True)
+        await timeline.settle()
+        while (open := self._open()) or await self._has_work_until(timeline, began + bound):
             ahead, passed = timeline.ahead(), self.clock.now() - began
             if ahead is None or passed + ahead > bound + timedelta.resolution:
                 if not open:
@@ -200,14 +203,12 @@ class MessageHarness:
                     text += f". The next timer is due within {due}; to reach it, pass a longer bound"
                 raise AssertionError(text)
             await self.clock.advance(ahead)
-            await self._settle(timeline)
-
-    async def _settle(self, timeline: Timeline) -> None:
-        await timeline.settle()
-        while await self._log.wait_for_threads(self._patience) or await wait_for_relays(self._runtime, self._patience):
             await timeline.settle()
 
-    async def run(self, handle: JobHandle, bound: timedelta = timedelta(days=7)) -> JobRecord:
+    async def _has_work_until(self, timeline: Timeline, end: datetime) -> bool:
+        return self._work.has_record_until(end) or (timeline.has_job_until(end) and await self._jobs.has_unfinished())
+
+    async def run(self, handle: JobHandle, bound: Duration = timedelta(days=7)) -> JobRecord:
         """Move the clock, by `bound` at most, until this job has succeeded or is dead. Return it.
 
         Raises `AssertionError` with the reason why it has not ended.

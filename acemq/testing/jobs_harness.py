@@ -9,7 +9,7 @@ from typing import Any, Self
 from weakref import WeakSet
 
 from acemq._util.checks import check_kind
-from acemq.core.clock import MovableClock
+from acemq.core.clock import Duration, MovableClock
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.jobs import ConfiguredTask, JobHandle, Jobs
 from acemq.jobs.admin.readers import JobReader
@@ -34,8 +34,8 @@ class JobsHarness:
     during `advance`, `run` and `run_until_idle`. Afterwards `jobs` has its own store again.
 
     `clock` replaces `at`, to share the clock of a `MessageHarness`. `store` replaces the memory store, for `enqueue_in`
-    and `finish_in`; give it the same `clock`. The clock stands while a handler runs, for `patience` of real time at
-    most. Then it moves on, so that the handler's `timeout` can end it.
+    and `finish_in`; give it the same `clock`. The clock stands while a handler waits for anything but the clock,
+    for `patience` of real time at most. Then it moves on, so that the handler's `timeout` can end it.
     """
 
     def __init__(
@@ -45,7 +45,7 @@ class JobsHarness:
         at: datetime = datetime(2027, 1, 1, tzinfo=UTC),
         clock: MovableClock | None = None,
         store: JobStore | None = None,
-        patience: timedelta = timedelta(seconds=10),
+        patience: Duration = timedelta(seconds=10),
     ) -> None:
         check_kind("jobs", jobs, Jobs)
         self.clock = MovableClock(at) if clock is None else clock
@@ -77,18 +77,18 @@ class JobsHarness:
         self._worker = None
         await self._exit.aclose()
 
-    async def advance(self, by: timedelta) -> None:
+    async def advance(self, by: Duration) -> None:
         """Move the clock forward. Jobs, retries and occurrences on the way run in order, each at its own time."""
         await (await self._timeline()).advance(by)
 
-    async def run_until_idle(self, bound: timedelta = timedelta(seconds=10)) -> None:
+    async def run_until_idle(self, bound: Duration = timedelta(seconds=10)) -> None:
         """Run jobs, and move the clock by `bound` at most, until each job has succeeded or is dead.
 
         Raises `AssertionError` with the unfinished jobs.
         """
         await (await self._timeline()).finish(lambda: unfinished_jobs(self._runtime), bound)
 
-    async def run(self, handle: JobHandle, bound: timedelta = timedelta(days=7)) -> JobRecord:
+    async def run(self, handle: JobHandle, bound: Duration = timedelta(days=7)) -> JobRecord:
         """Run jobs, and move the clock by `bound` at most, until this job has succeeded or is dead. Return it.
 
         Raises `AssertionError` with the reason why it has not ended.

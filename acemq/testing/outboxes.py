@@ -1,18 +1,19 @@
-"""Outboxes in a `MessageHarness`: which ones its `App` may publish from, and the wait for their relays."""
+"""Outboxes in a `MessageHarness`: which ones its `App` may publish from, and when their relays fetch."""
 
 from __future__ import annotations
 
-import asyncio
 import logging
 import tempfile
 from collections.abc import Sequence
-from datetime import timedelta
+from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from acemq._util.inspection import implements
+from acemq.core.clock import Clock
 from acemq.core.connection import Runtime
 from acemq.patterns.relay import OutboxRelay
-from acemq.stores import OutboxStore
+from acemq.stores import OutboxBatch, OutboxDelaying, OutboxStore
 from acemq.stores.memory.outbox import MemoryOutboxStore
 
 if TYPE_CHECKING:
@@ -32,21 +33,47 @@ def may_relay(named: Sequence[OutboxStore], store: object) -> bool:
     return False
 
 
-def relays_of(runtime: Runtime) -> list[OutboxRelay]:
-    return [each for each in runtime.attached if isinstance(each, OutboxRelay)]
+class PacedRelays:
+    """The relays of a connection. A day of the clock must not cost 86,400 fetches from a real database."""
+
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
+        self._paces: dict[OutboxRelay, _Pace] = {}
+
+    def _open(self) -> list[OutboxRelay]:
+        return [each for each in self._runtime.attached if isinstance(each, OutboxRelay)]
+
+    def wake(self) -> None:
+        """Let each fetch now. The notice of a commit may still be on its way, and not every store gives one."""
+        self._paces = {relay: _Pace(self._runtime.clock) for relay in self._open()}
+        for relay, pace in self._paces.items():
+            relay._set_pace(pace)  # pyright: ignore[reportPrivateUsage]
+            relay.wake()
+
+    def busy(self) -> list[OutboxRelay]:
+        return [relay for relay in self._open() if relay.is_busy]
+
+    def has_record_until(self, end: datetime) -> bool:
+        """Whether a relay waits for a delayed record that is due by `end`."""
+        return any(pace.due is not None and pace.due <= end for pace in self._paces.values())
 
 
-async def wait_for_relays(runtime: Runtime, patience: timedelta) -> bool:
-    """Wait in real time until no relay is busy. `False`: none was, or one still is after `patience`."""
-    has_waited = False
-    try:
-        async with asyncio.timeout(patience.total_seconds()):
-            while any(relay.is_busy for relay in relays_of(runtime)):
-                has_waited = True
-                await asyncio.sleep(0.001)
-    except TimeoutError:
-        return False
-    return has_waited
+class _Pace:
+    """Doubles the wait of a relay after each empty batch, and ends it when a delayed record is due."""
+
+    def __init__(self, clock: Clock) -> None:
+        self._clock, self._pause = clock, 0.0
+        self.due: datetime | None = None
+
+    async def __call__(self, store: OutboxStore, interval: float, batch: OutboxBatch) -> float:
+        self._pause = interval if batch.records else max(2 * self._pause, interval)
+        self.due = None
+        if implements(store, OutboxDelaying):
+            try:
+                self.due = await store.next_due()
+            except Exception:  # the next fetch reports a store that fails
+                return interval
+        return self._pause if self.due is None else min(self._pause, (self.due - self._clock.now()).total_seconds())
 
 
 def _location_of(store: object) -> TableLocation | None:

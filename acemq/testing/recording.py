@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from datetime import timedelta
 from typing import Any, Generic, TypeVar
 
+from acemq.core.clock import Clock
 from acemq.core.consuming.any_consumer import AnyConsumer
 from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.interceptors import ConsumeInterceptor
@@ -16,8 +17,11 @@ from acemq.core.message import Message, SettlementResult
 from acemq.core.publishing.draft import Draft
 from acemq.core.publishing.interceptors import PublishInterceptor
 from acemq.core.publishing.producer import Receipt
+from acemq.core.transport import Delivery
 
 T_co = TypeVar("T_co", covariant=True)
+
+MAX_REPEATS_PER_INSTANT = 100
 
 
 @dataclass(frozen=True)
@@ -45,7 +49,7 @@ class Log:
     consumers: Iterable[AnyConsumer] = ()
     """The open consumers."""
 
-    def __init__(self) -> None:
+    def __init__(self, clock: Clock) -> None:
         self.sent: list[Sent[Any]] = []
         self.handled: list[Handling[Any]] = []
         self.running: dict[Message[Any], None] = {}
@@ -53,9 +57,11 @@ class Log:
         """Errors of tasks, by their description."""
         self.handlers: dict[str, list[str]] = {}
         """Names of handlers, by queue, as they were when a message arrived."""
-        self._in_threads: set[Message[Any]] = set()
-        """Messages of running plain functions that have not used up the patience."""
-        self._thread_ended = asyncio.Event()
+        self.progress = 0
+        """Grows when an attempt is settled."""
+        self._clock, self._instant = clock, clock.monotonic()
+        self._repeats = Counter[tuple[str, str | None]]()
+        """Attempts without an acknowledgement at this instant, by queue and message id."""
 
     def name(self, message: Message[Any]) -> str:
         return f"handler {' or '.join(self.handlers[message.queue])} of {message.queue!r}"
@@ -68,26 +74,23 @@ class Log:
         self.running[message] = None
         here = [each for each in self.consumers if isinstance(each, Consumer) and message.queue in each.queues]
         self.handlers[message.queue] = list(dict.fromkeys(consumer.handler for consumer in here))
-        if not all(consumer._call.is_async for consumer in here):  # pyright: ignore[reportPrivateUsage]
-            self._in_threads.add(message)
 
-    async def wait_for_threads(self, patience: timedelta) -> bool:
-        """Wait in real time until a handler in a thread has ended. `False`: none runs."""
-        if not self._in_threads:
-            return False
-        self._thread_ended.clear()
-        try:
-            async with asyncio.timeout(patience.total_seconds()):
-                await self._thread_ended.wait()
-        except TimeoutError:
-            self._in_threads.clear()
-        return True
+    def settled(self, message: Message[Any], handled: SettlementResult) -> None:
+        self.ended(message)
+        self.handled.append(Handling(message, handled))
+        self.progress += not self.is_looping(message.delivery)
+        if handled.outcome != "acked":
+            self._repeats[message.delivery.queue, message.delivery.message_id] += 1
+
+    def is_looping(self, delivery: Delivery) -> bool:
+        """Whether a message comes back again and again without a delay. It may go on until the clock moves."""
+        if self._instant != (now := self._clock.monotonic()):
+            self._instant = now
+            self._repeats.clear()
+        return self._repeats[delivery.queue, delivery.message_id] >= MAX_REPEATS_PER_INSTANT
 
     def ended(self, message: Message[Any], error: BaseException | None = None) -> None:
         self.running.pop(message, None)
-        if message in self._in_threads:
-            self._in_threads.remove(message)
-            self._thread_ended.set()
         # For the consumer it is a failed attempt. In a test it is more: `pytest.fail()` raises a BaseException.
         if error is not None and not isinstance(error, (Exception, asyncio.CancelledError)):
             self.failed(f"{self.name(message)} failed with {message!r}", error)
@@ -118,8 +121,7 @@ class HandlingRecorder(ConsumeInterceptor):
         self._log.ended(message, error)
 
     def when_settled(self, message: Message[Any], handled: SettlementResult, /) -> None:
-        self._log.ended(message)
-        self._log.handled.append(Handling(message, handled))
+        self._log.settled(message, handled)
 
 
 class LoopErrors:

@@ -5,20 +5,22 @@ from __future__ import annotations
 import asyncio
 import itertools
 import os
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 from datetime import datetime, timedelta
 
 from msgspec.structs import replace
 
-from acemq.jobs.context import CancelReason, Middleware
+from acemq.core.clock import waits_for_clock
+from acemq.jobs.context import Middleware
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.stores.memory import MemoryJobStore
-from acemq.jobs.values import FencedId, Fetched, JobRecord, WorkerRecord
+from acemq.jobs.values import Fetched, JobRecord, WorkerRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.threads import HandlerThreads
 from acemq.jobs.worker.worker import worker_parts
+from acemq.testing.patience import Patience
 
 MAX_RUNS_PER_INSTANT = 100_000
 NEVER = timedelta(days=3_650)
@@ -59,7 +61,7 @@ class SteppedWorker:
         self.runtime, self.clock, self.queues = runtime, runtime.clock, queues
         self.progress = 0
         """Grows when jobs start or end."""
-        self._patience, self._fetching = patience.total_seconds(), asyncio.Lock()
+        self._patience, self._fetching = Patience(patience, self._busy), asyncio.Lock()
         self._record = WorkerRecord(
             id=_free_id(), node=schedules.node, host="harness", pid=os.getpid(), version="", queues=(), tasks=(),
             concurrency=concurrency, in_flight=0, started_at=runtime.clock.now(),
@@ -68,8 +70,6 @@ class SteppedWorker:
         self._context.threads = threads or self._context.threads
         self._runs, self._heartbeats, self._fetcher, self._ticker = worker_parts(self._context, schedules)
         self._runs.concurrency = concurrency
-        self._slow: set[tuple[FencedId, CancelReason | None]] = set()
-        """Runs that have used up the patience. A cancelled one gets it once more, to clean up."""
         self._context.life = asyncio.create_task(self._runs.settler.run(), name="acemq harness records ends")
 
     @staticmethod
@@ -95,7 +95,7 @@ class SteppedWorker:
                     f"{MAX_RUNS_PER_INSTANT:,} jobs have run while the clock stood, the last of task "
                     f"{found.jobs[-1].task!r}; give a delay to a job that repeats itself"
                 )
-            if self._slow:
+            if self._patience.exhausted:
                 await self._heartbeats.send()  # stores their progress, and brings cancel requests
             if not (await self.wait_for_runs() or found.jobs or found.contended or await self._serve_new_queues()):
                 return self._next_due(found)
@@ -161,28 +161,38 @@ class SteppedWorker:
         return bool(self._runs.leased)
 
     async def wait_for_runs(self) -> bool:
-        """Wait in real time until the handlers have ended, and their ends are stored. `False`: there were none."""
-        runs = self._runs
-        if not self._is_busy():
+        """Wait in real time until no handler is busy, and their ends are stored. `False`: that was so already."""
+        changed = self._runs.changed
+        if not (self._patience.is_needed or self._has_ends_to_store):
             return False
         await asyncio.sleep(0)  # most runs end within one turn of the event loop, and need no timer
-        while self._is_busy():
-            runs.changed.clear()
-            try:
-                async with asyncio.timeout(self._patience):
-                    await runs.changed.wait()
-            except TimeoutError:
-                self._check_settler()
-                self._slow.update((run.job.job, run.cancelled) for run in runs.unfinished())
+        while await self._patience.wait(changed) or await self._wait_for_store():
+            pass
         self.progress += 1
         return True
 
-    def _is_busy(self) -> bool:
-        return any(
-            (run.is_over and not run.is_finishing) or (not run.is_over and (job, run.cancelled) not in self._slow)
+    def _busy(self) -> dict[Hashable, str]:
+        """A run that is cancelled gets the patience once more, to clean up."""
+        return {
+            (job, run.cancelled): f"job {job.id} of {run.job.task!r}"
             for job, run in self._runs.leased.items()
-            if not run.is_pausing or run.cancelled is not None
-        )
+            if not (run.is_over or waits_for_clock(run._task))  # pyright: ignore[reportPrivateUsage]
+        }
+
+    @property
+    def _has_ends_to_store(self) -> bool:
+        return any(run.is_over and not run.is_finishing for run in self._runs.leased.values())
+
+    async def _wait_for_store(self) -> bool:
+        if not self._has_ends_to_store:
+            return False
+        self._runs.changed.clear()
+        try:
+            async with asyncio.timeout(self._patience.seconds):
+                await self._runs.changed.wait()
+        except TimeoutError:
+            self._check_settler()
+        return True
 
     def _check_settler(self) -> None:
         if self._context.life.done():

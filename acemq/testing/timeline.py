@@ -3,23 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 
 from acemq._util.checks import check_kind
-from acemq.core.clock import MovableClock
+from acemq.core.clock import Duration, MovableClock, check_duration
 from acemq.jobs import JobHandle
 from acemq.jobs.limits import check_span
 from acemq.jobs.values import JobRecord
 from acemq.testing import stepped_worker
+from acemq.testing.message_work import MessageWork
 from acemq.testing.stepped_worker import SteppedWorker
 
 
 class Timeline:
-    """A clock, and the workers whose jobs run on it. Messages need only the timers of the clock."""
+    """A clock, and the jobs and messages that run on it."""
 
     def __init__(self, clock: MovableClock, workers: Sequence[SteppedWorker]) -> None:
-        self._clock, self._workers = clock, workers
+        self._clock, self._workers, self._messages = clock, workers, MessageWork.on(clock)
         self._job_due: datetime | None = None
+        self._relays_woken_at: int | None = None
+        """The progress when the relays were last woken. Whatever has run since may have committed records."""
 
     async def settle(self) -> None:
         """Do all work of this instant. A job may publish a message, whose handler enqueues the next job."""
@@ -28,11 +31,25 @@ class Timeline:
             before = self._progress()
             await self._clock.advance(timedelta())
             due = [(await each.run_due(), each.clock) for each in self._workers]
-            if self._progress() == before:
+            if not await self._wait_for_messages() and self._progress() == before and not self._wake_relays():
                 self._job_due = min((at for at, clock in due if at and clock is self._clock), default=None)
                 return
             if self._progress() - first > 2 * stepped_worker.MAX_RUNS_PER_INSTANT:
                 raise AssertionError("messages and jobs cause each other while the clock stands; give one a delay")
+
+    async def _wait_for_messages(self) -> bool:
+        if self._messages and self._workers:
+            await self._clock.rest()  # a handler may have ended during a call of a job store
+        return any([await each.wait() for each in self._messages])
+
+    def _wake_relays(self) -> bool:
+        """Return whether it was necessary."""
+        if not self._messages or self._relays_woken_at == self._progress():
+            return False
+        self._relays_woken_at = self._progress()
+        for each in self._messages:
+            each.wake_relays()
+        return True
 
     def ahead(self) -> timedelta | None:
         """Return the time to the next instant at which something can happen, as of the last `settle`."""
@@ -46,21 +63,28 @@ class Timeline:
         """Whether a job runs, or is due by `end`, as of the last `settle`."""
         return any(each.has_runs for each in self._workers) or (self._job_due is not None and self._job_due <= end)
 
-    async def advance(self, by: timedelta) -> None:
-        end = self._clock.now() + check_span("by", by, zero=True)
+    async def advance(self, by: Duration) -> None:
+        by = (check_span if self._workers else check_duration)("by", by, zero=True)
+        if by > datetime.max.replace(tzinfo=UTC) - self._clock.now():
+            await self._clock.advance(by)  # which refuses it
+        end = self._clock.now() + by
         await self.settle()
         while await self._step(end):
             pass
+        if self._clock.next() == timedelta.resolution:  # due at the end, and missed by the rounding of the steps
+            await self._clock.advance_to_next()
+            await self.settle()
 
-    async def finish(self, unfinished: Callable[[], Awaitable[Sequence[JobRecord]]], bound: timedelta) -> None:
+    async def finish(self, unfinished: Callable[[], Awaitable[Sequence[JobRecord]]], bound: Duration) -> None:
         """Advance until no job is `unfinished`. Raises `AssertionError` with those that are left after `bound`."""
-        end = self._clock.now() + check_span("bound", bound, zero=True)
+        bound = check_span("bound", bound, zero=True)
+        end = self._clock.now() + bound
         await self.settle()
         while left := await unfinished():
             if not await self._step(end):
                 raise AssertionError(f"unfinished after bound={bound}: {'; '.join(map(describe, left))}")
 
-    async def run(self, handle: JobHandle, bound: timedelta) -> JobRecord:
+    async def run(self, handle: JobHandle, bound: Duration) -> JobRecord:
         """Advance until this job has ended, and return it."""
 
         async def read() -> JobRecord:
@@ -84,7 +108,7 @@ class Timeline:
         return True
 
     def _progress(self) -> int:
-        return sum(each.progress for each in self._workers)
+        return sum(each.progress for each in (*self._workers, *self._messages))
 
 
 def describe(job: JobRecord) -> str:

@@ -1,7 +1,5 @@
 """Tests without a server: `pytest`."""
 
-import asyncio
-
 from httpx import ASGITransport, AsyncClient
 
 from acemq.testing import MessageHarness, message
@@ -16,10 +14,9 @@ def client() -> AsyncClient:
 
 
 async def test_a_placed_order_is_shipped() -> None:
-    async with MessageHarness(app) as h, client() as shop, asyncio.timeout(10):
+    async with MessageHarness(app) as h, client() as shop:
         placed = await shop.post("/orders", json={"item": "lamp"})
-        while not h.handled(OrderPlaced):  # the database takes real time
-            await asyncio.sleep(0.01)
+        await h.run_until_idle()
         order = await shop.get(f"/orders/{placed.json()['id']}")
         assert order.json()["shipped_at"] is not None
 

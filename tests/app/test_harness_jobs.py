@@ -383,7 +383,7 @@ async def test_messages_and_jobs_that_cause_each_other_for_ever_fail_the_test(ur
             await h.run_until_idle()
 
 
-@pytest.mark.parametrize("options", [{"jobs": "shop.jobs:jobs"}, {"jobs": [None]}, {"patience": 3}])
+@pytest.mark.parametrize("options", [{"jobs": "shop.jobs:jobs"}, {"jobs": [None]}, {"patience": "3"}])
 def test_wrong_options_are_refused(options):
     with pytest.raises(ConfigurationError, match=next(iter(options))):
         MessageHarness(**options)

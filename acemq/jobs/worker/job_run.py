@@ -85,7 +85,6 @@ class JobRun:
     cancelled: CancelReason | None = None
     is_cancel_requested = False
     """A saga was cancelled, or another job has done its work. Its run goes on, as it must undo the steps."""
-    is_pausing = False
     error: BaseException | None = None
     claim: JobClaim | None = None
     completed: CompletedKey | None = None
@@ -357,12 +356,7 @@ class JobRun:
 
     async def pause(self, delay: timedelta) -> None:
         """Wait for the worker's clock. A test harness then moves that at once."""
-        self.is_pausing = True
-        self._worker.runs_changed.set()
-        try:
-            await sleep(self._worker.clock, delay.total_seconds())
-        finally:
-            self.is_pausing = False
+        await sleep(self._worker.clock, delay.total_seconds())
 
     def report_progress(self, progress: Progress) -> None:
         if not self.is_over:
