@@ -148,7 +148,8 @@ def _name_of(kind: type) -> str:
 
 
 def _subclasses_of(base: type) -> list[type]:
-    return [each for kind in type.__subclasses__(base) for each in (kind, *_subclasses_of(kind))]
+    direct: list[type] = type.__subclasses__(base)
+    return [each for kind in direct for each in (kind, *_subclasses_of(kind))]
 
 
 def result_type(function: Callable[..., object], *classes: type) -> Any:

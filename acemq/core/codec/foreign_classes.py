@@ -65,7 +65,7 @@ def unreadable_in(into: Any) -> type | None:
 @lru_cache(MAX_CACHED_CLASSES)
 def _unreadable_in(into: Any) -> type | None:
     for each in _types_in(into, needed=True):
-        kind: Any = getattr(each, "cls", None)
+        kind: type | None = getattr(each, "cls", None)
         if is_pydantic(kind) or kind is object or isinstance(kind, StandIn):
             continue
         if isinstance(each, inspect.CustomType) or (is_row(kind) and _has_mapped_fields(each)):

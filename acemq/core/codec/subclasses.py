@@ -28,7 +28,8 @@ def check_not_subclass(payload: object, into: Any, codec: AnyCodec | Codecs) -> 
 
     It is for senders that know the class `into` of their consumers. A payload of any other class passes.
     """
-    if payload.__class__ is into and not _record_fields(into):
+    kind: Any = payload.__class__
+    if kind is into and not _record_fields(kind):
         return
     if isinstance(into, PayloadType):
         into = into.into
