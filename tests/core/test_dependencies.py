@@ -148,7 +148,7 @@ async def test_a_dependency_is_called_once_in_a_run_and_can_have_dependencies(ki
         order: str,
         session: Annotated[Decimal, fastapi.Depends(get_session)],
         repository: Annotated[Repository, fastapi.Depends()],
-        own: list[str] = fastapi.Depends(get_session, use_cache=False),  # noqa: B008
+        own: list[str] = fastapi.Depends(get_session, use_cache=False),
     ) -> None:
         assert repository.session is session is not own
         assert isinstance(repository.subject, subject)

@@ -170,7 +170,7 @@ async def test_a_failure_stops_its_partition_and_nothing_else_until_it_is_resume
         ledger.resume(partition)
         await until(book.has(20, *KEYS))
         assert not ledger.halted_partitions
-    assert book.attempts == {1}
+    assert book.attempts == {1, 2, 3}
     counters = ledger.counters
     assert (counters.sent, counters.handled, counters.retried) == (60, 60, 2)
     assert (counters.halted, counters.resumed, counters.skipped) == (1, 1, 0)
@@ -197,7 +197,7 @@ async def test_retry_in_place_tries_for_ever_and_nothing_passes(
         await ledger.send_many(entries(10, "a"))
         await until(book.has(10, "a"))
     assert book.tried["a"] == [1, 2, 3, 4, *[5] * 8, 6, 7, 8, 9, 10]
-    assert book.attempts == {1}
+    assert book.attempts == set(range(1, 9))
     await remove(mq, ledger)
 
 
