@@ -30,7 +30,7 @@ async def results(jobs: Jobs, session: AsyncSession, plain_session: Session) -> 
     assert_type(awaited.handle("id"), JobHandle[float])
     assert_type(plain.handle("id"), JobHandle[str])
 
-    jobs.task("c", keep_result=True)  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
+    jobs.task("c", keep_result="1h")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     jobs.task("d", rate="10/m")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     Rate(1, per="60")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
 
