@@ -139,8 +139,10 @@ class Run:
         self._deadline_of_handlers.within(of_handlers)
         self._deadline_of_tasks.within(of_handlers)
         self._runtime.limit_stops(limit)
-        for each in (*self._consumers, *self._all_workers):
-            each.within(of_handlers)
+        for consumer in self._consumers:
+            consumer.within(of_handlers)
+        for worker in self._all_workers:
+            worker.within(of_handlers)
 
     @property
     def _all_workers(self) -> set[AttachedWorker]:

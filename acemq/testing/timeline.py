@@ -108,7 +108,7 @@ class Timeline:
         return True
 
     def _progress(self) -> int:
-        return sum(each.progress for each in (*self._workers, *self._messages))
+        return sum(each.progress for each in self._workers) + sum(each.progress for each in self._messages)
 
 
 def describe(job: JobRecord) -> str:
