@@ -1,69 +1,103 @@
-"""The way of a payment: outbox, queue, pipeline, ledger, and a job for its receipt. Each part may run twice."""
-
 import os
-from dataclasses import dataclass
+from collections.abc import AsyncIterator
+from typing import Annotated
 
+from fastapi import Depends, FastAPI
+from pydantic import BaseModel
 from sqlalchemy import func, select, update
+from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
+from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
-from acemq import AceMQ, Ack, App, Message, Topology
-from acemq.jobs import Jobs
-from examples.payments.database import Booking, engine, job_store, outbox, sessions
-
-RECEIVED = "received"
-"""The queue of payments that the web service has stored."""
-MAX_CENTS = 1_000_000
+import acemq
 
 
-@dataclass
-class Entry:
+class Payment(BaseModel):
     id: str
     account: str
     cents: int
 
 
-app = App(os.environ.get("ACEMQ_URL", "sqlite:///broker.db"), name="payments")
-app.declare(Topology().queue(RECEIVED, dead_letter=True))
-app.relay(outbox)
-ledger = app.ordered("ledger", Entry).partitions(2).keyed_by(lambda entry: entry.account)
-jobs = Jobs(job_store)
-app.work(jobs, "default")
+class Base(DeclarativeBase): ...
 
 
-async def screen(entry: Entry) -> Entry | Ack:
-    return entry if entry.cents <= MAX_CENTS else Ack.reject("the amount is over the limit")
+class Booking(Base):
+    __tablename__ = "bookings"
+    id: Mapped[str] = mapped_column(primary_key=True)
+    account: Mapped[str] = mapped_column(index=True)
+    cents: Mapped[int]
+    balance: Mapped[int | None]  # None until it is booked
+    risk: Mapped[str | None]
+    notice: Mapped[str | None]
 
 
-async def post(entry: Entry) -> None:
-    await ledger.send(entry)
+url = os.environ.get("DATABASE_URL", "sqlite+aiosqlite:///payments.db")
+engine = acemq.with_savepoints(create_async_engine(url))
+sessions = async_sessionmaker(engine)
+records, inbox, job_store = acemq.DbOutboxStore(engine), acemq.DbIdempotencyStore(engine), acemq.DbJobStore(engine)
+
+app = acemq.App(os.environ.get("ACEMQ_URL", "sqlite:///broker.db"), name="payments")
+app.declare(acemq.Topology().queue("reminders"))
+app.work(jobs := acemq.Jobs(job_store), "default")
+outbox = app.outbox(records)
+ledger = app.ordered("ledger", Payment).partitions(8).keyed_by(lambda payment: payment.account)
+web = FastAPI(lifespan=app.lifespan)
 
 
-clearing = app.pipeline("clearing", Entry).step("screen", screen).step("post", post)
-
-
-@app.consume(RECEIVED, Entry)
-async def clear(message: Message[Entry]) -> None:
-    await clearing.send(message.payload)
-
-
-@ledger.consume()
-async def book(message: Message[Entry]) -> None:
-    # The entries of an account come one at a time, so its balance needs no lock.
-    entry = message.payload
-    booked = select(func.sum(Booking.cents)).where(Booking.account == entry.account, Booking.balance.is_not(None))
+async def get_session() -> AsyncIterator[AsyncSession]:
     async with sessions.begin() as session:
-        booking = await session.get(Booking, entry.id) or Booking(id=entry.id, account=entry.account, cents=entry.cents)
-        if booking.balance is None:
-            booking.balance = (await session.scalar(booked) or 0) + entry.cents
-            session.add(booking)
-    await send_receipt.enqueue(entry.id)
+        yield session
 
 
-@jobs.task(name="send-receipt")
-async def send_receipt(booking: str) -> None:
-    async with sessions.begin() as session:  # stands for an e-mail
-        await session.execute(update(Booking).where(Booking.id == booking).values(has_receipt=True))
+Session = Annotated[AsyncSession, Depends(get_session, scope="function")]  # commits before the response
 
 
-@app.on_stop
-async def disconnect(mq: AceMQ) -> None:
+@web.post("/payments", status_code=202)
+async def pay(payment: Payment, session: Session) -> None:
+    session.add(Booking(**payment.model_dump()))
+    await outbox.bind(session).send(ledger, payment)
+    await outbox.bind(session).send(review, payment)
+    await outbox.bind(session).send("reminders", payment, delay=3600)
+
+
+@ledger.consume()  # one payment of an account at a time, so its balance needs no lock
+@app.once(session=sessions, inbox=inbox)
+async def book(payment: Payment, unit: acemq.UnitOfWork) -> acemq.Ack | None:
+    booked = select(func.sum(Booking.cents)).where(Booking.account == payment.account, Booking.balance.is_not(None))
+    balance = (await unit.session.scalar(booked) or 0) + payment.cents
+    if balance < 0:
+        return acemq.Ack.reject("the account has too little money")
+    (await unit.session.get_one(Booking, payment.id)).balance = balance
+    await notify.enqueue_in(unit.session, payment.id, "booked")
+    return None
+
+
+def rate(payment: Payment) -> tuple[str, str]:
+    return payment.id, "high" if abs(payment.cents) > 1_000_000 else "low"
+
+
+async def record(rating: tuple[str, str], session: Session) -> None:
+    await session.execute(update(Booking).filter_by(id=rating[0]).values(risk=rating[1]))
+
+
+review = app.pipeline("review", Payment).step("rate", rate).step("record", record)
+
+
+@app.consume("reminders", Payment)
+async def remind(payment: Payment, session: Session) -> None:
+    if (await session.get_one(Booking, payment.id)).balance is None:
+        await notify.enqueue_in(session, payment.id, "overdue")
+
+
+@jobs.task("notify")
+async def notify(payment_id: str, notice: str, session: AsyncSession = Depends(get_session)) -> None:
+    await session.execute(update(Booking).filter_by(id=payment_id).values(notice=notice))  # stands for an e-mail
+
+
+@app.running
+async def database(mq: acemq.AceMQ) -> AsyncIterator[None]:
+    async with engine.begin() as connection:
+        await connection.run_sync(Base.metadata.create_all)
+    for store in (records, inbox, job_store):
+        await store.create()
+    yield
     await engine.dispose()

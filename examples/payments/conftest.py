@@ -1,7 +1,21 @@
-"""Gives the test a database of its own."""
+"""Gives the tests a database of their own, and runs the service in memory."""
 
 import os
+from collections.abc import AsyncIterator
 from tempfile import TemporaryDirectory
+
+import pytest
+
+from acemq.testing import MessageHarness
 
 folder = TemporaryDirectory()
 os.environ["DATABASE_URL"] = f"sqlite+aiosqlite:///{folder.name}/payments.db"
+
+
+@pytest.fixture
+async def h() -> AsyncIterator[MessageHarness]:
+    from examples.payments.app import app, engine  # which reads the variable
+
+    async with MessageHarness(app) as harness:
+        yield harness
+    os.remove(f"{engine.url.database}")

@@ -1,33 +1,40 @@
 """The whole service without a server. Messages and jobs are in memory, the tables in a temporary file."""
 
-import asyncio
-
 from httpx import ASGITransport, AsyncClient
 
 from acemq.testing import MessageHarness
-from examples.payments.app import MAX_CENTS, app, send_receipt
-from examples.payments.database import create_tables
-from examples.payments.web import web
+from examples.payments.app import Booking, sessions, web
 
 
-async def test_payments_are_cleared_booked_and_receipted() -> None:
-    await create_tables()
-    client = AsyncClient(transport=ASGITransport(web), base_url="http://payments")
-    async with MessageHarness(app) as h, client, asyncio.timeout(30):
+async def pay(id: str, cents: int) -> None:
+    async with AsyncClient(transport=ASGITransport(web), base_url="http://payments") as client:
+        response = await client.post("/payments", json={"id": id, "account": "ada", "cents": cents})
+    assert response.status_code == 202
 
-        async def send(kind: str, cents: int) -> str:
-            accepted = await client.post(f"/accounts/ada/{kind}", json={"cents": cents})
-            return f"/bookings/{accepted.json()['id']}"
 
-        async def balance_after(booking: str) -> int:
-            while not (found := (await client.get(booking)).json()).get("has_receipt"):
-                await asyncio.sleep(0.01)  # the database takes real time
-            return int(found["balance"])
+async def booking(id: str) -> tuple[int | None, str | None, str | None]:
+    async with sessions() as session:
+        found = await session.get_one(Booking, id)
+    return found.balance, found.risk, found.notice
 
-        too_much = await send("payments", MAX_CENTS + 1)
-        assert await balance_after(await send("payments", 500)) == 500
-        assert await balance_after(await send("corrections", -20)) == 480
-        await h.run_until_idle()
-        assert (await client.get(too_much)).json()["balance"] is None
-        assert (await h.mq.depth("clearing.screen.dlq")).ready == 1
-        assert len(h.enqueued(send_receipt)) == 2
+
+async def test_the_payments_of_an_account_are_booked_in_order(h: MessageHarness) -> None:
+    await pay("salary", 2_000_000)
+    await pay("rent", -900_000)
+    await h.run_until_idle()
+    assert await booking("salary") == (2_000_000, "high", "booked")
+    assert await booking("rent") == (1_100_000, "low", "booked")
+
+
+async def test_a_refused_payment_is_overdue_after_an_hour_and_booked_by_a_replay(h: MessageHarness) -> None:
+    await pay("rent", -900)
+    await h.advance(3_500)
+    assert await booking("rent") == (None, "low", None)
+    await h.advance(200)
+    assert await booking("rent") == (None, "low", "overdue")
+
+    await pay("salary", 1_000)
+    await h.run_until_idle()
+    await h.mq.replay("ledger.dlq").run()
+    await h.run_until_idle()
+    assert await booking("rent") == (100, "low", "booked")

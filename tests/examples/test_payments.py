@@ -1,8 +1,7 @@
-"""The example with one `App` for web processes and workers: by its own test, and as processes with RabbitMQ."""
+"""The service with all four patterns: by its own tests, and as processes on SQLite and on RabbitMQ with PostgreSQL."""
 
 from __future__ import annotations
 
-import json
 import subprocess
 import sys
 from contextlib import ExitStack
@@ -16,79 +15,100 @@ import acemq
 from tests.app.conftest import Command
 from tests.app.conftest import rabbit_host as rabbit_host
 from tests.services import free_ports
-from tests.waiting import until_async
+from tests.stores.places import place_at, url_for
+from tests.waiting import LIMIT_SECONDS, until_async
 
 ROOT = Path(__file__).parents[2]
-APP = "examples.payments.app:app"
-QUEUES = ("received", "clearing.screen", "clearing.post", "ledger.0", "ledger.1")
+EXAMPLE = ROOT / "examples" / "payments"
+ONLY_WEB = """
+from functools import partial
+from examples.payments.app import app, web
+web.router.lifespan_context = partial(app.lifespan, consume=False, wait=False)
+"""
 
 
-@pytest.mark.full
-def test_the_example_passes_its_own_test():
+def test_the_service_has_at_most_120_lines():
+    files = set(EXAMPLE.glob("*.py")) - {EXAMPLE / "conftest.py", EXAMPLE / "test_payments.py"}
+    assert sum(len(each.read_text().splitlines()) for each in files) <= 120
+
+
+def test_the_example_passes_its_own_tests():
     command = [sys.executable, "-m", "pytest", "--quiet", "-p", "no:cacheprovider", "examples/payments"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=100, check=False)
-    assert "1 passed" in done.stdout, done.stdout + done.stderr
+    assert "2 passed" in done.stdout, done.stdout + done.stderr
+
+
+@pytest.fixture
+def start(tmp_path):
+    numbers = count()
+    with ExitStack() as processes:
+
+        def start(*words, **environment):
+            command, output = [sys.executable, "-m", *words], tmp_path / f"output-{next(numbers)}"
+            return processes.enter_context(Command(command, tmp_path, output, {"PYTHONPATH": str(ROOT), **environment}))
+
+        yield start
+
+
+async def serve(start, web, **environment):
+    """Return the server, and a function that sends it a payment."""
+    (port,) = free_ports(1)
+    server = start("uvicorn", web, "--port", str(port), **environment)
+    await server.shows("Uvicorn running")
+
+    async def pay(id, cents):
+        async with httpx.AsyncClient(timeout=LIMIT_SECONDS) as client:
+            payment = {"id": id, "account": "ada", "cents": cents}
+            assert (await client.post(f"http://127.0.0.1:{port}/payments", json=payment)).status_code == 202
+
+    return server, pay
+
+
+async def until_booked(place, balances):
+    async def are_booked():
+        done = "SELECT id, balance FROM bookings WHERE notice = 'booked' AND risk = 'low'"
+        return dict(await place.execute(done)) == balances
+
+    await until_async(are_booked)
 
 
 @pytest.mark.slow
-async def test_web_processes_start_without_the_broker_and_leave_the_work_to_the_worker(
-    rabbit_host, rabbit_url, proxy, proxied, tmp_path
+@pytest.mark.parametrize("kind", ["sqlite", "postgresql"])
+async def test_the_service_books_payments_and_its_script_replays_the_refused_one(kind, start, request, tmp_path):
+    database, environment = f"sqlite+aiosqlite:///{tmp_path}/payments.db", {}
+    if kind == "postgresql":
+        database = url_for(kind, request, tmp_path)
+        environment = {"DATABASE_URL": database, "ACEMQ_URL": request.getfixturevalue("rabbit_host")}
+    server, pay = await serve(start, "examples.payments.app:web", **environment)
+    async with place_at(kind, database) as place:
+        await pay("rent", -900)
+        await pay("salary", 1_000)
+        await until_booked(place, {"salary": 1_000})
+        script = start("examples.payments.replay", **environment)
+        assert await script.ended() == 0, script.output
+        await until_booked(place, {"salary": 1_000, "rent": 100})
+    await server.ends_on()
+    assert "Finished server process" in server.output
+    assert "Traceback" not in server.output
+
+
+@pytest.mark.slow
+async def test_a_web_process_takes_payments_without_the_broker_and_leaves_the_work_to_the_worker(
+    rabbit_host, rabbit_url, proxy, proxied, start, tmp_path
 ):
-    environment = {"ACEMQ_URL": rabbit_host.replace(rabbit_url, proxied), "PYTHONPATH": str(ROOT)}
-    numbers, ports = count(), free_ports(2)
-    with ExitStack() as processes:
-
-        def start(*words):
-            output = tmp_path / f"output-{next(numbers)}"
-            return processes.enter_context(Command([sys.executable, "-m", *words], tmp_path, output, environment))
-
-        async def doctor():
-            command = start("acemq", "doctor", "--topology", APP, "--json")
-            await command.ended(within=60)
-            return {check["what"]: check for check in json.loads(command.output)["items"]}
-
-        assert await start("examples.payments.database").ended(within=60) == 0
-        assert (await doctor()).keys() >= {f"queue {queue}" for queue in QUEUES}  # all are missing
-
-        proxy.refuse()
-        servers = [start("uvicorn", "examples.payments.web:web", "--port", str(port)) for port in ports]
-        for server in servers:
-            await server.shows("Uvicorn running", within=90)
-        webs = [f"http://127.0.0.1:{port}" for port in ports]
-        async with httpx.AsyncClient(timeout=60) as client, acemq.connect(rabbit_host) as mq:
-
-            async def send(web, kind):
-                return await client.post(f"{web}/accounts/ada/{kind}", json={"cents": 100})
-
-            sent = [await send(web, "payments") for web in webs]
-            assert (await send(webs[0], "corrections")).status_code == 503  # after 10 s
-            assert [(await client.get(f"{web}/health/acemq/live")).status_code for web in webs] == [200, 200]
-
-            proxy.refuse(False)
-
-            async def are_connected():
-                return all([(await client.get(f"{web}/health/acemq")).json()["status"] == "up" for web in webs])
-
-            await until_async(are_connected, within=60)
-            sent += [await send(web, "corrections") for web in webs]
-            assert [each.status_code for each in sent] == [202] * 4
-            depths = [await mq.depth(queue) for queue in QUEUES]
-            assert (sum(each.ready for each in depths), sum(each.consumers for each in depths)) == (2, 0)
-
-            worker = start("acemq", "run", APP)
-
-            async def bookings():
-                return [(await client.get(f"{webs[0]}/bookings/{each.json()['id']}")).json() for each in sent]
-
-            async def are_done():
-                return all(each.get("has_receipt") for each in await bookings())
-
-            await until_async(are_done, within=60)
-            assert sorted(each["balance"] for each in await bookings()) == [100, 200, 300, 400]
-        assert {check["verdict"] for check in (await doctor()).values()} == {"ok"}
-        assert (await worker.ends_on())[0] == 0, worker.output
-        assert "consumes outbox acemq_outbox, ledger, clearing.screen, clearing.post, received" in worker.output
-        for server in servers:
-            await server.ends_on()
-            assert "Finished server process" in server.output
-            assert "Traceback" not in server.output
+    (tmp_path / "only_web.py").write_text(ONLY_WEB)
+    url = rabbit_host.replace(rabbit_url, proxied)
+    proxy.refuse()
+    server, pay = await serve(start, "only_web:web", ACEMQ_URL=url)
+    for number in range(3):
+        await pay(f"p-{number}", 100)
+    proxy.refuse(False)
+    async with place_at("sqlite", f"sqlite+aiosqlite:///{tmp_path}/payments.db") as place:
+        async with acemq.connect(rabbit_host) as mq:
+            await until_async(lambda: mq.exists("review.record"))
+            assert (await mq.depth("review.record")).consumers == 0
+        worker = start("acemq", "run", "examples.payments.app:app", ACEMQ_URL=url)
+        await until_booked(place, {"p-0": 100, "p-1": 200, "p-2": 300})
+    assert (await worker.ends_on())[0] == 0, worker.output
+    await server.ends_on()
+    assert "Traceback" not in server.output
