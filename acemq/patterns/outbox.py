@@ -14,7 +14,7 @@ from acemq.core import headers as h
 from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import Codecs
 from acemq.core.connection import Connection, Runtime, runtime_of
-from acemq.core.publishing import Address, Destination, Draft, PublishOptions, delays
+from acemq.core.publishing import Address, Destination, Draft, PublishOptions, check_max_delay
 from acemq.core.routes import Itinerary, RoutingSlip
 from acemq.core.topology import check_key
 from acemq.core.transport import Outgoing
@@ -196,7 +196,7 @@ def _build_draft(runtime: Runtime, store: OutboxWriter, address: Address, payloa
         check_key("key", address.key)
     delay = check_duration("delay", options.pop("delay", timedelta()), zero=True)
     if delay:
-        delays.check_max_delay(delay)
+        check_max_delay(delay)
         if address.key is not None:
             raise ConfigurationError("delay= would hold up every later message of its key; leave out key= or delay=")
         if not implements(store, OutboxDelaying):

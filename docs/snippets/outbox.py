@@ -1,46 +1,55 @@
 import asyncio
 import os
 import tempfile
+from dataclasses import dataclass
 
 from sqlalchemy import text
-from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
-import acemq
-from acemq import DbOutboxStore, Topology, with_savepoints
+from acemq import App, DbOutboxStore, with_savepoints
 
-URL = os.environ.get("ACEMQ_URL", "memory://")
+folder = tempfile.TemporaryDirectory()
+DATABASE = f"sqlite+aiosqlite:///{folder.name}/shop.db"
 
 
-async def main(database: str) -> None:
-    engine = with_savepoints(create_async_engine(database))
-    store = DbOutboxStore(engine)
+@dataclass
+class Entry:
+    account: str
+    cents: int
+
+
+engine = with_savepoints(create_async_engine(DATABASE))
+sessions = async_sessionmaker(engine)
+store = DbOutboxStore(engine)
+
+app = App(os.environ.get("ACEMQ_URL", "memory://"))
+outbox = app.outbox(store)
+ledger = app.ordered("entries", Entry).keyed_by(lambda entry: entry.account)
+booked = asyncio.Event()
+
+
+async def pay(entry: Entry) -> None:
+    async with sessions.begin() as session:  # commits both, or neither
+        insert = text("INSERT INTO payments VALUES (:account, :cents)")
+        await session.execute(insert, vars(entry))
+        await outbox.bind(session).send(ledger, entry)
+
+
+@ledger.consume()
+async def book(entry: Entry) -> None:
+    print("booked:", entry)
+    booked.set()
+
+
+async def main() -> None:
     await store.create()
     async with engine.begin() as connection:
-        await connection.execute(text("CREATE TABLE orders (id TEXT)"))
-
-    async with acemq.connect(URL) as mq:
-        await mq.declare(Topology().queue("order.placed"))
-        outbox = mq.outbox(store)
-
-        async def place(order: str, session: AsyncSession) -> None:
-            insert = text("INSERT INTO orders VALUES (:id)")
-            await session.execute(insert, {"id": order})
-            await outbox.bind(session).send("order.placed", order, key=order)
-
-        async with AsyncSession(engine) as session, session.begin():
-            await place("o-1", session)
-        async with AsyncSession(engine) as session:
-            await place("o-2", session)
-            await session.rollback()
-
-        async with outbox.relay():
-            while await store.pending_count():
-                await asyncio.sleep(0.01)
-        for message in await mq.pull_many("order.placed", str):
-            print("published:", message.payload)
-            await message.accept()
+        await connection.execute(text("CREATE TABLE payments (account, cents)"))
+    async with app.lifespan():
+        await pay(Entry("ada", 500))
+        await booked.wait()
     await engine.dispose()
 
 
-with tempfile.TemporaryDirectory() as folder:
-    asyncio.run(main(f"sqlite+aiosqlite:///{folder}/shop.db"))
+with folder:
+    asyncio.run(main())

@@ -11,8 +11,8 @@ from sqlalchemy.ext.asyncio import (
     create_async_engine,
 )
 
-from acemq import AceMQ, App, DbOutboxStore, Message, Topology, with_savepoints
-from acemq.contrib.fastapi import health_router, messaging
+from acemq import App, DbOutboxStore, Topology, with_savepoints
+from acemq.contrib.fastapi import health_router
 
 DATABASE = os.environ.get("DATABASE_URL", "sqlite+aiosqlite:///shop.db")
 engine = with_savepoints(create_async_engine(DATABASE))
@@ -21,12 +21,12 @@ store = DbOutboxStore(engine)
 
 app = App(name="shop")
 app.declare(Topology().queue("orders", dead_letter=True))
-app.relay(store)
+outbox = app.outbox(store)
 
 
 @app.consume("orders", str)
-async def ship(message: Message[str]) -> None:
-    print("shipping", message.payload, flush=True)
+async def ship(order: str) -> None:
+    print("shipping", order, flush=True)
 
 
 @asynccontextmanager
@@ -54,10 +54,9 @@ async def transaction() -> AsyncIterator[AsyncSession]:
 async def place(
     order: str,
     session: Annotated[AsyncSession, Depends(transaction, scope="function")],
-    mq: Annotated[AceMQ, Depends(messaging(app))],
 ) -> str:
     await session.execute(
         text("INSERT INTO orders VALUES (:id)"), {"id": order}
     )
-    await mq.outbox(store).bind(session).send("orders", order)
+    await outbox.bind(session).send("orders", order)
     return order

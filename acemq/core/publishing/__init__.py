@@ -6,7 +6,7 @@ Import these names from here, and not from the modules of the package.
 from acemq.core.publishing import delay_queues, delays
 from acemq.core.publishing.copies import is_too_large, publish_smaller_copy
 from acemq.core.publishing.delay_queues import SCHEDULED_TYPE, DelayedTarget
-from acemq.core.publishing.delays import DelayMethod
+from acemq.core.publishing.delays import DelayMethod, check_max_delay
 from acemq.core.publishing.destination import Address, Destination
 from acemq.core.publishing.draft import Draft, build_draft
 from acemq.core.publishing.encoding import Encoder, check_envelope
@@ -29,6 +29,7 @@ __all__ = [
     "Receipt",
     "build_draft",
     "check_envelope",
+    "check_max_delay",
     "delay_queues",
     "delays",
     "is_too_large",
