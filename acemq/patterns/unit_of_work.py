@@ -204,6 +204,8 @@ class Once(Generic[T]):
             raise FatalError(f"handler {self.__name__!r} {_ENDED_TEXT}")
         if not is_accepted(answer):
             await session.rollback()
+            if not isinstance(answer, Ack):  # a responder would send it as the reply, for work that is undone
+                raise FatalError(f"{self.__name__!r} returned {type(answer).__name__}, expected Ack or None")
             return answer
         # A crash before this leaves nothing. After it, or if the answer is lost, the redelivery finds the claim.
         try:

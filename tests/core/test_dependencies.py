@@ -7,6 +7,7 @@ import functools
 import threading
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
+from contextvars import ContextVar
 from typing import TYPE_CHECKING, Annotated, Any
 
 import fastapi
@@ -358,3 +359,42 @@ async def test_a_dependency_is_no_argument_of_a_job_but_a_direct_call_may_give_i
     await bill("o-1", own := [])
     await bill("o-2")
     assert (own, events) == (["o-1"], ["work", "begin", "work", "commit"])
+
+
+@pytest.mark.parametrize("kind", ["handler", "step", "task"])
+async def test_a_plain_function_sees_the_context_that_its_async_dependency_has_set(kind) -> None:
+    tenant = ContextVar("tenant", default="none")
+
+    async def as_tenant() -> AsyncIterator[None]:
+        token = tenant.set("acme")
+        yield
+        tenant.reset(token)
+
+    def with_tenant(order: str, _: None = Depends(as_tenant)) -> None:
+        events.append(tenant.get())
+
+    def without(order: str) -> None:
+        events.append(tenant.get())
+
+    assert [await run(function, kind=kind) for function in (with_tenant, without)] == [None, None]
+    assert events == ["acme", "none"]
+
+
+async def test_a_plain_handler_does_not_start_if_its_dependencies_have_used_up_its_time() -> None:
+    app, is_late = App(retry=ONCE), asyncio.Event()
+    app.declare(Topology().queue("orders"))
+
+    async def slow(session: Session) -> None:
+        await is_late.wait()
+
+    @app.consume("orders", str, handler_timeout=5)
+    def ship(order: str, _: None = Depends(slow)) -> None:
+        events.append("work")
+
+    async with MessageHarness(app) as h:
+        await h.mq.send("orders", "o-1")
+        await until(lambda: events)
+        await h.clock.advance(6)
+        is_late.set()
+        await until(lambda: len(events) > 1)
+    assert events == ["begin", "rollback HandlerTimeoutError"]

@@ -26,6 +26,7 @@ from acemq import (
     Handler,
     HandlerTypeError,
     Message,
+    ResponderError,
     RetryPolicy,
     Topology,
     UnitOfWork,
@@ -498,3 +499,15 @@ async def test_a_unit_takes_the_payload_of_a_local_class(shop: Shop, mq: AceMQ) 
     async with mq.consume("orders", Order, shop.once(book)):
         await mq.send("orders", Order(1))
         await until(lambda: seen == [Order(1)])
+
+
+@pytest.mark.parametrize("place", ["sqlite"], indirect=True)
+async def test_a_responder_sends_no_reply_for_work_that_once_has_undone(place, mq):
+    async def book(order: str, unit) -> str:
+        return "booked"
+
+    await mq.declare(Topology().queue("bookings"))
+    once = mq.once(book, session=async_sessionmaker(place.engine), inbox=await place.claims())
+    async with mq.respond("bookings", str, once):
+        with pytest.raises(ResponderError, match="returned str, expected Ack or None"):
+            await mq.request("", "bookings", "o-1", str)

@@ -13,7 +13,7 @@ from typing import Any, TypeAlias
 from acemq.core.ack import Ack, Verdict
 from acemq.core.dependencies.loop_task import LoopTask
 from acemq.core.dependencies.overrides import OVERRIDES
-from acemq.core.dependencies.plan import Arguments, DependencyCall, Plan
+from acemq.core.dependencies.plan import Arguments, DependencyCall, DependencyPlan
 from acemq.core.reasons import note_dependency
 from acemq.errors import AcemqError
 
@@ -35,7 +35,7 @@ class Injection:
         Raises `HandlerTypeError` for a cycle, and for a parameter that nothing supplies.
         """
         self._function, self._parameters, self._supplied = function, tuple(parameters), supplied
-        self._plan = Plan(function, self._parameters, supplied, overridden=False)
+        self._plan = DependencyPlan(function, self._parameters, supplied, overridden=False)
 
     def without(self, names: Container[str]) -> Injection:
         """Return one for a caller that has values for these parameters."""
@@ -55,7 +55,7 @@ class Injection:
         """
         plan = self._plan
         if OVERRIDES:
-            plan = Plan(self._function, self._parameters, self._supplied, overridden=True)
+            plan = DependencyPlan(self._function, self._parameters, self._supplied, overridden=True)
         entered: list[tuple[DependencyCall, Any]] = []
         result: Any = None
         error: BaseException | None = None
@@ -81,6 +81,8 @@ class Injection:
                 values.append(value)
                 if generator is not None:
                     entered.append((each, generator))
+            if task is not None:
+                succeeded(values[0], None)  # raises if the set-up has outlasted the run; nothing cancels a thread
             result = call(*first, **_named(plan.arguments, values))
             if _is_coroutine(result) or _is_awaitable(result):
                 result = await result if task is None else task.wait_for(result)

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Awaitable
 from concurrent.futures import FIRST_COMPLETED, Future, InvalidStateError, wait
 from contextlib import suppress
+from contextvars import copy_context
 from typing import Any, NamedTuple
 
 from acemq._util.aio import is_cancelled
@@ -13,10 +14,10 @@ from acemq._util.aio.threads import run_in_own_thread
 from acemq.errors import ClosedError
 
 
-class _Request(NamedTuple):
+class _LoopCall(NamedTuple):
     work: Awaitable[Any]
     outcome: Future[Any]
-    next: Future[_Request | None]
+    next: Future[_LoopCall | None]
 
 
 class LoopTask:
@@ -25,7 +26,7 @@ class LoopTask:
     def __init__(self, loop: asyncio.AbstractEventLoop | None) -> None:
         """Without `loop`, the task gets an event loop of its own. It starts when it is first needed."""
         self._loop = loop
-        self._next: Future[_Request | None] | None = None
+        self._next: Future[_LoopCall | None] | None = None
         self._task: Future[None]
 
     def wait_for(self, work: Awaitable[Any]) -> Any:
@@ -36,14 +37,17 @@ class LoopTask:
                 self._task = run_in_own_thread(lambda: asyncio.run(_serve(first)), "acemq dependencies")
             else:
                 self._task = asyncio.run_coroutine_threadsafe(_serve(first), self._loop)
-        request = _Request(work, Future(), Future())
+        request = _LoopCall(work, Future(), Future())
         with suppress(InvalidStateError):  # the task was cancelled
             self._next.set_result(request)
         self._next = request.next
         wait((request.outcome, self._task), return_when=FIRST_COMPLETED)
         if not request.outcome.done():
             raise ClosedError("the event loop has ended before this plain function and its `async` dependencies")
-        return request.outcome.result()
+        result, changed = request.outcome.result()
+        for variable, value in changed:  # such as the tenant, which the plain function must see too
+            variable.set(value)
+        return result
 
     def close(self) -> None:
         if self._next is not None:
@@ -52,10 +56,13 @@ class LoopTask:
             wait((self._task,))
 
 
-async def _serve(waiting: Future[_Request | None]) -> None:
+async def _serve(waiting: Future[_LoopCall | None]) -> None:
     while (request := await asyncio.wrap_future(waiting)) is not None:
         try:
-            request.outcome.set_result(await request.work)
+            before = copy_context()
+            result = await request.work
+            changed = [(each, now) for each, now in copy_context().items() if before.get(each, before) is not now]
+            request.outcome.set_result((result, changed))
         except BaseException as error:
             request.outcome.set_exception(error)
             if isinstance(error, asyncio.CancelledError) and is_cancelled():

@@ -31,7 +31,7 @@ class DependencyCall(NamedTuple):
     is_async_generator: bool
 
 
-class Plan:
+class DependencyPlan:
     """The calls that give some parameters of a function their values."""
 
     def __init__(
