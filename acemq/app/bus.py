@@ -12,7 +12,7 @@ from acemq.core.ack import Ack
 from acemq.core.clock import optional_duration
 from acemq.core.consuming.options import ConsumeOptions
 from acemq.core.message import HandlerDecorator, Message, Takes
-from acemq.core.publishing import Address, Encoder
+from acemq.core.publishing import Encoder, MessageAddress
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.producer import Receipt
 from acemq.core.topology import Topology
@@ -94,7 +94,9 @@ class AppBus:
         """See `Bus.publish`."""
         return await (await self._part.declared()).publish(event, **options)
 
-    def address_of(self, payload: object, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+    def address_of(
+        self, payload: object, key: str | None, options: PublishOptions, encoder: Encoder, /
+    ) -> MessageAddress:
         """Called by an outbox that sends to this bus."""
         return self._part.offline().address_of(payload, key, options, encoder)
 

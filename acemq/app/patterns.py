@@ -17,7 +17,7 @@ from acemq.core.ack import Ack
 from acemq.core.clock import Duration, check_duration, optional_duration
 from acemq.core.connection import runtime_of
 from acemq.core.message import HandlerDecorator, Takes, callable_name
-from acemq.core.publishing import Address, Encoder
+from acemq.core.publishing import Encoder, MessageAddress
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.producer import Receipt
 from acemq.core.topology import Topology
@@ -189,7 +189,7 @@ class AppOrdered(Generic[T]):
         """See `OrderedQueue.send_many`. Raises `ClosedError` unless the `App` runs."""
         return await (await self._part.for_sending(options)).send_many(payloads, **options)
 
-    def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+    def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> MessageAddress:
         """Called by an outbox that sends to this queue."""
         return self._part.offline().address_of(payload, key, options, encoder)
 
@@ -264,7 +264,7 @@ class AppPipeline(Generic[In, Out]):
         """See `RunningPipeline.send`. Raises `ClosedError` unless the `App` runs."""
         return await (await self._part.for_sending(options)).send(payload, via=via, **options)
 
-    def address_of(self, payload: In, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+    def address_of(self, payload: In, key: str | None, options: PublishOptions, encoder: Encoder, /) -> MessageAddress:
         """Called by an outbox that sends to this pipeline."""
         return self._part.offline().address_of(payload, key, options, encoder)
 

@@ -9,7 +9,7 @@ from acemq.app.parts import HandlerPart, Input
 from acemq.core.clock import optional_duration
 from acemq.core.codec import Payload
 from acemq.core.message import HandlerDecorator, callable_name
-from acemq.core.publishing import Address, Encoder
+from acemq.core.publishing import Encoder, MessageAddress
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.producer import Receipt
 from acemq.core.topology import Topology, check_name
@@ -50,7 +50,7 @@ class AppStream(Generic[T]):
         """See `Stream.publish`. Raises `ClosedError` unless the `App` runs."""
         return await self._program.mq.stream(self.name, self._payload).publish(payload, **options)
 
-    def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+    def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> MessageAddress:
         """Called by an outbox that sends to this stream."""
         encoder.check_class(payload, self._payload, options)
         return stream_address(self.name, key, options)

@@ -14,7 +14,7 @@ from acemq.core import headers as h
 from acemq.core.clock import Duration, check_duration
 from acemq.core.codec import Codecs
 from acemq.core.connection import Connection, Runtime, runtime_of
-from acemq.core.publishing import Address, Destination, Draft, PublishOptions, check_max_delay
+from acemq.core.publishing import Destination, Draft, MessageAddress, PublishOptions, check_max_delay
 from acemq.core.routes import Itinerary, RoutingSlip
 from acemq.core.topology import check_key
 from acemq.core.transport import Outgoing
@@ -119,9 +119,9 @@ class BoundOutbox:
         A message whose id the outbox has already is not written again. Raises `ConfigurationError` if that id has
         another exchange or routing key.
         """
-        return await self._write(Address(exchange, routing_key, options, key), payload)
+        return await self._write(MessageAddress(exchange, routing_key, options, key), payload)
 
-    async def _write(self, address: Address, payload: object) -> OutboxRecord:
+    async def _write(self, address: MessageAddress, payload: object) -> OutboxRecord:
         draft, delay = _build_draft(self._runtime, self._store, address, payload)
         chain = self._runtime.producer.chain
         if chain is not None:
@@ -160,9 +160,9 @@ class BoundSyncOutbox:
         **options: Unpack[PublishOptions],
     ) -> OutboxRecord:
         """See `BoundOutbox.publish`."""
-        return self._write(Address(exchange, routing_key, options, key), payload)
+        return self._write(MessageAddress(exchange, routing_key, options, key), payload)
 
-    def _write(self, address: Address, payload: object) -> OutboxRecord:
+    def _write(self, address: MessageAddress, payload: object) -> OutboxRecord:
         draft, delay = _build_draft(self._runtime, self._store, address, payload)
         chain = self._runtime.producer.chain
         if chain is not None:
@@ -172,9 +172,11 @@ class BoundSyncOutbox:
         return record
 
 
-def _address_of(runtime: Runtime, to: Target[T], payload: T, key: str | None, options: PublishOptions) -> Address:
+def _address_of(
+    runtime: Runtime, to: Target[T], payload: T, key: str | None, options: PublishOptions
+) -> MessageAddress:
     if isinstance(to, str):
-        return Address("", to, options, key)
+        return MessageAddress("", to, options, key)
     if isinstance(to, RoutingSlip | Itinerary):
         return first_address(runtime.producer.encoder, to, options, key)
     if not hasattr(to, "address_of"):
@@ -185,7 +187,9 @@ def _address_of(runtime: Runtime, to: Target[T], payload: T, key: str | None, op
     return to.address_of(payload, key, options, runtime.producer.encoder)
 
 
-def _build_draft(runtime: Runtime, store: OutboxWriter, address: Address, payload: object) -> tuple[Draft, timedelta]:
+def _build_draft(
+    runtime: Runtime, store: OutboxWriter, address: MessageAddress, payload: object
+) -> tuple[Draft, timedelta]:
     """Return the draft and its delay. The outbox keeps the delay, so the draft has none."""
     options = address.options.copy()
     given = [name for name in _UNSUPPORTED_OPTIONS if name in options]
@@ -207,7 +211,7 @@ def _build_draft(runtime: Runtime, store: OutboxWriter, address: Address, payloa
 
 
 def _build_record(
-    runtime: Runtime, draft: Draft, address: Address, delay: timedelta, encoded: tuple[bytes, str] | None = None
+    runtime: Runtime, draft: Draft, address: MessageAddress, delay: timedelta, encoded: tuple[bytes, str] | None = None
 ) -> OutboxRecord:
     if not draft.persistent:
         raise ConfigurationError("a hook made the message not persistent; outbox records always are")

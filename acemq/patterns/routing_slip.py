@@ -12,7 +12,7 @@ from acemq.core import headers as h
 from acemq.core.connection import Runtime
 from acemq.core.envelope import Envelope
 from acemq.core.message import current_message
-from acemq.core.publishing import Address, Encoder, PublishOptions, Receipt, with_envelope
+from acemq.core.publishing import Encoder, MessageAddress, PublishOptions, Receipt, with_envelope
 from acemq.core.routes import Itinerary as Itinerary
 from acemq.core.routes import ItineraryStop as ItineraryStop
 from acemq.core.routes import Route as Route
@@ -29,11 +29,11 @@ async def send_along(runtime: Runtime, slip: Slip, payload: object, options: Pub
     return await runtime.producer.publish(to.exchange, to.routing_key, payload, to.options)
 
 
-def first_address(encoder: Encoder, slip: Slip, options: PublishOptions, key: str | None = None) -> Address:
+def first_address(encoder: Encoder, slip: Slip, options: PublishOptions, key: str | None = None) -> MessageAddress:
     """Return the address of the current stop, with the slip. Its label is the type unless `options` name one."""
     stop = address_of(slip)
     envelope = slip.on(encoder.envelope(stop.label, options))
-    return Address(stop.exchange, stop.routing_key, with_envelope(envelope, options), key)
+    return MessageAddress(stop.exchange, stop.routing_key, with_envelope(envelope, options), key)
 
 
 async def forward(runtime: Runtime, slip: Slip, payload: object, envelope: Envelope) -> Receipt:

@@ -209,3 +209,20 @@ async def test_a_record_is_not_late_during_its_delay_but_after_it(place):
         await commit(place, mq.outbox(store), ("q", 2), delay=HOUR)
     assert timedelta(hours=1) <= (await store.status()).oldest < timedelta(hours=2)
     assert await store.is_unattended(timedelta(minutes=1))
+
+
+async def test_delayed_records_that_are_due_leave_side_by_side_and_the_earliest_first(place):
+    clock = MovableClock()
+    async with acemq.connect("memory://", clock=clock) as mq:
+        await mq.declare(Topology().queue("q"))
+        outbox = mq.outbox(await place.outbox())
+        for seconds in (3, 1, 4, 2):
+            await commit(place, outbox, ("q", seconds), delay=seconds)
+        # A fetch behind a backlog of keys reads every record without a key.
+        assert await place.execute("SELECT id FROM acemq_outbox WHERE order_key IS NULL") == []
+        await clock.advance(timedelta(seconds=4))
+        assert await outbox.store.release_due(clock.now(), 2) == 2
+        assert [(each.body, each.key) for each in (await outbox.store.claim(100)).records] == [
+            (b"1", None),
+            (b"2", None),
+        ]

@@ -7,7 +7,7 @@ from acemq.core.publishing import delay_queues, delays
 from acemq.core.publishing.copies import is_too_large, publish_smaller_copy
 from acemq.core.publishing.delay_queues import SCHEDULED_TYPE, DelayedTarget
 from acemq.core.publishing.delays import DelayMethod, check_max_delay
-from acemq.core.publishing.destination import Address, Destination
+from acemq.core.publishing.destination import Destination, MessageAddress
 from acemq.core.publishing.draft import Draft, build_draft
 from acemq.core.publishing.encoding import Encoder, check_envelope
 from acemq.core.publishing.options import PUBLISH_OPTIONS, PublishOptions, with_envelope
@@ -18,13 +18,13 @@ from acemq.core.publishing.targets import AllowedTargets
 __all__ = [
     "PUBLISH_OPTIONS",
     "SCHEDULED_TYPE",
-    "Address",
     "AllowedTargets",
     "DelayMethod",
     "DelayedTarget",
     "Destination",
     "Draft",
     "Encoder",
+    "MessageAddress",
     "PublishOptions",
     "Receipt",
     "build_draft",

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 T_contra = TypeVar("T_contra", contravariant=True)
 
 
-class Address(msgspec.Struct, frozen=True):
+class MessageAddress(msgspec.Struct, frozen=True):
     """Where one message goes, and with which options."""
 
     exchange: str
@@ -29,6 +29,8 @@ class Address(msgspec.Struct, frozen=True):
 class Destination(Protocol[T_contra]):
     """An ordered queue, a pipeline, a stream, a bus or a publisher."""
 
-    def address_of(self, payload: T_contra, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+    def address_of(
+        self, payload: T_contra, key: str | None, options: PublishOptions, encoder: Encoder, /
+    ) -> MessageAddress:
         """Return the address of a message for an outbox. Refuses what a direct send would refuse. No I/O."""
         ...

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Generic, TypeVar, Unpack
 
-from acemq.core.publishing.destination import Address
+from acemq.core.publishing.destination import MessageAddress
 from acemq.core.publishing.encoding import Encoder
 from acemq.core.publishing.options import PublishOptions
 from acemq.core.publishing.producer import Producer, Receipt
@@ -29,9 +29,11 @@ class Publisher(Generic[T_contra]):
     ) -> list[Receipt]:
         return await self._producer.publish_many(self._exchange, self._key(routing_key), payloads, self._with(options))
 
-    def address_of(self, payload: T_contra, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+    def address_of(
+        self, payload: T_contra, key: str | None, options: PublishOptions, encoder: Encoder, /
+    ) -> MessageAddress:
         """Called by an outbox that sends to this publisher's destination."""
-        return Address(self._exchange, self._routing_key, self._with(options), key)
+        return MessageAddress(self._exchange, self._routing_key, self._with(options), key)
 
     def _key(self, routing_key: str | None) -> str:
         return self._routing_key if routing_key is None else routing_key

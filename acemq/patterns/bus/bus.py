@@ -14,7 +14,7 @@ from acemq.core.codec import Codecs, Reader
 from acemq.core.connection import Runtime
 from acemq.core.consuming import ConsumeOptions, Consumer, ConsumerCounters, DrainResult, adapt_handler, drain_all
 from acemq.core.message import HandlerFunction, callable_name
-from acemq.core.publishing import Address, Encoder, PublishOptions, Receipt
+from acemq.core.publishing import Encoder, MessageAddress, PublishOptions, Receipt
 from acemq.core.topology import Topology, check_name, union
 from acemq.errors import ConfigurationError
 from acemq.patterns.bus.class_routes import Routes, check_class
@@ -90,7 +90,9 @@ class Bus:
         """Publish many events, of one class or several. Returns and raises as `Connection.publish_many` does."""
         return await self._sender.publish_many([(self._sender.event(each), each) for each in events], options)
 
-    def address_of(self, payload: object, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+    def address_of(
+        self, payload: object, key: str | None, options: PublishOptions, encoder: Encoder, /
+    ) -> MessageAddress:
         """Called by an outbox that sends to this bus. The class decides between command and event."""
         return self._sender.address_of(payload, key, options)
 

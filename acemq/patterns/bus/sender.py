@@ -10,7 +10,7 @@ from typing import Any
 
 from acemq.core.clock import check_duration
 from acemq.core.connection import Runtime
-from acemq.core.publishing import Address, DelayMethod, PublishOptions, Receipt, build_draft, check_envelope
+from acemq.core.publishing import DelayMethod, MessageAddress, PublishOptions, Receipt, build_draft, check_envelope
 from acemq.core.transport import Kind
 from acemq.errors import (
     AuthenticationError,
@@ -60,7 +60,7 @@ class Sender:
             return self._events[kind]
         raise _not_routed(kind, "event", "send() it" if kind in self._commands else "")
 
-    def address_of(self, payload: object, key: str | None, options: PublishOptions) -> Address:
+    def address_of(self, payload: object, key: str | None, options: PublishOptions) -> MessageAddress:
         """Return the address of a command or an event for an outbox, which keeps the type also with a delay."""
         kind = type(payload)
         command, event = self._commands.get(kind), self._events.get(kind)
@@ -71,7 +71,7 @@ class Sender:
                 f"publish({event.exchange!r}, {event.key!r}, …, type={event.type!r})"
             )
         target = event or self.command(payload)
-        return Address(target.exchange, target.key, _with_type(target, options), key, BUS)
+        return MessageAddress(target.exchange, target.key, _with_type(target, options), key, BUS)
 
     async def publish(self, target: Target, payload: object, options: PublishOptions) -> Receipt:
         given = self._options(target, options)

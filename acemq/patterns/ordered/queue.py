@@ -21,7 +21,15 @@ from acemq.core.connection import Connection, runtime_of
 from acemq.core.consuming import ConsumeOptions, adapt_handler, check_prefetch
 from acemq.core.idempotency import with_default_lease
 from acemq.core.message import HandlerFunction
-from acemq.core.publishing import PUBLISH_OPTIONS, Address, Draft, Encoder, PublishOptions, Receipt, receipts_or_raise
+from acemq.core.publishing import (
+    PUBLISH_OPTIONS,
+    Draft,
+    Encoder,
+    MessageAddress,
+    PublishOptions,
+    Receipt,
+    receipts_or_raise,
+)
 from acemq.core.telemetry import text_of
 from acemq.core.topology import check_key
 from acemq.core.topology.names import head_queue_of
@@ -91,13 +99,13 @@ class OrderedQueue(Generic[T]):
         self._counters.sent += 1
         return receipt
 
-    def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+    def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> MessageAddress:
         """Called by an outbox that sends to this queue."""
         key = self._key_of(payload) if key is None else key
         queue = self.queues[self.partition_of(key)]
         encoder.check_class(payload, self._described.payload, options)
         target = None if self._described.moves_keys else ordered_target(len(self.queues), key)
-        return Address("", queue, check_order(options), _storable(key), target)
+        return MessageAddress("", queue, check_order(options), _storable(key), target)
 
     async def send_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
         """Send many messages, whose keys `keyed_by` reads. Return receipts in the order of the payloads.

@@ -20,7 +20,7 @@ from acemq.core.consuming import Consumer, DrainResult, drain_all
 from acemq.core.envelope import Envelope
 from acemq.core.headers import HeaderValue
 from acemq.core.message import Message
-from acemq.core.publishing import Address, Encoder, PublishOptions, Receipt, with_envelope
+from acemq.core.publishing import Encoder, MessageAddress, PublishOptions, Receipt, with_envelope
 from acemq.core.routes import Itinerary, ItineraryStop, Slip
 from acemq.errors import ConfigurationError
 from acemq.patterns.pipeline.course import Course
@@ -96,7 +96,7 @@ class RunningPipeline(Closable, Generic[In, Out]):
         self._counters = replace(self._counters, entered=self._counters.entered + 1)
         return receipt
 
-    def address_of(self, payload: In, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+    def address_of(self, payload: In, key: str | None, options: PublishOptions, encoder: Encoder, /) -> MessageAddress:
         """Called by an outbox that sends to this pipeline."""
         return replace(self._first_address(encoder, payload, self.steps, options), key=key)
 
@@ -148,16 +148,18 @@ class RunningPipeline(Closable, Generic[In, Out]):
             raise ConfigurationError(f"pipeline {self.name!r} has no step {name!r}; it has {', '.join(self.steps)}")
         return self._described.steps[self.steps.index(name)]
 
-    def _first_address(self, encoder: Encoder, payload: In, steps: Sequence[str], options: PublishOptions) -> Address:
+    def _first_address(
+        self, encoder: Encoder, payload: In, steps: Sequence[str], options: PublishOptions
+    ) -> MessageAddress:
         if "envelope" in options:
             raise ConfigurationError("envelope= cannot start a new run; use resume() for a message that has one")
         slip = self._course.start(steps, self._described.form)
         encoder.check_class(payload, self._step(steps[0]).takes, options)
         return self._address(slip, encoder.envelope(self.name, options), options, interop=encoder.interop)
 
-    def _address(self, slip: Slip, envelope: Envelope, options: PublishOptions, *, interop: bool) -> Address:
+    def _address(self, slip: Slip, envelope: Envelope, options: PublishOptions, *, interop: bool) -> MessageAddress:
         ((_, to),) = self._course.destinations(slip, interop=interop)
-        return Address(to.exchange, to.routing_key, with_envelope(slip.on(envelope), options))
+        return MessageAddress(to.exchange, to.routing_key, with_envelope(slip.on(envelope), options))
 
     # One step
 

@@ -15,7 +15,7 @@ from acemq.core.codec import AnyCodec, Payload
 from acemq.core.connection import Runtime
 from acemq.core.consuming import ConsumeOptions, adapt_handler
 from acemq.core.message import Handler, HandlerFunction
-from acemq.core.publishing import Address, Encoder, PublishOptions, Receipt
+from acemq.core.publishing import Encoder, MessageAddress, PublishOptions, Receipt
 from acemq.core.retry import RetryPolicy
 from acemq.core.topology import check_name
 from acemq.errors import CapabilityError, ConfigurationError, UnroutableError
@@ -96,7 +96,7 @@ class Stream(Generic[T]):
                 self._runtime.producer.encoder.check_class(payload, self._payload, options)
         return await self._runtime.producer.publish_many("", self.name, payloads, _for_stream(options))
 
-    def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> Address:
+    def address_of(self, payload: T, key: str | None, options: PublishOptions, encoder: Encoder, /) -> MessageAddress:
         """Called by an outbox that sends to this stream."""
         encoder.check_class(payload, self._payload, options)
         return stream_address(self.name, key, options)
@@ -182,8 +182,8 @@ def check_own_offsets(stream: str, store: OffsetStore | None, of_others: Iterabl
         )
 
 
-def stream_address(name: str, key: str | None, options: PublishOptions) -> Address:
-    return Address("", name, _for_stream(options), key, STREAM)
+def stream_address(name: str, key: str | None, options: PublishOptions) -> MessageAddress:
+    return MessageAddress("", name, _for_stream(options), key, STREAM)
 
 
 def _for_stream(options: PublishOptions) -> PublishOptions:

@@ -40,7 +40,13 @@ from acemq.stores import (
 )
 from acemq.stores.outbox import check_max_attempts, id_taken_error
 from acemq.stores.sql.outbox_headers import decode_headers, encode_headers
-from acemq.stores.sql.outbox_statements import DELAYED, KEY_GROUPS, MAX_BACKOFF_MILLISECONDS, OutboxStatements
+from acemq.stores.sql.outbox_statements import (
+    DELAYED,
+    KEY_GROUPS,
+    MAX_BACKOFF_MILLISECONDS,
+    OutboxStatements,
+    waiting_key,
+)
 from acemq.stores.sql.source import EngineSource
 from acemq.stores.sql.store_engine import (
     StoreEngine,
@@ -189,6 +195,8 @@ class DbOutboxStore:
             "due_at": due_at,
         }
         statement = self._statements.add
+        if due_at is not None:
+            given["key"] = self._text_parameter(waiting_key(due_at))
         if record.key is not None and self._engine.kind != "sqlite":
             statement, lock = self._add_keyed, stable_hash(self._table.fullname, record.key)
             given["lock"], given["group"] = lock, self._first_group + lock % KEY_GROUPS
@@ -297,8 +305,8 @@ class DbOutboxStore:
         sql, given = self._statements, {"until": DELAYED + to_millis(now), "most": most, "ceiling": self.max_attempts}
         with self._engine.translate_errors(self._table):
             rows = await self._engine.run(lambda connection: connection.execute(sql.find_due, given).all())
-        self._rows_beyond_time = [row.seq for row in rows if row.is_beyond]
-        if due := sorted(row.seq for row in rows if row.is_delayed):
+        self._rows_beyond_time = [row.seq for row in rows if row.kind == "beyond"]
+        if due := sorted(row.seq for row in rows if row.kind == "due"):
             await self._execute(sql.release_due, seqs=due)
         return len(due) if rows else None
 
@@ -533,7 +541,7 @@ class DbOutboxStore:
         )
         if (marked := to_millis(record.created_at)) >= DELAYED:
             due_at = from_millis(marked - DELAYED)
-            record = replace(record, created_at=due_at, due_at=due_at)
+            record = replace(record, created_at=due_at, due_at=due_at, key=None)
         return record, faults
 
 
@@ -568,6 +576,8 @@ def _check_record(record: OutboxRecord) -> OutboxRecord:
     check_target(record.exchange, record.routing_key)
     if record.key is not None:
         check_key("key", record.key)
+        if record.due_at is not None:
+            raise ConfigurationError("a delayed record would hold up every later one of its key; leave out one of both")
     if record.content_type is not None:
         check_key("content_type", record.content_type)
     return record

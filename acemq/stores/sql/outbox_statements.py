@@ -29,6 +29,16 @@ DELAYED = 10**14
 That puts it in the year 5000, and so behind all other records in the index by age: a fetch reads none of a million
 reminders. The column `not_before` has the true due time, which the released relays obey."""
 
+
+def waiting_key(due_at: int) -> str:
+    """Return the `order_key` of a delayed record until its release: one for all that are due in the same hour.
+
+    During a backlog, a fetch goes from key to key, and through all records without one. With one key for all delayed
+    records, a released relay would keep a short delay waiting behind a long one.
+    """
+    return f"acemq:due:{due_at // 3_600_000}"
+
+
 COLUMNS = (
     "seq, id, order_key, exchange_name, routing_key, body, content_type, headers, created_at, attempts, last_error"
 )
@@ -141,14 +151,15 @@ class OutboxStatements:
                 self.find_others, self.others_of_few = (
                     sql(
                         f"SELECT seq FROM (SELECT r.seq, r.created_at, r.id FROM (SELECT min(f.seq) AS seq "
-                        f"FROM {t} f{index} WHERE f.published_at IS NULL AND f.order_key > '' GROUP BY f.order_key) o "
+                        f"FROM {t} f{index} WHERE f.published_at IS NULL{undelayed} AND f.order_key > '' "
+                        f"GROUP BY f.order_key) o "
                         f"STRAIGHT_JOIN {t} r ON r.seq = o.seq WHERE {due.is_available} UNION ALL "
                         f"(SELECT r.seq, r.created_at, r.id FROM {t} r{by_key} "
                         f"WHERE r.order_key IS NULL AND r.published_at IS NULL AND {due.is_available} "
                         f"ORDER BY r.seq LIMIT :most)) o "
                         f"ORDER BY created_at, id LIMIT :most"
                     )
-                    for index in (by_key, by_age)
+                    for index, undelayed in ((by_key, ""), (by_age, f" AND f.created_at < {DELAYED}"))
                 )
                 self.fetch_others = sql(f"{taking} {t} r WHERE r.seq IN :seqs AND {due.is_available} {locking}")
                 self.count_pending = sql(
@@ -203,19 +214,28 @@ class OutboxStatements:
             sql(f"UPDATE {t} SET last_error = :error, leased_until = NULL, attempts = :ceiling WHERE {it} AND {still}")
             for it in ("id = :id", "seq = :seq")
         )
-        # Backwards, so that the delayed records come first, and then any others. The second part finds rows whose
-        # `created_at` is no time. Another program wrote them, and they lie behind the range that a fetch reads.
-        pending = f"FROM {t}{by_age} WHERE published_at IS NULL"
+
+        def by_time(kind: str, condition: str, most: str) -> str:
+            return (
+                f"SELECT '{kind}' AS kind, seq FROM (SELECT seq FROM {t}{by_age} WHERE published_at IS NULL "
+                f"AND {condition} ORDER BY created_at LIMIT {most}) {kind}_rows"
+            )
+
         self.find_due = sql(
-            f"SELECT * FROM (SELECT seq, created_at >= {DELAYED} AS is_delayed, 1 = 0 AS is_beyond {pending} "
-            f"AND {due.unlikely('created_at <= :until')} ORDER BY created_at DESC LIMIT :most) due UNION ALL "
-            f"SELECT * FROM (SELECT seq, 1 = 0 AS is_delayed, 1 = 1 AS is_beyond {pending} AND attempts < :ceiling "
-            f"AND {due.unlikely(f'created_at >= {MAX_EPOCH_MS}')} ORDER BY created_at LIMIT :most) beyond"
+            " UNION ALL ".join(
+                (
+                    by_time("due", f"{due.unlikely(f'created_at >= {DELAYED}')} AND created_at <= :until", ":most"),
+                    by_time("other", due.unlikely(f"created_at < {DELAYED}"), "1"),
+                    # Another program has written a value that is no time, behind the range that a fetch reads.
+                    by_time(
+                        "beyond", f"{due.unlikely(f'created_at >= {MAX_EPOCH_MS}')} AND attempts < :ceiling", ":most"
+                    ),
+                )
+            )
         )
-        self.next_due = sql(f"SELECT min(created_at) FROM {t} WHERE published_at IS NULL AND created_at >= {DELAYED}")
         self.release_due = sql(
-            f"UPDATE {t} SET created_at = created_at - {DELAYED}, not_before = CASE WHEN attempts > 0 THEN not_before "
-            f"END WHERE seq IN :seqs AND created_at >= {DELAYED}"
+            f"UPDATE {t} SET created_at = created_at - {DELAYED}, order_key = NULL, "
+            f"not_before = CASE WHEN attempts > 0 THEN not_before END WHERE seq IN :seqs AND created_at >= {DELAYED}"
         )
         self.pending_count = sql(f"SELECT count(*) FROM {t} WHERE published_at IS NULL")
         self.status = sql(

@@ -159,7 +159,7 @@ async def test_the_id_of_a_message_reaches_the_terminal_as_text_and_the_shell_as
     assert (await ask("ordered", "skip", *HALTED, "--yes", "--message", r"$(x) \x1b[2J")).code == 0
 
 
-async def test_queues_leads_from_the_name_of_an_ordered_queue_to_its_command(ledger, run):
+async def test_queues_shows_the_partitions_for_the_name_of_an_ordered_queue(ledger, run):
     ended = await run("queues", "ledger")
-    assert ended.code == 2
-    assert "`acemq ordered ls`" in ended.err
+    assert ended.code == 0
+    assert [line.split()[0] for line in ended.out.splitlines()] == ["QUEUE", "ledger.0", "ledger.1"]
