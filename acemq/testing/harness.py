@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import gc
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import AsyncExitStack
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from math import ceil
 from types import TracebackType, UnionType
-from typing import Any, Self, TypeVar, Unpack, cast, get_origin, is_typeddict
+from typing import Annotated, Any, Self, TypeVar, Unpack, cast, get_args, get_origin, is_typeddict
 
 from acemq._util.checks import check_kind
 from acemq._util.inspection import implements
@@ -25,6 +25,7 @@ from acemq.core.headers import Headers
 from acemq.core.message import Message
 from acemq.core.publishing.missing_queues import GENERAL_ADVICE
 from acemq.core.topology import dead_letter_queue_of, parked_queue_of
+from acemq.core.topology.names import ordered_queue_of
 from acemq.core.transport import ApplyMode, Delivery, Transport
 from acemq.core.transport_registry import transport_for
 from acemq.errors import ClosedError, ConfigurationError, EncodeError, TopologyError
@@ -102,7 +103,8 @@ class MessageHarness:
         self._has_jobs = app is not None or bool(more)
         self._exit = AsyncExitStack()
         # The first interceptors also see what a later one refuses.
-        interceptors = [PublishRecorder(self._log), HandlingRecorder(self._log), *options.get("interceptors", ())]
+        recorder = PublishRecorder(self._log)
+        interceptors = [recorder, HandlingRecorder(self._log), *options.get("interceptors", ())]
         if self._program is not None:
             of_app = self._program.options
             interceptors[2:2] = of_app.get("interceptors", ())
@@ -115,6 +117,7 @@ class MessageHarness:
         has_streams = any(queue.type == "stream" for topology, _ in declared for queue in topology.queues)
         self.mq: AceMQ = _HarnessMQ(self.broker, options, streams=has_streams or profile.native == "rabbitmq")
         self._runtime = runtime_of(self.mq)
+        recorder.watch_relays(self._runtime.producer)
         self._runtime.scope_rules.store_checks = {
             OffsetStore: lambda _: False,  # the streams of a test are not those that the stores know
             OutboxStore: partial(may_relay, outboxes),
@@ -238,7 +241,7 @@ class MessageHarness:
             for sent in self._log.sent
             if isinstance(sent.payload, kind)
             and exchange in (None, sent.exchange)
-            and (queue is None or (sent.exchange, sent.routing_key) == ("", queue))
+            and (queue is None or (not sent.exchange and _is_part_of(sent.routing_key, queue)))
         ]
 
     def handled(self, payload: type[T], *, queue: str | None = None) -> list[Handling[T]]:
@@ -250,20 +253,23 @@ class MessageHarness:
         return [
             handling
             for handling in self._log.handled
-            if isinstance(handling.message.payload, kind) and queue in (None, handling.message.queue)
+            if isinstance(handling.message.payload, kind)
+            and (queue is None or _is_part_of(handling.message.queue, queue))
         ]
 
     async def dead_letters(self, queue: str, payload: Payload[T]) -> list[Message[T]]:
         """Return the messages in `{queue}.dlq` and leave them there. Raises `DecodeError` if one is not a `payload`."""
-        return await self._look(dead_letter_queue_of(queue), queue, Reader(self._runtime.codecs, payload))
+        return await self._look(dead_letter_queue_of, queue, Reader(self._runtime.codecs, payload))
 
     async def parked(self, queue: str) -> list[Message[bytes]]:
         """Return the messages in `{queue}.parked` and leave them there."""
-        return await self._look(parked_queue_of(queue), queue, Reader(Codecs.of(BytesCodec()), bytes))
+        return await self._look(parked_queue_of, queue, Reader(Codecs.of(BytesCodec()), bytes))
 
-    async def _look(self, aside: str, queue: str, reader: Reader[T]) -> list[Message[T]]:
-        stored = [each for each in self.broker.snapshot() if each.queue == aside]
-        if not stored and not self.broker.queues.keys() & {aside, queue}:
+    async def _look(self, aside_of: Callable[[str], str], queue: str, reader: Reader[T]) -> list[Message[T]]:
+        parts = {queue, *(each for each in self.broker.queues if _is_part_of(each, queue))}
+        asides = set(map(aside_of, parts))
+        stored = [each for each in self.broker.snapshot() if each.queue in asides]
+        if not stored and not self.broker.queues.keys() & (parts | asides):
             raise TopologyError(f"there is no queue {queue!r}; {GENERAL_ADVICE}")
         deliveries = [_delivery(each) for each in stored]
         return [
@@ -342,7 +348,14 @@ def _delivery(stored: StoredMessage) -> Delivery:
     )
 
 
+def _is_part_of(queue: str, name: str) -> bool:
+    """Whether the name is that of the queue, or of the ordered queue that has it as a partition."""
+    return name in (queue, ordered_queue_of(queue))
+
+
 def _class_of(payload: Any) -> type[Any]:
+    if get_origin(payload) is Annotated:
+        payload = get_args(payload)[0]
     kind = object if payload is Any else get_origin(payload) or payload
     if not isinstance(kind, type) or kind is UnionType or is_typeddict(kind):
         raise ConfigurationError(

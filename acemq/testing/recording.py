@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Any, Generic, TypeVar
 
 from acemq.core.clock import Clock
@@ -16,8 +17,8 @@ from acemq.core.envelope import Envelope
 from acemq.core.message import Message, SettlementResult
 from acemq.core.publishing.draft import Draft
 from acemq.core.publishing.interceptors import PublishInterceptor
-from acemq.core.publishing.producer import Receipt
-from acemq.core.transport import Delivery
+from acemq.core.publishing.producer import Producer, Receipt
+from acemq.core.transport import Delivery, Outgoing, Published, PublishResult
 
 T_co = TypeVar("T_co", covariant=True)
 
@@ -102,9 +103,35 @@ class Log:
 class PublishRecorder(PublishInterceptor):
     def __init__(self, log: Log) -> None:
         self._log = log
+        self._unconfirmed: dict[Draft, None] = {}
+        """Those of an outbox stay here until a relay publishes them."""
+
+    def before_publish(self, draft: Draft, /) -> None:
+        self._unconfirmed[draft] = None
+
+    def publish_failed(self, draft: Draft, error: BaseException, /) -> None:
+        self._unconfirmed.pop(draft, None)
 
     def after_publish(self, draft: Draft, receipt: Receipt, /) -> None:
-        self._log.sent.append(Sent(draft.payload, draft.envelope, draft.exchange, draft.routing_key))
+        self._record(draft)
+
+    def watch_relays(self, producer: Producer) -> None:
+        """Record the messages of an outbox, too. A relay publishes them as copies, which pass no interceptor."""
+        publish_copies = producer.publish_copies
+
+        async def recorded(batch: Sequence[Outgoing], within: timedelta) -> Sequence[PublishResult]:
+            results = await publish_copies(batch, within)
+            drafts = {draft.envelope.id: draft for draft in self._unconfirmed}
+            for outgoing, result in zip(batch, results, strict=False):
+                if result.outcome is Published.ROUTED and outgoing.message_id in drafts:
+                    self._record(drafts[outgoing.message_id])
+            return results
+
+        producer.publish_copies = recorded  # type: ignore[method-assign]
+
+    def _record(self, draft: Draft) -> None:
+        if self._unconfirmed.pop(draft, True) is None:  # once, also if a retry has come before the confirm
+            self._log.sent.append(Sent(draft.payload, draft.envelope, draft.exchange, draft.routing_key))
 
 
 class HandlingRecorder(ConsumeInterceptor):

@@ -30,7 +30,7 @@ class Booking(Base):
     notice: Mapped[str | None]
 
 
-url = os.environ.get("DATABASE_URL", "sqlite+aiosqlite:///payments.db")
+url = os.environ.get("DATABASE_URL", "sqlite+aiosqlite:///payments.db?timeout=30")
 engine = acemq.with_savepoints(create_async_engine(url))
 sessions = async_sessionmaker(engine)
 records, inbox, job_store = acemq.DbOutboxStore(engine), acemq.DbIdempotencyStore(engine), acemq.DbJobStore(engine)

@@ -3,7 +3,7 @@
 from httpx import ASGITransport, AsyncClient
 
 from acemq.testing import MessageHarness
-from examples.payments.app import Booking, sessions, web
+from examples.payments.app import Booking, Payment, sessions, web
 
 
 async def pay(id: str, cents: int) -> None:
@@ -22,6 +22,8 @@ async def test_the_payments_of_an_account_are_booked_in_order(h: MessageHarness)
     await pay("salary", 2_000_000)
     await pay("rent", -900_000)
     await h.run_until_idle()
+    assert [each.payload.id for each in h.published(Payment, queue="ledger")] == ["salary", "rent"]
+    assert [each.message.payload.id for each in h.handled(Payment, queue="ledger")] == ["salary", "rent"]
     assert await booking("salary") == (2_000_000, "high", "booked")
     assert await booking("rent") == (1_100_000, "low", "booked")
 
@@ -30,6 +32,7 @@ async def test_a_refused_payment_is_overdue_after_an_hour_and_booked_by_a_replay
     await pay("rent", -900)
     await h.advance(3_500)
     assert await booking("rent") == (None, "low", None)
+    assert [each.payload.id for each in await h.dead_letters("ledger", Payment)] == ["rent"]
     await h.advance(200)
     assert await booking("rent") == (None, "low", "overdue")
 

@@ -233,6 +233,7 @@ class OutboxStatements:
                 )
             )
         )
+        self.next_due = sql(f"SELECT min(created_at) FROM {t} WHERE published_at IS NULL AND created_at >= {DELAYED}")
         self.release_due = sql(
             f"UPDATE {t} SET created_at = created_at - {DELAYED}, order_key = NULL, "
             f"not_before = CASE WHEN attempts > 0 THEN not_before END WHERE seq IN :seqs AND created_at >= {DELAYED}"
