@@ -18,12 +18,14 @@ from acemq.core import headers as h
 from acemq.core import transport as port
 from acemq.core.connection import Runtime
 from acemq.core.topology import Topology
-from acemq.errors import AcemqError, ConnectionFailedError, PartitionCountError, TopologyError
+from acemq.errors import AcemqError, AuthenticationError, ConnectionFailedError, PartitionCountError, TopologyError
 from acemq.patterns.ordered.keys import fnv1a, queue_of
 from acemq.stores import OutboxRecord
 
 log = logging.getLogger("acemq")
 
+RECOUNT_SECONDS = 30.0
+"""How long a number of partitions is trusted. A relay in a program of its own outlives a change of it."""
 BUS, STREAM = "bus", "stream"
 _ORDERED = re.compile(r"ordered ([1-9]\d{0,5}) (\d{1,10})", re.ASCII)
 
@@ -39,10 +41,11 @@ def bus_topology(exchange: str, routing_key: str) -> Topology:
 
 
 class RelayTargets:
-    """The destinations that one relay has checked. Like a sender, it checks each one once."""
+    """The destinations that one relay has checked."""
 
     def __init__(self, runtime: Runtime) -> None:
-        self._topology = runtime.topology
+        self._topology, self._clock = runtime.topology, runtime.clock
+        self._counted_at = self._clock.monotonic()
         self._found: set[tuple[str, str]] = set()
         self._partitions: dict[str, int] = {}
         self._reported: set[tuple[str, int]] = set()
@@ -53,6 +56,8 @@ class RelayTargets:
         """Return the records that can be published, and the others with their reasons."""
         ready, refused = list[OutboxRecord](), list[tuple[OutboxRecord, AcemqError]]()
         errors: dict[object, AcemqError] = {}  # so that a batch asks the broker once for each destination
+        if (now := self._clock.monotonic()) - self._counted_at >= RECOUNT_SECONDS:
+            self._partitions, self._counted_at = {}, now
         deadline = asyncio.get_running_loop().time() + within
         for record in records:
             target = record.headers.get(h.TARGET)
@@ -64,6 +69,8 @@ class RelayTargets:
                 try:
                     ready.append(await self._checked(record, target, deadline))
                     continue
+                except AuthenticationError as error:  # waiting does not help
+                    errors[place] = error
                 except (ConnectionFailedError, TimeoutError) as error:
                     errors[place] = port.TimedOut(f"the broker could not be asked: {str(error) or 'no answer'}")
                 except AcemqError as error:

@@ -21,6 +21,8 @@ from acemq import (
     with_savepoints,
 )
 from acemq.core.clock import MovableClock
+from acemq.core.connection import runtime_of
+from acemq.patterns.relay import OutboxPublisher
 from tests.waiting import LIMIT
 
 SQLITE = pytest.mark.parametrize("place", ["sqlite"], indirect=True)
@@ -226,3 +228,20 @@ async def test_delayed_records_that_are_due_leave_side_by_side_and_the_earliest_
             (b"1", None),
             (b"2", None),
         ]
+
+
+@SQLITE
+async def test_a_relay_that_outlives_a_change_of_partitions_notices_it(place):
+    clock = MovableClock()
+    async with acemq.connect("memory://", clock=clock) as mq:
+        outbox, old = mq.outbox(await place.outbox()), await ledger_on(mq, 4).declare()
+        entry, publisher = Entry("acct-7", 0), OutboxPublisher(runtime_of(mq), outbox.store)
+        await commit(place, outbox, (old, entry))
+        await publisher.sweep(1)
+        await taken(mq, old.queues[old.partition_of(entry.account)])
+        new = await ledger_on(mq, 64).declare()
+        assert new.partition_of(entry.account) != old.partition_of(entry.account)
+        await clock.advance(timedelta(minutes=1))
+        await commit(place, outbox, (old, entry))
+        await publisher.sweep(1)
+        assert len(await taken(mq, new.queues[new.partition_of(entry.account)])) == 1
