@@ -398,3 +398,19 @@ async def test_a_plain_handler_does_not_start_if_its_dependencies_have_used_up_i
         is_late.set()
         await until(lambda: len(events) > 1)
     assert events == ["begin", "rollback HandlerTimeoutError"]
+
+
+async def test_a_batch_whose_commit_fails_acknowledges_no_message_that_it_had_accepted() -> None:
+    app = App(retry=ONCE)
+    app.declare(Topology().queue("orders"))
+
+    @app.consume_batches("orders", str)
+    async def ship(batch, session: Session) -> None:
+        for message in batch:
+            session.append(message.payload)
+            batch.settle(message, Ack.accept())
+
+    async with MessageHarness(app) as h:
+        await h.mq.send_many("orders", ["o-1", "conflict"])
+        await h.run_until_idle()
+        assert sorted(each.payload for each in await h.dead_letters("orders", str)) == ["conflict", "o-1"]

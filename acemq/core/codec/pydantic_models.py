@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import sys
 from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Any, ForwardRef, TypeVar
@@ -197,20 +198,22 @@ def _check_loaded(row: Any) -> None:
 
 
 def _validate_row(row: Any) -> None:
-    fields = row.__class__.model_fields
-    given = {
-        name: row.__dict__[name]
-        for name in row.model_fields_set & fields.keys()
-        # `id: int = Field(default=None)` is usual, and would not pass.
-        if row.__dict__[name] is not None or fields[name].default is not None
-    }
+    """Restore the types. A row from a database need not pass the validators and constraints of its class."""
+    given = {name: row.__dict__[name] for name in row.model_fields_set & row.__class__.model_fields.keys()}
     try:
-        valid = row.model_validate({_key_to_read(name, fields[name]): value for name, value in given.items()})
+        valid = _types_of(row.__class__).model_validate(given)
     except ValueError as error:
         raise refused_by_pydantic(error) from None
     for name in given:
         setattr(row, name, getattr(valid, name))
 
 
-def _key_to_read(name: str, field: Any) -> str:
-    return field.validation_alias if isinstance(field.validation_alias, str) else name
+@lru_cache(MAX_CACHED_CLASSES)
+def _types_of(table: Any) -> Any:
+    """Return a model with the fields of a table class, and none of its rules. Any column may be NULL."""
+    fields = {
+        name: (field.annotation | None, ... if field.is_required() else None)
+        for name, field in table.model_fields.items()
+    }
+    config = {"arbitrary_types_allowed": True, "protected_namespaces": ()}
+    return sys.modules["pydantic"].create_model(table.__name__, __config__=config, **fields)

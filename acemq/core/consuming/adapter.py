@@ -15,7 +15,7 @@ from acemq._util.inspection import is_async
 from acemq.core.ack import Ack, Verdict
 from acemq.core.codec import PayloadType
 from acemq.core.consuming.annotations import check_function, split_parameters, takes_batch_payloads, takes_payload
-from acemq.core.consuming.batching import Batch
+from acemq.core.consuming.batching import Batch, with_dependencies
 from acemq.core.consuming.handler import CURRENT_CALL
 from acemq.core.dependencies import Injection, Succeeded
 from acemq.core.message import Message, callable_name
@@ -76,12 +76,12 @@ def adapt(
     else:
 
         async def inject(given: Any) -> Any:
-            return await injection.run(function, (first(given),), [given], succeeded)
+            return await injection.run(function, (first(given),), [with_dependencies(given)], succeeded)
 
         def inject_in_thread(given: Any) -> Any:
             running = CURRENT_CALL.get()
             loop = None if running is None else running.loop
-            return injection.run_in_thread(function, (first(given),), [given], succeeded, loop)
+            return injection.run_in_thread(function, (first(given),), [with_dependencies(given)], succeeded, loop)
 
         adapted = inject if on_loop else inject_in_thread
     adapted.__name__ = callable_name(function)

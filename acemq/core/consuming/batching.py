@@ -11,7 +11,7 @@ from typing import Any, Generic, ParamSpec, Protocol, TypeAlias, TypeVar, overlo
 from opentelemetry.trace import Span
 
 from acemq._util.checks import check_range
-from acemq.core.ack import ACCEPT, Ack
+from acemq.core.ack import ACCEPT, Ack, Verdict
 from acemq.core.clock import Timer
 from acemq.core.consuming.interceptors import ConsumeChain
 from acemq.core.consuming.processor import MessageProcessor
@@ -35,6 +35,7 @@ class Batch(Sequence[Message[T_co]], Generic[T_co]):
         self._messages = tuple(messages)
         self._outcomes_of: dict[Message[Any], Ack] = {}
         self._over = False
+        self._has_dependencies = False
 
     def settle(self, message: Message[Any], outcome: Ack) -> None:
         """Set the outcome of one message. It is applied when the handler ends.
@@ -54,6 +55,9 @@ class Batch(Sequence[Message[T_co]], Generic[T_co]):
     def end(self, answer: object) -> Iterable[tuple[Message[T_co], object]]:
         """Return the outcome of each message. `answer`: outcome of messages that have none of their own."""
         self._over = True
+        if self._has_dependencies and not (answer is None or _accepts(answer)):
+            # Their transaction is rolled back, and with it the work of the messages that were accepted.
+            self._outcomes_of = {each: own for each, own in self._outcomes_of.items() if not _accepts(own)}
         return ((message, self._outcomes_of.get(message, answer)) for message in self._messages)
 
     @overload
@@ -68,6 +72,17 @@ class Batch(Sequence[Message[T_co]], Generic[T_co]):
 
     def __repr__(self) -> str:
         return f"<Batch of {len(self._messages)} of {self._messages[0].queue}>" if self._messages else "<Batch of 0>"
+
+
+def _accepts(answer: object) -> bool:
+    return isinstance(answer, Ack) and answer.verdict is Verdict.ACCEPT
+
+
+def with_dependencies(given: Any) -> Any:
+    """Tell a batch that its handler has dependencies, which commit for all its messages or for none."""
+    if given.__class__ is Batch:
+        given._has_dependencies = True
+    return given
 
 
 BatchHandler: TypeAlias = Callable[[Batch[T]], Awaitable[Ack | None] | Ack | None]
