@@ -524,6 +524,22 @@ class JobFailedError(JobError):
         super().__init__(f"job {job_id} is dead ({reason}){detail}; it has no result unless it is requeued")
 
 
+class NotWaitingError(JobError):
+    """No wait can take a signal: its job is unknown or has ended, or the wait has timed out. Nothing was stored."""
+
+    def __init__(self, job_id: str, name: str, why: str) -> None:
+        self.job_id, self.name = job_id, name
+        super().__init__(f"signal {name!r} is refused, as job {job_id} {why}")
+
+
+class WaitTimeoutError(JobError, FatalError, TimeoutError):
+    """No signal came within the timeout of `wait_for`. That is recorded, so a later attempt gets this error too."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        super().__init__(f"no signal {name!r} came within the timeout; catch this error to continue without it")
+
+
 class ChildDiedError(JobError):
     """The child process of a task with `process=True` has ended during a job.
 

@@ -28,6 +28,7 @@ from acemq.jobs.values import (
     FencedId,
     Fetched,
     FetchedJob,
+    GroupView,
     Heartbeat,
     HeartbeatResult,
     Inserted,
@@ -49,6 +50,7 @@ from acemq.jobs.values import (
     Recovered,
     Requeue,
     Retention,
+    Signal,
     Start,
     Succeed,
     TaskResult,
@@ -161,6 +163,7 @@ class JobStore(Protocol):
     async def claim(self, task: str, key: str, job: FencedId) -> JobClaim:
         """Claim an idempotency key for the job of a run. `Succeed` completes the claim, and its death releases it.
 
+        A dead job that needs an inspection should keep the key until it is deleted, as its work may be half done.
         The job should keep the key between its runs: a job that took it over would repeat the recorded steps.
         A run that has lost its job gets `in_progress` with its own id: another run may be under way.
         """
@@ -381,4 +384,42 @@ class StartingFetches(Protocol):
 
         If the fetch reaches the store only later, it starts nothing. A job with a cancel request is dead.
         """
+        ...
+
+
+class SignalReceiver(Protocol):
+    """The method of stores with the capability `signals`."""
+
+    async def signal(self, signal: Signal) -> bool:
+        """Store a signal as a step of its job, by the rules of `acemq.jobs.stores.signals`. Safe to repeat.
+
+        If the job is suspended and has begun a wait of that name, it is due now, and its age counts from now.
+        `False`: an earlier signal of that name is stored, or a timeout has not seen all of them.
+        """
+        ...
+
+
+class TransactionalSignals(Protocol):
+    """Methods of stores with the capabilities `signals` and `transactional`."""
+
+    async def signal_in(self, within: AsyncTransaction, signal: Signal) -> bool: ...
+    def signal_in_sync(self, within: SyncTransaction, signal: Signal) -> bool: ...
+
+
+class GroupControls(Protocol):
+    """Methods of stores with the capability `groups`.
+
+    Within a queue and priority, `fetch` takes one due job of each group in turn, the earliest due of a group first.
+    The jobs without a group take their turns like one more group, which has no cap.
+    """
+
+    async def cap_groups(self, queue: str, most: int | None, actor: Actor) -> bool:
+        """Limit the fetched and running jobs of each group of a queue, with the audit record `cap_groups`.
+
+        `False`: the queue had that cap already.
+        """
+        ...
+
+    async def groups(self, queue: str, most: int) -> list[GroupView]:
+        """Return the groups of a queue that have the most unfinished jobs, the largest first."""
         ...

@@ -73,6 +73,8 @@ class RunEnd(msgspec.Struct, frozen=True, gc=False):
     view: JobView | None = None
     """The view of the job during the delay."""
     abandoned: bool = False
+    note: str = ""
+    """The text in the run's `AttemptRecord`, if it has no failure."""
 
     @property
     def is_counted(self) -> bool:
@@ -100,12 +102,14 @@ def after_run(job: RunFacts, outcome: Retry | Snooze | GiveBack | Bury) -> RunEn
             return RunEnd("dead", DeadReason.CANCELLED, failure)
         case Retry() if job.is_last_attempt:
             return RunEnd("dead", outcome.reason, failure)
+        case Snooze(suspends=True):
+            return RunEnd("snoozed", delay=outcome.delay, view=JobView.SUSPENDED, note=outcome.note)
         case Retry() | Snooze() if job.expires_within(outcome.delay):
             return RunEnd("dead", DeadReason.EXPIRED, failure)
         case Retry():
             return RunEnd("retried", outcome.reason, failure, outcome.delay, JobView.RETRYING)
         case Snooze():
-            return RunEnd("snoozed", delay=outcome.delay, view=JobView.BUSY)
+            return RunEnd("snoozed", delay=outcome.delay, view=JobView.BUSY, note=outcome.note)
         case GiveBack() if job.interruptions >= outcome.most:
             return RunEnd("dead", DeadReason.INTERRUPTED)
         case _:

@@ -2,6 +2,8 @@
 
 from acemq.jobs.values.job import (
     DEDUPE_KEY_LIMIT,
+    GROUP_HEADER,
+    GROUP_LIMIT,
     CancelResult,
     DeadReason,
     Dedupe,
@@ -32,6 +34,7 @@ from acemq.jobs.values.records import (
     Count,
     Cursor,
     Fault,
+    GroupView,
     JobEdit,
     JobFilter,
     JobRecord,
@@ -61,6 +64,7 @@ from acemq.jobs.values.runs import (
     Progress,
     Recovered,
     Retry,
+    Signal,
     Snooze,
     Start,
     StartPermit,
@@ -73,6 +77,8 @@ from acemq.jobs.values.runs import (
 
 __all__ = [
     "DEDUPE_KEY_LIMIT",
+    "GROUP_HEADER",
+    "GROUP_LIMIT",
     "LONGEST_RETENTION",
     "MAX_RESULT_BYTES",
     "STEP_NAME_LIMIT",
@@ -97,6 +103,7 @@ __all__ = [
     "Fetched",
     "FetchedJob",
     "GiveBack",
+    "GroupView",
     "Heartbeat",
     "HeartbeatResult",
     "Inserted",
@@ -123,6 +130,7 @@ __all__ = [
     "Requeue",
     "Retention",
     "Retry",
+    "Signal",
     "Snooze",
     "Start",
     "StartPermit",

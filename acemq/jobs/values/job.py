@@ -13,6 +13,9 @@ from acemq.core.clock import Duration, convert_durations
 from acemq.errors import ConfigurationError, JobRefusedError
 
 DEDUPE_KEY_LIMIT = 255
+GROUP_LIMIT = 128
+GROUP_HEADER = "acemq-group"
+"""Names the group of a job. As a header, it passes through schedules, dead jobs and older workers unchanged."""
 
 
 class Until(StrEnum):
@@ -81,6 +84,12 @@ class NewJob(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """Ids of its dependencies: stored jobs, or earlier ones of its batch. For a duplicate, the key's job counts."""
     after_end: bool = False
     """Whether it runs also if a dependency is dead."""
+    aliases: tuple[str, ...] = ()
+    """Former names of its task, if it has a dedupe key. A job that has the key under one of them counts too."""
+
+    @property
+    def group(self) -> str | None:
+        return self.headers.get(GROUP_HEADER)
 
 
 class Inserted(msgspec.Struct, frozen=True, gc=False):
@@ -113,6 +122,8 @@ class JobView(StrEnum):
     """Due later, after a failed attempt."""
     BUSY = "busy"
     """Due later, without a failure: its idempotency key is in use, or its handler has put it off."""
+    SUSPENDED = "suspended"
+    """Its handler sleeps, or waits for a signal."""
     HELD = "held"
     """The circuit breaker of its task is open, or a rate limit is used up."""
     PAUSED = "paused"

@@ -180,6 +180,10 @@ class JobStoreCapabilities(msgspec.Struct, frozen=True, kw_only=True):
     """A fetched job can be buried as `expired`, and a fetch sets `is_requeued`."""
     debounce: bool = False
     """`insert` follows `Dedupe.replace`."""
+    signals: bool = False
+    """The store has `signal`, and follows all fields of `Snooze`."""
+    groups: bool = False
+    """The groups of a queue take turns in `fetch`. The store has `cap_groups` and `groups`."""
     max_active: int | None = None
     """Most jobs that are pending, fetched or running. Beyond it, `insert` raises `StoreFullError`."""
     max_payload: int = 1_000_000

@@ -10,7 +10,7 @@ from typing import Generic, Literal, TypeVar
 import msgspec
 
 from acemq.errors import ConfigurationError
-from acemq.jobs.values.job import DeadReason, JobState, JobView
+from acemq.jobs.values.job import GROUP_HEADER, DeadReason, JobState, JobView
 from acemq.jobs.values.limits import Rate
 
 T = TypeVar("T")
@@ -84,6 +84,10 @@ class JobRecord(msgspec.Struct, frozen=True, kw_only=True):
     original_payload: str | None = None
     """The arguments before the first edit of a dead job."""
     revision: int = 1
+
+    @property
+    def group(self) -> str | None:
+        return self.headers.get(GROUP_HEADER)
 
 
 class AttemptRecord(msgspec.Struct, frozen=True, kw_only=True):
@@ -164,11 +168,22 @@ class QueueView(msgspec.Struct, frozen=True, kw_only=True):
     paused_by: str | None = None
     note: str | None = None
     cap: int | None = None
+    group_cap: int | None = None
     rate: Rate | None = None
     keep_done: timedelta | None = None
     """Retention of its succeeded jobs. `None`: that of `Retention`."""
     keep_dead: timedelta | None = None
     revision: int = 1
+
+
+class GroupView(msgspec.Struct, frozen=True, kw_only=True):
+    """The jobs of one group in a queue."""
+
+    name: str
+    pending: int
+    """Also those that are due later, suspended or blocked."""
+    running: int
+    """Fetched or running."""
 
 
 class Fault(msgspec.Struct, frozen=True, kw_only=True):

@@ -10,6 +10,7 @@ import msgspec
 
 from acemq.jobs.values.job import DeadReason
 from acemq.jobs.values.limits import RateLimit
+from acemq.jobs.values.records import Actor
 
 MAX_RESULT_BYTES = 65_536
 """Before base64, which makes a payload that is not text a third longer."""
@@ -169,6 +170,20 @@ class EncodedResult(msgspec.Struct, frozen=True):
     content_type: str
 
 
+class Signal(msgspec.Struct, frozen=True, kw_only=True):
+    """A value for the wait of a job. `acemq.jobs.stores.signals` has the rules."""
+
+    job_id: str
+    name: str
+    value: EncodedResult
+    plain: object = None
+    """The value in JSON types, for the check of its type. It is not stored."""
+    seen: int = 0
+    """For a timeout: how many signals of this name its worker has read."""
+    actor: Actor | None = None
+    """If given, the audit records a signal that is stored."""
+
+
 class KeptResult(msgspec.Struct, frozen=True):
     """The result of a job that succeeds, and how long the store is to keep it."""
 
@@ -232,6 +247,12 @@ class Snooze(msgspec.Struct, frozen=True, kw_only=True):
 
     job: FencedId
     delay: timedelta
+    note: str = ""
+    """Why. It becomes the `text` of the run's `AttemptRecord`."""
+    suspends: bool = False
+    """The job has the view `suspended`. It does not expire, and its age counts anew from its next due time."""
+    unless: tuple[str, ...] = ()
+    """Names of steps. If the job has one of them, it is due at once: its signal has come during the run."""
 
 
 class Bury(msgspec.Struct, frozen=True, kw_only=True):

@@ -28,9 +28,9 @@ from acemq.jobs.values import (
 PENDING, FETCHED, RUNNING = 0, 1, 2
 LOCKED, WAITING = -1, -2
 """States of a pending job that is blocked: behind a lock, or by a dependency."""
-DELAYED, RETRYING, BUSY = 1, 2, 3
+DELAYED, RETRYING, BUSY, SUSPENDED = 1, 2, 3, 4
 """Why a pending job is due later: the column `waiting`. 0: for no reason of its own."""
-DELAY_VIEWS = {RETRYING: JobView.RETRYING, BUSY: JobView.BUSY}
+DELAY_VIEWS = {RETRYING: JobView.RETRYING, BUSY: JobView.BUSY, SUSPENDED: JobView.SUSPENDED}
 UNTIL_DONE, UNTIL_STARTED, FOR_A_TIME = 0, 1, 2
 """How long a dedupe key is held: `dedupe_until`."""
 

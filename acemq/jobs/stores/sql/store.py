@@ -41,6 +41,7 @@ from acemq.jobs.stores.sql import (
     retaining,
     schedules,
     settling,
+    signals,
     start_permits,
     subqueues,
 )
@@ -87,6 +88,7 @@ from acemq.jobs.values import (
     Recovered,
     Requeue,
     Retention,
+    Signal,
     Start,
     Succeed,
     TaskResult,
@@ -158,6 +160,7 @@ class DbJobStore:
             starts_at_fetch=self._runner.fast is not None or self.name == "sqlite",
             expiry=True,
             debounce=True,
+            signals=True,
         )
 
     @property
@@ -300,6 +303,16 @@ class DbJobStore:
 
     async def _have_steps_now(self, ids: Sequence[str]) -> list[bool]:
         return await self._runner.read(partial(have_steps, ids=ids))
+
+    async def signal(self, signal: Signal) -> bool:
+        return await self._runner.run(partial(signals.send, signal=signal))
+
+    async def signal_in(self, within: AsyncTransaction, signal: Signal) -> bool:
+        """Store a signal that counts once the caller's transaction is committed."""
+        return await self._runner.join(within, partial(signals.send, signal=signal))
+
+    def signal_in_sync(self, within: SyncTransaction, signal: Signal) -> bool:
+        return self._runner.join_sync(within, partial(signals.send, signal=signal))
 
     # Ends of runs
 

@@ -1,0 +1,48 @@
+"""Compares a value with the JSON Schema of a type, for a program that does not have the type itself.
+
+It checks kinds, required fields and choices, and passes whatever else a schema says. The type's own decoder comes later.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, cast
+
+_KINDS: dict[str, tuple[type, ...]] = {
+    "null": (type(None),),
+    "boolean": (bool,),
+    "integer": (int,),
+    "number": (int, float),
+    "string": (str,),
+    "array": (list,),
+    "object": (dict,),
+}
+
+
+def find_misfit(value: Any, schema: Mapping[str, Any]) -> str | None:
+    """Return why a value of JSON types does not fit. The text shows no part of the value, which may be secret."""
+    return _misfit(value, schema, schema.get("$defs", {}), "the value")
+
+
+def _misfit(value: Any, schema: object, named: Mapping[str, Any], place: str) -> str | None:
+    if not isinstance(schema, dict):
+        return None
+    rules = cast("dict[str, Any]", schema)
+    if "$ref" in rules:
+        return _misfit(value, named.get(rules["$ref"].rpartition("/")[2]), named, place)
+    if branches := rules.get("anyOf") or rules.get("oneOf"):
+        misfits = [_misfit(value, each, named, place) for each in branches]
+        return None if None in misfits else ", or ".join(dict.fromkeys(map(str, misfits)))
+    if (choices := [rules["const"]] if "const" in rules else rules.get("enum")) and value not in choices:
+        return f"{place} must be one of {choices}"
+    if isinstance(kind := rules.get("type"), str) and kind in _KINDS and value.__class__ not in _KINDS[kind]:
+        return f"{place} must be of JSON type {kind}, not {value.__class__.__name__}"
+    parts: list[tuple[Any, object, str]] = []
+    if value.__class__ is dict:
+        if missing := [name for name in rules.get("required", ()) if name not in value]:
+            return f"{place} lacks the field {missing[0]!r}"
+        fields = rules.get("properties", {})
+        parts = [(value[name], fields[name], f"field {name!r}") for name in fields if name in value]
+    elif value.__class__ is list and "prefixItems" not in rules:
+        parts = [(each, rules.get("items"), f"an item of {place}") for each in value]
+    return next(filter(None, (_misfit(part, rule, named, where) for part, rule, where in parts)), None)
