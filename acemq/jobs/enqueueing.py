@@ -239,6 +239,8 @@ def check_capabilities(job: NewJob, store: JobStore) -> None:
         raise CapabilityError(f"the {store.name} job store", "debounce", "replace=True")
     if has_expiry(job.headers) and not store.capabilities.expiry:
         raise CapabilityError(f"the {store.name} job store", "expiry", "expires_in= or expires_at=")
+    if job.group is not None and not store.capabilities.groups:
+        raise CapabilityError(f"the {store.name} job store", "groups", "group=")
 
 
 def _size_of(headers: Mapping[str, str]) -> int:

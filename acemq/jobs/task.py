@@ -40,7 +40,7 @@ from acemq.jobs.limits import (
 )
 from acemq.jobs.results import ResultCodec, result_type
 from acemq.jobs.tracking import TrackingHandler, tracked_job_id, tracking_handler
-from acemq.jobs.values import Breaker, Dedupe, KeptResult, NewJob, RateLimit
+from acemq.jobs.values import GROUP_HEADER, GROUP_LIMIT, Breaker, Dedupe, KeptResult, NewJob, RateLimit
 
 if TYPE_CHECKING:
     from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
@@ -102,6 +102,7 @@ class EnqueueOptions(msgspec.Struct, frozen=True, kw_only=True):
     created_by: str | None = None
     queue: str | None = None
     lock: str | None = None
+    group: str | None = None
     after: tuple[str | int, ...] = ()
     """Ids of jobs, and positions in a batch."""
     after_end: bool = False
@@ -110,16 +111,16 @@ class EnqueueOptions(msgspec.Struct, frozen=True, kw_only=True):
     timeout: timedelta | None = None
     headers: Mapping[str, str] = {}
     stored_headers: Mapping[str, str] = {}
-    """`headers`, and those that store the expiry and the time limit."""
+    """`headers`, and those that store the group, the expiry and the time limit."""
 
     def completed(self) -> EnqueueOptions:
         """Refuse options that contradict each other, and return them with their `stored_headers`."""
         if self.after and self.dedupe is not None and self.dedupe.replace:
             raise ConfigurationError("replace=True cannot give a waiting job other dependencies; leave out after=")
-        if self.expires_in is None and self.expires_at is None and self.timeout is None and not self.headers:
+        if not (self.expires_in or self.expires_at or self.timeout or self.headers or self.group):
             return self
-        within = _start_within(self)
-        return replace(self, stored_headers={**self.headers, **option_headers(self.timeout, within, self.expires_at)})
+        headers = {**self.headers, **option_headers(self.timeout, _start_within(self), self.expires_at)}
+        return replace(self, stored_headers=headers if self.group is None else {**headers, GROUP_HEADER: self.group})
 
 
 class Call(msgspec.Struct, frozen=True, kw_only=True):
@@ -150,6 +151,7 @@ class Call(msgspec.Struct, frozen=True, kw_only=True):
             tags=options.tags,
             created_by=options.created_by,
             dedupe=options.dedupe,
+            aliases=() if options.dedupe is None else defaults.aliases,
             lock=options.lock,
             max_attempts=defaults.retry.max_attempts,
             max_age=defaults.max_age,
@@ -178,6 +180,7 @@ class ConfiguredTask(Generic[P, R_co]):
         created_by: str | None = None,
         queue: str | None = None,
         lock: str | None = None,
+        group: str | None = None,
         after: Iterable[JobHandle | str | int] | None = None,
         after_end: bool | None = None,
         expires_in: Duration | None = None,
@@ -192,6 +195,8 @@ class ConfiguredTask(Generic[P, R_co]):
 
         Jobs with one `lock` run one at a time, in the order of enqueue. A job waits until all jobs in `after` have
         succeeded, or with `after_end` have ended. Name them by handle, by id, or by position in `enqueue_many`.
+
+        The groups of a queue take turns, so the backlog of one `group`, such as a tenant, does not hold up the others.
 
         No run of a job begins after `expires_at`, or later than `expires_in` after the enqueue: it is dead as
         `expired`. `timeout` replaces that of the task. The handler reads `headers` as `job.headers`.
@@ -220,6 +225,7 @@ class ConfiguredTask(Generic[P, R_co]):
             created_by=old.created_by if created_by is None else check_text("created_by", created_by, CREATED_BY_LIMIT),
             queue=old.queue if queue is None else check_job_name("queue", queue),
             lock=old.lock if lock is None else check_text("lock", lock, KEY_LIMIT),
+            group=old.group if group is None else str.__str__(check_text("group", group, GROUP_LIMIT)),
             after=old.after if after is None else _check_after(after),
             after_end=old.after_end if after_end is None else after_end,
             expires_in=expires_in,

@@ -117,6 +117,7 @@ async def enqueue(
     queue: str | None = None,
     priority: int | None = None,
     delay: Duration | None = None,
+    group: str | None = None,
 ) -> EnqueuedJob:
     """Enqueue a job in the operator's name. The task checks the arguments."""
     tasks = tasks_of(jobs)
@@ -125,7 +126,9 @@ async def enqueue(
         advice = f"the tasks are: {known}" if known else "name its Jobs with --app MODULE:NAME"
         raise ConfigurationError(f"there is no task {name!r} in this program; {advice}")
     try:
-        call = task.options(queue=queue, priority=priority, delay=delay, created_by=by.by).call(**arguments)
+        call = task.options(queue=queue, priority=priority, delay=delay, group=group, created_by=by.by).call(
+            **arguments
+        )
     except TypeError as error:
         raise ConfigurationError(f"{error}; its parameters are: {', '.join(task.arguments.names) or 'none'}") from None
     (handle,) = await jobs.enqueue_many([call])

@@ -35,13 +35,16 @@ def enqueue_job(
     queue: Annotated[str | None, typer.Option(metavar="NAME", help="Queue instead of that of the task.")] = None,
     priority: NewPriority = None,
     delay: Delay = None,
+    group: Annotated[str | None, typer.Option(metavar="NAME", help="Group of the job, such as a tenant.")] = None,
     by: By = None,
 ) -> None:
     """Enqueue a job. Its arguments are checked against the task, so it needs --app."""
     arguments, actor = dict(map(_assignment, assignments or ())), operator(by)
     try:
         job = store.run(
-            lambda jobs: ops.enqueue(jobs, task, arguments, by=actor, queue=queue, priority=priority, delay=delay)
+            lambda jobs: ops.enqueue(
+                jobs, task, arguments, by=actor, queue=queue, priority=priority, delay=delay, group=group
+            )
         )
     except ConnectionFailedError as error:
         text = f"{error}; the job may be stored: look at `acemq jobs ls` before you repeat this"

@@ -53,6 +53,7 @@ class CallOptions(TypedDict, total=False):
     headers: Mapping[str, str | None]
     dedupe: Dedupe
     lock: str
+    group: str
     after: Iterable[object]
     """Results of `enqueue`, or their ids."""
     after_end: bool

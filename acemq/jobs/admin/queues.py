@@ -4,16 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import timedelta
+from typing import cast
 
 import msgspec
 
 from acemq._util.checks import check_count
 from acemq.core.clock import Duration, optional_duration
-from acemq.errors import ConfigurationError, JobRefusedError, StaleRevisionError
+from acemq.errors import CapabilityError, ConfigurationError, JobRefusedError, StaleRevisionError
 from acemq.jobs.limits import actor_of, check_job_name, check_note, check_rate
 from acemq.jobs.records import encode_edit
 from acemq.jobs.runtime import JobRuntime
-from acemq.jobs.values import Actor, BreakerState, JobEdit, QueueView, Rate, Retention
+from acemq.jobs.stores import GroupControls
+from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.values import Actor, BreakerState, GroupView, JobEdit, QueueView, Rate, Retention
 
 
 class Queues:
@@ -45,6 +48,27 @@ class Queues:
             check_count("most", most, least=0)
         checked = check_job_name("queue", name), most, check_count("revision", revision), actor_of(by)
         return await (await self._runtime.opened()).cap(*checked)
+
+    async def cap_groups(self, name: str, most: int | None, *, by: str | Actor = "code") -> bool:
+        """Let all workers together run at most so many jobs of each group of the queue. `None` removes the cap.
+
+        Returns `False` if the queue had this cap already. Jobs without a group have no such cap.
+        """
+        if most is not None:
+            check_count("most", most)
+        checked = check_job_name("queue", name), most, actor_of(by)
+        return await (await self._with_groups("cap_groups()")).cap_groups(*checked)
+
+    async def groups(self, name: str, most: int = 10) -> list[GroupView]:
+        """Return at most 200 groups of the queue: those with the most unfinished jobs, the largest first."""
+        checked = check_job_name("queue", name), check_count("most", most, most=PAGE_LIMIT)
+        return await (await self._with_groups("groups()")).groups(*checked)
+
+    async def _with_groups(self, call: str) -> GroupControls:
+        store = await self._runtime.opened()
+        if not store.capabilities.groups:
+            raise CapabilityError(f"the {store.name} job store", "groups", call)
+        return cast("GroupControls", store)
 
     async def limit(self, name: str, rate: Rate | None, *, by: str | Actor = "code") -> bool:
         """Limit how many jobs of the queue all workers together start in a period. `None` removes the limit.
