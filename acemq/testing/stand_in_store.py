@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from acemq.core.clock import MovableClock
-from acemq.errors import CapabilityError
+from acemq.errors import CapabilityError, JobRefusedError, NotWaitingError
 from acemq.jobs.store_loop import StoreLoop
 from acemq.jobs.stores.rules import check_new_jobs
-from acemq.jobs.values import Inserted, NewJob, Succeed
+from acemq.jobs.stores.signals import entry_for, is_first
+from acemq.jobs.values import Inserted, JobState, NewJob, Signal, Succeed
 from acemq.testing.stepped_worker import HarnessStore
 
 if TYPE_CHECKING:
@@ -50,6 +52,12 @@ class StandInStore(HarnessStore):
     def finish_in_sync(self, within: SyncTransaction, done: Succeed) -> bool:
         return self._transactions.join_sync(within, partial(self._stage_end, done))
 
+    async def signal_in(self, within: AsyncTransaction, signal: Signal) -> bool:
+        return await self._transactions.join(within, partial(self._stage_signal, signal))
+
+    def signal_in_sync(self, within: SyncTransaction, signal: Signal) -> bool:
+        return self._transactions.join_sync(within, partial(self._stage_signal, signal))
+
     def _stage_jobs(self, jobs: Sequence[NewJob], connection: Connection, committer: Committer) -> list[Inserted]:
         check_new_jobs(jobs, self.capabilities.max_payload)
         writes, inserted = _staged_in(connection, committer).writes, list[Inserted]()
@@ -62,10 +70,23 @@ class StandInStore(HarnessStore):
     def _holder_of(self, job: NewJob, writes: Sequence[object]) -> str | None:
         if job.dedupe is None:
             return None
-        key = job.task, job.dedupe.key
-        staged = (each for each in writes if isinstance(each, NewJob))
-        twins = (each.id for each in staged if each.dedupe is not None and (each.task, each.dedupe.key) == key)
-        return self._data.holder_of_dedupe_key(*key, self._data.now()) or next(twins, None)
+        staged = (each for each in reversed(writes) if isinstance(each, NewJob))
+        keys = {(each.task, each.dedupe.key): each.id for each in staged if each.dedupe is not None}
+        return self._data.twin_of(job, {}, self._data.now()) or self._data.twin_of(job, keys, self._data.now())
+
+    def _stage_signal(self, signal: Signal, connection: Connection, committer: Committer) -> bool:
+        writes, row = _staged_in(connection, committer).writes, self._data.find(signal.job_id)
+        state, steps = (row.state, dict(row.recorded_steps or {})) if row else (None, {})
+        for _, earlier in writes:
+            if isinstance(earlier, NewJob) and earlier.id == signal.job_id:
+                state = JobState.PENDING
+            elif isinstance(earlier, Signal) and earlier.job_id == signal.job_id:
+                with suppress(NotWaitingError, JobRefusedError):
+                    steps |= {name: earlier.value} if (name := entry_for(earlier, state, steps)) else {}
+        if (entry := entry_for(signal, state, steps)) is None:
+            return False
+        writes.append((self._committed, signal))
+        return is_first(signal, entry)
 
     def _stage_end(self, done: Succeed, connection: Connection, committer: Committer) -> bool:
         if self._data.active.running(done.job) is None:
@@ -73,7 +94,7 @@ class StandInStore(HarnessStore):
         _staged_in(connection, committer).writes.append((self._committed, done))
         return True
 
-    def _committed(self, write: NewJob | Succeed) -> None:
+    def _committed(self, write: NewJob | Signal | Succeed) -> None:
         """A commit may happen in any thread."""
         stay = StoreLoop.of(self).stay
         if stay is None or (stay.ready is not None and stay.ready.is_current()):
@@ -81,9 +102,12 @@ class StandInStore(HarnessStore):
         else:
             stay.loop.call_soon_threadsafe(self._write, write)
 
-    def _write(self, write: NewJob | Succeed) -> None:
+    def _write(self, write: NewJob | Signal | Succeed) -> None:
         if isinstance(write, NewJob):
             self._insert((write,))
+        elif isinstance(write, Signal):
+            with suppress(NotWaitingError, JobRefusedError):  # the job has moved on, and the commit has happened
+                self._signal(write)
         else:
             self._settle(write, self._data.now())
 

@@ -25,7 +25,6 @@ from acemq.jobs.stores.rules import (
     check_revision,
     describe_edit,
     describe_keep,
-    needs_inspection,
     storable,
 )
 from acemq.jobs.stores.transitions import StoredBreaker, breaker_forced
@@ -86,6 +85,16 @@ class Controls:
         self._data.changes.notify((queue,))
         return row.revision
 
+    async def cap_groups(self, queue: str, most: int | None, actor: Actor) -> bool:
+        check_cap(most)
+        now, row = self._data.now(), self._queue(queue)
+        if row.group_cap == most:
+            return False
+        row.group_cap = most
+        self._write_audit(actor, "cap_groups", queue, now, detail="no cap" if most is None else str(most))
+        self._data.changes.notify((queue,))
+        return True
+
     async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
         now, row = self._data.now(), self._queue(queue)
         limit = None if rate is None else RateLimit(queue_rate_key(queue), rate)
@@ -142,7 +151,9 @@ class Controls:
         self._change(row, edit, actor, now, "edit")
         if edit.run_at is not None:
             row.due_at = max(edit.run_at.astimezone(now.tzinfo), now)
-            if not row.attempt:
+            if row.waiting is JobView.SUSPENDED:  # a signal must still wake it
+                row.eligible_since = row.due_at
+            elif not row.attempt:
                 row.eligible_since, row.waiting = row.due_at, JobView.DELAYED
         data.active.put(row, JobState.PENDING)
         data.changes.notify((row.queue,))
@@ -183,10 +194,7 @@ class Controls:
         rows.sort(key=lambda row: (row.created_at, row.id) if row.after else ())  # each after its dependencies
         with data.order.changes(now):
             for row in rows:
-                is_half_done = needs_inspection(
-                    row.reason, abandoned=row.abandoned, retry_after_crash=row.retry_after_crash
-                )
-                if is_half_done and not how.inspected:
+                if row.needs_inspection and not how.inspected:
                     skipped["needs_inspection"] += 1
                 elif data.order.has_dead_dependency(row):
                     skipped["dependency"] += 1
@@ -216,7 +224,7 @@ class Controls:
     async def purge(self, place: Place, ids: Sequence[str], actor: Actor) -> Acted:
         check_ended(place)
         now, rows = self._data.now(), self._data.dead if place is Place.DEAD else self._data.archive
-        affected = [job_id for job_id in ids if rows.pop(job_id, None) is not None]
+        affected = [job_id for job_id in ids if self._data.delete(rows, job_id)]
         skipped = Counter({"gone": len(ids) - len(affected)})
         return audited(partial(self._write_audit, actor, "purge", now=now), place, ids, affected, skipped)
 
@@ -252,16 +260,18 @@ class Controls:
                 del rows[key]
             return len(old)
 
+        def delete_jobs(rows: dict[str, JobRow], of_queue: dict[str, timedelta | None], kept: timedelta | None) -> int:
+            expired = (row.id for row in rows.values() if _is_expired(row, of_queue.get(row.queue) or kept, now))
+            return sum(data.delete(rows, job_id) for job_id in list(islice(expired, most)))
+
         none = timedelta()
         old_records = 0
         while retention.audit and data.audit and old_records < most and data.audit[0].at + retention.audit <= now:
             data.audit.popleft()
             old_records += 1
         return Purged(
-            done=delete(
-                data.archive, none, lambda _, row: _expiry(row, data.keep_done.get(row.queue) or retention.done)
-            ),
-            dead=delete(data.dead, none, lambda _, row: _expiry(row, data.keep_dead.get(row.queue) or retention.dead)),
+            done=delete_jobs(data.archive, data.keep_done, retention.done),
+            dead=delete_jobs(data.dead, data.keep_dead, retention.dead),
             keys=delete(data.dedupe_keys, none, lambda _, key: key.expires_at)
             + delete(data.claims, none, lambda _, claim: claim.completed_until),
             other=old_records
@@ -273,9 +283,9 @@ class Controls:
         )
 
 
-def _expiry(row: JobRow, kept: timedelta | None) -> datetime | None:
+def _is_expired(row: JobRow, kept: timedelta | None, now: datetime) -> bool:
     is_kept = row.state is JobState.DEAD and row.fault == HALF_DONE_FAULT
-    return None if is_kept or kept is None or row.finished_at is None else row.finished_at + kept
+    return not is_kept and kept is not None and row.finished_at is not None and row.finished_at + kept <= now
 
 
 def _key_is_held(data: JobData, row: JobRow, now: datetime) -> bool:

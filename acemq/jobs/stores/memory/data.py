@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict, defaultdict, deque
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from itertools import count
 
@@ -29,6 +29,7 @@ from acemq.jobs.values import (
     JobClaim,
     JobState,
     JobView,
+    NewJob,
     Until,
     WorkerRecord,
 )
@@ -70,7 +71,7 @@ class JobData:
         self.clock = clock
         self.max_active, self._max_done, self._max_dead = max_active, max_done, max_dead
         self.is_closed = False
-        self.active = ActiveJobs()
+        self.active = ActiveJobs(clock.now)
         self.order = JobOrder(self)
         # A plain dict finds its first key more slowly with each one that was deleted before it.
         self.archive: dict[str, JobRow] = OrderedDict()
@@ -129,7 +130,7 @@ class JobData:
                 outcome=end.outcome,
                 reason=end.reason,
                 error_type=None if failure is None else failure.error_type,
-                text=None if failure is None else failure.text,
+                text=(storable(end.note) or None) if failure is None else failure.text,
                 traceback=None if failure is None else failure.traceback,
                 retry_at=due,
             )
@@ -143,17 +144,21 @@ class JobData:
             self.note_failure(row, end.reason, failure)
         row.attempt -= not end.is_counted
         row.interruptions += end.is_interruption
+        if end.view is JobView.SUSPENDED:
+            row.eligible_since = due
         self.pend(row, due, end.view)
 
     def pend(self, row: JobRow, due: datetime, waiting: JobView | None) -> None:
         """Return a fetched or running job to its queue."""
         row.worker = row.fetch_id = row.lease_until = row.started_at = row.breaker = None
+        self._announce_room(row)
         self.active.take(row)
         row.due_at, row.waiting = due, waiting
         self.active.put(row, JobState.PENDING)
 
     def succeed(self, row: JobRow, now: datetime) -> None:
         self._end(row, now)
+        self.release_claim(row)
         row.state = JobState.SUCCEEDED
         self.archive[row.id] = row
         self.order.ended(row, now)
@@ -170,6 +175,8 @@ class JobData:
     ) -> None:
         self._end(row, now)
         row.state, row.reason, row.abandoned = JobState.DEAD, reason, abandoned
+        if not row.needs_inspection:
+            self.release_claim(row)
         self.note_failure(row, reason, failure)
         has_run = row.attempt or row.interruptions or row.requeued_by
         if may_be_half_done(row.task, reason, failure) and has_run and not (row.max_attempts or row.max_age):
@@ -187,15 +194,25 @@ class JobData:
         row.fault = None if failure is None else failure.fault
 
     def _end(self, row: JobRow, now: datetime) -> None:
+        self._announce_room(row)
         self.active.remove(row)
-        self.release_claim(row)
         self.free_dedupe_key(row, Until.DONE, Until.STARTED)
         row.finished_at, row.waiting = now, None
         row.fetch_id = row.lease_until = None
 
+    def _announce_room(self, row: JobRow) -> None:
+        if row.group and row.state is not JobState.PENDING and self.active.queues[row.queue].group_cap is not None:
+            self.changes.notify((row.queue,))
+
+    def delete(self, place: dict[str, JobRow], job_id: str) -> bool:
+        """Delete a job that has ended."""
+        if (row := place.pop(job_id, None)) is not None:
+            self.release_claim(row)
+        return row is not None
+
     def _drop_oldest(self, place: dict[str, JobRow], most: int) -> None:
         while len(place) > most:
-            del place[next(iter(place))]
+            self.delete(place, next(iter(place)))
 
     # Keys
 
@@ -203,6 +220,11 @@ class JobData:
         """Return the job that has the key."""
         entry = self.dedupe_keys.get((task, key))
         return None if entry is None or (entry.expires_at is not None and entry.expires_at <= now) else entry.job_id
+
+    def twin_of(self, job: NewJob, earlier: Mapping[tuple[str, str], str], now: datetime) -> str | None:
+        """Return the job that has the dedupe key of a new one. `earlier`: the keys of jobs that are not stored yet."""
+        keys = [(task, job.dedupe.key) for task in (job.task, *job.aliases)] if job.dedupe else ()
+        return next(filter(None, (earlier.get(key) or self.holder_of_dedupe_key(*key, now) for key in keys)), None)
 
     def take_dedupe_key(self, row: JobRow, now: datetime) -> None:
         if row.dedupe is not None:
@@ -227,7 +249,7 @@ class JobData:
                 if entry.completed_until is not None:
                     if entry.completed_until > now:
                         return JobClaim("duplicate", entry.run.id)
-                elif entry.run.id in self.active.rows:
+                elif entry.run.id in self.active.rows or entry.run.id in self.dead:
                     return JobClaim("in_progress", entry.run.id)
         self.claims[task, key] = ClaimEntry(run)
         row.claimed_key = key

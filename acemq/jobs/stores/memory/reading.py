@@ -20,6 +20,7 @@ from acemq.jobs.values import (
     Count,
     Cursor,
     Fault,
+    GroupView,
     JobFilter,
     JobRecord,
     JobState,
@@ -63,6 +64,15 @@ class MemoryReading:
     async def queues(self) -> list[QueueView]:
         now = self._data.now()
         return [self._queue_view(queue, now) for _, queue in sorted(self._data.active.queues.items())]
+
+    async def groups(self, queue: str, most: int) -> list[GroupView]:
+        check_page(most)
+        self._data.now()
+        row = self._data.active.queues.get(queue) or JobQueueRow(queue)
+        return [
+            GroupView(name=name, pending=size - row.in_flight_of[name], running=row.in_flight_of[name])
+            for name, size in heapq.nsmallest(most, row.unfinished_of.items(), key=lambda each: (-each[1], each[0]))
+        ]
 
     async def faults(self, match: JobFilter, newest: int) -> list[Fault]:
         self._data.now()
@@ -142,8 +152,8 @@ class MemoryReading:
     def _queue_view(self, queue: JobQueueRow, now: datetime) -> QueueView:
         free: list[datetime] = []
         held: list[datetime] = []
-        for subqueue, row in self._data.active.firsts(queue):
-            if row.due_at <= now:
+        for subqueue in queue.subqueues.values():
+            if (row := subqueue.first()).due_at <= now:
                 runnable = runnable_from(self._data.starts.held_until, row.queue, row.task, row.due_at)
                 breaker = self._data.breakers.get(subqueue.task)
                 if runnable > now or (breaker is not None and breaker.holds_jobs(now)):
@@ -165,6 +175,7 @@ class MemoryReading:
             paused_by=queue.paused_by,
             note=queue.note,
             cap=queue.cap,
+            group_cap=queue.group_cap,
             rate=None if queue.limit is None else queue.limit.rate,
             keep_done=self._data.keep_done.get(queue.name),
             keep_dead=self._data.keep_dead.get(queue.name),

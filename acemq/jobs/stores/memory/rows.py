@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-import heapq
 import itertools
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Mapping
 from datetime import datetime, timedelta
 from typing import Any, Literal
 
 import msgspec
 
+from acemq.jobs.stores.memory.subqueues import GroupedSubqueue, Subqueue, Turn
+from acemq.jobs.stores.rules import needs_inspection
 from acemq.jobs.stores.transitions import RunFacts
 from acemq.jobs.values import (
+    GROUP_HEADER,
     AttemptRecord,
     DeadReason,
     Dedupe,
@@ -25,9 +27,6 @@ from acemq.jobs.values import (
     NewJob,
     RateLimit,
 )
-
-_COMPACT_FROM = 64
-"""Number of outdated entries from which a heap is made anew. Below it, that costs more than it frees."""
 
 
 class JobRow(msgspec.Struct, kw_only=True):
@@ -98,6 +97,14 @@ class JobRow(msgspec.Struct, kw_only=True):
     recorded_steps: dict[str, EncodedResult] | None = None
     ticket: int = 0
     """Number of the job's entry in the heap of its sub-queue. Entries with another number are outdated."""
+    group: str = ""
+    """The group under which the indexes have the job. A debounce may change the header before they follow."""
+    is_later: bool = False
+    """The job has a group, and is not among the due jobs of that group yet."""
+
+    @property
+    def needs_inspection(self) -> bool:
+        return needs_inspection(self.reason, abandoned=self.abandoned, retry_after_crash=self.retry_after_crash)
 
     @property
     def dedupe_key(self) -> str | None:
@@ -159,32 +166,36 @@ def new_row(job: NewJob, now: datetime) -> JobRow:
     )
 
 
-class Subqueue:
-    """Pending jobs of one queue, task, node and priority, the first to be fetched on top of a heap."""
-
-    __slots__ = ("heap", "node", "priority", "size", "task")
-
-    def __init__(self, task: str, node: str, priority: int) -> None:
-        self.task, self.node, self.priority = task, node, priority
-        self.heap: list[tuple[datetime, datetime, str, int]] = []
-        self.size = 0
-
-
 class JobQueueRow:
     """A queue: its controls, and how many jobs it has in each state."""
-
-    __slots__ = ("cap", "counts", "limit", "name", "note", "paused_at", "paused_by", "revision", "subqueues")
 
     def __init__(self, name: str) -> None:
         self.name = name
         self.cap: int | None = None
+        self.group_cap: int | None = None
         self.limit: RateLimit | None = None
         self.paused_at: datetime | None = None
         self.paused_by: str | None = None
         self.note: str | None = None
         self.revision = 1
         self.counts: Counter[JobState | JobView] = Counter()
-        self.subqueues: dict[tuple[str, str, int], Subqueue] = {}
+        self.subqueues: dict[tuple[str, str, int, bool], Subqueue] = {}
+        """By task, node, priority, and whether the jobs have a group."""
+        self.unfinished_of: Counter[str] = Counter()
+        self.in_flight_of: Counter[str] = Counter()
+        """Both count the jobs of each group."""
+        self.cursors: dict[tuple[int, str, frozenset[str]], Turn] = {}
+        """The group that had the last turn, by priority, and by the node and tasks of the workers."""
+
+    def count(self, row: JobRow, change: int) -> None:
+        self.counts[row.state] += change
+        if row.blocked is not None:
+            self.counts[row.blocked] += change
+        if row.group:
+            self.unfinished_of[row.group] += change
+            self.in_flight_of[row.group] += 0 if row.state is JobState.PENDING else change
+            if not self.unfinished_of[row.group]:
+                del self.unfinished_of[row.group], self.in_flight_of[row.group]
 
     @property
     def in_flight(self) -> int:
@@ -198,7 +209,8 @@ class JobQueueRow:
 class ActiveJobs:
     """Jobs that have not ended. `put` and `take` keep every index right, whatever the state."""
 
-    def __init__(self) -> None:
+    def __init__(self, now: Callable[[], datetime]) -> None:
+        self._now = now
         self.rows: dict[str, JobRow] = {}
         self.queues: dict[str, JobQueueRow] = {}
         self.in_flight: dict[str, JobRow] = {}
@@ -218,32 +230,29 @@ class ActiveJobs:
     def put(self, row: JobRow, state: JobState) -> None:
         """Add a job, or one that `take` has returned."""
         queue = self.queue(row.queue)
-        row.state = state
+        row.state, row.group = state, row.headers.get(GROUP_HEADER, "")
         self.rows[row.id] = row
         if row.schedule is not None:
             self.of_schedule[row.schedule, row.scope].add(row.id)
-        queue.counts[state] += 1
+        queue.count(row, 1)
         if row.blocked is not None:
-            queue.counts[row.blocked] += 1
             return
         if state is not JobState.PENDING:
             self.in_flight[row.id] = row
             self.of_task[row.task] += 1
             return
-        key = row.task, row.node, row.priority
+        key = row.task, row.node, row.priority, bool(row.group)
         subqueue = queue.subqueues.get(key)
         if subqueue is None:
-            subqueue = queue.subqueues[key] = Subqueue(*key)
+            subqueue = queue.subqueues[key] = (GroupedSubqueue if row.group else Subqueue)(*key[:3])
         row.ticket = next(self._tickets)
-        subqueue.size += 1
-        heapq.heappush(subqueue.heap, (row.due_at, row.created_at, row.id, row.ticket))
+        subqueue.add(row, self._now)
 
     def take(self, row: JobRow) -> None:
         """Remove a job from the index of its state. `put` or `remove` has to follow."""
         queue = self.queues[row.queue]
-        queue.counts[row.state] -= 1
+        queue.count(row, -1)
         if row.blocked is not None:
-            queue.counts[row.blocked] -= 1
             return
         if row.state is not JobState.PENDING:
             del self.in_flight[row.id]
@@ -252,14 +261,11 @@ class ActiveJobs:
                 del self.of_task[row.task]
             return
         row.ticket = 0
-        key = row.task, row.node, row.priority
+        key = row.task, row.node, row.priority, bool(row.group)
         subqueue = queue.subqueues[key]
-        subqueue.size -= 1
+        subqueue.remove(row)
         if not subqueue.size:
             del queue.subqueues[key]
-        elif len(subqueue.heap) > 2 * subqueue.size + _COMPACT_FROM:
-            subqueue.heap = [entry for entry in subqueue.heap if self._is_current(entry)]
-            heapq.heapify(subqueue.heap)
 
     def move(self, row: JobRow, state: JobState) -> None:
         self.take(row)
@@ -273,18 +279,6 @@ class ActiveJobs:
             if not self.of_schedule[row.schedule, row.scope]:
                 del self.of_schedule[row.schedule, row.scope]
 
-    def first(self, subqueue: Subqueue) -> JobRow:
-        """Return the job of a sub-queue that is due first. A sub-queue without jobs does not exist."""
-        while not self._is_current(subqueue.heap[0]):
-            heapq.heappop(subqueue.heap)
-        return self.rows[subqueue.heap[0][2]]
-
-    def rows_of(self, subqueue: Subqueue) -> list[JobRow]:
-        return [self.rows[entry[2]] for entry in sorted(subqueue.heap) if self._is_current(entry)]
-
-    def firsts(self, queue: JobQueueRow) -> Iterator[tuple[Subqueue, JobRow]]:
-        return ((subqueue, self.first(subqueue)) for subqueue in queue.subqueues.values())
-
     def running(self, run: FencedId) -> JobRow | None:
         return self.fenced(run, JobState.RUNNING)
 
@@ -292,7 +286,3 @@ class ActiveJobs:
         """Return the job if the run still has it, and it is in one of the states."""
         row = self.in_flight.get(run.id)
         return row if row is not None and row.fence == run.fence and row.state in states else None
-
-    def _is_current(self, entry: tuple[datetime, datetime, str, int]) -> bool:
-        row = self.rows.get(entry[2])
-        return row is not None and row.ticket == entry[3]

@@ -7,17 +7,17 @@ from datetime import datetime, timedelta
 
 from acemq._util.checks import check_range
 from acemq.core.clock import SYSTEM, Clock
-from acemq.jobs.stores.memory.controls import Controls
 from acemq.jobs.stores.memory.data import JobData
 from acemq.jobs.stores.memory.reading import MemoryReading
 from acemq.jobs.stores.memory.results import MemoryResults
 from acemq.jobs.stores.memory.schedules import MemorySchedules
+from acemq.jobs.stores.memory.signals import MemorySignals
 from acemq.jobs.stores.memory.worker_operations import WorkerOperations
 from acemq.jobs.stores.rules import details_of
 from acemq.jobs.values import Acted, Actor, JobRecord, JobStoreCapabilities
 
 
-class MemoryJobStore(MemorySchedules, WorkerOperations, MemoryReading, Controls, MemoryResults):
+class MemoryJobStore(MemorySchedules, WorkerOperations, MemoryReading, MemorySignals, MemoryResults):
     """A job store in memory, for tests and for jobs that may be lost when the process ends.
 
     It is used from one event loop at a time.
@@ -41,6 +41,8 @@ class MemoryJobStore(MemorySchedules, WorkerOperations, MemoryReading, Controls,
             push=False,
             expiry=True,
             debounce=True,
+            signals=True,
+            groups=True,
             max_active=max_active,
         )
 

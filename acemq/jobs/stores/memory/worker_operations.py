@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-import heapq
-from collections import Counter, defaultdict
+from collections import Counter, defaultdict, deque
 from collections.abc import Iterator, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
+from functools import partial
 from itertools import islice
-from typing import TypeAlias
 
 from msgspec.structs import replace
 
 from acemq.jobs.stores.memory.data import JobData, KnownWorker
 from acemq.jobs.stores.memory.rates import FetchAllowance, limits_of
-from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow, Subqueue, new_row
+from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow, new_row
+from acemq.jobs.stores.memory.subqueues import Subqueue, groups_in_turn
 from acemq.jobs.stores.order import stored_dependencies, unknown_dependency
 from acemq.jobs.stores.rules import check_new_jobs, storable
 from acemq.jobs.stores.transitions import (
@@ -41,17 +41,13 @@ from acemq.jobs.values import (
     JobStoreCapabilities,
     NewJob,
     Recovered,
+    Snooze,
     Start,
     Succeed,
     Until,
     Watched,
 )
 from acemq.jobs.values.schedules import NODE_TIMEOUT
-
-_Entry: TypeAlias = tuple[datetime, datetime, str, Subqueue]
-"""Due time, age and id of the first job of a sub-queue."""
-_Ready: TypeAlias = dict[str, list[_Entry]]
-"""By queue, a heap of the sub-queues of one priority that have a due job."""
 
 
 class WorkerOperations:
@@ -78,8 +74,7 @@ class WorkerOperations:
                 inserted.append(Inserted(job.id))
                 continue
             if job.dedupe is not None:
-                key = job.task, job.dedupe.key
-                holder = keys.get(key) or data.holder_of_dedupe_key(*key, now)
+                holder = data.twin_of(job, keys, now)
                 if holder is not None and job.dedupe.replace:
                     old = rows.get(holder) or data.active.rows.get(holder)
                     if old is not None and old.dedupe is not None and old.dedupe.until is Until.STARTED:
@@ -90,7 +85,7 @@ class WorkerOperations:
                     inserted.append(Inserted(holder, was_new=False))
                     duplicates[job.id] = holder
                     continue
-                keys[key] = job.id
+                keys[job.task, job.dedupe.key] = job.id
             rows[job.id] = new_row(job, now)
             inserted.append(Inserted(job.id))
         data.check_room(len(rows))
@@ -121,18 +116,24 @@ class WorkerOperations:
         queues = [data.active.queue(name) for name in request.queues]
         first = request.rotation % len(queues) if queues else 0
         queues = [queue for queue in (*queues[first:], *queues[:first]) if queue.paused_at is None]
-        by_priority: defaultdict[int, _Ready] = defaultdict(dict)
+        by_priority: defaultdict[int, dict[JobQueueRow, list[Subqueue]]] = defaultdict(dict)
         for queue in queues:
-            for subqueue, row in data.active.firsts(queue):
-                if row.due_at <= now and self._is_for(request, subqueue):
-                    by_priority[subqueue.priority].setdefault(queue.name, []).append(_entry(row, subqueue))
+            for subqueue in queue.subqueues.values():
+                if subqueue.first().due_at <= now and self._is_for(request, subqueue):
+                    by_priority[subqueue.priority].setdefault(queue, []).append(subqueue)
         jobs: list[FetchedJob] = []
         rates = FetchAllowance(data.starts, request.rates, now)
         for _, ready in sorted(by_priority.items(), reverse=True):
-            jobs += [
-                self._fetch(row, request, now)
-                for row in self._in_turn(ready, rates, now, most=request.most - len(jobs))
-            ]
+            # One job from each queue in turn, so that the backlog of one delays no other.
+            turns = deque(
+                groups_in_turn(queue, subqueues, request, partial(self._admit, queue, rates, now), now)
+                for queue, subqueues in ready.items()
+            )
+            while turns and len(jobs) < request.most:
+                rows = turns.popleft()
+                if (row := next(rows, None)) is not None:
+                    jobs.append(self._fetch(row, request, now))
+                    turns.append(rows)
         return Fetched(jobs=tuple(jobs), next_due=self._next_due(request, queues, rates, now), now=now, seen=seen)
 
     def _is_for(self, request: JobFetchRequest, subqueue: Subqueue) -> bool:
@@ -144,35 +145,8 @@ class WorkerOperations:
             return queue.has_room
         return queue.has_room and breaker.is_half_open(now) and self._data.active.of_task.get(task, 0) < breaker.probes
 
-    def _in_turn(self, ready: _Ready, rates: FetchAllowance, now: datetime, *, most: int) -> Iterator[JobRow]:
-        """Take one job from each queue in turn, so that the backlog of one delays no other.
-
-        Each job has to be moved before the next one is taken.
-        """
-        active = self._data.active
-        for firsts in ready.values():
-            heapq.heapify(firsts)
-        while ready and most > 0:
-            for name, firsts in list(ready.items()):
-                subqueue = self._next_open(active.queues[name], firsts, rates, now)
-                if subqueue is None:
-                    del ready[name]
-                    continue
-                yield active.first(subqueue)
-                if subqueue.size and (following := active.first(subqueue)).due_at <= now:
-                    heapq.heappush(firsts, _entry(following, subqueue))
-                most -= 1
-                if not most:
-                    return
-
-    def _next_open(
-        self, queue: JobQueueRow, firsts: list[_Entry], rates: FetchAllowance, now: datetime
-    ) -> Subqueue | None:
-        while firsts:
-            subqueue = heapq.heappop(firsts)[3]
-            if self._may_take(queue, subqueue.task, now) and rates.take(queue, subqueue.task):
-                return subqueue
-        return None
+    def _admit(self, queue: JobQueueRow, rates: FetchAllowance, now: datetime, task: str) -> bool:
+        return self._may_take(queue, task, now) and rates.take(queue, task)
 
     def _fetch(self, row: JobRow, request: JobFetchRequest, now: datetime) -> FetchedJob:
         self._data.active.move(row, JobState.FETCHED)
@@ -188,10 +162,11 @@ class WorkerOperations:
     ) -> datetime | None:
         return min(
             (
-                rates.next_start(queue, subqueue.task, row.due_at)
+                rates.next_start(queue, subqueue.task, due)
                 for queue in queues
-                for subqueue, row in self._data.active.firsts(queue)
+                for subqueue in queue.subqueues.values()
                 if self._is_for(request, subqueue) and self._may_take(queue, subqueue.task, now)
+                if (due := subqueue.next_due(queue, now)) is not None
             ),
             default=None,
         )
@@ -287,6 +262,8 @@ class WorkerOperations:
         if isinstance(outcome, Succeed):
             self._succeed(row, outcome, now)
         else:
+            if isinstance(outcome, Snooze) and any(name in (row.recorded_steps or ()) for name in outcome.unless):
+                outcome = replace(outcome, delay=timedelta())
             data.end_run(row, after_run(row.facts(now), outcome), now)
         if (row.state is JobState.PENDING and row.due_at <= now) or data.active.queues[row.queue].cap is not None:
             data.changes.notify((row.queue,))
@@ -348,14 +325,10 @@ class WorkerOperations:
         active = self._data.active
         for queue in active.queues.values():
             for subqueue in [each for each in queue.subqueues.values() if each.node]:
-                for row in active.rows_of(subqueue):
+                for row in subqueue.rows():
                     schedule = self._data.schedules.get(row.schedule or "")
                     if row.due_at + (NODE_TIMEOUT if schedule is None else schedule.node_timeout) <= now:
                         yield row
-
-
-def _entry(row: JobRow, subqueue: Subqueue) -> _Entry:
-    return row.due_at, row.created_at, row.id, subqueue
 
 
 def _fetched_job(row: JobRow) -> FetchedJob:

@@ -1,0 +1,163 @@
+"""The pending jobs of a store in memory, in the order in which a fetch takes them."""
+
+from __future__ import annotations
+
+import heapq
+from bisect import bisect_left, bisect_right, insort
+from collections.abc import Callable, Iterator
+from datetime import datetime
+from typing import TYPE_CHECKING, TypeAlias
+from zlib import crc32
+
+if TYPE_CHECKING:
+    from acemq.jobs.stores.memory.rows import JobQueueRow, JobRow
+    from acemq.jobs.values import JobFetchRequest
+
+_COMPACT_FROM = 64
+"""Number of outdated entries from which a heap is made anew. Below it, that costs more than it frees."""
+
+Turn: TypeAlias = tuple[int, str]
+"""Position and name of a group in the round of its queue."""
+
+
+def _turn_of(group: str) -> Turn:
+    """In the order of names, new groups with growing names could keep a round from ever ending."""
+    return crc32(group.encode()), group
+
+
+_UNGROUPED = _turn_of("")
+
+
+class JobHeap:
+    """Jobs by due time, age and id. The entry of a job whose ticket has changed is outdated, and is dropped later."""
+
+    __slots__ = ("_entries", "size")
+
+    def __init__(self) -> None:
+        self._entries: list[tuple[datetime, datetime, str, int, JobRow]] = []
+        self.size = 0
+
+    def push(self, row: JobRow) -> None:
+        self.size += 1
+        heapq.heappush(self._entries, (row.due_at, row.created_at, row.id, row.ticket, row))
+
+    def first(self) -> JobRow:
+        while self._entries[0][3] != self._entries[0][4].ticket:
+            heapq.heappop(self._entries)
+        return self._entries[0][4]
+
+    def pop_due(self, now: datetime) -> Iterator[JobRow]:
+        while self.size and self.first().due_at <= now:
+            self.size -= 1
+            yield heapq.heappop(self._entries)[4]
+
+    def note_outdated(self) -> None:
+        self.size -= 1
+        if len(self._entries) > 2 * self.size + _COMPACT_FROM:
+            self._entries = [entry for entry in self._entries if entry[3] == entry[4].ticket]
+            heapq.heapify(self._entries)
+
+    def rows(self) -> list[JobRow]:
+        return [row for *_, ticket, row in sorted(self._entries) if ticket == row.ticket]
+
+
+class Subqueue(JobHeap):
+    """Pending jobs without a group, of one queue, task, node and priority."""
+
+    __slots__ = ("node", "priority", "task")
+
+    def __init__(self, task: str, node: str, priority: int) -> None:
+        super().__init__()
+        self.task, self.node, self.priority = task, node, priority
+
+    def add(self, row: JobRow, now: Callable[[], datetime]) -> None:
+        self.push(row)
+
+    def remove(self, row: JobRow) -> None:
+        """The job's ticket must have changed."""
+        self.note_outdated()
+
+    def next_after(self, turn: Turn, queue: JobQueueRow, now: datetime) -> tuple[Turn, JobRow] | None:
+        """Return the first due job of the group that follows this turn and is below its cap."""
+        return (_UNGROUPED, row) if self.size and (row := self.first()).due_at <= now else None
+
+    def next_due(self, queue: JobQueueRow, now: datetime) -> datetime | None:
+        return self.first().due_at
+
+
+class GroupedSubqueue(Subqueue):
+    """The same for jobs with a group. A second index has the due ones by group."""
+
+    __slots__ = ("_due", "_later", "_round")
+
+    def __init__(self, task: str, node: str, priority: int) -> None:
+        super().__init__(task, node, priority)
+        self._later = JobHeap()
+        self._due: dict[str, JobHeap] = {}
+        self._round: list[Turn] = []
+        """The keys of `_due`, sorted."""
+
+    def add(self, row: JobRow, now: Callable[[], datetime]) -> None:
+        self.push(row)
+        row.is_later = row.due_at > now()
+        (self._later if row.is_later else self._due_of(row.group)).push(row)
+
+    def _due_of(self, group: str) -> JobHeap:
+        if group not in self._due:
+            self._due[group] = JobHeap()
+            insort(self._round, _turn_of(group))
+        return self._due[group]
+
+    def remove(self, row: JobRow) -> None:
+        self.note_outdated()
+        heap = self._later if row.is_later else self._due[row.group]
+        heap.note_outdated()
+        if not (row.is_later or heap.size):
+            del self._due[row.group], self._round[bisect_left(self._round, _turn_of(row.group))]
+
+    def next_after(self, turn: Turn, queue: JobQueueRow, now: datetime) -> tuple[Turn, JobRow] | None:
+        for row in self._later.pop_due(now):
+            row.is_later = False
+            self._due_of(row.group).push(row)
+        if queue.group_cap == 0:  # with any other cap, the loop passes at most one group for each running job
+            return None
+        start = bisect_right(self._round, turn)
+        for index in range(start - len(self._round), start):
+            turn = self._round[index]
+            if queue.group_cap is None or queue.in_flight_of[turn[1]] < queue.group_cap:
+                return turn, self._due[turn[1]].first()
+        return None
+
+    def next_due(self, queue: JobQueueRow, now: datetime) -> datetime | None:
+        if found := self.next_after(_UNGROUPED, queue, now):
+            return found[1].due_at
+        return self._later.first().due_at if self._later.size else None
+
+
+def groups_in_turn(
+    queue: JobQueueRow, subqueues: list[Subqueue], request: JobFetchRequest, admit: Callable[[str], bool], now: datetime
+) -> Iterator[JobRow]:
+    """Return the due jobs of sub-queues of one priority, one of each group in turn. `admit` gets the task of each.
+
+    Each job has to be moved before the next one is taken.
+    """
+    # With one cursor for all, workers of other tasks could move it past the same group every time.
+    key = subqueues[0].priority, request.node, request.tasks
+    firsts: list[tuple[bool, Turn, datetime, datetime, str, JobRow, Subqueue]] = []
+    cursor, changed = queue.cursors.get(key, _UNGROUPED), subqueues
+    while True:
+        for subqueue in changed:
+            if found := subqueue.next_after(cursor, queue, now):
+                turn, row = found
+                heapq.heappush(firsts, (turn <= cursor, turn, row.due_at, row.created_at, row.id, row, subqueue))
+        while firsts and not admit(firsts[0][6].task):
+            heapq.heappop(firsts)
+        if not firsts:
+            return
+        _, turn, _, _, _, row, subqueue = heapq.heappop(firsts)
+        changed = [subqueue]
+        if row.group or turn != cursor:
+            cursor = queue.cursors[key] = turn
+            changed += (each[6] for each in firsts)
+            firsts.clear()
+        yield row
