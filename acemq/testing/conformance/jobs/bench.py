@@ -290,7 +290,8 @@ class Bench:
             if answer.answer == "in_progress":
                 record = await store.get(answer.job_id or "")
                 assert record is not None, f"the claim of {key!r} belongs to {answer.job_id}, which is gone"
-                assert record.finished_at is None, f"the claim of {key!r} belongs to a job that has ended"
+                is_kept = record.reason is DeadReason.ZOMBIE or record.abandoned
+                assert record.finished_at is None or is_kept, f"the claim of {key!r} belongs to a job that has ended"
 
 
 def retry(

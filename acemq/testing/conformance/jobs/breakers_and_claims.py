@@ -9,13 +9,19 @@ from acemq.jobs.values import (
     Bury,
     CompletedKey,
     DeadReason,
+    Dedupe,
     FencedId,
     GiveBack,
+    Inserted,
     JobOutcome,
     JobState,
     JobView,
+    Place,
+    Requeue,
+    Retention,
     Snooze,
     Succeed,
+    Until,
 )
 from acemq.testing.conformance.jobs.bench import (
     HEARTBEAT_TIMEOUT,
@@ -164,6 +170,8 @@ class KeyScenarios(JobStoreHooks):
                 await bench.heartbeat(second)
                 await bench.forward(HEARTBEAT_TIMEOUT / 2 + SECOND)
                 assert (await bench.store.recover(10)).zombie == 1
+                if bench.store.capabilities.signals:  # such a store keeps the key for an inspection: J-260
+                    bench.purged += (await bench.store.purge(Place.DEAD, [first.id], OPERATOR)).affected
             if end in ("retry", "give back", "snooze"):  # the job may keep its key until it ends
                 await bench.store.cancel(first.id, OPERATOR)
             assert (await bench.claim("k", second))[0] == "claimed", end
@@ -178,3 +186,49 @@ class KeyScenarios(JobStoreHooks):
         (owner,) = [run for run, answer in zip(runs, answers, strict=True) if answer.answer == "claimed"]
         assert {answer.job_id for answer in answers} == {None, owner.id}
         assert await bench.claim("k", owner) == ("claimed", None)
+
+    # The next two rules are as new as signals. They need that capability, so that an older store still passes.
+
+    @job_scenario("J-260", "a job that needs an inspection keeps its claim until it ends again or is gone", "signals")
+    async def test_j260_inspection(self, bench: Bench) -> None:
+        store = bench.store
+        for end in ("requeue", "purge", "retention", "none needed"):
+            await bench.add()
+            first = await bench.run_one(limits={"retry_after_crash": end == "none needed"})
+            assert (await bench.claim("k", first))[0] == "claimed"
+            if end == "purge":
+                await bench.forward(2 * HEARTBEAT_TIMEOUT)
+                assert (await store.recover(10)).zombie == 1
+            else:
+                await bench.settle(Bury(job=first, reason=DeadReason.TIMEOUT, abandoned=True))
+            await bench.forward(2 * HOUR)
+            await store.purge_expired(Retention(), 100)
+            await bench.add()
+            twin = await bench.run_one()
+            if end != "none needed":
+                assert await bench.claim("k", twin) == ("in_progress", first.id), end
+            if end == "requeue":
+                await store.requeue([first.id], Requeue(inspected=True), OPERATOR)
+                assert await bench.claim("k", twin) == ("in_progress", first.id)
+                again = await bench.run_one()
+                assert (await bench.claim("k", again))[0] == "claimed"
+                await bench.bury(again)
+            elif end == "purge":
+                bench.purged += (await store.purge(Place.DEAD, [first.id], OPERATOR)).affected
+            elif end == "retention":
+                bench.purged += (await store.purge_expired(Retention(done=HOUR, dead=HOUR), 100)).dead
+            assert (await bench.claim("k", twin))[0] == "claimed", end
+            await bench.bury(twin)
+
+    @job_scenario("J-261", "a dedupe key counts under the former names of its task", "signals")
+    async def test_j261_aliases(self, bench: Bench) -> None:
+        for dedupe in (Dedupe("a", Until.DONE), Dedupe("b", HOUR), Dedupe("c", Until.STARTED, replace=True)):
+            if dedupe.replace and not bench.store.capabilities.debounce:
+                continue
+            (old,) = await bench.add(task="old", dedupe=dedupe, payload="1")
+            renamed = bench.job(aliases=("older", "old"), dedupe=dedupe, payload="2")
+            assert await bench.insert(renamed) == [Inserted(old, was_new=False)]
+            assert (await bench.get(old)).payload == ("2" if dedupe.replace else "1")
+            await bench.succeed(await bench.run_one(tasks=("old",)))
+            await bench.forward(HOUR + SECOND)
+            assert await bench.insert(renamed) == [Inserted(renamed.id)]

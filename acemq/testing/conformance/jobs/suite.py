@@ -19,6 +19,7 @@ from acemq.testing.conformance.jobs.dependencies import DependencyScenarios
 from acemq.testing.conformance.jobs.enqueueing import EnqueueScenarios
 from acemq.testing.conformance.jobs.fencing import FencingScenarios
 from acemq.testing.conformance.jobs.fetching import FetchScenarios
+from acemq.testing.conformance.jobs.groups import GroupScenarios
 from acemq.testing.conformance.jobs.interruptions import FailureScenarios
 from acemq.testing.conformance.jobs.locks import JobLockScenarios
 from acemq.testing.conformance.jobs.lost_workers import LostWorkerScenarios
@@ -29,6 +30,7 @@ from acemq.testing.conformance.jobs.results import ResultScenarios
 from acemq.testing.conformance.jobs.retention import RetentionScenarios
 from acemq.testing.conformance.jobs.schedules import ScheduleScenarios
 from acemq.testing.conformance.jobs.settling import OutcomeScenarios
+from acemq.testing.conformance.jobs.signals import SignalScenarios
 from acemq.testing.conformance.jobs.ticks import TickScenarios
 
 
@@ -48,6 +50,8 @@ class JobStoreConformance(
     JobLockScenarios,
     DependencyScenarios,
     CallOptionScenarios,
+    SignalScenarios,
+    GroupScenarios,
     ReadingScenarios,
     RetentionScenarios,
     RandomScenarios,
