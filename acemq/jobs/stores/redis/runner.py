@@ -35,7 +35,8 @@ log = logging.getLogger("acemq")
 
 _FILES = (
     *("prelude", "storage", "layout", "jobs", "order", "audit", "breakers", "rates", "enqueueing", "choosing"),
-    *("fetching", "running", "settling", "recovery", "reading", "controls", "schedules", "retention", "main"),
+    *("fetching", "running", "settling", "recovery", "reading", "signals", "controls", "schedules"),
+    *("retention", "main"),
 )
 """A file can use what those before it define."""
 SCRIPT = LuaScript.read("acemq.jobs.stores.redis", *(f"lua/{name}.lua" for name in _FILES))

@@ -23,6 +23,7 @@ from acemq.jobs.stores.redis.runner import RedisJobRunner
 from acemq.jobs.stores.redis.schedules import RedisSchedules
 from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.shared_calls import SharedInserts
+from acemq.jobs.stores.signals import BEGAN, ENDED, entry_for, is_first, signal_entry
 from acemq.jobs.values import (
     BreakerReport,
     BreakerState,
@@ -36,9 +37,11 @@ from acemq.jobs.values import (
     JobClaim,
     JobFetchRequest,
     JobOutcome,
+    JobState,
     JobStoreCapabilities,
     NewJob,
     Recovered,
+    Signal,
     Start,
     Watched,
 )
@@ -91,6 +94,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
             starts_at_fetch=True,
             expiry=True,
             debounce=True,
+            signals=True,
             max_active=max_active,
         )
 
@@ -223,6 +227,21 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
 
     async def record_step(self, job: FencedId, name: str, result: EncodedResult) -> bool:
         return bool(await self._runner.step("record_step", job=job, name=name, result=result))
+
+    async def signal(self, signal: Signal) -> bool:
+        wait = {"id": signal.job_id, "began": BEGAN + signal.name}
+        signals = {"own_signals": signal_entry(signal.name, ""), "signals": signal_entry("", "").rstrip("\n")}
+        while True:
+            state, found, count = await self._runner.step("read_wait", ended=ENDED + signal.name, **wait, **signals)
+            steps = {name: from_lua(EncodedResult, result) for name, result in found}
+            # The rule only counts the signals of other waits, so they stay in Redis.
+            others = count - sum(name.startswith(signals["signals"]) for name in steps)
+            steps |= {signal_entry("\n", number): signal.value for number in range(others)}
+            if (entry := entry_for(signal, JobState(state) if state else None, steps)) is None:
+                return False
+            written = {"entry": entry, "value": signal.value, "actor": signal.actor, "detail": signal.name}
+            if await self._runner.step("signal", **wait, **written):
+                return is_first(signal, entry)
 
     # Ends of runs
 

@@ -82,7 +82,9 @@ local function reschedule(job, priority, run_at)
   job.priority = priority
   if run_at then
     job.due_at = max(run_at, now)
-    if job.attempt == 0 then
+    if is_suspended(job) then -- a signal must still wake it
+      job.eligible_since = job.due_at
+    elseif job.attempt == 0 then
       job.eligible_since, job.waiting = job.due_at, nil
     end
   end

@@ -37,13 +37,18 @@ local function is_served(job)
   return false
 end
 
+-- `waiting` is `busy`, a view that older versions know. They leave `suspended_by` as it is, so it names its run.
+local function is_suspended(job)
+  return job.waiting == 'busy' and job.suspended_by == job.fence
+end
+
 -- Return why a pending job does not run yet, and until when. Follows `view_of` of `acemq.jobs.stores.transitions`.
 local function view_of(job)
   local breaker, runnable_at = Breakers:get(job.task), runnable_from(job.queue, job.task, job.due_at)
   if job.blocked then
     return job.blocked
   elseif job.due_at > now then
-    return job.waiting or 'delayed', job.due_at
+    return is_suspended(job) and 'suspended' or job.waiting or 'delayed', job.due_at
   elseif state_of_breaker(breaker) == 'open' then
     return 'held', breaker.open_until
   elseif runnable_at > now then
@@ -95,11 +100,13 @@ function steps.results(request)
   return found
 end
 
+local function show_step(entry)
+  local name, result = string.match(entry, '^(%Z*)%z(.*)')
+  return { name, unpack_record(result) }
+end
+
 function steps.recorded_steps(request)
-  return map(index['steps:' .. request.id]:after(request.after .. '\1', request.most), function(entry)
-    local name, result = string.match(entry, '^(%Z*)%z(.*)')
-    return { name, unpack_record(result) }
-  end)
+  return map(index['steps:' .. request.id]:after(request.after .. '\1', request.most), show_step)
 end
 
 -- Lists

@@ -84,11 +84,24 @@ function steps.claim(request)
   return { 'claimed' }
 end
 
+local function has_step(job, name)
+  return index['steps:' .. job.id]:count(beginning_with(name .. '\0')) > 0
+end
+
+-- False: the job has a step of this name already.
+local function add_step(job, name, result)
+  if has_step(job, name) then
+    return false
+  end
+  index['steps:' .. job.id]:add(name .. '\0' .. pack(result))
+  Jobs:edit(job.id).has_steps = true
+  return true
+end
+
 function steps.record_step(request)
-  local job, recorded = Job.fenced(request.job, 'running'), index['steps:' .. request.job.id]
-  if job and recorded:count({ first = request.name .. '\0', before = request.name .. '\1' }) == 0 then
-    recorded:add(request.name .. '\0' .. pack(request.result))
-    Jobs:edit(job.id).has_steps = true
+  local job = Job.fenced(request.job, 'running')
+  if job then
+    add_step(job, request.name, request.result)
   end
   return job ~= nil
 end

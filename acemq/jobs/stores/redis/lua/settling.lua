@@ -94,10 +94,15 @@ end
 
 function outcomes.Snooze(job, snooze)
   local due_at = now + snooze.delay
-  if is_too_late(job, due_at) then
+  for _, name in ipairs(snooze.unless) do
+    due_at = has_step(job, name) and now or due_at
+  end
+  if snooze.suspends then
+    job.suspended_by, job.eligible_since = job.fence, due_at
+  elseif is_too_late(job, now + snooze.delay) then
     return end_as_dead(job, 'expired')
   end
-  end_run(job, 'snoozed', { retry_at = due_at })
+  end_run(job, 'snoozed', { retry_at = due_at }, { text = snooze.note ~= '' and snooze.note or nil })
   job.attempt = job.attempt - 1
   Job.pend(job, due_at, 'busy')
 end

@@ -145,8 +145,8 @@ function Index:all()
   return self:slice(0, -1)
 end
 
-function Index:after(entry, most)
-  return call('ZRANGE', self.key, '(' .. entry, '+', 'BYLEX', 'LIMIT', 0, most)
+function Index:after(entry, most, before)
+  return call('ZRANGE', self.key, '(' .. entry, before and '(' .. before or '+', 'BYLEX', 'LIMIT', 0, most)
 end
 
 -- Return the first entries whose time is not later than `time`.
@@ -166,6 +166,10 @@ end
 -- A range includes `first` and excludes `before`. Either may be missing.
 local function bounds(range)
   return '[' .. (range.first or ''), range.before and '(' .. range.before or '+'
+end
+
+local function beginning_with(text)
+  return { first = text, before = text .. '\255' } -- no text in UTF-8 and no record begins with this byte
 end
 
 function Index:descending(range, most)
