@@ -50,6 +50,8 @@ def new_job(job: NewJob) -> dict[str, Any]:
     new: dict[str, Any] = {"job": fields, "call": call}
     if job.dedupe is not None and job.dedupe.replace:
         new["replace"] = True
+    if job.aliases:
+        new["aliases"] = job.aliases
     if job.delay or job.run_at or job.after:
         new |= for_lua({"delay": job.delay, "run_at": job.run_at, "after": job.after or None})
     return new

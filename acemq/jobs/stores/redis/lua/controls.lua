@@ -158,7 +158,7 @@ end
 function steps.requeue(request)
   local how = request.how
   return act_on_ended(request, 'requeue', function(job, before)
-    if (job.reason == 'zombie' or job.abandoned) and not (job.retry_after_crash or how.inspected) then
+    if needs_inspection(job) and not how.inspected then
       return 'needs_inspection'
     elseif Order.has_dead_dependency(job) then
       return 'dependency'

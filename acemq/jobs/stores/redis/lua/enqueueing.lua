@@ -66,6 +66,9 @@ function steps.insert(request)
         return
       end
       holders[id] = Job.holder_of_key(new.job)
+      for _, alias in ipairs(new.aliases or NONE) do
+        holders[id] = holders[id] or Job.holder_of_key(new.job, alias)
+      end
       if holders[id] and new.replace then
         holders[id] = replace_job(holders[id], new)
       end

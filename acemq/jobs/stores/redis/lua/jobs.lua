@@ -136,8 +136,9 @@ end
 
 -- Dedupe keys
 
-function Job.holder_of_key(job)
-  local key = job.dedupe_key and DedupeKeys:get(job.task .. ':' .. job.dedupe_key)
+-- `alias`: a former name of its task.
+function Job.holder_of_key(job, alias)
+  local key = job.dedupe_key and DedupeKeys:get((alias or job.task) .. ':' .. job.dedupe_key)
   return key and (not key.expires_at or key.expires_at > now) and key.job_id or nil
 end
 
@@ -159,6 +160,11 @@ function Job.free_key(job)
 end
 
 -- Idempotency keys
+
+-- Follows `acemq.jobs.stores.rules`. Such a job keeps its claim, as its work may be half done or still under way.
+local function needs_inspection(job)
+  return job.state == 'dead' and (job.reason == 'zombie' or job.abandoned) and not job.retry_after_crash
+end
 
 local function release_claim(job)
   local claim = Claims:get(job.claim)
@@ -208,7 +214,7 @@ function Job.finish(job, state, place)
   if job.dedupe_key then
     Job.free_key(job)
   end
-  if job.claim then
+  if job.claim and not needs_inspection(job) then
     release_claim(job)
   end
   if groups[job.queue][job.task].queue.cap then
@@ -257,6 +263,9 @@ function Job.delete(job, place)
   end
   for _, fence in ipairs(job.attempts or NONE) do
     Attempts:put(id .. ':' .. fence, nil)
+  end
+  if job.claim then
+    release_claim(job)
   end
   if job.has_steps then
     index['steps:' .. id]:delete()

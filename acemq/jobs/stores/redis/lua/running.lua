@@ -69,11 +69,12 @@ function steps.claim(request)
   for _, name in ipairs(request.names) do
     local claim = Claims:get(name .. ':' .. request.key)
     if claim and claim.id ~= job.id then
+      local holder = Jobs:get(claim.id)
       if claim.completed_until then
         if claim.completed_until > now then
           return { 'duplicate', claim.id }
         end
-      elseif is_active(Jobs:get(claim.id)) then
+      elseif is_active(holder) or holder and needs_inspection(holder) then
         return { 'in_progress', claim.id }
       end
     end
