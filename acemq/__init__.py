@@ -89,6 +89,7 @@ from acemq.errors import (
     MessageTooLargeError,
     MissingExtraError,
     NodeIdRequiredError,
+    NotWaitingError,
     PartitionCountError,
     PayloadStoreError,
     PipelineTypeError,
@@ -120,6 +121,7 @@ from acemq.errors import (
     UnknownTaskError,
     UnreadableResultError,
     UnroutableError,
+    WaitTimeoutError,
     WrongDatabaseError,
 )
 from acemq.mq import AceMQ, connect
@@ -390,6 +392,7 @@ __all__ = [
     "MovableClock",
     "MsgpackCodec",
     "NodeIdRequiredError",
+    "NotWaitingError",
     "Occurrence",
     "OffsetStore",
     "Opening",
@@ -509,6 +512,7 @@ __all__ = [
     "UnreadableResultError",
     "UnroutableError",
     "Until",
+    "WaitTimeoutError",
     "WhenBlocked",
     "Worker",
     "WorkerDrainResult",

@@ -69,6 +69,9 @@ ERRORS = {
     "TaskDefinitionError": "The function cannot be a task, or another task has its name. Correct what the text names.",
     "WrongDatabaseError": "The transaction and the job store are on different databases. Use the same engine for both.",
     "JobFailedError": "The job is dead, so it has no result. The text has the reason and the last error.",
+    "NotWaitingError": "The job of a signal is unknown or has ended, or its wait has timed out. Handle the event "
+    "without the job, for example by a refund.",
+    "WaitTimeoutError": "No signal came in time. Catch `TimeoutError` around `wait_for` to continue without it.",
     "JobError": "A child process could not load the task, so its function has not run. "
     "The job is retried by its policy.",
     "ChildDiedError": "The child process of a job has crashed or was killed. The text names the signal.",
@@ -111,6 +114,11 @@ DIAGNOSTICS = {
     telemetry.JOB_STOP_IGNORED: (
         "warning",
         "A handler has returned after a request to stop. If it left work undone, use `job.raise_if_cancelled()`.",
+    ),
+    telemetry.JOB_WAIT_STALLED: (
+        "error",
+        "A job keeps waiting, as a deploy has renamed its wait or a signal does not fit its type. Deploy a version "
+        "with the recorded wait, or send another signal.",
     ),
     telemetry.JOB_LEFT_RUNNING: (
         "error",

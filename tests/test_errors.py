@@ -45,6 +45,8 @@ SAMPLES: dict[str, errors.AcemqError] = {
         errors.ChildDiedError(4711, -11),
         errors.UnreadableResultError("text"),
         errors.JobFailedError("j-1", "fatal", "no such account"),
+        errors.NotWaitingError("j-1", "approval", "has succeeded already"),
+        errors.WaitTimeoutError("approval"),
         errors.ThrottledError(retry_after=timedelta(seconds=5)),
         errors.StoreError("the store failed"),
         errors.StoreUnavailableError("no route", job_ids=["j-1"]),

@@ -1,6 +1,6 @@
 """Compares a value with the JSON Schema of a type, for a program that does not have the type itself.
 
-It checks kinds, required fields and choices, and passes whatever else a schema says. The type's own decoder comes later.
+It checks kinds, required fields and choices. All other rules are left to the type's own decoder.
 """
 
 from __future__ import annotations
@@ -21,13 +21,14 @@ _KINDS: dict[str, tuple[type, ...]] = {
 
 def find_misfit(value: Any, schema: Mapping[str, Any]) -> str | None:
     """Return why a value of JSON types does not fit. The text shows no part of the value, which may be secret."""
-    return _misfit(value, schema, schema.get("$defs", {}), "the value")
+    return _misfit(value, schema, {}, "the value")
 
 
 def _misfit(value: Any, schema: object, named: Mapping[str, Any], place: str) -> str | None:
     if not isinstance(schema, dict):
         return None
     rules = cast("dict[str, Any]", schema)
+    named = {**named, **rules["$defs"]} if "$defs" in rules else named
     if "$ref" in rules:
         return _misfit(value, named.get(rules["$ref"].rpartition("/")[2]), named, place)
     if branches := rules.get("anyOf") or rules.get("oneOf"):
@@ -41,8 +42,9 @@ def _misfit(value: Any, schema: object, named: Mapping[str, Any], place: str) ->
     if value.__class__ is dict:
         if missing := [name for name in rules.get("required", ()) if name not in value]:
             return f"{place} lacks the field {missing[0]!r}"
-        fields = rules.get("properties", {})
+        fields, others = rules.get("properties", {}), rules.get("additionalProperties")
         parts = [(value[name], fields[name], f"field {name!r}") for name in fields if name in value]
+        parts += [(value[name], others, f"an item of {place}") for name in value if name not in fields]
     elif value.__class__ is list and "prefixItems" not in rules:
         parts = [(each, rules.get("items"), f"an item of {place}") for each in value]
     return next(filter(None, (_misfit(part, rule, named, where) for part, rule, where in parts)), None)

@@ -14,6 +14,7 @@ from acemq.jobs.lag import Lag
 from acemq.jobs.limits import JobLimits
 from acemq.jobs.saga_log import SagaProgress
 from acemq.jobs.sagas import SagaOptions
+from acemq.jobs.signals import JobWait
 from acemq.jobs.snooze import JobSnooze
 from acemq.jobs.task import Call, ConfiguredTask, JobIdempotency, Register, Task
 from acemq.jobs.values import (
@@ -29,6 +30,7 @@ from acemq.jobs.values import (
     DeadReason,
     Dedupe,
     Fault,
+    GroupView,
     JobFilter,
     JobRecord,
     JobState,
@@ -69,6 +71,7 @@ __all__ = [
     "Dedupe",
     "Failure",
     "Fault",
+    "GroupView",
     "JobContext",
     "JobEvent",
     "JobFilter",
@@ -80,6 +83,7 @@ __all__ = [
     "JobSnooze",
     "JobState",
     "JobView",
+    "JobWait",
     "Jobs",
     "Lag",
     "Middleware",

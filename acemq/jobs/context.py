@@ -16,11 +16,12 @@ from msgspec import UNSET
 
 from acemq._util.checks import check_kind
 from acemq._util.inspection import is_async
+from acemq.core.clock import Duration
 from acemq.core.telemetry.logs import RUNNING_JOB
 from acemq.errors import ConfigurationError, FatalError, JobRefusedError, JobStoppedError
 from acemq.jobs.ids import new_job_id
 from acemq.jobs.limits import NOTE_LIMIT, check_text, cut
-from acemq.jobs.values import STEP_NAME_LIMIT, FencedId, FetchedJob, Progress
+from acemq.jobs.values import GROUP_HEADER, STEP_NAME_LIMIT, FencedId, FetchedJob, Progress
 
 if TYPE_CHECKING:
     from sqlalchemy import Connection
@@ -32,7 +33,12 @@ if TYPE_CHECKING:
 P = ParamSpec("P")
 T = TypeVar("T")
 
+WAIT_NAME_LIMIT = 100
+"""The rest of the name of a recorded step is for the kind and the number of an entry."""
+
 _CURRENT_STEP: ContextVar[str | None] = ContextVar("acemq_current_step", default=None)
+_SAGA_STEP: ContextVar[str | None] = ContextVar("acemq_saga_step", default=None)
+"""The current step, if it is one of a saga. Such a step can wait, as it runs again from its beginning."""
 
 
 class CancelReason(StrEnum):
@@ -54,6 +60,8 @@ class Middleware(Protocol):
 class StepControl(Protocol):
     async def run(self, name: str, call: Callable[[], Any]) -> Any: ...
     def run_sync(self, name: str, call: Callable[[], Any]) -> Any: ...
+    async def wait(self, name: str, kind: Any, limit: Duration | None, saga_step: str | None) -> Any: ...
+    def wait_sync(self, name: str, kind: Any, limit: Duration | None) -> Any: ...
 
 
 class RunControl(Protocol):
@@ -63,6 +71,7 @@ class RunControl(Protocol):
     arguments: Mapping[str, object]
     cancelled: CancelReason | None
     results: Mapping[str, Any]
+    step_results: Mapping[str, Any]
 
     @property
     def worker(self) -> str: ...
@@ -108,6 +117,10 @@ class JobContext:
     @property
     def priority(self) -> int:
         return self._job.priority
+
+    @property
+    def group(self) -> str | None:
+        return self._job.headers.get(GROUP_HEADER)
 
     @property
     def worker(self) -> str:
@@ -165,6 +178,11 @@ class JobContext:
         return self._run.results
 
     @property
+    def step_results(self) -> Mapping[str, Any]:
+        """In a saga, the results of its completed steps, by name."""
+        return self._run.step_results
+
+    @property
     def headers(self) -> Mapping[str, str]:
         """Those of `headers=` and of `Jobs(context=…)`, and acemq's own, read-only."""
         return MappingProxyType(self._job.headers)
@@ -213,6 +231,36 @@ class JobContext:
             result: T = self._run.steps.run_sync(name, partial(call, *args, **kwargs))
             return result
 
+    async def sleep(self, name: str, duration: Duration) -> None:
+        """Suspend the job for a time, at most ten years. It holds no worker meanwhile, and uses no attempt.
+
+        After the time, the handler runs again from its beginning, and its recorded steps and waits return at once.
+        """
+        await self._run.steps.wait(_check_wait(name), UNSET, duration, _SAGA_STEP.get())
+
+    @overload
+    async def wait_for(self, name: str, kind: type[T], /, *, timeout: Duration | None = None) -> T: ...
+    @overload
+    async def wait_for(self, name: str, kind: object, /, *, timeout: Duration | None = None) -> Any: ...
+    async def wait_for(self, name: str, kind: object, /, *, timeout: Duration | None = None) -> Any:
+        """Suspend the job as `sleep` does, until `Jobs.signal` sends it a value of type `kind` under this name.
+
+        Raises `WaitTimeoutError`, a `TimeoutError`. The timeout counts from the first time that the job came here.
+        """
+        return await self._run.steps.wait(_check_wait(name), kind, timeout, _SAGA_STEP.get())
+
+    def sleep_sync(self, name: str, duration: Duration) -> None:
+        """`sleep` for a handler that is a plain function."""
+        self._run.steps.wait_sync(_check_wait(name), UNSET, duration)
+
+    @overload
+    def wait_for_sync(self, name: str, kind: type[T], /, *, timeout: Duration | None = None) -> T: ...
+    @overload
+    def wait_for_sync(self, name: str, kind: object, /, *, timeout: Duration | None = None) -> Any: ...
+    def wait_for_sync(self, name: str, kind: object, /, *, timeout: Duration | None = None) -> Any:
+        """`wait_for` for a handler that is a plain function."""
+        return self._run.steps.wait_sync(_check_wait(name), kind, timeout)
+
     @property
     def step_key(self) -> str:
         """`{job id}/{name}` of the running step: an idempotency key for the service that the step calls."""
@@ -240,8 +288,23 @@ def run_of(job: JobContext) -> RunControl:
     return job._run  # pyright: ignore[reportPrivateUsage]
 
 
+def check_wait_name(field: str, name: object) -> str:
+    if not (checked := check_text(field, name, WAIT_NAME_LIMIT)).isprintable():
+        raise JobRefusedError(field, name, "has a line break or a control character; remove it")
+    return str.__str__(checked)  # the text of an enum's member, not its name
+
+
+def _check_wait(name: str) -> str:
+    if (step := _CURRENT_STEP.get()) != _SAGA_STEP.get():
+        raise FatalError(f"wait {name!r} is inside step {step!r}, which would run twice; wait between two steps")
+    try:
+        return check_wait_name("wait name", name)
+    except JobRefusedError as error:
+        raise FatalError(str(error)) from None
+
+
 @contextmanager
-def within_step(name: str, call: object) -> Generator[None]:
+def within_step(name: str, call: object, *, of_saga: bool = False) -> Generator[None]:
     """Make `name` the step of `step_key`."""
     try:
         check_text("step name", name, STEP_NAME_LIMIT)
@@ -249,11 +312,12 @@ def within_step(name: str, call: object) -> Generator[None]:
         raise FatalError(str(error)) from None
     if not callable(call):
         raise FatalError(f"step {name!r} got a {type(call).__name__}; pass the function, and then its arguments")
-    token = _CURRENT_STEP.set(name)
+    token, saga_token = _CURRENT_STEP.set(name), _SAGA_STEP.set(name if of_saga else None)
     try:
         yield
     finally:
         _CURRENT_STEP.reset(token)
+        _SAGA_STEP.reset(saga_token)
 
 
 class _UnrecordedSteps:
@@ -271,6 +335,12 @@ class _UnrecordedSteps:
         with self._as_current():
             return call()
 
+    async def wait(self, name: str, kind: Any, limit: Duration | None, saga_step: str | None) -> Any:
+        self.wait_sync(name, kind, limit)
+
+    def wait_sync(self, name: str, kind: Any, limit: Duration | None) -> Any:
+        raise ConfigurationError(f"wait {name!r} needs a job; enqueue the task, in a test with a JobsHarness")
+
     @contextmanager
     def _as_current(self) -> Generator[None]:
         token = CURRENT_JOB.set(self._job)
@@ -287,6 +357,7 @@ class DirectCall:
     has_lease = True
     worker = ""
     results: Mapping[str, Any] = MappingProxyType({})
+    step_results = results
     steps: StepControl
 
     def __init__(self, task: Task[..., Any], arguments: Mapping[str, object]) -> None:

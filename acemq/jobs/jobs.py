@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextvars import Context
 from datetime import datetime, timedelta
 from types import TracebackType
-from typing import Any, Self, TypedDict, TypeVar, Unpack, cast
+from typing import TYPE_CHECKING, Any, Self, TypedDict, TypeVar, Unpack, cast
 
 from msgspec import UNSET, UnsetType
 
@@ -59,7 +59,8 @@ from acemq.jobs.records import readable
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.sagas import SagaHandler, SagaOptions
 from acemq.jobs.schedules.declaring import DeclaredSchedules
-from acemq.jobs.stores import JobStore
+from acemq.jobs.signals import new_signal, transactional
+from acemq.jobs.stores import JobStore, SignalReceiver
 from acemq.jobs.stores.half_done import SAGA_PREFIX
 from acemq.jobs.stores.registry import job_store_at
 from acemq.jobs.task import Call, JobIdempotency, Register, Task, TaskOptions
@@ -81,6 +82,9 @@ from acemq.jobs.worker.program_end import drain_at_program_end
 from acemq.jobs.worker.until_signal import check_kill_after, run_until_signal
 from acemq.jobs.worker.worker import Worker, WorkerDrainResult
 from acemq.patterns.saga import Saga
+
+if TYPE_CHECKING:
+    from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
 log = logging.getLogger("acemq")
 
@@ -272,11 +276,12 @@ class Jobs:
 
         return cast("Register", register)
 
-    def saga(self, saga: Saga[S], **options: Unpack[SagaOptions]) -> Task[[S], Awaitable[None]]:
+    def saga(self, saga: Saga[S], **options: Unpack[SagaOptions]) -> Task[[S], Awaitable[Any]]:
         """Make a task `saga.{name}` that runs a saga for one subject, and continues it after a crash.
 
-        Each step has the attempts of `retry`. After its last one, or after `timeout` from the start of the saga, the
-        completed steps are undone. The job is then dead as `compensated`, or as `unresolved` if an undo has failed.
+        Each step and undo function has the attempts of `retry`. After a step's last one, or after `timeout` from the
+        start of the saga, the completed steps are undone. The job is then dead as `compensated`, or as `unresolved` if
+        an undo has failed or the outcome of a step is unknown. `keep_result` keeps the result of the last step.
         """
         check_kind("saga", saga, Saga)
         check_option_names("saga", options, SagaOptions.__annotations__)
@@ -332,6 +337,25 @@ class Jobs:
     async def cancel(self, job_id: str, *, by: str | Actor, note: str = "") -> CancelResult:
         """Cancel a job. A running one is asked to stop, wherever it runs. A saga undoes its steps."""
         return await self._runtime.cancel(job_id, by, note)
+
+    async def signal(self, job_id: str, name: str, value: object = None, *, by: str | Actor | None = None) -> bool:
+        """Send a value of at most 64 KiB to `wait_for` of this name in a job. If the job is not there yet, it is kept.
+
+        Returns `False` if the job has had a signal of this name before. With `by`, the audit records it.
+        Raises `NotWaitingError` if it comes too late, and `JobRefusedError` if it does not fit the type of the wait.
+        """
+        signal = new_signal(self._runtime, job_id, name, value, by)
+        return await cast("SignalReceiver", await self._runtime.opened()).signal(signal)
+
+    async def signal_in(self, within: AsyncTransaction, job_id: str, name: str, value: object = None) -> bool:
+        """The same in your own transaction: the signal counts once you commit."""
+        signal = new_signal(self._runtime, job_id, name, value)
+        return await transactional(self._runtime.store, "signal_in").signal_in(within, signal)
+
+    def signal_in_sync(self, within: SyncTransaction, job_id: str, name: str, value: object = None) -> bool:
+        """The same for a synchronous session or connection."""
+        signal = new_signal(self._runtime, job_id, name, value)
+        return transactional(self._runtime.store, "signal_in_sync").signal_in_sync(within, signal)
 
     async def edit(
         self,

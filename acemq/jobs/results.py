@@ -131,16 +131,21 @@ class ResultCodec:
         return None if are_equal(value, decoded) else f"it is a {type(value).__name__}, and no type is given"
 
     def _write(self, fields: dict[str, object], what: str) -> EncodedResult:
-        try:
-            body, content_type = self._codecs.write(fields)
-        except EncodeError as error:
-            raise FatalError(f"{what} cannot be encoded: {error}") from error
-        if len(body) > MAX_RESULT_BYTES:
-            raise FatalError(
-                f"{what} has {len(body):,} bytes, and may have {MAX_RESULT_BYTES:,}; "
-                "store the data elsewhere, and return its key"
-            )
-        return EncodedResult(*to_stored(body, content_type))
+        return write_fields(fields, self._codecs, what)
+
+
+def write_fields(fields: dict[str, object], codecs: Codecs, what: str, verb: str = "return") -> EncodedResult:
+    """Raises `FatalError`."""
+    try:
+        body, content_type = codecs.write(fields)
+    except EncodeError as error:
+        raise FatalError(f"{what} cannot be encoded: {error}") from error
+    if len(body) > MAX_RESULT_BYTES:
+        raise FatalError(
+            f"{what} has {len(body):,} bytes, and may have {MAX_RESULT_BYTES:,}; "
+            f"store the data elsewhere, and {verb} its key"
+        )
+    return EncodedResult(*to_stored(body, content_type))
 
 
 def _name_of(kind: type) -> str:

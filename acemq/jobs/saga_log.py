@@ -18,7 +18,13 @@ SAGA_STEP_NAME_LIMIT = 90
 """The rest of the name of a recorded step is for the other facts of an entry."""
 
 SagaStepState: TypeAlias = Literal["done", "failed", "stopped", "undone", "unresolved"]
-"""`stopped`: a cancel or the saga's timeout came before the step had succeeded. `unresolved`: its undo has failed."""
+"""`stopped`: a cancel or the saga's timeout came before the step had succeeded.
+
+`unresolved`: its undo has failed, or it has failed itself and may have had its effect.
+"""
+
+IN_STEP = "step "
+"""Begins the text of a run that has ended within a step."""
 
 _ENTRY = re.compile(rf"([0-9]+)\. ({'|'.join(get_args(SagaStepState))}) (.+) \(attempt ([0-9]+)\)", re.DOTALL)
 
@@ -46,8 +52,8 @@ def is_saga(job: JobRecord) -> bool:
 
 
 def has_begun(runs: Iterable[AttemptRecord]) -> bool:
-    """Whether a step may have had an effect, also one without a record. A snoozed run has called none."""
-    return any(run.outcome != "snoozed" for run in runs)
+    """Whether a step may have had an effect, also one without a record. A snooze outside a step has none."""
+    return any(run.outcome != "snoozed" or (run.text or "").startswith(IN_STEP) for run in runs)
 
 
 class SagaProgress(msgspec.Struct, frozen=True):

@@ -64,7 +64,11 @@ class SagaHandler:
                 raise ConfigurationError(f"saga {saga.name!r} needs a job here; enqueue it, or call saga.run()")
             return await SagaJobRun(self._plan, run, runtime, subject).run()
 
-        run_saga.__annotations__ = {"job": JobContext, "subject": saga.subject, "return": None}
+        run_saga.__annotations__ = {
+            "job": JobContext,
+            "subject": saga.subject,
+            "return": self._codecs[self._steps[-1].name].kind,
+        }
         self.function = run_saga
 
     def _codec_of(self, step: StepDefinition) -> StepCodec:

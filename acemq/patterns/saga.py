@@ -34,6 +34,8 @@ class StepDefinition(msgspec.Struct, frozen=True, kw_only=True):
     undo: Callable[[Any, Any], Awaitable[object]] | None = None
     attempts: int = 1
     delay: timedelta = timedelta(seconds=1)
+    has_own_retries: bool = False
+    """Otherwise a job retries the undo function as it does a step."""
     undo_timeout: timedelta | None = None
 
 
@@ -106,21 +108,26 @@ class SagaStep(Saga[S], Generic[S, R]):
         self,
         call: Callable[[S, R], Awaitable[object]],
         *,
-        attempts: int = 1,
+        attempts: int | None = None,
         delay: Duration = timedelta(seconds=1),
         timeout: Duration | None = None,
     ) -> Saga[S]:
-        """Set how to undo the last step. `call` gets the subject and the step's result, up to `attempts` times."""
+        """Set how to undo the last step. `call` gets the subject and the step's result.
+
+        It has `attempts`, with `delay` between them. Default: those of `retry=` in a job, and otherwise one.
+        """
         *before, last = self._steps
         if last.undo is not None:
             raise ConfigurationError(
                 f"step {last.name!r} of saga {self.name!r} is undone by {callable_name(last.undo)!r} already"
             )
         _check_async("undo of step", last.name, call)
-        check_range("attempts", attempts, 1)
+        if attempts is not None:
+            check_range("attempts", attempts, 1)
         delay = check_duration("delay", delay, zero=True)
         timeout = optional_duration("timeout", timeout)
-        undone = replace(last, undo=call, attempts=attempts, delay=delay, undo_timeout=timeout)
+        undone = replace(last, undo=call, delay=delay, undo_timeout=timeout)
+        undone = undone if attempts is None else replace(undone, attempts=attempts, has_own_retries=True)
         # A `SagaStep` again, so that a second undo, which type checkers refuse, is refused here by name.
         return self._with(SagaStep[S, R](self.name, self.subject), (*before, undone))
 

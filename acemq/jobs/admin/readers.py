@@ -15,6 +15,7 @@ from acemq.jobs.limits import NAME_LIMIT, actor_of, check_choice, check_id, chec
 from acemq.jobs.records import readable, revealed
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.saga_log import SagaProgress, is_saga, progress_of
+from acemq.jobs.signals import JobWait, open_waits
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.values import (
     Actor,
@@ -92,6 +93,11 @@ class JobReader:
         if job is None or not is_saga(job):
             return None
         return progress_of(job, await store.steps(job_id), await store.attempts(job_id))
+
+    async def waits(self, job_id: str) -> list[JobWait]:
+        """Return what a job waits for, the oldest wait first. Empty: it does not wait, is unknown or has ended."""
+        job = await self._runtime.get(job_id)
+        return [] if job is None or job.finished_at else open_waits(await self._runtime.store.steps(job_id))
 
     async def explain(self, job_id: str) -> list[JobEvent]:
         """Return what has happened to a job, in the order of time. Empty: the store does not have the job."""

@@ -36,10 +36,16 @@ class StoredWait(msgspec.Struct, frozen=True):
     """Name of the signal's type. `None`: the job sleeps."""
     schema: dict[str, Any] = {}
     """JSON Schema of that type."""
+    saga_step: str | None = None
 
     @classmethod
     def of(cls, entry: EncodedResult) -> StoredWait:
         return msgspec.json.decode(entry.payload, type=cls)
+
+
+def is_step_or_wait(name: str) -> bool:
+    """Whether a recorded step counts toward the limit of steps."""
+    return not name.startswith((ENDED, _SIGNAL))
 
 
 def as_entry(value: object) -> EncodedResult:
@@ -93,5 +99,5 @@ def is_first(signal: Signal, entry: str) -> bool:
 def _check_type(signal: Signal, wait: StoredWait) -> None:
     if wait.type is None:
         raise NotWaitingError(signal.job_id, signal.name, "sleeps under that name, and only the time ends a sleep")
-    if misfit := find_misfit(signal.plain, wait.schema):
+    if signal.plain is not msgspec.UNSET and (misfit := find_misfit(signal.plain, wait.schema)):
         raise JobRefusedError("signal", signal.name, f"is not of type {wait.type}: {misfit}; send a value that fits")

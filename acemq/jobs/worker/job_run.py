@@ -51,6 +51,8 @@ from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned
 from acemq.jobs.worker.steps import RecordedSteps
+from acemq.jobs.worker.threads import calls_in_threads
+from acemq.jobs.worker.waits import Suspended, is_suspension, until_suspended
 
 if TYPE_CHECKING:
     from opentelemetry.trace import Span
@@ -94,6 +96,10 @@ class JobRun:
     result: KeptResult | None = None
     results: Mapping[str, Any] = MappingProxyType({})
     """Results of the jobs that it has waited for."""
+    step_results: Mapping[str, Any] = results
+    """Of a saga."""
+    problem = ""
+    """Why the suspended job cannot continue until a person acts."""
     _steps: RecordedSteps | None = None
     transaction: _Transaction | None = None
     """The handler's own transaction, in which it has recorded the end of the job."""
@@ -159,8 +165,8 @@ class JobRun:
             self._steps = None  # they refer to the run, too
         if self._thread is not None:
             self._worker.threads.abandon(self._thread, self.job.task)
-            if self._left is not None:
-                self._left.cancel()
+        if self._left is not None:
+            self._left.cancel()
 
     def _end(self, result: object) -> None:
         if not self.is_over:
@@ -186,13 +192,32 @@ class JobRun:
                     result = await (self._call_wrapped(context) if is_wrapped else self._call(context))
         except BaseException as error:
             if not self._worker.loop.is_closed():  # or the garbage collector ends a handler that was left behind
-                if self._steps is not None:
-                    await self._steps.close()
-                self._end(error)
+                self._end(await self._after_rest(error, context))
         else:
-            if self._steps is not None:
-                await self._steps.close()
-            self._end(result)
+            is_all = self._steps is None and self.cancelled is None
+            self._end(result if is_all else await self._after_rest(result, context))
+
+    async def _after_rest(self, result: object, context: JobContext) -> object:
+        """Wait for the work that outlasts the handler. Return its result, or the outcome of its waits."""
+        if (steps := self._steps) is not None:
+            await steps.close()
+        if self.cancelled is not None:
+            await self.wait_for_threads(context)
+        if steps is None:
+            return result
+        self.problem, has_failed = steps.waits.problem, isinstance(result, BaseException) and not is_suspension(result)
+        return steps.waits.outcome() if steps.waits.is_suspended and not has_failed else result
+
+    async def wait_for_threads(self, context: JobContext) -> None:
+        """Wait for calls of `asyncio.to_thread` that a cancellation has left running. A retry would run beside them."""
+        while not self.is_over and (calls := calls_in_threads(CURRENT_JOB, context)):
+            self._left = self._worker.loop.create_future()
+            with suppress(asyncio.CancelledError), shield_from_anyio():  # the run has the reason
+                await asyncio.wait((calls[0], self._left), return_when="FIRST_COMPLETED")
+
+    @property
+    def _is_suspended(self) -> bool:
+        return self._steps is not None and self._steps.waits.is_suspended
 
     async def _read_results(self) -> bool:
         try:
@@ -230,9 +255,9 @@ class JobRun:
         first = (context,) if task.arguments.takes_context else ()
         dependencies = task.arguments.dependencies
         if task.is_async and dependencies is None:
-            value = await task.function(*first, **self.arguments)
+            value = await until_suspended(task.function(*first, **self.arguments))
         elif task.is_async and dependencies is not None:
-            value = await dependencies.run(partial(task.function, **self.arguments), first, [context], self._succeeded)
+            value = await dependencies.run(self._call_async, first, [context], self._succeeded)
         elif task.defaults.process and self._worker.children is not None:
             try:
                 value = await self._call_in_child(self._worker.children)
@@ -240,14 +265,25 @@ class JobRun:
                 log.warning("job %s is put off, as no child process can be started: %s", self.job.job.id, error)
                 return Snooze(job=self.job.job, delay=BUSY_DELAY)
         elif dependencies is None:
-            value = await self._call_in_thread(partial(task.function, *first, **self.arguments))
+            value = await self._call_in_thread(partial(self._call_plain, *first))
         else:
-            call, loop = partial(task.function, **self.arguments), self._worker.loop
+            call, loop = self._call_plain, self._worker.loop
             run = partial(dependencies.run_in_thread, call, first, [context], self._succeeded, loop)
             value = await self._call_in_thread(run)
-        if task.result_codec is not None and not isinstance(value, Ack | BaseException | JobOutcome):
+        if task.result_codec is not None and not (
+            isinstance(value, Ack | BaseException | JobOutcome) or self._is_suspended
+        ):
             self.result = task.kept(value)
         return value
+
+    # For dependencies and middlewares, a wait is no failure. A rollback would lose the writes of recorded steps.
+
+    def _call_async(self, /, *first: object, **dependencies: object) -> Awaitable[object]:
+        return until_suspended(self.task.function(*first, **self.arguments, **dependencies))
+
+    def _call_plain(self, /, *first: object, **dependencies: object) -> object:
+        with suppress(Suspended):
+            return self.task.function(*first, **self.arguments, **dependencies)
 
     def _succeeded(self, _: JobContext, result: object) -> bool:
         """Whether dependencies may commit. A result counts after a cancel, but not when another run may have begun."""
@@ -307,7 +343,10 @@ class JobRun:
             case "duplicate":
                 return Succeed(job=job, duplicate_of=self.claim.job_id)
             case "in_progress":
-                return Snooze(job=job, delay=BUSY_DELAY)
+                note = (
+                    f"job {self.claim.job_id} has its idempotency key; if that is dead, inspect and requeue or purge it"
+                )
+                return Snooze(job=job, delay=BUSY_DELAY, note=note)
             case "claimed":
                 self.completed = CompletedKey(key, check_duration("retention", idempotency.retention))
                 return None
@@ -401,6 +440,8 @@ class JobRun:
             raise CapabilityError(f"the {store.name} job store", "transactions of the caller", call)
         if self.is_over:
             raise self._lost()
+        if self._is_suspended:
+            raise Suspended(f"{call}() comes after a wait that has not ended")
         self._is_writing_end = True
         try:
             yield cast("TransactionalJobWriter", store)

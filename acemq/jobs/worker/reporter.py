@@ -58,6 +58,8 @@ class JobReporter:
                 if run.cancelled is not None and isinstance(outcome, Succeed) and outcome.note:
                     doubt = f"the job has succeeded, but may be half done: it {outcome.note}"
                     self._event(names.JOB_STOP_IGNORED, "warning", doubt, run)
+                elif run.problem and isinstance(outcome, Snooze):
+                    self._event(names.JOB_WAIT_STALLED, "error", f"the job keeps waiting: it {run.problem}", run)
             case Bury(reason=reason):
                 job, why = run.job, self._named(outcome.failure) if outcome.failure else ""
                 death = Death(job.job, job.task, job.queue, job.attempt + 1, reason, why)

@@ -193,13 +193,19 @@ class Runs:
         if not isinstance(outcome, Succeed):
             self._deaths.expect(outcome.job)
             if isinstance(outcome, Retry | Snooze) and self._is_too_late(run, outcome.delay):
-                outcome = _as_dead(outcome, DeadReason.EXPIRED)
+                outcome = self._at_expiry(run, outcome)
         ended = Ended(run, outcome)
         if run.is_finishing:
             self._call_store(self._after_transaction(run, ended))
         else:
             self.settler.add(ended)
         self.changed.set()
+
+    def _at_expiry(self, run: JobRun, outcome: Retry | Snooze) -> JobOutcome:
+        """Return the outcome of a job that would be due after its expiry. A signal may still come before that."""
+        if isinstance(outcome, Snooze) and outcome.unless and run.expires_at and not self._is_too_late(run):
+            return replace(outcome, delay=run.expires_at - self._clock.now() + timedelta(milliseconds=1))
+        return _as_dead(outcome, DeadReason.EXPIRED)
 
     async def _after_transaction(self, run: JobRun, ended: Ended) -> None:
         """Wait for the handler's lock here. In the store, all other settlements would wait with this one."""
@@ -231,6 +237,8 @@ class Runs:
 
     def _may_be_dead(self, run: JobRun, outcome: JobOutcome) -> bool:
         """Whether the store may have buried the job for its age or its interruptions, and not announced that."""
+        if isinstance(outcome, Snooze) and outcome.suspends:
+            return False
         if isinstance(outcome, Retry | Snooze) and (max_age := run.task.defaults.max_age) is not None:
             return self._clock.now() + _CLOCK_SKEW + outcome.delay > run.job.created_at + max_age
         return isinstance(outcome, GiveBack) and outcome.job.fence > outcome.most

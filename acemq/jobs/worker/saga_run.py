@@ -8,36 +8,51 @@ from __future__ import annotations
 
 import asyncio
 import copy
-from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager, nullcontext
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Any
+from typing import Any, TypeAlias
 
 import msgspec
 from msgspec.structs import replace
 
+from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Clock
+from acemq.core.reasons import contains_error, flatten_errors, reason_text
 from acemq.core.telemetry import SAGA_COMPENSATING, SAGA_UNRESOLVED, Diagnostic, SagaSpans
 from acemq.core.telemetry.diagnostics import Level
-from acemq.errors import HandlerTimeoutError, JobStoppedError, UnreadableResultError
-from acemq.jobs.context import within_step
+from acemq.errors import (
+    FatalError,
+    HandlerTimeoutError,
+    JobError,
+    JobStoppedError,
+    UnreadableResultError,
+    WaitTimeoutError,
+)
+from acemq.jobs.context import current_job, within_step
 from acemq.jobs.deaths import error_line
+from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.headers import timeout_of
 from acemq.jobs.limits import ERROR_LIMIT, cut
 from acemq.jobs.runtime import JobRuntime
-from acemq.jobs.saga_log import LogEntry, SagaStepState, has_begun, log_of
+from acemq.jobs.saga_log import IN_STEP, LogEntry, SagaStepState, has_begun, log_of
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.task import Task
-from acemq.jobs.values import AttemptRecord, Bury, DeadReason, EncodedResult, FailureText, Retry
+from acemq.jobs.values import AttemptRecord, Bury, DeadReason, EncodedResult, FailureText, Retry, Snooze
 from acemq.jobs.worker.failures import decide, describe
 from acemq.jobs.worker.job_run import JobRun
 from acemq.jobs.worker.step_codec import StepCodec
+from acemq.jobs.worker.waits import until_suspended
 from acemq.patterns.saga import StepDefinition
 
 SPARE_RUNS = 5
 """Runs of a step beyond its attempts. Only a run that has ended without the step's outcome leads to one."""
+_FAILED, _UNKNOWN = "failed: ", "has an unknown outcome: "
+
+_End: TypeAlias = tuple[object] | BaseException | Snooze
+"""How a step or an undo function has ended: with its result, with an error, or in a wait."""
 
 
 class SagaPlan(msgspec.Struct, frozen=True, kw_only=True):
@@ -68,17 +83,20 @@ class SagaJobRun:
         """Why the saga is being undone."""
         self._earlier_runs: Sequence[AttemptRecord] | None = None
 
-    async def run(self) -> Retry | Bury | None:
-        """Return the outcome of the job. `None`: all steps are done."""
+    async def run(self) -> object:
+        """Return the outcome of the job, or the result of the last step if all are done."""
         self._restore(await self._steps.read(self._plan.name))
         if self._tries > (self._plan.rules.defaults.retry.max_attempts or 1) + SPARE_RUNS:
             return self._dead(DeadReason.EXHAUSTED, f"{self._tries - 1} runs in a row have ended at the same step")
         if self._cause is None:
             if await self._has_expired():
                 return self._dead(DeadReason.EXPIRED, "no worker has started it before its expiry")
-            if retry := await self._go_forward():
-                return retry
-        return None if self._cause is None else await self._go_back(self._cause)
+            if later := await self._go_forward():
+                return later
+        if self._cause is not None:
+            return await self._go_back(self._cause)
+        result = self._results[self._plan.steps[-1].name]
+        return None if isinstance(result, JobHandle) else result
 
     # The log
 
@@ -115,24 +133,29 @@ class SagaJobRun:
 
     # Forward
 
-    async def _go_forward(self) -> Retry | None:
+    async def _go_forward(self) -> Retry | Snooze | None:
         deadline = await self._deadline()
         was_cancelled = self._run.job.is_requeued and await self._was_cancelled()
-        for number, step in enumerate(self._plan.steps[len(self._results) :]):
-            is_cancelled = was_cancelled or self._run.is_cancel_requested
-            limit = step.timeout or self._plan.call_timeout
-            left = limit if deadline is None else deadline - self._clock.now()
+        last_run = await self._last_run()
+        for step in self._plan.steps[len(self._results) :]:
+            is_in_doubt, was_waiting = _doubt_after(last_run, step)
+            last_run = None
             # A step that may have had its effect runs again in any case, as its undo function needs the result.
-            if (is_cancelled or left < limit) and not (number == 0 and await self._is_in_doubt(step)):
-                if is_cancelled or left <= timedelta():
-                    await self._stop_before(step, is_cancelled=is_cancelled)
-                    break
-                limit = left
-            result, error = await self._call("step", step.name, step.do, limit)
-            if error is not None:
-                return await self._after_failure(step, error, deadline)
-            self._results[step.name] = await self._record("done", step.name, result)
+            if not (is_in_doubt or (was_waiting and step.undo)) and (why := self._why_stop(deadline, was_cancelled)):
+                return await self._stop(step, f"{why} {'during the wait of' if was_waiting else 'before'}")
+            match await self._call("step", step.name, step.do, step.timeout or self._plan.call_timeout):
+                case BaseException() as error:
+                    return await self._after_failure(step, error, deadline, is_in_doubt=is_in_doubt)
+                case Snooze() as wait:
+                    return await self._after_wait(step, wait, deadline)
+                case (result,):
+                    self._results[step.name] = await self._record("done", step.name, result)
         return None
+
+    def _why_stop(self, deadline: datetime | None, was_cancelled: bool) -> str | None:
+        if was_cancelled or self._run.is_cancel_requested:
+            return "was cancelled"
+        return "has reached its timeout" if deadline is not None and self._clock.now() >= deadline else None
 
     async def _deadline(self) -> datetime | None:
         if (timeout := timeout_of(self._run.job.headers) or self._plan.timeout) is None:
@@ -154,98 +177,154 @@ class SagaJobRun:
         acts = await self._steps.ask(self._plan.name, lambda store: store.audit(None, PAGE_LIMIT, self._job.id))
         return any(act.action == "cancel" for act in acts.rows)
 
-    async def _is_in_doubt(self, step: StepDefinition) -> bool:
-        """Whether the last run may have ended within the step: by a crash, a stop, or an error of the store."""
-        runs = [run for run in await self._read_earlier_runs() if run.outcome != "snoozed"]
-        return bool(runs) and not (runs[-1].text or "").startswith(_failure_of(step))
+    async def _last_run(self) -> AttemptRecord | None:
+        """Return the last run that may have called a step or an undo function."""
+        runs = () if self._job.fence == 1 else await self._read_earlier_runs()
+        return next((run for run in reversed(runs) if has_begun([run])), None)
 
     async def _read_earlier_runs(self) -> Sequence[AttemptRecord]:
         if self._earlier_runs is None:
             self._earlier_runs = await self._steps.ask(self._plan.name, lambda store: store.attempts(self._job.id))
         return self._earlier_runs
 
+    async def _after_wait(self, step: StepDefinition, wait: Snooze, deadline: datetime | None) -> Snooze | None:
+        if why := self._why_stop(deadline, await self._was_cancelled()):
+            # Only a step with an undo function is taken to have done more than wait.
+            return await self._stop(step, f"{why} during the wait of", is_unknown=step.undo is not None)
+        return wait if deadline is None else replace(wait, delay=min(wait.delay, deadline - self._clock.now()))
+
     async def _after_failure(
-        self, step: StepDefinition, error: BaseException, deadline: datetime | None
+        self, step: StepDefinition, error: BaseException, deadline: datetime | None, *, is_in_doubt: bool
     ) -> Retry | None:
         self._run.error = error
         outcome = decide(self._job, error, self._plan.rules, self._tries, None)
+        if contains_error(error, WaitTimeoutError):
+            is_unknown = step.undo is not None
+        else:  # a fatal error is the step's own answer, which ends the doubt about earlier attempts too
+            is_fatal = isinstance(outcome, Bury) and outcome.reason is DeadReason.FATAL
+            is_unknown = not is_fatal and (is_in_doubt or any(map(_is_timeout, flatten_errors(error))))
         failure = describe(self._plan.rules, f"failed {step.name}", error)
-        failure = replace(failure, text=cut(_failure_of(step) + failure.text, ERROR_LIMIT))
+        failure = _with_text(failure, _about(step.name, _UNKNOWN if is_unknown else _FAILED) + failure.text)
         is_in_time = isinstance(outcome, Retry) and (deadline is None or self._clock.now() + outcome.delay < deadline)
         # The worker may not have heard of a cancel yet, for which the store would bury the job instead of a retry.
         if isinstance(outcome, Retry) and is_in_time and not await self._was_cancelled():
             return replace(outcome, failure=failure)
-        await self._turn("failed", step, failure)
+        await self._turn("failed", step, failure, is_unknown=is_unknown)
         return None
 
-    async def _stop_before(self, step: StepDefinition, *, is_cancelled: bool) -> None:
-        why = f"the saga {'was cancelled' if is_cancelled else 'has reached its timeout'} before step {step.name!r}"
-        await self._turn("stopped", step, describe(self._plan.rules, why, why))
+    async def _stop(self, step: StepDefinition, when: str, *, is_unknown: bool = False) -> None:
+        why = f"the saga {when} step {step.name!r}{', whose outcome is unknown' if is_unknown else ''}"
+        await self._turn("stopped", step, describe(self._plan.rules, why, why), is_unknown=is_unknown)
 
-    async def _turn(self, state: SagaStepState, step: StepDefinition, cause: FailureText) -> None:
+    async def _turn(self, state: SagaStepState, step: StepDefinition, cause: FailureText, *, is_unknown: bool) -> None:
         """Record the end of the way forward. No undo function runs before that, and no step after it."""
-        await self._record(state, step.name, {"error_type": cause.error_type, "text": cause.text, "fault": cause.fault})
+        cause = replace(cause, fault=HALF_DONE_FAULT) if is_unknown else cause
+        await self._record(state, step.name, _note_of(cause))
         self._cause = cause
         text = f"saga {self._plan.name!r} has {state} at {step.name!r}; undoing {len(self._results)} steps before it"
         self._tell(SAGA_COMPENSATING, "warning", text, self._run.error)
 
     # Backward
 
-    async def _go_back(self, cause: FailureText) -> Bury:
+    async def _go_back(self, cause: FailureText) -> Retry | Snooze | Bury:
         states = {entry.step: entry.state for entry in self._log}
-        errors: dict[str, BaseException] = {}
-        for step in reversed(self._plan.steps[: len(self._results)]):
-            if step.undo is None or states[step.name] == "undone":
-                continue
-            if (error := await self._undo(step, step.undo)) is None:
-                await self._record("undone", step.name)
-                continue
-            errors[step.name] = error
-            if states[step.name] != "unresolved":
-                await self._record("unresolved", step.name)
-            self._tell(SAGA_UNRESOLVED, "error", f"step {step.name!r} of saga {self._plan.name!r} is not undone", error)
-        if not errors:
-            return Bury(job=self._job, reason=DeadReason.COMPENSATED, failure=cause)
-        self._run.error = next(iter(errors.values()))
-        failure = describe(self._plan.rules, DeadReason.UNRESOLVED, self._run.error)
-        why = error_line(cause.error_type, cause.text)
-        text = f"{', '.join(map(repr, errors))} could not be undone: {failure.text} (the saga ended with {why})"
-        failure = replace(failure, text=cut(text, ERROR_LIMIT), fault=HALF_DONE_FAULT)
-        return Bury(job=self._job, reason=DeadReason.UNRESOLVED, failure=failure)
+        ended_at = next(entry.step for entry in self._log if entry.state in ("failed", "stopped"))
+        if cause.fault == HALF_DONE_FAULT and states[ended_at] != "unresolved":
+            await self._record("unresolved", ended_at)
+        steps = [step for step in reversed(self._plan.steps[: len(self._results)]) if states[step.name] != "undone"]
+        # After a retry or a wait, the undo functions before it have had their attempts. After a requeue, all get them.
+        last_text = "" if (last := await self._last_run()) is None or last.outcome == "dead" else last.text or ""
+        first = next((at for at, step in enumerate(steps) if last_text.startswith(_about(f"{step.name}/undo"))), 0)
+        failed = [step.name for step in steps[:first] if step.undo is not None]
+        for step in steps[first:]:
+            match None if step.undo is None else await self._undo(step, step.undo):
+                case Retry() | Snooze() as later:
+                    return later
+                case BaseException() as error:
+                    self._run.error = error
+                    failed.append(step.name)
+                    await self._record("unresolved", step.name, _note_of(describe(self._plan.rules, "", error)))
+                    text = f"step {step.name!r} of saga {self._plan.name!r} is not undone"
+                    self._tell(SAGA_UNRESOLVED, "error", text, error)
+                case (_,):
+                    await self._record("undone", step.name)
+                case None:
+                    pass
+        if failed or cause.fault == HALF_DONE_FAULT:
+            return await self._unresolved(cause, failed)
+        return Bury(job=self._job, reason=DeadReason.COMPENSATED, failure=cause)
 
-    async def _undo(self, step: StepDefinition, undo: Callable[..., Awaitable[object]]) -> BaseException | None:
-        """Return the error of the last attempt. They share one run, so that no cancel can bury the job between them."""
-        limit, error = step.undo_timeout or self._plan.call_timeout, None
-        for attempt in range(step.attempts):
-            if attempt and step.delay:
-                await self._run.pause(step.delay)
-            _, error = await self._call("undo", step.name, undo, limit, self._results[step.name])
-            if error is None:
-                break
-        return error
+    async def _unresolved(self, cause: FailureText, failed: Sequence[str]) -> Bury:
+        """Return the end of a saga whose undo functions have `failed`, or whose last step may have had its effect."""
+        failure = _with_text(
+            cause, f"{cause.text}; the steps before it are undone. Check its effect, then purge this job"
+        )
+        if failed:
+            entry = next(each for each in reversed(self._log) if each.state == "unresolved" and each.step in failed)
+            note = self._plan.note_codec.decode((await self._steps.read(entry.step))[entry.name])
+            failure = (
+                describe(self._plan.rules, "", self._run.error) if self._run.error or not note else FailureText(**note)
+            )
+            why = error_line(cause.error_type, cause.text)
+            names = ", ".join(map(repr, failed))
+            failure = _with_text(failure, f"{names} could not be undone: {failure.text} (the saga ended with {why})")
+        else:
+            self._tell(SAGA_UNRESOLVED, "error", f"saga {self._plan.name!r} is half done: {failure.text}", None)
+        return Bury(job=self._job, reason=DeadReason.UNRESOLVED, failure=replace(failure, fault=HALF_DONE_FAULT))
+
+    async def _undo(self, step: StepDefinition, undo: Callable[..., Awaitable[object]]) -> _End | Retry:
+        """Its own attempts share one run. Those of the saga are retries of the job, which hold no worker."""
+        limit, result = step.undo_timeout or self._plan.call_timeout, self._results[step.name]
+        end = await self._call("undo", step.name, undo, limit, result)
+        for _ in range(1, step.attempts):
+            if isinstance(end, BaseException):
+                if step.delay:
+                    await self._run.pause(step.delay)
+                end = await self._call("undo", step.name, undo, limit, result)
+        if isinstance(end, BaseException) and not step.has_own_retries:
+            retry = decide(self._job, end, self._plan.rules, self._tries, None)
+            if isinstance(retry, Retry):
+                self._run.error, text = end, _about(f"{step.name}/undo", _FAILED) + retry.failure.text
+                return replace(retry, failure=_with_text(retry.failure, text))
+        return end
 
     # Calls of the program
 
     async def _call(
         self, what: str, step: str, function: Callable[..., Awaitable[object]], limit: timedelta, *results: object
-    ) -> tuple[object, BaseException | None]:
-        """Return the result or the error of a step or an undo function. Raises if the run itself is to end."""
+    ) -> _End:
+        """Call a step or an undo function. Raises if the run itself is to end."""
         self._steps.check_may_begin()
-        # A copy: a change by a step would otherwise reach the next one only if no crash came between them.
-        subject = copy.deepcopy(self._subject)
+        # Copies: a change by a step would otherwise reach the next one only if no crash came between them.
+        subject, self._run.step_results = copy.deepcopy(self._subject), _Copies(self._results)
+        name, waits = step if what == "step" else f"{step}/undo", self._steps.waits
         span = nullcontext() if self._spans is None else self._spans.span(what, step, self._report)
         try:
-            with within_step(step if what == "step" else f"{step}/undo", function), span:
+            with within_step(name, function, of_saga=True), span:
                 async with _limited(self._clock, limit):
-                    return await function(subject, *results), None
+                    result = await until_suspended(function(subject, *results))
         except (KeyboardInterrupt, GeneratorExit):
             raise
         except BaseException as error:
+            if isinstance(error, HandlerTimeoutError):
+                await self._run.wait_for_threads(current_job())
             if self._run.cancelled is not None:  # also if the function has caught its cancellation
                 raise JobStoppedError(self._run.cancelled) from error
             if isinstance(error, asyncio.CancelledError) and (task := asyncio.current_task()) and task.cancelling():
                 raise
-            return None, error
+            waits.give_up()
+            return error
+        if waits.is_suspended:
+            wait = waits.outcome()
+            waits.give_up()
+            return replace(wait, note=cut(_about(name, wait.note), ERROR_LIMIT))
+        if not isinstance(result, Ack) or result.verdict is Verdict.ACCEPT:
+            return (None if isinstance(result, Ack) else result,)
+        if isinstance(snooze := decide(self._job, result, self._plan.rules, 0, None), Snooze):
+            return replace(snooze, note=_about(name, "has put the job off"))
+        if isinstance(result.reason, BaseException) and result.verdict is Verdict.RETRY:
+            return result.reason
+        return (JobError if result.verdict is Verdict.RETRY else FatalError)(reason_text(result.reason))
 
     def _dead(self, reason: DeadReason, why: str) -> Bury:
         return Bury(job=self._job, reason=reason, failure=describe(self._plan.rules, reason, why))
@@ -255,8 +334,52 @@ class SagaJobRun:
         self._report(Diagnostic(name, level, text, self._run.job.queue, None, self._job.id, self._attempt, shown))
 
 
-def _failure_of(step: StepDefinition) -> str:
-    return f"step {step.name!r} failed: "
+class _Copies(Mapping[str, object]):
+    """Copies each result when it is read."""
+
+    def __init__(self, results: Mapping[str, object]) -> None:
+        self._results = results
+
+    def __getitem__(self, step: str) -> object:
+        if step not in self._results:
+            raise KeyError(f"step {step!r} has no result; the completed steps are {list(self._results)}")
+        result = self._results[step]
+        return result if isinstance(result, JobHandle) else copy.deepcopy(result)
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._results)
+
+    def __len__(self) -> int:
+        return len(self._results)
+
+
+def _about(step: str, text: str = "") -> str:
+    """Return the text of a run that has ended within a step. The next run reads from it where it stands."""
+    return f"{IN_STEP}{step!r} {text}"
+
+
+def _doubt_after(run: AttemptRecord | None, step: StepDefinition) -> tuple[bool, bool]:
+    """Return whether the step may have had its effect in that run or before it, and whether it has waited there."""
+    if run is None:
+        return False, False
+    text = run.text or ""
+    if run.outcome == "snoozed":
+        return False, text.startswith(_about(step.name))
+    return not text.startswith(_about(step.name, _FAILED)), False
+
+
+def _is_timeout(error: BaseException) -> bool:
+    """By name, as the timeouts of clients have no common base. A client that cannot connect has sent nothing."""
+    names = [kind.__name__ for kind in type(error).__mro__]
+    return any("Timeout" in name for name in names) and "Connect" not in names[0]
+
+
+def _with_text(failure: FailureText, text: str) -> FailureText:
+    return replace(failure, text=cut(text, ERROR_LIMIT))
+
+
+def _note_of(failure: FailureText) -> dict[str, str]:
+    return {"error_type": failure.error_type, "text": failure.text, "fault": failure.fault}
 
 
 @asynccontextmanager

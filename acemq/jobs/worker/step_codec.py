@@ -20,7 +20,8 @@ class StepCodec:
     def __init__(self, name: str, call: Callable[..., object], runtime: JobRuntime) -> None:
         """Raises `HandlerTypeError` if nothing can be decoded by the return annotation."""
         kind = result_type(call, JobHandle)
-        self._codec = ResultCodec(Any if JobHandle in (kind, get_origin(kind)) else kind, runtime.codecs)
+        self.kind: object = Any if JobHandle in (kind, get_origin(kind)) else kind
+        self._codec = ResultCodec(self.kind, runtime.codecs)
         self._what, self._runtime = f"the result of step {name!r}", runtime
 
     def encode(self, value: object) -> EncodedResult:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from acemq._util.aio import wait_until_done
 from acemq._util.inspection import is_async
-from acemq.core.clock import Timer, sleep
+from acemq.core.clock import Duration, Timer, sleep
 from acemq.errors import (
     AcemqError,
     FatalError,
@@ -23,9 +23,11 @@ from acemq.errors import (
     StoreUnavailableError,
 )
 from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.signals import is_step_or_wait
 from acemq.jobs.values import EncodedResult
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.step_codec import StepCodec
+from acemq.jobs.worker.waits import Suspended, Waits
 
 if TYPE_CHECKING:
     from acemq.jobs.worker.job_run import JobRun
@@ -56,9 +58,10 @@ class RecordedSteps:
         self._limits: dict[asyncio.Timeout, Timer | None] = {}
         """The time limit of each call of the store, and the timer that ends it."""
         self._is_closed = False
+        self.waits = Waits(self, self._job, worker)
 
     async def run(self, name: str, call: Callable[[], Any]) -> Any:
-        with self._step(name, call) as codec, self._running():
+        with self._step(name, call) as codec, self.running():
             if recorded := await self._find(name):
                 return codec.decode(recorded)
             returned = call() if is_async(call) else await self._call_in_thread(name, call, codec)
@@ -73,11 +76,19 @@ class RecordedSteps:
                 return codec.decode(recorded)
             return self._in_loop(self.record, name, call(), codec)
 
-    async def read(self, name: str) -> Mapping[str, EncodedResult]:
-        """Return the recorded steps. `name` is the step that needs them."""
+    async def wait(self, name: str, kind: Any, limit: Duration | None, saga_step: str | None) -> Any:
+        return await self.waits.wait(name, kind, limit, saga_step)
+
+    def wait_sync(self, name: str, kind: Any, limit: Duration | None) -> Any:
+        if threading.get_ident() == self._worker.loop_thread:
+            raise FatalError(f"wait {name!r} would block the event loop; await job.sleep(…) or job.wait_for(…)")
+        return self._in_loop(self.waits.wait, name, kind, limit, None)
+
+    async def read(self, name: str, *, again: bool = False) -> Mapping[str, EncodedResult]:
+        """Return the recorded steps. `name` is the step that needs them. Only signals make it useful to read again."""
         async with self._reading:
-            if not self._is_read:
-                self._recorded = await self.ask(name, lambda store: store.steps(self._job.id))
+            if again or not self._is_read:
+                self._recorded.update(await self.ask(name, lambda store: store.steps(self._job.id)))
                 self._is_read = True
         return self._recorded
 
@@ -87,12 +98,32 @@ class RecordedSteps:
         if self._run.cancelled is not None:
             raise JobStoppedError(self._run.cancelled)
 
+    def check_new(self, what: str, *, after_suspension: bool = False) -> None:
+        """Raise if a step or wait without a record may not begin."""
+        self.check_may_begin()
+        if self.waits.is_suspended and not after_suspension:  # as in a `finally` block
+            raise Suspended(f"{what} comes after a wait that has not ended")
+        if self._is_closed:
+            raise FatalError(f"{what} comes after the end of its handler; await it there")
+        with self._names_lock:
+            names = self._names.union(self._recorded)
+        if len(names) > MAX_STEPS_PER_JOB and sum(map(is_step_or_wait, names)) > MAX_STEPS_PER_JOB:
+            raise FatalError(f"{what}: a job has at most {MAX_STEPS_PER_JOB:,} steps; split it into jobs")
+
+    def not_reached(self, prefix: str) -> list[str]:
+        """Return the recorded names with this prefix that this run has not come to."""
+        return [name for name in self._recorded if name.startswith(prefix) and name not in self._names]
+
+    async def until_none_runs(self) -> None:
+        while self._callers and not self._run.is_over:
+            await self._end_of(next(iter(self._callers)))
+
     async def close(self) -> None:
         """Wait for the steps that outlast the handler, as after an error in `gather`. A retry would repeat them."""
         self._is_closed = True
         while self._callers and not self._run.is_over:
             try:
-                await self._end_of(next(iter(self._callers)))
+                await self.until_none_runs()
             except asyncio.CancelledError:  # the run has the reason, and its handler's outcome still counts
                 for task in self._callers.values():
                     if task is not None and not task.cancelling():
@@ -121,7 +152,8 @@ class RecordedSteps:
         return wait
 
     @contextmanager
-    def _running(self) -> Generator[None]:
+    def running(self) -> Generator[None]:
+        """The end of the run waits for the block."""
         end: asyncio.Future[None] = self._worker.loop.create_future()
         self._callers[end] = asyncio.current_task()
         try:
@@ -147,18 +179,26 @@ class RecordedSteps:
 
     @contextmanager
     def _step(self, name: str, call: Callable[[], Any]) -> Generator[StepCodec]:
-        if self._run.transaction is not None:
-            raise FatalError(f"step {name!r} comes after finish_in(), which has ended the job; call that last")
         try:
             codec = StepCodec(name, call, self._worker.runtime)
         except HandlerTypeError as error:
             raise FatalError(f"step {name!r} cannot be recorded: {error}") from error
+        with self.named(name, f"step {name!r}"):
+            yield codec
+
+    @contextmanager
+    def named(self, name: str, what: str) -> Generator[None]:
+        """Take a name for the rest of the run, unless the block fails."""
+        if self._run.transaction is not None:
+            raise FatalError(f"{what} comes after finish_in(), which has ended the job; call that last")
         with self._names_lock:
             if name in self._names:
-                raise FatalError(f"step {name!r} occurs twice in this run; in a loop, add the item's id to the name")
+                raise FatalError(f"{what} occurs twice in this run; in a loop, add the item's id to the name")
             self._names.add(name)
         try:
-            yield codec
+            yield
+        except Suspended:
+            raise
         except BaseException:
             with self._names_lock:
                 self._names.remove(name)  # the handler may try it again
@@ -168,12 +208,7 @@ class RecordedSteps:
         """Return the recorded result. `None`: the step may run now."""
         if name in await self.read(name):
             return self._recorded[name]
-        self.check_may_begin()
-        if self._is_closed:
-            raise FatalError(f"step {name!r} comes after the end of its handler; await it there")
-        with self._names_lock:
-            if len(self._names.union(self._recorded)) > MAX_STEPS_PER_JOB:
-                raise FatalError(f"step {name!r}: a job has at most {MAX_STEPS_PER_JOB:,} steps; split it into jobs")
+        self.check_new(f"step {name!r}")
         return None
 
     async def _call_in_thread(self, name: str, call: Callable[[], Any], codec: StepCodec) -> Any:
@@ -217,13 +252,15 @@ class RecordedSteps:
     async def _write(self, name: str, value: object, codec: StepCodec) -> Any:
         if self._run.transaction is not None:  # the step has ended the job, whose row is locked or archived
             return value
-        encoded = codec.encode(value)
+        await self.write(name, encoded := codec.encode(value))
+        # After the write: once a wrong annotation is corrected, the requeued job does not repeat the step.
+        return codec.decode(encoded)
+
+    async def write(self, name: str, encoded: EncodedResult) -> None:
         if not await self.ask(name, lambda store: store.record_step(self._job, name, encoded)):
             self._is_lost = True
         self._check_not_lost()
         self._recorded[name] = encoded
-        # After the write: once a wrong annotation is corrected, the requeued job does not repeat the step.
-        return codec.decode(encoded)
 
     async def ask(self, name: str, call: Callable[[JobStore], Awaitable[T]]) -> T:
         """Make a call of the store. A slow one must not make the handler seem to ignore its cancellation."""

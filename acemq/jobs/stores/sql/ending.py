@@ -15,7 +15,7 @@ from msgspec.structs import asdict
 
 from acemq.jobs.stores.deaths import Death
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT, may_be_half_done
-from acemq.jobs.stores.rules import ATTEMPTS_KEPT, storable
+from acemq.jobs.stores.rules import ATTEMPTS_KEPT, needs_inspection, storable
 from acemq.jobs.stores.sql.leases import free_keys
 from acemq.jobs.stores.sql.rows import DELAY_VIEWS, PENDING, UNTIL_DONE, UNTIL_STARTED, Row, Values, to_microseconds
 from acemq.jobs.stores.sql.tables import KEPT, MYSQL
@@ -81,7 +81,7 @@ class Ends:
                 "outcome": end.outcome,
                 "reason": end.reason,
                 "error_type": failure and storable(failure.error_type),
-                "error": failure and storable(failure.text),
+                "error": storable(failure.text) if failure else storable(end.note) or None,
                 "traceback": failure and storable(failure.traceback),
                 "retry_at": due,
             }
@@ -96,6 +96,7 @@ class Ends:
             _WAITING_OF[end.view],
             attempt=row["attempt"] - (not end.is_counted),
             interruptions=row["interruptions"] + end.is_interruption,
+            eligible_since=due if end.view is JobView.SUSPENDED else None,
             last_reason=end.reason and str(end.reason),
             last_error=failure and storable(failure.text),
         )
@@ -154,7 +155,8 @@ class Ends:
         self._move()
         for rows in self._pending.values():
             tx.update_each(tables.jobs, rows)
-        tx.delete(claims.c.job_id, [row["id"] for row, _ in self._dead if row["fence"]], claims.c.expires_at.is_(None))
+        released = [row["id"] for row, details in self._dead if row["fence"] and not _is_in_doubt(row, details)]
+        tx.delete(claims.c.job_id, released, claims.c.expires_at.is_(None))
         self._count()
 
     def _move(self) -> None:
@@ -219,6 +221,10 @@ class Ends:
 
 def _bound(name: str, value: int | str | None) -> sa.Label[Any]:
     return sa.literal(value, sa.BigInteger() if isinstance(value, int) else sa.Text()).label(name)
+
+
+def _is_in_doubt(row: Row, dead: Values) -> bool:
+    return needs_inspection(dead["reason"], abandoned=dead["abandoned"], retry_after_crash=row["retry_after_crash"])
 
 
 def _is_half_done(row: Row, reason: DeadReason, failure: FailureText | None) -> bool:

@@ -25,7 +25,7 @@ class NewStep(NamedTuple):
 def read_results(tx: JobTransaction, ids: Sequence[str]) -> dict[str, TaskResult]:
     t = tx.tables.results
     return {
-        row["job_id"]: TaskResult(row["task"], _encoded(row))
+        row["job_id"]: TaskResult(row["task"], to_encoded(row))
         for chunk in chunks(ids)
         for row in tx.all(sa.select(t).where(tx.by_id(t, chunk, "job_id")))
         if row["expires_at"] > tx.now
@@ -52,8 +52,8 @@ def have_steps(tx: JobTransaction, ids: Sequence[str]) -> list[bool]:
 
 def read_steps(tx: JobTransaction, job_id: str) -> dict[str, EncodedResult]:
     t = tx.tables.steps
-    return {row["name"]: _encoded(row) for row in tx.all(sa.select(t).where(t.c.job_id == job_id))}
+    return {row["name"]: to_encoded(row) for row in tx.all(sa.select(t).where(t.c.job_id == job_id))}
 
 
-def _encoded(row: Row) -> EncodedResult:
+def to_encoded(row: Row) -> EncodedResult:
     return EncodedResult(row["payload"], row["content_type"])

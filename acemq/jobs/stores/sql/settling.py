@@ -4,16 +4,19 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from datetime import timedelta
 from operator import itemgetter
 from typing import Literal
 
 import sqlalchemy as sa
+from msgspec.structs import replace
 
 from acemq.jobs.stores.rules import storable
 from acemq.jobs.stores.saga_reasons import as_stored
 from acemq.jobs.stores.sql.ending import DECIDING, Ends, lock_runs
 from acemq.jobs.stores.sql.rows import FETCHED, MICROSECOND, PENDING, RUNNING, Row, to_microseconds
 from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.stores.sql.waking import with_one_of
 from acemq.jobs.stores.transitions import REASONS_BEFORE_START, RunFacts, after_lost_lease, after_run
 from acemq.jobs.values import (
     Bury,
@@ -22,6 +25,7 @@ from acemq.jobs.values import (
     JobClaim,
     JobOutcome,
     Recovered,
+    Snooze,
     Succeed,
 )
 from acemq.jobs.values.schedules import NODE_TIMEOUT
@@ -30,6 +34,9 @@ from acemq.jobs.values.schedules import NODE_TIMEOUT
 def settle(tx: JobTransaction, outcomes: Sequence[JobOutcome]) -> list[bool]:
     rows = {FencedId(row["id"], row["fence"]): row for row in lock_runs(tx, (each.job.id for each in outcomes))}
     ends = Ends(tx)
+    awaited = [(each.job.id, name) for each in outcomes if isinstance(each, Snooze) for name in each.unless]
+    if signalled := with_one_of(tx, awaited):  # after the lock, so that a later signal finds the job suspended
+        outcomes = [_due_now(each) if each.job.id in signalled else each for each in outcomes]
     # Each run ends once, also if a batch names it twice.
     results = [
         (row := rows.pop(each.job, None)) is not None and _settle(tx, ends, row, each)
@@ -37,6 +44,10 @@ def settle(tx: JobTransaction, outcomes: Sequence[JobOutcome]) -> list[bool]:
     ]
     ends.write()
     return results
+
+
+def _due_now(outcome: JobOutcome) -> JobOutcome:
+    return replace(outcome, delay=timedelta()) if isinstance(outcome, Snooze) else outcome
 
 
 def finish(tx: JobTransaction, done: Succeed) -> bool:
@@ -162,7 +173,10 @@ def _answer_of(tx: JobTransaction, claim: Row) -> JobClaim | None:
     j, other = tx.tables.jobs, claim["job_id"]
     if claim["expires_at"] is not None:
         return JobClaim("duplicate", other) if claim["expires_at"] > tx.now else None
-    return JobClaim("in_progress", other) if tx.first(sa.select(j.c.id).where(j.c.id == other)) else None
+    # One statement sees a job that moves exactly once. The death of any other job has released its claim.
+    d = tx.tables.dead
+    found = sa.union_all(sa.select(j.c.id).where(j.c.id == other), sa.select(d.c.id).where(d.c.id == other))
+    return JobClaim("in_progress", other) if tx.first(found) else None
 
 
 def _runs(tx: JobTransaction, job: FencedId) -> bool:

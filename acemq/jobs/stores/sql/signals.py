@@ -1,28 +1,58 @@
-"""Stores signals, and wakes the jobs that wait for them.
+"""Stores signals.
 
-A signal is written first, and the job is locked after that. A suspension locks the job first, and looks for signals
-after that. So one of the two sees the other. In a caller's transaction, the lock is left to a follow-up.
+A signal is written first, and its job is locked after that, by a follow-up. A suspension locks the job first, and looks
+for signals after that. So one of the two sees the other.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
-
 import sqlalchemy as sa
 from msgspec.structs import asdict
+from sqlalchemy.exc import IntegrityError
 
 from acemq.jobs.stores.signals import BEGAN, PREFIX, entry_for, is_first, signal_entry
 from acemq.jobs.stores.sql import reading
 from acemq.jobs.stores.sql.controls import write_audit
-from acemq.jobs.stores.sql.rows import PENDING, SUSPENDED
-from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
+from acemq.jobs.stores.sql.results import to_encoded
+from acemq.jobs.stores.sql.rows import Values
+from acemq.jobs.stores.sql.snapshots import latest_rows
+from acemq.jobs.stores.sql.tables import MYSQL
+from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import EncodedResult, Signal
 
 
 def send(tx: JobTransaction, signal: Signal) -> bool:
-    state, steps = reading.state(tx, signal.job_id), _read_entries(tx, signal)
+    t, job_id = tx.tables.steps, signal.job_id
+    state, steps = reading.state(tx, job_id), _read_entries(tx, signal)
     while (entry := entry_for(signal, state, steps)) is not None:
-        # After the insert the row is there. It waits for an open transaction that has written the same name.
-        tx.insert_missing(tx.tables.steps, [{"job_id": signal.job_id, "name": entry, **asdict(signal.value)}])
-        ...
+        with latest_rows(tx.connection):
+            if not _insert(tx, {"job_id": job_id, "name": entry, **asdict(signal.value)}):
+                # With a lock, as the snapshot of a caller lacks the row.
+                for row in tx.lock(sa.select(t).where(t.c.job_id == job_id, t.c.name == entry)):
+                    steps[entry] = to_encoded(row)
+                continue
+        if signal.actor is not None:
+            write_audit(tx, signal.actor, "signal", job_id, affected=[job_id], detail=signal.name)
+        tx.followups["signal"].add(f"{job_id} {signal.name}")
+        return is_first(signal, entry)
     return False
+
+
+def _read_entries(tx: JobTransaction, signal: Signal) -> dict[str, EncodedResult]:
+    """Return the entries of all waits of the job. Only those of this signal's wait have their payloads."""
+    c, name = tx.tables.steps.c, signal.name
+    is_own = (c.name == BEGAN + name) | c.name.between(signal_entry(name, 0), signal_entry(name, "A"))
+    found = sa.select(c.name, sa.case((is_own, c.payload), else_="").label("payload"), c.content_type)
+    rows = tx.all(found.where(c.job_id == signal.job_id, c.name.between(PREFIX, PREFIX + "~")))
+    return {row["name"]: to_encoded(row) for row in rows}
+
+
+def _insert(tx: JobTransaction, row: Values) -> bool:
+    """Insert an entry. `False`: another transaction has committed one of that name."""
+    made = tx.dialect_insert(tx.tables.steps)
+    if tx.dialect not in MYSQL:
+        return tx.change(made.on_conflict_do_nothing().execution_options(preserve_rowcount=True), row) == 1
+    try:  # its drivers count a row that was there like a new one
+        return tx.change(made, row) == 1
+    except IntegrityError:
+        return False

@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Iterator, Mapping
 from datetime import datetime
+from types import MappingProxyType
 from typing import Any, NoReturn, cast
 
 from acemq.errors import FatalError, JobStoppedError
@@ -16,7 +17,7 @@ from acemq.jobs.worker.children.pickling import loads
 
 def refuse_steps(task: str) -> NoReturn:
     raise FatalError(
-        f"task {task!r} has process=True, and a child process cannot record steps; "
+        f"task {task!r} has process=True, and a child process cannot record steps or waits; "
         "make each step a job of its own with after=, or leave out process=True"
     )
 
@@ -33,6 +34,7 @@ class ChildRun:
 
     cancelled: CancelReason | None = None
     """The worker kills the process instead."""
+    step_results: Mapping[str, Any] = MappingProxyType({})
 
     def __init__(self, call: RunTask, arguments: Mapping[str, object], channel: Channel) -> None:
         self.call, self.arguments, self._channel = call, arguments, channel

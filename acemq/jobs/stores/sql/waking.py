@@ -1,0 +1,39 @@
+"""Makes suspended jobs due when their signals have come."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+
+import sqlalchemy as sa
+
+from acemq.jobs.stores.signals import BEGAN
+from acemq.jobs.stores.sql.rows import PENDING, SUSPENDED, sorted_ids
+from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
+
+
+def with_one_of(tx: JobTransaction, steps: Collection[tuple[str, str]]) -> set[str]:
+    """Return the jobs that have one of these steps, each given by its job and its name."""
+    t, found = tx.tables.steps, set[str]()
+    for chunk in chunks(steps):
+        is_named = tx.by_id(t, {job for job, _ in chunk}, "job_id") & t.c.name.in_({name for _, name in chunk})
+        rows = tx.connection.execute(sa.select(t.c.job_id, t.c.name).where(is_named))
+        found.update(job for job, _ in set(map(tuple, rows)).intersection(chunk))
+    return found
+
+
+def wake(tx: JobTransaction, signals: Iterable[str]) -> set[str]:
+    """Make the suspended jobs due that wait for these signals, each given as `{job id} {name}`.
+
+    Returns the signals whose job another transaction has locked.
+    """
+    j, named = tx.tables.jobs, {each: each.split(" ", 1) for each in signals}
+    ids = sorted_ids([job for job, _ in named.values()])
+    chosen = sa.select(*j.c["id", "state", "waiting", "queue"]).where(tx.by_id(j, ids))
+    rows = {row["id"]: row for row in tx.lock(tx.through_key(chosen), skip=True)}
+    asleep = {job for job, row in rows.items() if (row["state"], row["waiting"]) == (PENDING, SUSPENDED)}
+    if woken := with_one_of(tx, [(job, BEGAN + name) for job, name in named.values() if job in asleep]):
+        due = sa.case((j.c.due_at < tx.now, j.c.due_at), else_=sa.literal(tx.now, sa.BigInteger))
+        tx.change(sa.update(j).where(tx.by_id(j, woken)).values(due_at=due, eligible_since=due, waiting=0))
+        tx.wakes.update(rows[job]["queue"] for job in woken)
+    locked = set[str]() if len(rows) == len(ids) else {row["id"] for row in tx.all(chosen)} - rows.keys()
+    return {each for each, (job, _) in named.items() if job in locked}
