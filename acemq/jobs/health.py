@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from datetime import datetime, timedelta
 
 from acemq._util.urls import without_secrets
@@ -13,8 +13,9 @@ from acemq.jobs.lag import lag_of
 from acemq.jobs.limits import DEFAULT_LAG
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
-from acemq.jobs.schedules.planning import OVERDUE_AFTER, cron_of
-from acemq.jobs.values import BreakerState, QueueView
+from acemq.jobs.schedules.planning import OVERDUE_AFTER, cron_of, unserved_text
+from acemq.jobs.stores.rules import PAGE_LIMIT
+from acemq.jobs.values import BreakerState, JobFilter, Place, QueueView
 from acemq.jobs.values.schedules import ScheduleRecord
 from acemq.jobs.worker.worker import Worker
 
@@ -29,6 +30,7 @@ async def health_of(runtime: JobRuntime, workers: Collection[Worker], declared: 
             store = await runtime.opened()
             queues, breakers, now = await store.queues(), await store.breakers(), await store.now()
             schedules = [each for each in await declared.read_all() if declared.is_watched(each)]
+            unserved = await _unserved_schedules(runtime, queues, now) if schedules else {}
     except (StoreError, TimeoutError) as error:
         text = without_secrets(str(error)) or f"no response within {PROBE_LIMIT.total_seconds():g} s"
         return Health("down", (HealthPart("jobs.store", "down", text), *parts))
@@ -39,7 +41,7 @@ async def health_of(runtime: JobRuntime, workers: Collection[Worker], declared: 
     if runtime.deaths.summary:  # a dead job does not keep others from running
         parts.append(HealthPart("jobs.dead", "up", runtime.deaths.summary))
     if schedules:
-        parts.append(_schedules(schedules, declared, now))
+        parts.append(_schedules(schedules, declared, now, unserved))
     return Health(max(parts, key=lambda part: _ORDER.index(part.status)).status, tuple(parts))
 
 
@@ -60,8 +62,24 @@ def _breaker(breaker: BreakerState) -> HealthPart:
     return HealthPart(name, "degraded", f"opened by {breaker.forced_by or 'failures'}")
 
 
-def _schedules(schedules: Collection[ScheduleRecord], declared: DeclaredSchedules, now: datetime) -> HealthPart:
-    problems = [f"{each.name}: {problem}" for each in schedules if (problem := _schedule_problem(each, declared, now))]
+async def _unserved_schedules(runtime: JobRuntime, queues: Collection[QueueView], now: datetime) -> dict[str, str]:
+    """Return the cause by schedule. It reads only the newest jobs of queues that are late and run nothing."""
+    causes: dict[str, str] = {}
+    for queue in queues:
+        is_late = lag_of(queue, now).runnable > runtime.limits.lag.get(queue.name, DEFAULT_LAG)[0]
+        if is_late and not (queue.fetched or queue.running):
+            page = await runtime.store.page(Place.ACTIVE, JobFilter(queue=queue.name), None, PAGE_LIMIT)
+            # A job for a node that is away ends by its `node_timeout`.
+            jobs = (job for job in page.rows if not job.node)
+            causes |= {job.schedule: cause for job in jobs if job.schedule and (cause := unserved_text(job))}
+    return causes
+
+
+def _schedules(
+    schedules: Collection[ScheduleRecord], declared: DeclaredSchedules, now: datetime, unserved: Mapping[str, str]
+) -> HealthPart:
+    found = ((each.name, _schedule_problem(each, declared, now) or unserved.get(each.name)) for each in schedules)
+    problems = [f"{name}: {problem}" for name, problem in found if problem]
     # Another program may declare these, so they alone do not degrade the health.
     notes = [f"{each.name}: not declared in this program" for each in schedules if each.name in declared.left_over]
     named = problems or notes

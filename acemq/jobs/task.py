@@ -371,6 +371,11 @@ class Task(ConfiguredTask[P, R_co]):
         return remaining.run_in_thread(call, first, [context], has_succeeded, None)
 
     @property
+    def names(self) -> tuple[str, ...]:
+        """Its name, then its aliases."""
+        return (self.name, *self.defaults.aliases)
+
+    @property
     def function(self) -> Callable[..., Any]:
         return self._function
 

@@ -11,6 +11,7 @@ import msgspec
 from acemq._util.checks import check_count
 from acemq.core.clock import Duration, optional_duration
 from acemq.errors import CapabilityError, ConfigurationError, JobRefusedError, StaleRevisionError
+from acemq.jobs.breaker_aliases import follow_operators
 from acemq.jobs.limits import actor_of, check_job_name, check_note, check_rate
 from acemq.jobs.records import encode_edit
 from acemq.jobs.runtime import JobRuntime
@@ -102,12 +103,23 @@ class Breakers:
     async def open(self, task: str, *, by: str | Actor) -> BreakerState:
         """Hold the jobs of a task until `close()`. They lose no attempt. The task needs no `breaker=` for this."""
         name, actor = check_job_name("task", task), actor_of(by)
-        return await (await self._runtime.opened()).force_breaker(name, True, actor)
+        state = await (await self._runtime.opened()).force_breaker(name, True, actor)
+        if others := self._other_names(name):
+            await follow_operators(self._runtime.store, [(name, *others)])
+        return state
 
     async def close(self, task: str, *, by: str | Actor) -> BreakerState:
         """Let the jobs of a task run again, whether failures or an operator opened its breaker."""
         name, actor = check_job_name("task", task), actor_of(by)
-        return await (await self._runtime.opened()).force_breaker(name, False, actor)
+        state = await (await self._runtime.opened()).force_breaker(name, False, actor)
+        for other in self._other_names(name):
+            await self._runtime.store.force_breaker(other, False, actor)
+        return state
+
+    def _other_names(self, name: str) -> list[str]:
+        """If this program lacks the task, its workers apply a change to the other names."""
+        task = self._runtime.tasks.get(name)
+        return [] if task is None else [each for each in task.names if each != name]
 
 
 async def with_arguments(

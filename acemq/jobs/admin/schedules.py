@@ -17,7 +17,7 @@ from acemq.errors import (
     UnknownTaskError,
 )
 from acemq.jobs.enqueueing import JobHandle
-from acemq.jobs.headers import REDACT_HEADER
+from acemq.jobs.headers import QUEUE_OF_TASK_HEADER, REDACT_HEADER
 from acemq.jobs.limits import KEY_LIMIT, NODE_LIMIT, actor_of, check_instant, check_job_name, check_text, optional_span
 from acemq.jobs.records import REDACTED
 from acemq.jobs.runtime import JobRuntime
@@ -67,9 +67,10 @@ class Schedules:
         The options are those of `Jobs.schedule`. Every worker that knows the task runs it, until `remove()`.
         Refuses the name of a schedule that a program has declared.
         """
-        record = ScheduleRecord(
-            name=name, cron=cron, zone=zone, call=self._declared.call_of(call), misfire=misfire, overlap=overlap
-        )
+        stored = self._declared.call_of(call)
+        if call.options.queue is None:
+            stored = replace(stored, headers={**stored.headers, QUEUE_OF_TASK_HEADER: "1"})
+        record = ScheduleRecord(name=name, cron=cron, zone=zone, call=stored, misfire=misfire, overlap=overlap)
         record, actor = check_schedule(record, window=window, tolerance=tolerance), actor_of(by)
         check_comes_due(record, self._runtime.clock.now())
         store = await self._runtime.opened()

@@ -23,7 +23,7 @@ from acemq.errors import (
 )
 from acemq.jobs.cron import Cron
 from acemq.jobs.enqueueing import check_capabilities
-from acemq.jobs.headers import REDACT_HEADER
+from acemq.jobs.headers import QUEUE_OF_TASK_HEADER, REDACT_HEADER
 from acemq.jobs.limits import check_all, check_choice, check_job_name, check_span
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.planning import cron_of
@@ -169,6 +169,7 @@ class DeclaredSchedules:
             headers = {**headers, REDACT_HEADER: " ".join(redacted)}
         call = replace(
             call,
+            queue=options.queue if QUEUE_OF_TASK_HEADER in headers else call.queue,
             headers=headers,
             max_attempts=options.retry.max_attempts,
             max_age=options.max_age,
@@ -176,22 +177,22 @@ class DeclaredSchedules:
         )
         return replace(record, call=call)
 
-    async def store_redaction(self, records: Iterable[ScheduleRecord]) -> bool:
-        """Store the names that tasks have begun to redact, for programs without these tasks, such as the commands.
+    async def store_task_options(self, records: Iterable[ScheduleRecord], *, is_starting: bool) -> bool:
+        """Store newly redacted names and new queues of tasks, for programs without these tasks, such as the commands.
 
+        Only a worker that starts stores a queue, so that the build which it replaces does not undo that.
         Returns whether any record lacked one.
         """
         lacking = [
             change_of(record, current)
-            for record in records
-            if record.unreadable is None
-            and (current := self.with_task_options(record)).call.headers != record.call.headers
+            for record, current in ((each, self.with_task_options(each)) for each in records if each.unreadable is None)
+            if current.call.headers != record.call.headers or (is_starting and current.call.queue != record.call.queue)
         ]
         try:
             for change in lacking:
                 await self._runtime.store.save_schedule(change)
         except (StoreError, ConfigurationError) as error:  # one locked row must not stop all schedules
-            log.warning("the worker could not store redact= in a schedule, and keeps trying: %s", error)
+            log.warning("the worker could not store redact= or the queue of its task in a schedule: %s", error)
         return bool(lacking)
 
     async def was_removed(self, name: str) -> bool:

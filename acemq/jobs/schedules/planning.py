@@ -10,8 +10,9 @@ from msgspec.structs import asdict, replace
 
 from acemq.errors import ScheduleError
 from acemq.jobs.cron import Cron
+from acemq.jobs.headers import QUEUE_OF_TASK_HEADER
 from acemq.jobs.ids import new_job_id
-from acemq.jobs.values import NewJob
+from acemq.jobs.values import JobRecord, JobView, NewJob
 from acemq.jobs.values.schedules import Misfire, NewOccurrence, Occurrence, Overlap, ScheduleRecord, Scope, Tick
 
 MAX_JOBS_PER_TICK = 100
@@ -107,4 +108,16 @@ def _with_job(record: ScheduleRecord, node: str, occurrence: Occurrence) -> NewO
 
 
 def _job(record: ScheduleRecord, node: str) -> NewJob:
-    return NewJob(id=new_job_id(), node=node if record.scope is Scope.NODE else "", **asdict(record.call))
+    call = asdict(record.call)
+    call["headers"] = {name: value for name, value in record.call.headers.items() if name != QUEUE_OF_TASK_HEADER}
+    return NewJob(id=new_job_id(), node=node if record.scope is Scope.NODE else "", **call)
+
+
+def unserved_text(job: JobRecord | None) -> str | None:
+    """Return why a schedule stands still, if no worker runs this job of it."""
+    if job is None or job.view is not JobView.UNSERVED:
+        return None
+    return (
+        f"its job {job.id} waits in queue {job.queue!r}, where no live worker has task {job.task!r}; start one. "
+        "If the task has moved to another queue, cancel the job, and save or declare the schedule anew"
+    )

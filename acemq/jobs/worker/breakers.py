@@ -4,12 +4,17 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Callable
-from typing import TypeAlias
+from collections.abc import Callable, Mapping, Sequence
+from math import inf
+from typing import Any, TypeAlias
+
+from msgspec.structs import replace
 
 from acemq.core.clock import Clock, sleep
 from acemq.errors import StoreError
+from acemq.jobs.breaker_aliases import follow_operators
 from acemq.jobs.stores import JobStore
+from acemq.jobs.task import Task
 from acemq.jobs.values import (
     Breaker,
     BreakerReport,
@@ -42,6 +47,16 @@ class BreakerReports:
         self._successes, self._failures = Counter[_Key](), Counter[_Key]()
         self._has_successes, self._reporting = asyncio.Event(), asyncio.Lock()
         self._known: dict[str, BreakerState] = {}
+        self.tasks: Mapping[str, Task[..., Any]] = {}
+        """The tasks of the worker, by name and by alias."""
+        self._followed_at = -inf
+
+    async def follow_operators(self) -> None:
+        """Apply to all names of a task what an operator has done to one. Only aliases cost a read, once a second."""
+        if (now := self._clock.monotonic()) >= self._followed_at + REPORT_SECONDS:
+            if renamed := {task.names for task in self.tasks.values() if task.defaults.aliases}:
+                await follow_operators(self._store, renamed)
+            self._followed_at = now
 
     def succeeded(self, job: FetchedJob, breaker: Breaker) -> None:
         self._successes[job.task, breaker, job.breaker or 0] += 1
@@ -68,11 +83,25 @@ class BreakerReports:
         async with self._reporting:
             reports = [self._take(key) for key in self._successes | self._failures]
             try:
+                reports += await self._for_other_names(reports)
                 states = await self._store.report(reports) if reports else []
             except StoreError:
                 return
             for report, state in zip(reports, states, strict=True):
                 self._note(state, report.breaker)
+
+    async def _for_other_names(self, reports: Sequence[BreakerReport]) -> list[BreakerReport]:
+        """A run counts for each name of its task, so their breakers open and close together."""
+        renamed = [(each, task) for each in reports if (task := self.tasks.get(each.task)) and task.defaults.aliases]
+        if not renamed:
+            return []
+        generations = {each.task: each.generation for each in await self._store.breakers()}
+        return [
+            replace(report, task=name, generation=generations.get(name, 0))
+            for report, task in renamed
+            for name in task.names
+            if name != report.task and report.generation == generations.get(report.task, 0)
+        ]
 
     def _take(self, key: _Key) -> BreakerReport:
         task, breaker, generation = key

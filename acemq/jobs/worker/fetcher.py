@@ -79,6 +79,7 @@ class JobFetcher:
             await self._give_back(self._open_fetch)
 
     async def fetch_and_start(self, worker: WorkerRecord) -> Fetched:
+        await self._runs.breakers.follow_operators()
         asked_at = self._clock.monotonic()
         found = await self._fetch(worker)
         self._outage.responded()

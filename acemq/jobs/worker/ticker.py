@@ -12,9 +12,10 @@ from msgspec.structs import replace
 
 from acemq._util.aio import Pauses
 from acemq.core.clock import InterruptibleSleep
+from acemq.core.telemetry import JOB_SCHEDULE_STALLED, Diagnostic
 from acemq.errors import ConfigurationError, StoreError
 from acemq.jobs.schedules.declaring import DeclaredSchedules
-from acemq.jobs.schedules.planning import next_tick, plan_tick
+from acemq.jobs.schedules.planning import next_tick, plan_tick, unserved_text
 from acemq.jobs.values.schedules import ScheduleRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.heartbeats import Heartbeats
@@ -37,7 +38,9 @@ class Ticker:
 
     def __init__(self, worker: WorkerContext, declared: DeclaredSchedules) -> None:
         self._store, self._clock, self._declared = worker.store, worker.clock, declared
-        self._reporter = JobReporter(worker.runtime)
+        self._reporter, self._report = JobReporter(worker.runtime), worker.runtime.report
+        self._unserved: dict[str, str] = {}
+        """By schedule: its last job that was reported as having no worker."""
         self._due: dict[str, tuple[datetime, ScheduleRecord]] = {}
         self._applied = set[str]()
         self._stored = set[str]()
@@ -59,8 +62,8 @@ class Ticker:
         """Apply the program's new declarations, and read the schedules."""
         declared, changes = self._declared, self._declared.changes
         await self._apply_new()
-        found = await declared.read_all()
-        if await self._restore_lost(found) or await declared.store_redaction(found):
+        found, is_starting = await declared.read_all(), self._changes_seen < 0
+        if await self._restore_lost(found) or await declared.store_task_options(found, is_starting=is_starting):
             found = await declared.read_all()
         records = {record.name: record for record in found if declared.is_watched(record)}
         known, self._due = self._due, {}
@@ -112,7 +115,8 @@ class Ticker:
                 await self._tick(record, now)
 
     async def _tick(self, record: ScheduleRecord, now: datetime) -> None:
-        tick = plan_tick(self._declared.with_task_options(record), self._declared.node, now)
+        current = self._declared.with_task_options(record)
+        tick = plan_tick(current, self._declared.node, now)
         try:
             recorded = await self._store.tick(tick)
         except (StoreError, ConfigurationError) as error:
@@ -122,13 +126,21 @@ class Ticker:
         if recorded is not None:
             self._remember(replace(record, checked_until=tick.until))
             for occurrence in recorded:
-                self._reporter.occurred(occurrence, record.call)
+                self._reporter.occurred(occurrence, current.call)
+            if recorded and recorded[-1].outcome == "skipped" and (job_id := recorded[-1].job_id):
+                await self._report_if_unserved(record.name, job_id)
             return
         # Another worker has won, or the schedule was changed.
-        current = await self._store.schedule(record.name, self._declared.node)
+        stored = await self._store.schedule(record.name, self._declared.node)
         del self._due[record.name]
-        if current is not None and self._declared.is_watched(current):
-            self._remember(current)
+        if stored is not None and self._declared.is_watched(stored):
+            self._remember(stored)
+
+    async def _report_if_unserved(self, name: str, job_id: str) -> None:
+        """The schedule skips all occurrences until this job has ended."""
+        if self._unserved.get(name) != job_id and (cause := unserved_text(await self._store.get(job_id))):
+            self._unserved[name] = job_id
+            self._report(Diagnostic(JOB_SCHEDULE_STALLED, "error", f"schedule {name!r} stands still: {cause}"))
 
     async def _postpone(self, record: ScheduleRecord, error: Exception) -> None:
         """Let the other schedules go on. The cause may be this one alone, such as its size or a lock on its row."""

@@ -69,6 +69,7 @@ def worker_parts(
 ) -> tuple[Runs, Heartbeats, JobFetcher, Ticker]:
     """Build the parts that run jobs, for a worker or for the test harness."""
     runs = Runs(context)
+    runs.breakers.tasks = context.runtime.tasks
     heartbeats = Heartbeats(context, runs)
     return runs, heartbeats, JobFetcher(context, runs, heartbeats, on_idle), Ticker(context, schedules)
 

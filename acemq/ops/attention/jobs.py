@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 
 from acemq._util.inspection import implements
 from acemq.jobs import Jobs, Place
+from acemq.jobs.breaker_aliases import follower_of
 from acemq.jobs.jobs import opened_store
 from acemq.jobs.lag import LATE_AFTER, lag_of
 from acemq.jobs.saga_log import is_saga
@@ -39,10 +40,11 @@ async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
         await _dead_jobs(store, now),
         await check_schedules(jobs, workers, now - RECENT, now),
     )
+    followers = {follower_of(each.task) for each in breakers if each.forced_by}
     entries = (
         *(entry for part in parts for entry in part.entries),
         *(entry for queue in queues for entry in queue_entries(queue, workers, now)),
-        *(_breaker_entry(each) for each in breakers if each.state == "open"),
+        *(_breaker_entry(each) for each in breakers if each.state == "open" and each.forced_by not in followers),
     )
     return Findings(entries, tuple(note for part in parts for note in part.notes))
 

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from acemq import ConfigurationError, DbJobStore, Jobs
+from acemq import ConfigurationError, DbJobStore, JobContext, Jobs
 
 
 async def test_the_workers_of_another_program_run_a_saved_schedule_until_it_is_removed(sim):
@@ -36,3 +36,46 @@ async def test_saves_at_once_follow_each_other_and_leave_declared_schedules_alon
         await worker.run("default", until_idle=True)
         with pytest.raises(ConfigurationError, match="declared in a program"):
             await web.schedules.save("nightly", "@hourly", call, by="amy")
+
+
+def with_report(jobs, queue, runs):
+    @jobs.task("report", queue=queue)
+    async def report(job: JobContext) -> None:
+        runs.append((job.queue, dict(job.headers)))
+
+    return report
+
+
+async def test_a_saved_schedule_follows_its_task_and_the_replaced_build_does_not_undo_that(sim):
+    runs, old, shell = [], sim.program(), sim.program()
+    call = with_report(old, "default", runs).options(group="c-7").call()
+    await old.schedules.save("c-7", "@hourly", call, by="web")
+    replaced = await old.work("default")
+    with_report(sim.jobs, "reports", runs)
+    await sim.jobs.work("reports")
+    await sim.advance(100)
+    replaced.stop()
+    await shell.schedules.trigger("c-7", by="amy", unchecked=True)
+    await sim.advance(3_600)
+
+    assert runs == [("reports", {"acemq-group": "c-7"})] * 2
+    assert (await shell.schedules.get("c-7")).revision == 2
+
+
+async def test_a_schedule_with_its_own_queue_says_why_it_stands_still(sim):
+    """A schedule that an earlier version has saved is stored in the same form."""
+    runs = []
+    call = with_report(sim.jobs, "reports", runs).options(queue="default").call()
+    await sim.jobs.schedules.save("c-7", "* * * * *", call, by="web")
+    await sim.jobs.work("reports")
+    await sim.advance(200)
+
+    (said,), health = sim.said("schedule.stalled"), await sim.jobs.health()
+    assert (runs, health.status) == ([], "degraded")
+    for text in (said, health.parts[-1].detail):
+        assert "c-7" in text
+        assert "waits in queue 'default', where no live worker has task 'report'" in text
+
+    await sim.jobs.work("default")
+    await sim.advance(60)
+    assert ([queue for queue, _ in runs], (await sim.jobs.health()).status) == (["default"] * 2, "up")
