@@ -17,7 +17,7 @@ from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import Connection
 from acemq.core.topology import dead_letter_queue_of, parked_queue_of
 from acemq.errors import ConfigurationError, JobRefusedError
-from acemq.jobs import JobRecord, Jobs, JobState
+from acemq.jobs import JobRecord, Jobs, JobState, JobView
 from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.stores.rules import ATTEMPTS_KEPT, storable
 from acemq.jobs.tracking import tracked_job_id
@@ -25,6 +25,7 @@ from acemq.ops.attention.broker import step_for
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.broker_survey import BrokerSurvey, survey_broker
 from acemq.ops.dead_letters import MAX_MESSAGES, DeadLetter, peek
+from acemq.ops.facts import awaited
 from acemq.ops.sources import SOURCE_LIMIT, SourceName, Sources, SourceStatus, read_each
 from acemq.ops.wording import counted
 from acemq.patterns.control.messages import plain
@@ -155,7 +156,11 @@ async def _trace_of_jobs(jobs: Jobs, found: list[JobRecord]) -> Trace:
         where = f"job {job.id}"
         history = await jobs.read.explain(job.id)
         events += [Event(each.at, each.kind, where, each.detail, each.by, each.attempt) for each in history]
-        events.append(Event(None, "now", where, f"{_state_of(job)}; task {job.task} in queue {job.queue}"))
+        group = "" if job.group is None else f", group {job.group!r}"
+        events.append(Event(None, "now", where, f"{_state_of(job)}; task {job.task} in queue {job.queue}{group}"))
+        for wait in await jobs.read.waits(job.id):
+            until = "without a timeout" if wait.until is None else f"until {_time(wait.until)}"
+            events.append(Event(None, "waits", where, f"for {awaited(wait)}, since {_time(wait.since)}, {until}"))
         if saga := await jobs.read.saga(job.id):
             events.append(Event(None, "saga", where, f"half done: {saga}" if saga.is_half_done else str(saga)))
         if len(await jobs.read.attempts(job.id)) >= ATTEMPTS_KEPT:
@@ -170,10 +175,14 @@ async def _trace_of_jobs(jobs: Jobs, found: list[JobRecord]) -> Trace:
     )
 
 
+def _time(at: datetime) -> str:
+    return at.isoformat(timespec="seconds")
+
+
 def _state_of(job: JobRecord) -> str:
     if job.state is JobState.DEAD:
         return f"dead: {job.reason}"
-    until = "" if job.until is None else f" until {job.until.isoformat(timespec='seconds')}"
+    until = "" if job.until is None or job.view is JobView.SUSPENDED else f" until {_time(job.until)}"
     progress = f", {job.progress} %" if job.state is JobState.RUNNING and job.progress is not None else ""
     return f"{job.view or job.outcome or job.state}{until}{progress}"
 

@@ -11,6 +11,7 @@ from acemq.jobs.headers import expiry_of, is_reserved, timeout_of
 from acemq.jobs.values import JobRecord, JobState, JobView
 
 if TYPE_CHECKING:
+    from acemq.jobs import JobWait
     from acemq.ops.dead_letters import DeadLetter
     from acemq.ops.jobs import JobDetails
     from acemq.ops.outbox import RetiredRecord
@@ -70,20 +71,25 @@ def format_body(body: bytes) -> str:
 
 
 def job_facts(details: JobDetails) -> Facts:
-    job, _, steps, next_step, saga = details
+    job, history, steps, next_step, saga, waits = details
+    is_put_off = job.view in (JobView.SUSPENDED, JobView.BUSY)
+    note = next((each.detail for each in reversed(history) if is_put_off and each.kind == "snoozed"), None)
     headers = {name: value for name, value in job.headers.items() if not is_reserved(name)}
     facts: Facts = [
         ("task", job.task),
         ("queue", job.queue),
         ("state", state_of(job)),
         ("next step", next_step),
-        ("due", job.due_at),
+        *(fact for each in waits for fact in _wait_facts(each)),
+        ("note", note or None),
+        ("due", None if job.view is JobView.SUSPENDED else job.due_at),  # without a timeout, it is in ten years
         ("expires", None if job.requeued_by else expiry_of(job.headers, job.scheduled_for or job.created_at)),
         ("timeout", timeout_of(job.headers)),
         ("held until", job.until if job.view is JobView.HELD else None),
         ("schedule", job.schedule),
         ("node", job.node or None),
         ("lock", job.lock),
+        ("group", job.group),
         ("after end of" if job.after_end else "after", _dependencies(job) or None),
         ("priority", job.priority or None),
         ("tags", ", ".join(job.tags) or None),
@@ -99,6 +105,14 @@ def job_facts(details: JobDetails) -> Facts:
         ("arguments", job.payload if job.arguments is None else msgspec.json.encode(job.arguments).decode()),
     ]
     return [fact for fact in facts if fact[1] is not None]
+
+
+def _wait_facts(wait: JobWait) -> Facts:
+    return [("waits for", awaited(wait)), ("since", wait.since), ("until", wait.until or "no timeout")]
+
+
+def awaited(wait: JobWait) -> str:
+    return f"the end of sleep {wait.name!r}" if wait.type is None else f"signal {wait.name!r} of type {wait.type}"
 
 
 def _dependencies(job: JobRecord) -> str:

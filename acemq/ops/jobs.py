@@ -24,6 +24,7 @@ from acemq.jobs import (
     JobRecord,
     Jobs,
     JobState,
+    JobWait,
     Page,
     Place,
     QueueView,
@@ -34,7 +35,9 @@ from acemq.jobs.jobs import tasks_of
 from acemq.jobs.lag import Lag, lag_of
 from acemq.jobs.limits import check_span
 from acemq.jobs.stores import AddressedJobStore, JobStore
+from acemq.jobs.stores.signals import PREFIX
 from acemq.ops.audit import audit_act
+from acemq.ops.wording import counted
 
 MAX_SEARCHED_JOBS = 1_000
 """Of each kind: active, succeeded and dead."""
@@ -58,6 +61,7 @@ class JobDetails(NamedTuple):
     next_step: str | None
     """Advice for a dead job."""
     saga: SagaProgress | None = None
+    waits: Sequence[JobWait] = ()
 
 
 class EnqueuedJob(NamedTuple):
@@ -88,8 +92,13 @@ async def details(jobs: Jobs, job_id: str, *, revealed_by: Actor | None = None) 
     revealed = None if revealed_by is None else await jobs.read.reveal(job_id, by=revealed_by)
     job = _with_plain_arguments(revealed or await _find_job(jobs, job_id))
     saga = await jobs.read.saga(job_id)
-    steps = sorted(await jobs.store.steps(job_id)) if saga is None else []
-    return JobDetails(job, await jobs.read.explain(job_id), steps, _next_step(job, saga), saga)
+    steps = (
+        []
+        if saga is not None
+        else sorted(each for each in await jobs.store.steps(job_id) if not each.startswith(PREFIX))
+    )
+    history, waits = await jobs.read.explain(job_id), await jobs.read.waits(job_id)
+    return JobDetails(job, history, steps, _next_step(job, saga), saga, waits)
 
 
 def _next_step(job: JobRecord, saga: SagaProgress | None) -> str | None:
@@ -106,6 +115,21 @@ async def attempts(jobs: Jobs, job_id: str) -> list[AttemptRecord]:
 
 async def cancel(jobs: Jobs, job_id: str, *, by: Actor, note: str) -> CancelResult:
     return await jobs.cancel((await _find_job(jobs, job_id)).id, by=by, note=note)
+
+
+async def signal(jobs: Jobs, job_id: str, name: str, json: str | None, *, by: Actor) -> tuple[bool, str]:
+    """Send a signal whose value is given as JSON. Returns whether it is the first of its name, and what happens now."""
+    try:
+        value = None if json is None else msgspec.json.decode(json)
+    except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
+        raise ConfigurationError(f'the value is not JSON: {error}; a text needs double quotes: "yes"') from None
+    awaited = [each.name for each in await jobs.read.waits((await _find_job(jobs, job_id)).id) if each.type]
+    if not await jobs.signal(job_id, name, value, by=by):
+        return False, f"The job has had a signal {name!r} before. It takes the first one that fits its type."
+    if name in awaited:
+        return True, f"Signal {name!r} is sent."
+    instead = f" Now it waits for: {', '.join(map(repr, awaited))}." if awaited else ""
+    return True, f"Signal {name!r} is kept until the job waits for it.{instead}"
 
 
 async def enqueue(
@@ -167,7 +191,7 @@ async def list_queues(jobs: Jobs) -> list[QueueReport]:
 
 
 async def queue_report(jobs: Jobs, name: str) -> QueueReport:
-    return await _report(jobs, await _find_queue(jobs, name), await jobs.store.now())
+    return await _report(jobs, await find_queue(jobs, name), await jobs.store.now())
 
 
 async def _report(jobs: Jobs, queue: QueueView, now: datetime) -> QueueReport:
@@ -177,13 +201,20 @@ async def _report(jobs: Jobs, queue: QueueView, now: datetime) -> QueueReport:
 
 async def cap_queue(jobs: Jobs, name: str, most: int | None, *, by: Actor) -> int:
     """Set the cap without a check of its revision. Returns the new revision."""
-    return await jobs.queues.cap(name, most, revision=(await _find_queue(jobs, name)).revision, by=by)
+    return await jobs.queues.cap(name, most, revision=(await find_queue(jobs, name)).revision, by=by)
+
+
+async def cap_groups(jobs: Jobs, name: str, most: int | None, *, by: Actor) -> tuple[bool, str]:
+    """Set the group cap. Returns whether that has changed it, and its effect."""
+    is_changed = await jobs.queues.cap_groups(name, most, by=by)
+    effect = "has no group cap" if most is None else f"runs at most {counted(most, 'job')} of each group at once"
+    return is_changed, f"Queue {name} {effect}."
 
 
 async def set_retention(jobs: Jobs, name: str, *, done: Duration | None, dead: Duration | None, by: Actor) -> None:
     """Change one or both times of a queue. Without either, return to the retention of the workers."""
     done, dead = optional_duration("done", done), optional_duration("dead", dead)
-    queue = await _find_queue(jobs, name)
+    queue = await find_queue(jobs, name)
     if done or dead:
         done, dead = done or queue.keep_done, dead or queue.keep_dead
     await jobs.queues.keep(name, done=done, dead=dead, by=by)
@@ -218,7 +249,7 @@ def _no_job(job_id: str, advice_for_part: str) -> ConfigurationError:
     return ConfigurationError(f"there is no job {job_id!r}; {advice}")
 
 
-async def _find_queue(jobs: Jobs, name: str) -> QueueView:
+async def find_queue(jobs: Jobs, name: str) -> QueueView:
     for queue in await jobs.queues.all():
         if queue.name == name:
             return queue

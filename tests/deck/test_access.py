@@ -46,6 +46,8 @@ def forms_of(shop):
         "close-breaker": ({"task": "mail.send"}, "force_breaker"),
         "enqueue": ({"task": "report", "arguments": '{"pages": 3}'}, "enqueue"),
         "edit-job": ({"job": shop.pending, "revision": 1, "arguments": '{"pages": 3}'}, "edit"),
+        "cap-groups": ({"queue": "mail", "cap": 3}, "cap_groups"),
+        "signal": ({"job": shop.pending, "name": "approval", "value": "true"}, "signal"),
         "run-now": ({"job": shop.pending}, "edit"),
         "cancel-job": ({"job": shop.pending}, "cancel"),
         "reveal": ({"job": shop.dead[0]}, "reveal"),

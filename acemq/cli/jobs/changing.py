@@ -1,4 +1,4 @@
-"""Commands that make or change one job: `enqueue` and `edit`."""
+"""Commands that make or change one job: `enqueue`, `edit` and `signal`."""
 
 from __future__ import annotations
 
@@ -81,6 +81,19 @@ def edit_job(
         raise ConfigurationError(text) from error
     then = f" To run it: acemq jobs requeue {id}" if job.state is JobState.DEAD else ""
     store.acted(f"The job is edited.{then}", revision=job.revision)
+
+
+@command(commands, "signal", example="""acemq jobs signal ID approval '{"is_granted": true}'""")
+def signal_job(
+    store: StoreAccess,
+    id: JobId,
+    name: Annotated[str, typer.Argument(metavar="NAME", help="Name of the wait, which `acemq jobs show` prints.")],
+    value: Annotated[str | None, typer.Argument(metavar="[JSON]", help="Value of the signal. Default: null.")] = None,
+    by: By = None,
+) -> None:
+    """Send a signal to a job that waits for it, or will. It ends with 1 if the job or the wait has ended."""
+    is_first, text = store.run(lambda jobs: ops.signal(jobs, id, name, value, by=operator(by)))
+    store.acted(text, int(is_first))
 
 
 def _assignment(text: str) -> tuple[str, object]:

@@ -1,4 +1,4 @@
-"""Commands for the queues of a job store: `queues`, `pause`, `resume`, `cap`, `limit` and `keep`."""
+"""Commands for the queues of a job store: `queues`, `groups`, `pause`, `resume`, `cap`, `limit` and `keep`."""
 
 from __future__ import annotations
 
@@ -14,8 +14,9 @@ from acemq.cli.jobs.access import By, Note, StoreAccess, operator
 from acemq.cli.options import duration
 from acemq.cli.output import counted, format_value
 from acemq.errors import ConfigurationError
+from acemq.jobs import Jobs
 from acemq.jobs.lag import LATE_AFTER
-from acemq.jobs.values import Count, Rate
+from acemq.jobs.values import Count, GroupView, Rate
 from acemq.ops import jobs as ops
 
 commands = typer.Typer()
@@ -45,6 +46,7 @@ def _row(report: ops.QueueReport) -> tuple[object, ...]:
     note = f": {queue.note}" if queue.note else ""
     facts = (
         (queue.paused_since, f"paused by {queue.paused_by} at {format_value(queue.paused_since)}{note}"),
+        (queue.group_cap, f"group cap {queue.group_cap}"),
         (queue.rate, f"rate limit {queue.rate}"),
         (queue.oldest_held, f"jobs are held for {format_value(lag.held)}"),
         (queue.locked, f"{queue.locked:,} locked"),
@@ -52,6 +54,27 @@ def _row(report: ops.QueueReport) -> tuple[object, ...]:
     )
     state = ", ".join(text for holds, text in facts if holds)
     return queue.name, lag.runnable, pending, queue.fetched + queue.running, queue.cap, dead, state
+
+
+@command(commands, "groups", example="acemq jobs groups imports")
+def list_groups(
+    store: StoreAccess,
+    queue: QueueName,
+    limit: Annotated[int, typer.Option(min=1, max=200, help="Number of groups.")] = 10,
+) -> None:
+    """List the groups of a queue that have the most unfinished jobs."""
+
+    async def read(jobs: Jobs) -> tuple[int | None, list[GroupView]]:
+        return (await ops.find_queue(jobs, queue)).group_cap, await jobs.queues.groups(queue, limit)
+
+    output, (cap, groups) = store.output, store.run(read)
+    output.json_items("jobs.groups", groups, group_cap=cap)
+    if groups:
+        numbers = ("PENDING", "RUNNING")
+        output.table(("GROUP", *numbers), [(each.name, each.pending, each.running) for each in groups], right=numbers)
+    else:
+        output.line("No unfinished job of this queue has a group.")
+    output.line("There is no group cap." if cap is None else f"Each group runs at most {counted(cap, 'job')} at once.")
 
 
 @command(commands, "pause", example="acemq jobs pause mail --note 'provider is down'")
@@ -73,10 +96,15 @@ def cap_queue(
     store: StoreAccess,
     queue: QueueName,
     number: Annotated[str, typer.Argument(metavar="N|none", help="Most jobs that run at once; none removes the cap.")],
+    per_group: Annotated[bool, typer.Option("--per-group", help="Set the cap of each group instead.")] = False,
     by: By = None,
 ) -> None:
     """Limit the running jobs of a queue over all workers. A lower cap cancels nothing."""
     most = _number_or_none(number)
+    if per_group:
+        is_changed, text = store.run(lambda jobs: ops.cap_groups(jobs, queue, most, by=operator(by)))
+        store.acted(text, int(is_changed))
+        return
     revision = store.run(lambda jobs: ops.cap_queue(jobs, queue, most, by=operator(by)))
     effect = "has no cap" if most is None else f"runs at most {counted(most, 'job')} at once"
     store.acted(f"Queue {queue} {effect}.", revision=revision)

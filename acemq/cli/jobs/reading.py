@@ -92,10 +92,10 @@ def show_job(
 ) -> None:
     """Show the state, arguments and history of a job. A dead one also has a next step."""
     output, revealed_by = store.output, operator(by) if reveal else None
-    job, history, steps, next_step, saga = found = store.run(
+    job, history, steps, next_step, saga, waits = found = store.run(
         lambda jobs: ops.details(jobs, id, revealed_by=revealed_by)
     )
-    output.json_items("job", [job], history=history, next_step=next_step, steps=steps, saga=saga)
+    output.json_items("job", [job], history=history, next_step=next_step, steps=steps, saga=saga, waits=waits)
     output.table(("JOB", job.id), job_facts(found))
     output.line()
     output.table(("TIME", "EVENT", "BY", "DETAIL"), [(e.at, e.kind, e.by, e.detail) for e in history])

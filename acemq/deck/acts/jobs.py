@@ -19,8 +19,9 @@ from acemq.jobs import CancelResult, JobRecord, JobState
 from acemq.jobs.admin.dead_jobs import check_requeue
 from acemq.jobs.admin.readers import ALL
 from acemq.jobs.jobs import tasks_of
-from acemq.jobs.limits import check_job_name, check_note
+from acemq.jobs.limits import check_job_name, check_note, check_text
 from acemq.jobs.records import REDACTED
+from acemq.jobs.values import GROUP_LIMIT
 from acemq.ops import bulk_jobs
 from acemq.ops import jobs as ops
 from acemq.ops.bulk import BulkResult, BulkScope, Pace, Preview
@@ -51,6 +52,7 @@ async def _enqueue_form(visit: Visit) -> ActForm:
             FormInput("task", "Task", "choice", job and job.task, choices=dict(sorted(tasks.items()))),
             _arguments_input(job, "A JSON object, by parameter name."),
             FormInput("queue", "Queue", "text", job and job.queue, "Empty: that of the task."),
+            FormInput("group", "Group", "text", job and job.group, "Empty: none."),
             FormInput("priority", "Priority", "number", job and job.priority, "From -100 to 100."),
             FormInput("delay", "Delay in seconds", "number"),
         ],
@@ -66,9 +68,14 @@ async def _enqueue(visit: Visit) -> Response:
     if queue := fields.text("queue"):
         with blaming("queue"):
             check_job_name("queue", queue)
+    if group := fields.text("group"):
+        with blaming("group"):
+            check_text("group", group, GROUP_LIMIT)
     with blaming("arguments" if task in tasks_of(visit.jobs) else "task"):
         wait = timedelta(seconds=delay) if delay else None
-        job = await ops.enqueue(visit.jobs, task, arguments, by=visit.actor, queue=queue, priority=priority, delay=wait)
+        job = await ops.enqueue(
+            visit.jobs, task, arguments, by=visit.actor, queue=queue, priority=priority, delay=wait, group=group
+        )
     return visit.done(address("jobs", job.id), f"The job is enqueued in {job.queue}.")
 
 
@@ -102,6 +109,27 @@ async def _run_now(visit: Visit) -> Response:
     id = visit.fields.required("job")
     await ops.edit(visit.jobs, id, by=visit.actor, changes={}, unset=(), priority=None, delay=timedelta())
     return visit.done(address("jobs", id), "The job is due now.")
+
+
+async def _signal_form(visit: Visit) -> ActForm:
+    details = await ops.details(visit.jobs, visit.fields.required("job"))
+    job, name = details.job, visit.fields.required("name")
+    kind = next((f" of type {each.type}" for each in details.waits if each.name == name and each.type), "")
+    return ActForm(
+        heading=f"Signal {name} to {job.task}",
+        lead="The job continues with this value. A signal cannot be taken back.",
+        button="Send the signal",
+        to=address("acts", "signal", job=job.id, name=name),
+        back=address("jobs", job.id),
+        inputs=[FormInput("value", "Value", "json", hint=f"JSON{kind}. Empty: null.")],
+    )
+
+
+async def _signal(visit: Visit) -> Response:
+    id, name, value = visit.fields.required("job"), visit.fields.required("name"), visit.fields.text("value") or ""
+    with blaming("value"):
+        _, text = await ops.signal(visit.jobs, id, name, value.strip() or None, by=visit.actor)
+    return visit.done(address("jobs", id), text)
 
 
 async def _cancel_one(visit: Visit) -> Response:
@@ -150,6 +178,7 @@ ACTS = {
     "enqueue": SingleAct(_enqueue, _enqueue_form),
     "edit-job": SingleAct(_edit, _edit_form),
     "run-now": SingleAct(_run_now),
+    "signal": SingleAct(_signal, _signal_form),
     "cancel-job": SingleAct(_cancel_one),
     "reveal": SingleAct(_reveal),
 }

@@ -61,6 +61,24 @@ async def _cap(visit: Visit) -> Response:
     return visit.done(address("queues", "jobs", name), f"Queue {name} {effect}.")
 
 
+async def _group_cap_form(visit: Visit) -> ActForm:
+    queue = await ops.find_queue(visit.jobs, visit.fields.required("queue"))
+    return ActForm(
+        heading=f"Cap the groups of {queue.name}",
+        lead="All workers together run at most so many jobs of each group. A lower cap cancels nothing.",
+        button="Set the group cap",
+        to=address("acts", "cap-groups", queue=queue.name),
+        back=address("queues", "jobs", queue.name),
+        inputs=[FormInput("cap", "Jobs of one group at once", "number", queue.group_cap, "Empty: no cap.")],
+    )
+
+
+async def _cap_groups(visit: Visit) -> Response:
+    name, most = visit.fields.required("queue"), visit.fields.number("cap", 1)
+    _, text = await ops.cap_groups(visit.jobs, name, most, by=visit.actor)
+    return visit.done(address("queues", "jobs", name), text)
+
+
 async def _breaker_form(visit: Visit) -> ActForm:
     return ActForm(
         heading="Open a circuit breaker",
@@ -87,6 +105,7 @@ ACTS = {
     "pause-queue": SingleAct(_pause, _pause_form),
     "resume-queue": SingleAct(_resume),
     "cap-queue": SingleAct(_cap, _cap_form),
+    "cap-groups": SingleAct(_cap_groups, _group_cap_form),
     "open-breaker": SingleAct(_open_breaker, _breaker_form),
     "close-breaker": SingleAct(_close_breaker),
 }

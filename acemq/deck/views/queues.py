@@ -25,6 +25,7 @@ async def show_job_queue(visit: Visit, name: str) -> Response:
         entry=next(queue_entries(report.queue, workers, now), None),
         chart=runs_chart(await visit.jobs.read.series(since=since, step=MINUTE, queue=name), since),
         workers=visit.window([each for each in workers if name in each.queues]),
+        groups=await visit.jobs.queues.groups(name) if store.capabilities.groups else [],
         store_now=now,
     )
 

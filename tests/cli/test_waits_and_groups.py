@@ -1,0 +1,99 @@
+"""What the commands say of suspended jobs and of groups, and `acemq jobs signal`. They do not have the program."""
+
+import json
+from dataclasses import dataclass
+from datetime import timedelta
+
+import pytest
+
+from acemq import DbJobStore, JobContext, Jobs
+from acemq.ops.attention.jobs import job_findings
+from acemq.ops.attention.schedules import schedule_findings
+from acemq.ops.explain import explain
+from acemq.ops.sources import Sources
+from tests.cli.test_jobs import run
+
+
+@dataclass
+class Approval:
+    by: str
+
+
+@pytest.fixture
+async def jobs(tmp_path, monkeypatch):
+    monkeypatch.setenv("ACEMQ_DATABASE_URL", url := f"sqlite:///{tmp_path}/jobs.db")
+    async with Jobs(DbJobStore(url)) as jobs:
+        yield jobs
+
+
+async def suspended(jobs, timeout=None):
+    @jobs.task("order", keep_result=60)
+    async def order(job: JobContext) -> str:
+        return (await job.wait_for("approval", Approval, timeout=timeout)).by
+
+    handle = await order.options(group="acme").enqueue()
+    await jobs.run("default", until_idle=True)
+    return handle
+
+
+async def said(*words):
+    return " ".join((await run(*words)).out.split())
+
+
+@pytest.mark.parametrize("timeout", [None, timedelta(days=3)])
+async def test_a_suspended_job_says_what_it_waits_for_and_needs_no_attention(jobs, timeout):
+    handle = await suspended(jobs, timeout)
+    shown, job = await said("show", handle.id), await handle.get()
+    explained = " ".join(each.detail for each in (await explain(Sources(jobs=jobs), handle.id)).events)
+
+    assert "suspended" in await said("ls")
+    assert "note waits for signal 'approval'" in shown
+    assert "group acme" in shown
+    assert "recorded steps" not in shown
+    for text in (shown, explained):
+        assert "signal 'approval' of type Approval" in text
+        assert "since" in text
+        assert (f"{job.due_at:%Y-%m-%d}" in text) is (timeout is not None)
+    assert (await job_findings(jobs, schedule_findings)).entries == ()
+    assert ((await jobs.health()).status, (await run("queues")).code) == ("up", 0)
+
+
+async def test_a_signal_is_checked_and_audited_and_counts_once(jobs):
+    handle = await suspended(jobs)
+    before = await handle.get()
+    for words, cause in [
+        ((handle.id, "approval", "yes"), "not JSON"),
+        ((handle.id, "approval", '{"by": 7}'), "not of type Approval"),
+        ((handle.id, "approval"), "not of type Approval"),
+        ((handle.id, ""), "signal name"),
+        (("unknown", "approval", "1"), "there is no job"),
+    ]:
+        refused = await run("signal", *words)
+        assert (refused.code, cause in refused.err) == (2, True), refused.err
+    assert await handle.get() == before
+
+    assert "Now it waits for: 'approval'" in await said("signal", handle.id, "aproval", "--by", "bob")
+    good = ("signal", handle.id, "approval", '{"by": "amy"}', "--by", "amy")
+    assert "is sent" in await said(*good)
+    assert json.loads((await run(*good, "--json")).out)["affected"] == 0
+    await jobs.run("default", until_idle=True)
+    assert await handle.result() == "amy"
+    audit = [(each.by, each.action, each.detail) for each in (await jobs.audit.page()).rows]
+    assert audit == [("amy", "signal", "approval"), ("bob", "signal", "aproval")]
+    late = await run(*good)
+    assert (late.code, "has succeeded already" in late.err) == (1, True)
+
+
+async def test_the_largest_groups_and_their_cap(jobs):
+    task = jobs.task("t")(lambda: None)
+    await jobs.enqueue_many(task.options(group=name).call() for name in ("small", "large", "large", "x\x1b[2J"))
+    assert "large 2 0 There is no group cap" in await said("groups", "default", "--limit", "1")
+    assert "\x1b" not in await said("groups", "default")
+
+    assert "at most 2 jobs of each group" in await said("cap", "default", "2", "--per-group")
+    assert "group cap 2" in await said("queues")
+    assert json.loads((await run("groups", "default", "--json")).out)["group_cap"] == 2
+    for words in (("groups", "other"), ("cap", "other", "1", "--per-group"), ("cap", "default", "0", "--per-group")):
+        assert (await run(*words)).code == 2
+    await run("cap", "default", "none", "--per-group")
+    assert [(each.cap, each.group_cap) for each in await jobs.queues.all()] == [(None, None)]

@@ -1,0 +1,70 @@
+"""Suspended jobs and groups in the Deck."""
+
+import pytest
+
+from acemq import JobContext, Jobs, MemoryJobStore
+from acemq.deck import Deck
+from tests.deck.shop import Visitor, by_header
+
+MARKUP = "<i>a&b</i>"
+
+
+@pytest.fixture
+async def jobs():
+    async with Jobs(MemoryJobStore()) as jobs:
+        yield jobs
+
+
+def visitor(jobs, role="operate"):
+    """Its Deck does not have the tasks."""
+    return Visitor(Deck(jobs=Jobs(jobs.store), authorize=by_header), role)
+
+
+async def test_a_suspended_job_shows_its_wait_and_takes_a_signal(jobs):
+    @jobs.task("order", keep_result=60)
+    async def order(job: JobContext) -> int:
+        return await job.wait_for(MARKUP, int)
+
+    handle, amy = await order.options(group=MARKUP).enqueue(), visitor(jobs)
+    await jobs.run("default", until_idle=True)
+    page = await amy.open(f"jobs/{handle.id}")
+    for text in ("suspended", f"signal '{MARKUP}' of type int", "no timeout", f"waits for signal '{MARKUP}'", "Group"):
+        assert text in page.text
+    assert f"{(await handle.get()).due_at:%Y-%m-%d}" not in page.html
+    assert "Run now" not in page.text
+    assert "Signal " not in (await visitor(jobs, "view").open(f"jobs/{handle.id}")).text
+    assert "Nothing needs an operator" in (await amy.open()).text
+
+    form = await amy.press(page, "Signal ")
+    for value, cause in (("</textarea><i>", "not JSON"), ('"7"', "not of type int")):
+        refused = await amy.press(form, "Send the signal", value=value)
+        assert (refused.status, cause in refused.text, "<i>" in refused.html) == (400, True, False)
+    done = await amy.press(form, "Send the signal", value="7")
+    assert "is sent" in done.html
+    assert not any("<i>" in each.html for each in (page, form, done))
+    await jobs.run("default", until_idle=True)
+    assert await handle.result() == 7
+    late = await amy.press(form, "Send the signal", value="8")
+    assert (late.status, "has succeeded already" in late.text) == (409, True)
+
+
+async def test_a_queue_shows_its_largest_groups_and_takes_their_cap(jobs):
+    task, amy = jobs.task("t")(lambda: None), visitor(jobs)
+    await jobs.enqueue_many(task.options(group=name).call() for name in ("small", MARKUP, MARKUP))
+    page = await amy.open("queues/jobs/default")
+    assert page.text.index(MARKUP) < page.text.index("small")
+    assert "<i>" not in page.html
+
+    form = await amy.press(page, "Cap each group")
+    assert (await amy.press(form, "Set the group cap", cap="0")).status == 400
+    assert "Group cap3" in (await amy.press(form, "Set the group cap", cap="3")).text
+    await amy.press(form, "Set the group cap", cap="")
+    assert [each.group_cap for each in await jobs.queues.all()] == [None]
+
+
+async def test_an_operator_enqueues_into_a_group(jobs):
+    jobs.task("t")(lambda: None)
+    amy = Visitor(Deck(jobs=jobs, authorize=by_header))
+    assert (await amy.post("acts/enqueue", task="t", group="x" * 129)).status == 400
+    await amy.post("acts/enqueue", task="t", group="acme")
+    assert [each.name for each in await jobs.queues.groups("default")] == ["acme"]
