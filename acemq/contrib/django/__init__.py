@@ -21,16 +21,18 @@ if TYPE_CHECKING:
     from acemq.contrib.django.backend import TaskBackend as TaskBackend
     from acemq.contrib.django.deck import deck_urls as deck_urls
     from acemq.contrib.django.declaring import schedule, task_options, with_options
-    from acemq.contrib.django.project import enqueue, get_jobs
+    from acemq.contrib.django.project import asignal_job, enqueue, get_jobs, signal_job
 
 __all__ = [
     "add_to_outbox",
+    "asignal_job",
     "closing_old_connections",
     "connection",
     "enqueue",
     "get_jobs",
     "publish_on_commit",
     "schedule",
+    "signal_job",
     "task_options",
     "with_options",
 ]
@@ -39,7 +41,7 @@ _LAZY = {
     "TaskBackend": "backend",  # needs Django 6 or the package django-tasks
     "deck_urls": "deck",  # needs the extra `deck`
     **dict.fromkeys(("schedule", "task_options", "with_options"), "declaring"),  # an outbox needs no jobs
-    **dict.fromkeys(("enqueue", "get_jobs"), "project"),
+    **dict.fromkeys(("asignal_job", "enqueue", "get_jobs", "signal_job"), "project"),
 }
 
 

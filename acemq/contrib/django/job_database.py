@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager
+from functools import cache, partial
 from typing import Any
 
 import sqlalchemy as sa
@@ -17,15 +18,16 @@ from acemq.contrib.django.history import History
 from acemq.core.clock import Clock
 from acemq.errors import ConfigurationError, SchemaMissingError
 from acemq.jobs.stores.rules import check_new_jobs
-from acemq.jobs.stores.sql import followups, inserting, reading, schema, settling
+from acemq.jobs.stores.sql import followups, inserting, reading, schema, settling, signals
 from acemq.jobs.stores.sql.errors import kind_of
+from acemq.jobs.stores.sql.layout import Layout
 from acemq.jobs.stores.sql.notifications import channel_of
 from acemq.jobs.stores.sql.results import read_results
 from acemq.jobs.stores.sql.rows import PENDING, to_microseconds, to_time
 from acemq.jobs.stores.sql.single_insert import SingleInsert
-from acemq.jobs.stores.sql.tables import shared_tables
+from acemq.jobs.stores.sql.tables import JobTables, shared_tables
 from acemq.jobs.stores.sql.transaction import JobTransaction
-from acemq.jobs.values import Inserted, JobState, NewJob, Succeed
+from acemq.jobs.values import Inserted, JobState, NewJob, Signal, Succeed
 
 _VENDORS = ("postgresql", "mysql", "sqlite")
 
@@ -49,23 +51,31 @@ class DjangoJobDatabase:
         """Replaces the clock of the database, in a test."""
         self._tables = shared_tables(self.vendor, prefix, schema)
         self._channel = channel_of(self._tables) if listen and self.vendor == "postgresql" else None
-        self._single = SingleInsert(self._tables, self._channel) if self.vendor == "postgresql" else None
+        self._layout = Layout(self._tables)
+        self._single = cache(partial(SingleInsert, channel=self._channel))
 
     def insert(self, jobs: Sequence[NewJob], max_payload: int) -> list[Inserted]:
         """Store jobs in the open transaction, or commit them."""
         check_new_jobs(jobs, max_payload)
-        if self._single and self.clock is None and len(jobs) == 1 and (statement := self._single.of(jobs[0])):
+        is_single = self.vendor == "postgresql" and self.clock is None and len(jobs) == 1
+        if is_single and (statement := self._single(self._found_tables()).of(jobs[0])):
             with self._errors(), transaction.mark_for_rollback_on_error(self.alias), self._database.cursor() as cursor:
                 cursor.execute(*statement)
             return [Inserted(jobs[0].id)]
-        # An unknown dependency is refused here. Without a savepoint, Django would then undo the caller's work silently.
-        with self._writing(savepoint=any(job.after for job in jobs)) as tx:
+        may_lack_groups = not self._layout.has_groups and any(job.group is not None for job in jobs)
+        # A dependency or a group may be refused here. Without a savepoint, Django would then undo the caller's work.
+        with self._writing(savepoint=any(job.after for job in jobs) or may_lack_groups) as tx:
             return inserting.insert_and_wake(tx, jobs)
 
     def finish(self, done: Succeed) -> bool:
         """Record a success in the open transaction. `False`: the run has lost its job."""
         with self._writing() as tx:
             return settling.finish(tx, done)
+
+    def signal(self, signal: Signal) -> bool:
+        """Store a signal in the open transaction, or commit it."""
+        with self._writing(savepoint=True) as tx:  # so that a refusal does not undo the caller's work
+            return signals.send(tx, signal)
 
     def history(self, job_id: str) -> History | None:
         with self._borrowed() as tx:
@@ -83,9 +93,13 @@ class DjangoJobDatabase:
             return set(tx.connection.scalars(sa.select(s.c.task).where(s.c.queue.in_(queues), has_job)))
 
     def create_tables(self) -> bool:
-        """Create or complete the tables. Returns whether one was missing."""
-        with transaction.atomic(self.alias), self._borrowed() as tx:
-            return schema.create(tx.connection, self._tables)
+        """Create, complete or upgrade the tables. Returns whether something was missing."""
+        changes: list[bool] = []
+        for step in (*(partial(schema.upgrade, column=each) for each in self._tables.added), schema.create):
+            with transaction.atomic(self.alias), self._connection() as connection:
+                changes.append(step(connection, self._tables))
+        self._layout = Layout(self._tables)
+        return any(changes)
 
     def empty_tables(self) -> None:
         with self._writing() as tx:
@@ -117,10 +131,7 @@ class DjangoJobDatabase:
 
     @contextmanager
     def _writing(self, *, savepoint: bool = False) -> Generator[JobTransaction]:
-        with transaction.atomic(self.alias, savepoint=savepoint), self._borrowed() as tx:
-            if self.vendor == "sqlite":
-                # A write that changes nothing. After a read, SQLite would refuse at once instead of waiting.
-                tx.change(sa.delete(self._tables.meta).where(sa.false()))
+        with transaction.atomic(self.alias, savepoint=savepoint), self._borrowed(writes=True) as tx:
             yield tx
             if tx.followups:
                 followups.conclude(tx)
@@ -128,12 +139,26 @@ class DjangoJobDatabase:
                 tx.all(sa.select(sa.func.pg_notify(self._channel, queue)))
 
     @contextmanager
-    def _borrowed(self) -> Generator[JobTransaction]:
+    def _borrowed(self, *, writes: bool = False) -> Generator[JobTransaction]:
         now = None if self.clock is None else to_microseconds(self.clock.now())
+        with self._connection() as connection:
+            if writes and self.vendor == "sqlite":
+                # A write that changes nothing. After a read, SQLite would refuse at once instead of waiting.
+                connection.execute(sa.delete(self._tables.meta).where(sa.false()))
+            yield JobTransaction(connection, self._layout.tables(connection, is_callers=True), now, is_callers=True)
+
+    def _found_tables(self) -> JobTables:
+        if self._layout.is_known:
+            return self._layout.known(is_callers=True)
+        with transaction.mark_for_rollback_on_error(self.alias), self._borrowed() as tx:
+            return tx.tables
+
+    @contextmanager
+    def _connection(self) -> Generator[sa.Connection]:
         connection = borrow(self.driver_connection(), vars(self._database).setdefault("acemq_info", {}))
         with self._errors(), self._database.wrap_database_errors:
             try:
-                yield JobTransaction(connection, self._tables, now, is_callers=True)
+                yield connection
             except DBAPIError as error:
                 raise error.orig or error from None
 

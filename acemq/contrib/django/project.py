@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Mapping, Sequence
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, cast, overload
 
+from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.db import DEFAULT_DB_ALIAS
 from django.utils.module_loading import autodiscover_modules, import_string
@@ -97,6 +98,11 @@ class Project:
             return task.enqueue_in_sync(cast("Any", self.store.database), *args, **kwargs)
         return self._blocking.enqueue(task, *args, **kwargs)
 
+    def signal(self, job_id: str, name: str, value: object) -> bool:
+        if self._uses_django:
+            return self.jobs.signal_in_sync(cast("Any", self.store.database), job_id, name, value)
+        return self._blocking.signal(job_id, name, value)
+
     def history(self, job_id: str) -> History | None:
         if self._uses_django:
             return self.store.database.history(job_id)
@@ -184,3 +190,16 @@ def enqueue(task: ConfiguredTask[P, object], /, *args: P.args, **kwargs: P.kwarg
         f"task {task.name!r} belongs to other Jobs; declare it with @get_jobs().task(…), "
         "or call its enqueue_in_sync(connection.connection, …)"
     )
+
+
+def signal_job(job_id: str, name: str, value: object = None, *, backend: str = DEFAULT_BACKEND) -> bool:
+    """Send a value to a wait of a job, as `Jobs.signal` does, on Django's connection.
+
+    Within `transaction.atomic()`, the signal counts once that commits. A refusal leaves the transaction usable.
+    """
+    return project_of(backend).signal(job_id, name, value)
+
+
+async def asignal_job(job_id: str, name: str, value: object = None, *, backend: str = DEFAULT_BACKEND) -> bool:
+    """`signal_job` for an async view."""
+    return await sync_to_async(signal_job)(job_id, name, value, backend=backend)

@@ -13,9 +13,15 @@ from django.db import connections
 from acemq._util.inspection import implements
 from acemq.core.clock import Clock
 from acemq.errors import ConfigurationError, SchemaMissingError
-from acemq.jobs.stores import AddressedJobStore, JobStore, RenewableJobStore, TransactionalJobWriter
+from acemq.jobs.stores import (
+    AddressedJobStore,
+    JobStore,
+    RenewableJobStore,
+    TransactionalJobWriter,
+    TransactionalSignals,
+)
 from acemq.jobs.stores.registry import job_store_at, needing_sql
-from acemq.jobs.values import Inserted, JobStoreCapabilities, NewJob, Succeed
+from acemq.jobs.values import Inserted, JobStoreCapabilities, NewJob, Signal, Succeed
 
 if TYPE_CHECKING:
     from acemq.contrib.django.job_database import DjangoJobDatabase
@@ -103,6 +109,11 @@ class DjangoJobStore:
 
     async def insert_in(self, within: Any, jobs: Sequence[NewJob]) -> list[Inserted]:
         return await self._writer.insert_in(within, jobs)
+
+    def signal_in_sync(self, within: Any, signal: Signal) -> bool:
+        if self.is_in_database and within is self.database:
+            return self.database.signal(signal)
+        return cast("TransactionalSignals", self._store).signal_in_sync(within, signal)
 
     async def finish_in(self, within: Any, done: Succeed) -> bool:
         return await self._writer.finish_in(within, done)

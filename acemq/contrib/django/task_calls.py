@@ -22,6 +22,7 @@ from acemq.jobs import JobContext
 from acemq.jobs import Task as JobTask
 from acemq.jobs.values import FencedId
 from acemq.jobs.worker.failures import decide
+from acemq.jobs.worker.waits import is_suspension
 
 _NO_RESULT = Ack.accept()
 """Stands for `None`, which needs no row: a job without a result ends in one statement."""
@@ -64,7 +65,8 @@ class _Call:
 
     def _finished(self, job: JobContext, result: TaskResult, value: object) -> None:
         """`value`: what the function has returned or raised. An error of a receiver is logged, and changes nothing."""
-        outcome = decide(FencedId(job.id, job.fence), value, self.job_task, job.attempt, job.cancelled)
+        run = FencedId(job.id, job.fence)
+        outcome = None if is_suspension(value) else decide(run, value, self.job_task, job.attempt, job.cancelled)
         task_finished.send_robust(self._sender, task_result=ended(result, outcome, value))
 
 

@@ -9,7 +9,7 @@ from django.utils import timezone
 
 from acemq import Ack, RetryPolicy
 from acemq.contrib.django import get_jobs, schedule, task_options
-from acemq.jobs import JobContext
+from acemq.jobs import JobContext, current_job
 from depot.api import task
 from depot.models import Parcel
 
@@ -77,6 +77,17 @@ def pack_apart(label, seconds=0):
     time.sleep(seconds)
     Parcel.objects.create(label=label)
     return os.getpid()
+
+
+@task
+def release(label):
+    return f"{label} released by {current_job().wait_for_sync('customs', str)}"
+
+
+@task
+async def release_async(label):
+    await current_job().sleep("cooling", timedelta(days=30))
+    return f"{label} released by {await current_job().wait_for('customs', str)}"
 
 
 @task(backend="at_once")

@@ -13,9 +13,18 @@ from django.test import SimpleTestCase, TestCase, TransactionTestCase, override_
 from django.utils import timezone
 
 from acemq import ConfigurationError, Jobs, MemoryJobStore
-from acemq.contrib.django import TaskBackend, enqueue, get_jobs, schedule, task_options, with_options
+from acemq.contrib.django import (
+    TaskBackend,
+    asignal_job,
+    enqueue,
+    get_jobs,
+    schedule,
+    signal_job,
+    task_options,
+    with_options,
+)
 from acemq.contrib.django.testing import TaskHarness
-from acemq.errors import FatalError, JobFailedError, JobRefusedError
+from acemq.errors import FatalError, JobFailedError, JobRefusedError, NotWaitingError
 from acemq.jobs import BlockingJobs, Dedupe, Until
 from acemq.testing import MessageHarness
 from depot import tasks
@@ -39,6 +48,45 @@ class WithHarness(TestCase):
         self.harness.run_until_idle()
         result.refresh()
         return result
+
+
+class Waiting(WithHarness):
+    def test_a_signal_counts_with_its_transaction_and_a_refusal_does_not_end_that(self):
+        statuses = []
+
+        def note(task_result, **_):
+            statuses.append(task_result.status)
+
+        signals.task_finished.connect(note)
+        self.addCleanup(signals.task_finished.disconnect, note)
+        result = self.ended(tasks.release.enqueue("p-1"))
+        with transaction.atomic():
+            assert signal_job(result.id, "customs", "bob")
+            transaction.set_rollback(True)
+        assert (self.ended(result).status, result.attempts, result.errors) == ("READY", 0, [])
+        with transaction.atomic():
+            Parcel.objects.create(label="kept")
+            with pytest.raises(JobRefusedError, match="not of type str"):
+                signal_job(result.id, "customs", 7)
+            assert [signal_job(result.id, "customs", "amy") for _ in range(2)] == [True, False]
+        assert (self.ended(result).return_value, result.attempts) == ("p-1 released by amy", 1)
+        assert (labels(), statuses) == (["kept"], ["READY", "SUCCESSFUL"])
+        with pytest.raises(NotWaitingError, match="has succeeded"):
+            signal_job(result.id, "customs", "eve")
+
+    async def test_an_async_view_signals_a_task_that_still_sleeps(self):
+        result = await tasks.release_async.aenqueue("p-2")
+        await sync_to_async(self.harness.advance)(timedelta(days=29))
+        assert await asignal_job(result.id, "customs", "amy")
+        await sync_to_async(self.harness.advance)(timedelta(days=2))
+        await result.arefresh()
+        assert result.return_value == "p-2 released by amy"
+
+    def test_a_small_group_does_not_wait_for_a_large_one(self):
+        for group in ["large"] * 6 + ["small"]:
+            with_options(pack, group=group).enqueue(group)
+        self.harness.run()
+        assert "small" in Parcel.objects.order_by("id").values_list("label", flat=True)[:2]
 
 
 class Enqueueing(WithHarness):
