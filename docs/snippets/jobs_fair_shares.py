@@ -1,32 +1,26 @@
 import asyncio
-import random
 
-from acemq import MemoryJobStore
-from acemq.jobs import Call, Jobs
+from acemq import JobContext, Jobs, MemoryJobStore
 
-SLOTS = 3
 jobs = Jobs(MemoryJobStore())
-done = []
+started = []
 
 
 @jobs.task("export.v1")
-async def export(tenant: str) -> None:
-    await asyncio.sleep(0.001)
-    done.append(tenant)
-
-
-def fair(tenant: str) -> Call:
-    slot = random.randrange(SLOTS)
-    return export.options(lock=f"export/{tenant}/{slot}").call(tenant)
+async def export(job: JobContext, page: int) -> None:
+    started.append(job.group)
 
 
 async def main() -> None:
-    await jobs.enqueue_many(fair("big") for _ in range(10_000))
-    small = await jobs.enqueue_many(fair("small") for _ in range(10))
-    async with jobs, jobs.work("default", concurrency=4):
-        for handle in small:
-            await handle.wait()
-    print("small has ended within the first 100:", "small" not in done[100:])
+    async with jobs:
+        for tenant, pages in (("big", 1_000), ("small", 10)):
+            of_tenant = export.options(group=tenant)
+            await jobs.enqueue_many(of_tenant.call(n) for n in range(pages))
+        for group in await jobs.queues.groups("default"):
+            print(group.name, "has", group.pending, "pending jobs")
+
+        await jobs.run("default", concurrency=4, until_idle=True)
+    print("jobs of small among the first 30:", started[:30].count("small"))
 
 
 asyncio.run(main())

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from acemq import Jobs, MovableClock
+from acemq import JobContext, Jobs, MovableClock
 from acemq.jobs.values import JobFetchRequest, Start
 from tests.jobs.databases import async_engine, execute, job_store
 from tests.waiting import until_async
@@ -117,14 +117,18 @@ async def test_a_worker_on_a_queue_without_jobs_ticks_the_schedules_of_the_other
 
 
 @pytest.mark.full
-async def test_tenants_take_turns_on_a_server_too(url):
+async def test_suspended_jobs_are_no_backlog(url):
+    endpoint = runpy.run_path(str(RECIPES / "backlog.py"))["backlog"]
+
+    async def backlog():
+        return (await endpoint(jobs))["backlog"] if url.startswith("redis") else keda_query(url)
+
+    async def approve(job: JobContext) -> None:
+        await job.wait_for("approval", bool)
+
     async with Jobs(job_store(url, create_schema=True)) as jobs:
-        done = []
-        task = jobs.task("t")(lambda tenant: done.append(tenant))
-        for tenant, number in (("big", 300), ("small", 6)):
-            calls = (task.options(lock=f"{tenant}/{each % 3}").call(tenant) for each in range(number))
-            handles = await jobs.enqueue_many(calls)
-        async with jobs.work("default", concurrency=2):
-            for handle in handles:
-                await handle.wait(HOUR)
-    assert "small" not in done[20:]
+        handles = await jobs.enqueue_many([jobs.task("t")(approve).call()] * 100)
+        await jobs.run("default", until_idle=True)
+        assert await backlog() == 0
+        await jobs.signal(handles[0].id, "approval", True)
+        assert 0 < await backlog() < 100
