@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import Any, Self
 from weakref import WeakSet
 
@@ -18,9 +19,9 @@ from acemq.jobs.records import readable
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT
-from acemq.jobs.values import JobFilter, JobRecord, Place
+from acemq.jobs.values import JobFilter, JobRecord, JobView, Place
 from acemq.testing.stepped_worker import HarnessStore, SteppedWorker
-from acemq.testing.timeline import Timeline
+from acemq.testing.timeline import Timeline, awaited_signal
 
 MAX_JOBS_IN_ERROR = 10
 
@@ -82,11 +83,11 @@ class JobsHarness:
         await (await self._timeline()).advance(by)
 
     async def run_until_idle(self, bound: Duration = timedelta(seconds=10)) -> None:
-        """Run jobs, and move the clock by `bound` at most, until each job has succeeded or is dead.
+        """Run jobs, and move the clock by `bound` at most, until each job has ended or waits for a signal.
 
-        Raises `AssertionError` with the unfinished jobs.
+        A wait whose timeout is within `bound` times out. Raises `AssertionError` with the unfinished jobs.
         """
-        await (await self._timeline()).finish(lambda: unfinished_jobs(self._runtime), bound)
+        await (await self._timeline()).finish(partial(jobs_to_finish, self._runtime), bound)
 
     async def run(self, handle: JobHandle, bound: Duration = timedelta(days=7)) -> JobRecord:
         """Run jobs, and move the clock by `bound` at most, until this job has succeeded or is dead. Return it.
@@ -138,6 +139,23 @@ def jobs_of_task(store: JobStore, runtime: JobRuntime, task: str) -> list[JobRec
 
 async def unfinished_jobs(runtime: JobRuntime, queue: str | None = None) -> Sequence[JobRecord]:
     return (await JobReader(runtime).page(Place.ACTIVE, JobFilter(queue=queue), most=MAX_JOBS_IN_ERROR)).rows
+
+
+async def jobs_to_finish(runtime: JobRuntime, end: datetime) -> Sequence[JobRecord]:
+    """Return some unfinished jobs. Those that need a signal before `end` do not count, nor do those behind them."""
+    reader, after, blocked, needs_signal = JobReader(runtime), None, list[JobRecord](), False
+    while True:
+        page, left = (
+            await reader.page(Place.ACTIVE, after=after, most=PAGE_LIMIT if after else MAX_JOBS_IN_ERROR),
+            list[JobRecord](),
+        )
+        for job in page.rows:
+            if await awaited_signal(reader, job, end):
+                needs_signal = True
+            else:
+                (blocked if job.view in (JobView.LOCKED, JobView.WAITING) else left).append(job)
+        if left or (after := page.next) is None:
+            return [*left, *blocked][:MAX_JOBS_IN_ERROR] if left or not needs_signal else []
 
 
 async def dead_jobs(runtime: JobRuntime) -> list[JobRecord]:

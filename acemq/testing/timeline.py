@@ -8,8 +8,9 @@ from datetime import UTC, datetime, timedelta
 from acemq._util.checks import check_kind
 from acemq.core.clock import Duration, MovableClock, check_duration
 from acemq.jobs import JobHandle
+from acemq.jobs.admin.readers import JobReader
 from acemq.jobs.limits import check_span
-from acemq.jobs.values import JobRecord
+from acemq.jobs.values import JobRecord, JobView
 from acemq.testing import stepped_worker
 from acemq.testing.message_work import MessageWork
 from acemq.testing.stepped_worker import SteppedWorker
@@ -75,12 +76,12 @@ class Timeline:
             await self._clock.advance_to_next()
             await self.settle()
 
-    async def finish(self, unfinished: Callable[[], Awaitable[Sequence[JobRecord]]], bound: Duration) -> None:
-        """Advance until no job is `unfinished`. Raises `AssertionError` with those that are left after `bound`."""
+    async def finish(self, unfinished: Callable[[datetime], Awaitable[Sequence[JobRecord]]], bound: Duration) -> None:
+        """Advance until no job is `unfinished`, which gets the end of `bound`. Raises `AssertionError` at that end."""
         bound = check_span("bound", bound, zero=True)
         end = self._clock.now() + bound
         await self.settle()
-        while left := await unfinished():
+        while left := await unfinished(end):
             if not await self._step(end):
                 raise AssertionError(f"unfinished after bound={bound}: {'; '.join(map(describe, left))}")
 
@@ -92,8 +93,16 @@ class Timeline:
                 raise AssertionError(f"{handle!r} is not in the store of this harness; enqueue it within the block")
             return job
 
-        async def unfinished() -> Sequence[JobRecord]:
-            return [] if (job := await read()).finished_at else [job]
+        async def unfinished(end: datetime) -> Sequence[JobRecord]:
+            job, reader = await read(), JobReader(handle._runtime)  # pyright: ignore[reportPrivateUsage]
+            # Another job may send the signal. If none can, the clock stays, so that the test can send it in time.
+            is_quiet = (ahead := self.ahead()) is None or ahead > min(end - self._clock.now(), stepped_worker.NEVER / 2)
+            if is_quiet and (name := await awaited_signal(reader, job, end)):
+                raise AssertionError(
+                    f"job {job.id} of {job.task!r} waits for signal {name!r} beyond bound={bound}; "
+                    "send it with jobs.signal(), or advance to its timeout"
+                )
+            return [] if job.finished_at else [job]
 
         check_kind("handle", handle, JobHandle)
         await self.finish(unfinished, bound)
@@ -109,6 +118,13 @@ class Timeline:
 
     def _progress(self) -> int:
         return sum(each.progress for each in self._workers) + sum(each.progress for each in self._messages)
+
+
+async def awaited_signal(reader: JobReader, job: JobRecord, end: datetime) -> str | None:
+    """Return the name of a signal without which the job stays suspended until after `end`."""
+    waits = await reader.waits(job.id) if job.view is JobView.SUSPENDED else []
+    is_timed = any(wait.until is not None and wait.until <= end for wait in waits)
+    return None if is_timed else next((wait.name for wait in waits if wait.type is not None), None)
 
 
 def describe(job: JobRecord) -> str:

@@ -21,7 +21,7 @@ from acemq.errors import ClosedError, ConfigurationError
 from acemq.jobs import ConfiguredTask, JobFilter, JobRecord, Place
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.jobs.worker.threads import HandlerThreads
-from acemq.testing.jobs_harness import unfinished_jobs, worker_on
+from acemq.testing.jobs_harness import jobs_to_finish, worker_on
 from acemq.testing.stepped_worker import NEVER
 from acemq.testing.timeline import Timeline
 
@@ -69,12 +69,12 @@ class TaskHarness:
         self._with_worker(lambda timeline: timeline.advance(by))
 
     def run_until_idle(self, bound: Duration = timedelta(hours=1)) -> None:
-        """Run jobs, and move the clock by `bound` at most, until each job has succeeded or is dead.
+        """Run jobs, and move the clock by `bound` at most, until each job has ended or waits for a signal.
 
-        Raises `AssertionError` with the unfinished jobs.
+        A wait whose timeout is within `bound` times out. Raises `AssertionError` with the unfinished jobs.
         """
         runtime = self._project.jobs._runtime  # pyright: ignore[reportPrivateUsage]
-        self._with_worker(lambda timeline: timeline.finish(partial(unfinished_jobs, runtime), bound))
+        self._with_worker(lambda timeline: timeline.finish(partial(jobs_to_finish, runtime), bound))
 
     @overload
     def enqueued(self, task: ConfiguredTask[..., Any]) -> list[JobRecord]: ...
