@@ -58,6 +58,11 @@ class RedisJobControls(RedisJobReading):
         texts = {"what": f"the cap of queue {queue!r}", "detail": "no cap" if most is None else str(most)}
         return int(await self._runner.step("cap", queue=queue, most=most, revision=revision, actor=actor, **texts))
 
+    async def cap_groups(self, queue: str, most: int | None, actor: Actor) -> bool:
+        check_cap(most)
+        detail = "no cap" if most is None else str(most)
+        return bool(await self._runner.step("cap_groups", queue=queue, most=most, actor=actor, detail=detail))
+
     async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
         detail = str(rate or "no limit")
         return bool(await self._runner.step("limit", queue=queue, rate=rate, actor=actor, detail=detail))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import heapq
 from collections.abc import AsyncIterator, Sequence
 from datetime import datetime, timedelta
 from typing import Any
@@ -23,6 +24,7 @@ from acemq.jobs.values import (
     Cursor,
     EncodedResult,
     Fault,
+    GroupView,
     JobFilter,
     JobRecord,
     JobState,
@@ -86,6 +88,12 @@ class RedisJobReading:
 
     async def queues(self) -> list[QueueView]:
         return [from_lua(QueueView, queue) async for _, queue in self._all("queues")]
+
+    async def groups(self, queue: str, most: int) -> list[GroupView]:
+        check_page(most)
+        found = [(-size, name, running) async for name, (size, running) in self._all("groups", queue=queue)]
+        largest = heapq.nsmallest(most, found)
+        return [GroupView(name=name, pending=max(0, -size - runs), running=runs) for size, name, runs in largest]
 
     async def breakers(self) -> list[BreakerState]:
         return [from_lua(BreakerState, each) for each in await self._runner.step("breakers")]

@@ -16,7 +16,7 @@ from acemq.jobs.values import FencedId, FetchedJob, JobOutcome, JobRecord, NewJo
 LARGE_CALL_SIZE = 10_000
 """From this length, a job carries the length of its call, so that a fetch can limit the size of its reply."""
 
-_FIELDS_IF_SET = ("node", "priority", "tags", "max_attempts", "retry_after_crash", "lock", "after_end")
+_FIELDS_IF_SET = ("node", "priority", "tags", "max_attempts", "retry_after_crash", "lock", "after_end", "group")
 
 
 class StoredCall(msgspec.Struct, array_like=True, omit_defaults=True, gc=False):

@@ -33,13 +33,21 @@ from acemq.stores.redis.key_store import RedisKeyOptions, RedisKeyStore
 
 log = logging.getLogger("acemq")
 
-_FILES = (
-    *("prelude", "storage", "layout", "jobs", "order", "audit", "breakers", "rates", "enqueueing", "choosing"),
-    *("fetching", "running", "settling", "recovery", "reading", "signals", "controls", "schedules"),
-    *("retention", "main"),
+_SHARED_FILES = (
+    *("prelude", "storage", "layout", "jobs", "order", "audit", "breakers", "rates", "enqueueing", "groups"),
+    *("running", "settling"),
 )
 """A file can use what those before it define."""
-SCRIPT = LuaScript.read("acemq.jobs.stores.redis", *(f"lua/{name}.lua" for name in _FILES))
+_PARTS = (("rounds", "choosing", "fetching"), ("reading", "signals", "controls", "recovery", "schedules", "retention"))
+"""Each has a scope of its own, as Lua allows 200 local names. A call skips the parts after the one with its step."""
+
+
+def _join(*names: str) -> str:
+    return LuaScript.read("acemq.jobs.stores.redis", *(f"lua/{name}.lua" for name in names)).source.decode()
+
+
+_parts = (f"if not steps[ARGV[3]] then\n{_join(*names)}end\n" for names in _PARTS)
+SCRIPT = LuaScript("".join((_join(*_SHARED_FILES), *_parts, _join("main"))))
 
 
 def _missing(prefix: str) -> SchemaMissingError:

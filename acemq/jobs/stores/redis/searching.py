@@ -53,10 +53,10 @@ class JobSearch:
             if name in fields:
                 return [f"{self._place}:{name}:{fields.pop(name)}"], fields
         queue, task = fields.pop("queue", None), fields.pop("task", None)
-        groups = (group.split(" ") for group in await self._runner.step("groups"))
+        routes = (route.split(" ") for route in await self._runner.step("routes"))
         return [
             f"{self._place}:group:{of_queue} {of_task}"
-            for of_queue, of_task in groups
+            for of_queue, of_task in routes
             if queue in (None, of_queue) and task in (None, of_task)
         ], fields
 

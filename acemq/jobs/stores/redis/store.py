@@ -95,6 +95,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
             expiry=True,
             debounce=True,
             signals=True,
+            groups=True,
             max_active=max_active,
         )
 

@@ -10,10 +10,8 @@ end
 
 -- Return the id of its first job. It reads further ahead with each command, as the fetch may need many or few.
 function Source:pop(wanted)
-  local id, limits = sub(self.head, 33), self.limits
-  for position = 1, #limits do
-    limits[position].room = limits[position].room - 1
-  end
+  local id = id_in_subqueue(self.head)
+  use_room(self.limits)
   self.taken, self.position = self.taken + 1, self.position + 1
   if not self.ahead[self.position] then
     self.ahead, self.position = self.jobs:slice(self.taken, self.taken + min(wanted, 16 * self.taken) - 1), 1
@@ -54,7 +52,11 @@ end)
 local function sources_of(queue, request, tasks)
   local sources = {}
   local cap = queue.cap and { room = queue.cap - queue.fetched - queue.running }
-  for _, source in ipairs(subqueues_of(queue.name)) do
+  local subqueues = subqueues_of(queue.name)
+  if queue.has_groups then
+    Groups.update(queue, subqueues)
+  end
+  for _, source in ipairs(subqueues) do
     if tasks[source.task] and (source.node == '' or source.node == request.node) then
       source.head = source.jobs:first()
       if source.head then
@@ -73,18 +75,7 @@ local function sources_of(queue, request, tasks)
   return sources
 end
 
-local function first_ready(sources)
-  local first
-  for position = 1, #sources do
-    local source = sources[position]
-    if source:is_ready() and (not first or source.head < first.head) then
-      first = source
-    end
-  end
-  return first
-end
-
--- `turns` has the sources of each queue, all of one priority.
+-- `turns` has the sources or the round of each queue, all of one priority.
 local function take_in_turn(turns, ids, most)
   local turn, count = 1, #ids
   while count < most and turns[1] do
@@ -99,26 +90,19 @@ local function take_in_turn(turns, ids, most)
   end
 end
 
--- Forget the chosen jobs whose record a person has deleted. They would block their sub-queue.
 function Source:forget_deleted()
-  for _, entry in ipairs(self.taken > 0 and self.jobs:slice(0, self.taken - 1) or NONE) do
-    local job = { id = sub(entry, 33), due_at = time_of(entry), created_at = time_of(after_time(entry)) }
-    if not Jobs:get(job.id) then
-      job.queue, job.task, job.node, job.priority = self.queue, self.task, self.node, self.priority
-      job.state = 'pending'
-      Job.take(job)
-      Job.delete(job, 'active')
-      count_active(-1)
-      woken[job.queue] = true
+  for _, entry in ipairs(self.chosen or self.taken > 0 and self.jobs:slice(0, self.taken - 1) or NONE) do
+    if not Jobs:get(id_in_subqueue(entry)) then
+      Job.forget(self, entry)
     end
   end
 end
 
 -- Return the chosen jobs, and when the next of the others is due.
 local function choose_jobs(request)
-  local tasks, all, turns_by_priority = set_of(request.tasks), {}, {}
+  local tasks, all, rounds, turns_by_priority = set_of(request.tasks), {}, {}, {}
   for _, queue in ipairs(Queues:get_all(request.queues)) do
-    local turn_of = lazy(function(priority)
+    local of_priority = lazy(function(priority)
       local turns = turns_by_priority[priority] or {}
       turns_by_priority[priority] = turns
       append(turns, {})
@@ -126,7 +110,13 @@ local function choose_jobs(request)
     end)
     for _, source in ipairs(queue.paused_since and NONE or sources_of(queue, request, tasks)) do
       append(all, source)
-      append(turn_of[source.priority], source)
+      append(of_priority[source.priority], source)
+    end
+    if queue.has_groups then
+      for priority, sources in pairs(of_priority) do
+        append(rounds, Round.of(queue, sources))
+        turns_by_priority[priority][#turns_by_priority[priority]] = { rounds[#rounds] }
+      end
     end
   end
   local ids, priorities, next_due = {}, keys_of(turns_by_priority), nil
@@ -134,6 +124,7 @@ local function choose_jobs(request)
   for position = #priorities, 1, -1 do
     take_in_turn(turns_by_priority[priorities[position]], ids, request.most)
   end
+  map(rounds, Round.close)
   local jobs = Jobs:get_all(ids)
   for _, source in ipairs(all) do
     if #jobs < #ids then

@@ -41,6 +41,12 @@ queue_step('cap', function(queue, request)
   return queue.revision
 end)
 
+queue_step('cap_groups', function(queue, request)
+  local is_changed = queue.group_cap ~= request.most
+  queue.group_cap, queue.has_groups = request.most, true -- an older version stores jobs without setting it
+  return is_changed
+end)
+
 queue_step('limit', function(queue, request)
   local old, new, key = queue.rate or NONE, request.rate or NONE, 'queue:' .. queue.name
   if old.starts == new.starts and old.per == new.per then

@@ -20,15 +20,23 @@ local function store_job(new, parent_ids)
     Job.take_key(job)
   end
   Calls:put(job.id, new.call)
-  index.groups:add(groups[job.queue][job.task].name)
+  index.groups:add(routes[job.queue][job.task].name)
   Job.activate(job)
   needs_memory = true
 end
 
--- Give a job the call and the due time of a new one. Returns its id, unless it keeps its key beyond its start.
+-- Give a job the call, the group and the due time of a new one.
+-- Returns its id, unless it keeps its key beyond its start.
 local function replace_job(id, new)
   local job = Jobs:get(id)
   if job and job.dedupe_until == 'started' then
+    if job.group ~= new.job.group then
+      Job.take(job)
+      index_member(job, Index.remove)
+      job.group = new.job.group
+      index_member(job, Index.add)
+      Job.put(job, job.state)
+    end
     Job.pend(job, due_time(new))
     job.eligible_since, job.scheduled_for = job.due_at, job.due_at
     job.revision, job.large_size = job.revision + 1, new.job.large_size

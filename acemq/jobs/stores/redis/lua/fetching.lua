@@ -73,12 +73,14 @@ function steps.fetch(request)
   for position, job in ipairs(chosen) do
     if bytes > MAX_LARGE_BYTES_PER_FETCH then
       next_due = now
+      Round.rewind(chosen, position)
       break
     end
     fetch_job(job, request, permitted[job.task])
     ids[position], bytes = job.id, bytes + (job.large_size or 0)
   end
-  return { jobs = show_fetched(ids), next_due = next_due, now = now, contended = Order.resume() }
+  local contended = Order.resume() or Groups.is_behind
+  return { jobs = show_fetched(ids), next_due = next_due, now = now, contended = contended }
 end
 
 -- It reads all leases: only a lost response needs it, and an index would cost every fetch.

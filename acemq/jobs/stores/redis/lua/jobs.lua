@@ -10,8 +10,8 @@ local function ensure_queue(name)
   return Queues:get(name)
 end
 
--- groups[queue][task]: what the jobs of one queue and task change, looked up once for a whole batch.
-local groups = lazy(function(queue)
+-- routes[queue][task]: what the jobs of one queue and task change, looked up once for a whole batch.
+local routes = lazy(function(queue)
   return lazy(function(task)
     local name = queue .. ' ' .. task
     return {
@@ -40,13 +40,36 @@ local function subqueues_of(queue)
   end)
 end
 
+local function id_in_subqueue(entry)
+  return sub(entry, 33)
+end
+
 local function id_in_lease(entry)
   return string.match(entry, '%S+', 17)
 end
 
-local function index_pending(job, group, change)
-  local subqueue = group.subqueues[job.node][job.priority]
-  change(subqueue.jobs, stamp[job.due_at] .. stamp[job.created_at] .. job.id)
+-- The place of a group in the round. In the order of names, new groups with growing names would keep it from ending.
+local UNGROUPED = '0000000000000000'
+local turn_of = lazy(function(group)
+  return sub(redis.sha1hex(group), 1, #UNGROUPED)
+end)
+
+local function turn_entry(subqueue, job, due_entry)
+  return subqueue.name .. ' ' .. (job.group and turn_of[job.group] or UNGROUPED) .. due_entry
+end
+
+local function index_member(job, change)
+  if job.group then
+    change(index['members:' .. job.queue], job.group .. '\0' .. job.id)
+  end
+end
+
+local function index_pending(job, route, change)
+  local subqueue, entry = route.subqueues[job.node][job.priority], stamp[job.due_at] .. stamp[job.created_at] .. job.id
+  change(subqueue.jobs, entry)
+  if route.queue.has_groups and job.due_at <= now then
+    change(index['turns:' .. job.queue], turn_entry(subqueue, job, entry))
+  end
   if change == Index.add then
     index['subqueues:' .. job.queue]:add(subqueue.name)
     woken[job.queue] = true
@@ -58,15 +81,21 @@ local function index_pending(job, group, change)
 end
 
 local function index_state(job, change, count)
-  local group, state, blocked = groups[job.queue][job.task], job.state, job.blocked
-  local queue = group.queue
+  local route, state, blocked = routes[job.queue][job.task], job.state, job.blocked
+  local queue = route.queue
   queue[state] = queue[state] + count
+  if job.group then
+    queue.has_groups = true
+    if state ~= 'pending' then
+      change(index['runs:' .. job.queue], turn_of[job.group] .. job.id)
+    end
+  end
   if blocked then
     queue[blocked] = queue[blocked] + count
   elseif state == 'pending' then
-    index_pending(job, group, change)
+    index_pending(job, route, change)
   else
-    group.task.in_flight = group.task.in_flight + count
+    route.task.in_flight = route.task.in_flight + count
     change(index.leases, stamp[job.lease_until] .. job.id .. ' ' .. job.fetch_id)
     if job.cancel_requested_by then
       change(index['cancels:' .. job.worker], job.id)
@@ -88,7 +117,10 @@ end
 -- Add a job to the lists of a place, or remove it from them.
 function Job.list(job, place, change)
   local entry = stamp[job.finished_at or job.created_at] .. job.id
-  change(groups[job.queue][job.task].lists[place], entry)
+  change(routes[job.queue][job.task].lists[place], entry)
+  if job.group and place == 'active' then
+    index_member(job, change)
+  end
   if job.tags then
     for _, tag in ipairs(job.tags) do
       change(index[place .. ':tag:' .. tag], entry)
@@ -115,6 +147,10 @@ local function check_room(max_active)
   if Store:edit('counts').active > max_active then
     refuse('full', { limit = max_active })
   end
+end
+
+local function is_active(job)
+  return job and job.state ~= 'succeeded' and job.state ~= 'dead'
 end
 
 -- Return the job of a run, if the run still has it and the job is in this state.
@@ -217,7 +253,8 @@ function Job.finish(job, state, place)
   if job.claim and not needs_inspection(job) then
     release_claim(job)
   end
-  if groups[job.queue][job.task].queue.cap then
+  local queue = routes[job.queue][job.task].queue
+  if queue.cap or queue.group_cap and job.group then
     woken[job.queue] = true
   end
   Order.ended(job)
@@ -271,4 +308,15 @@ function Job.delete(job, place)
     index['steps:' .. id]:delete()
   end
   Order.deleted(job)
+end
+
+-- Forget a pending job whose record a person has deleted. It would block its sub-queue.
+function Job.forget(subqueue, entry)
+  local job = { id = id_in_subqueue(entry), due_at = time_of(entry), created_at = time_of(after_time(entry)) }
+  job.queue, job.task, job.node, job.priority = subqueue.queue, subqueue.task, subqueue.node, subqueue.priority
+  job.state = 'pending'
+  Job.take(job)
+  Job.delete(job, 'active')
+  count_active(-1)
+  woken[job.queue] = true
 end

@@ -25,6 +25,7 @@ local Tasks = Records.of('task', { defaults = { in_flight = 0 } })
 local Breakers = Records.of('breaker', { defaults = { generation = 0, probes = 1, failures = 0, ended = 0, good = 0 } })
 local Rates = Records.of('rate', { defaults = { serial = 0 } })
 local Locks = Records.of('lock', { is_text = true }) -- the job that has it
+local Rounds = Records.of('round') -- of a queue with groups: where fetches and repairs continue
 local Schedules = Records.of('schedule')
 local Workers = Records.of('worker')
 
@@ -38,6 +39,9 @@ local Audit = Records.of('audit')
 -- index                                    entries
 -- due:{queue} {task} {node} {priority}     {due}{created}{id}          a sub-queue
 -- subqueues:{queue}                        {task} {node} {priority}
+-- turns:{queue}                            {sub-queue} {turn}{entry}   its due jobs, while the queue has groups
+-- runs:{queue}                             {turn}{id}                  fetched and running jobs with a group
+-- members:{queue}                          {group}\0{id}               unfinished jobs with a group
 -- leases                                   {expiry}{id} {fetch id}     fetched and running jobs
 -- cancels:{worker}                         {id}
 -- bound:{schedule}                         {due}{id}                   pending jobs that are bound to a node

@@ -38,7 +38,10 @@ end
 Order.apply()
 local queues = keys_of(woken)
 local reply = pack({ result = result, woken = queues, deaths = deaths, created_at = layout.created_at })
-commit(needs_memory)
+local writes = plan_writes()
+if writes then
+  commit(writes, needs_memory)
+end
 if queues[1] then
   redis.pcall('PUBLISH', CHANNEL, table.concat(queues, ' ')) -- without the right to the channel, workers poll
 end

@@ -52,6 +52,12 @@ local function have_room(limits)
   return true
 end
 
+local function use_room(limits)
+  for position = 1, #limits do
+    limits[position].room = limits[position].room - 1
+  end
+end
+
 -- Return a due time, or the end of the last hold by a rate limit if that is later.
 local function runnable_from(queue, task, due_at)
   local of_queue, of_task = Rates:get('queue:' .. queue) or NONE, Rates:get('task:' .. task) or NONE

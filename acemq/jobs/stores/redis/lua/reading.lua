@@ -111,7 +111,7 @@ end
 
 -- Lists
 
-function steps.groups()
+function steps.routes()
   return index.groups:all()
 end
 

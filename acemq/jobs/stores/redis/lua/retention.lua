@@ -64,6 +64,7 @@ local function forget_empty_indexes()
     end
   end
   for _, queue in ipairs(index.queues:all()) do
+    Groups.forget_unused(Queues:get(queue))
     for _, subqueue in ipairs(subqueues_of(queue)) do
       if not subqueue.jobs:first() then
         index['subqueues:' .. queue]:remove(subqueue.name)

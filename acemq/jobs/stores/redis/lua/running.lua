@@ -53,10 +53,6 @@ local function complete_claim(job, completed)
   end
 end
 
-local function is_active(job)
-  return job and job.state ~= 'succeeded' and job.state ~= 'dead'
-end
-
 -- `names`: that of the job's task, then its aliases.
 function steps.claim(request)
   local job, id = Job.fenced(request.job, 'running'), request.names[1] .. ':' .. request.key

@@ -3,18 +3,18 @@
 local ATTEMPTS_KEPT = 50
 
 local function point_of(job, outcome)
-  local group = groups[job.queue][job.task]
-  if not group.points[outcome] then
+  local route = routes[job.queue][job.task]
+  if not route.points[outcome] then
     local minute = now - math.fmod(now, MINUTE)
-    local id = minute / MINUTE .. ' ' .. group.name .. ' ' .. outcome
+    local id = minute / MINUTE .. ' ' .. route.name .. ' ' .. outcome
     if not Points:get(id) then
       local point = { at = minute, queue = job.queue, task = job.task, outcome = outcome }
       point.count, point.total, point.longest = 0, 0, 0
       Points:put_dated(id, point, minute)
     end
-    group.points[outcome] = Points:edit(id)
+    route.points[outcome] = Points:edit(id)
   end
-  return group.points[outcome]
+  return route.points[outcome]
 end
 
 local function record_attempt(job, attempt, failure)

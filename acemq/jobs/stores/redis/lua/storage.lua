@@ -210,6 +210,21 @@ end
 
 -- Writing
 
+local function plan_index(each, writes)
+  local added, removed, adds, removes = {}, {}, 0, 0
+  for entry, is_added in pairs(each.changes) do
+    if is_added then
+      added[adds + 1], added[adds + 2], adds = '0', entry, adds + 2
+    else
+      removed[removes + 1], removes = entry, removes + 1
+    end
+  end
+  call('ZCARD', each.key) -- fails for a key of another type
+  append(writes, { 'ZADD', each.key, added })
+  append(writes, { 'ZREM', each.key, removed })
+  return writes
+end
+
 local function plan_writes()
   local values, count, deleted = {}, 0, {}
   local writes = { { 'MSET', false, values }, { 'UNLINK', false, deleted } }
@@ -228,17 +243,7 @@ local function plan_writes()
     if each.is_deleted then
       append(deleted, each.key)
     elseif next(each.changes) then
-      local added, removed, adds, removes = {}, {}, 0, 0
-      for entry, is_added in pairs(each.changes) do
-        if is_added then
-          added[adds + 1], added[adds + 2], adds = '0', entry, adds + 2
-        else
-          removed[removes + 1], removes = entry, removes + 1
-        end
-      end
-      call('ZCARD', each.key) -- fails for a key of another type
-      append(writes, { 'ZADD', each.key, added })
-      append(writes, { 'ZREM', each.key, removed })
+      plan_index(each, writes)
     end
   end
   return (count > 0 or #deleted > 0 or #writes > 2) and writes
@@ -255,11 +260,7 @@ local function check_writes(needs_memory)
   call('ZREM', ABSENT_KEY, '')
 end
 
-local function commit(needs_memory)
-  local writes = plan_writes()
-  if not writes then
-    return
-  end
+local function commit(writes, needs_memory)
   check_writes(needs_memory)
   for _, write in ipairs(writes) do
     local command, key, words = unpack(write)
@@ -271,5 +272,13 @@ local function commit(needs_memory)
         call(command, unpack(words, first, last))
       end
     end
+  end
+end
+
+-- Write the changes now, so that all reads see them. Only for repairs, which are right even if the step fails.
+function Index:flush()
+  if next(self.changes) then
+    commit(plan_index(self, {}))
+    self.changes = {}
   end
 end
