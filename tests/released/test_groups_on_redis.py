@@ -117,7 +117,7 @@ async def test_a_job_that_the_release_has_requeued_is_found_behind_a_capped_back
         await bench.store.cancel(last, OPERATOR)
     found = []
     for _ in range(4):
-        await bench.forward(SECOND)
+        await bench.forward(10 * SECOND)
         found += await bench.fetch_ids(10)
     assert found == [dead]
     assert [(each.name, each.pending) for each in await bench.store.groups("q", 9)] == [("a", 598), ("b", 0)]

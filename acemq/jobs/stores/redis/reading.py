@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import heapq
 from collections.abc import AsyncIterator, Sequence
 from datetime import datetime, timedelta
-from typing import Any
+from typing import Any, Literal
 
 from msgspec.structs import replace
 
@@ -91,9 +90,13 @@ class RedisJobReading:
 
     async def groups(self, queue: str, most: int) -> list[GroupView]:
         check_page(most)
-        found = [(-size, name, running) async for name, (size, running) in self._all("groups", queue=queue)]
-        largest = heapq.nsmallest(most, found)
-        return [GroupView(name=name, pending=max(0, -size - runs), running=runs) for size, name, runs in largest]
+        largest: list[tuple[str, int, int]] = []
+        after: str | Literal[False] = ""
+        while after is not False:
+            above = largest[-1][1] if len(largest) == most else 0
+            found, after = await self._runner.step("groups", queue=queue, after=after, above=above)
+            largest = sorted([*largest, *found], key=lambda group: (-group[1], group[0]))[:most]
+        return [GroupView(name=name, pending=max(0, size - runs), running=runs) for name, size, runs in largest]
 
     async def breakers(self) -> list[BreakerState]:
         return [from_lua(BreakerState, each) for each in await self._runner.step("breakers")]

@@ -85,8 +85,8 @@ async def test_a_grouped_job_whose_key_was_deleted_blocks_no_other(bench, redis_
 
 
 async def test_the_largest_of_many_groups_are_found(bench):
-    await add(bench, [*range(450), 449, 449, 7])
-    assert [(each.name, each.pending) for each in await bench.store.groups("q", 3)] == [("449", 3), ("7", 2), ("0", 1)]
+    await add(bench, [*range(2_100), 999, 999, 7])
+    assert [(each.name, each.pending) for each in await bench.store.groups("q", 3)] == [("999", 3), ("7", 2), ("0", 1)]
 
 
 async def test_groups_need_no_further_right_and_leave_no_key(bench, redis_server):

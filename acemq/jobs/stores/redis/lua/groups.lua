@@ -4,7 +4,7 @@
 -- sub-queues and the jobs are the truth, and fetches repair the indexes in bounded batches.
 
 local REPAIR_BATCH_SIZE, MAX_REPAIRS_PER_STEP = 250, 2000
-local CHECK_INTERVAL = SECOND
+local CHECK_INTERVAL = 10 * SECOND
 
 -- `is_behind`: the next fetch has more to repair, and can find more jobs.
 local Groups = { is_behind = false }
@@ -109,17 +109,24 @@ local function count_runs(queue, turn)
   return index['runs:' .. queue]:count(beginning_with(turn))
 end
 
--- Returns the next groups by name, each with its unfinished jobs and those of them that are fetched or running.
+local MEMBERS_PER_READ, READS_PER_STEP = 20, 100
+
+-- Returns the next groups that have more than `above` unfinished jobs, and where to continue if there may be more.
 function steps.groups(request)
-  local members, found, after = index['members:' .. request.queue], {}, request.after .. '\1'
-  while #found < request.most do
-    local group = string.match(members:after(after, 1)[1] or '', '^%Z+')
-    if not group then
-      break
+  local members, found, after = index['members:' .. request.queue], {}, request.after
+  for _ = 1, READS_PER_STEP do
+    local sizes, last = {}, nil
+    for _, entry in ipairs(members:after(after .. '\1', MEMBERS_PER_READ)) do
+      last = string.match(entry, '^%Z*')
+      sizes[last] = (sizes[last] or 0) + 1
     end
-    local size = members:count(beginning_with(group .. '\0'))
-    append(found, { group, { size, count_runs(request.queue, turn_of[group]) } })
-    after = group .. '\1'
+    if not last then
+      return { found, false }
+    end
+    after, sizes[last] = last, members:count(beginning_with(last .. '\0'))
+    for group, size in pairs(sizes) do
+      append(found, size > request.above and { group, size, count_runs(request.queue, turn_of[group]) } or nil)
+    end
   end
-  return found
+  return { found, after }
 end

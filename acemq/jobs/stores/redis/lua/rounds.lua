@@ -25,7 +25,7 @@ function Line:is_ready()
   while not self.head and self.ahead[1] and outdated_left > 0 do
     if not self.ahead[self.position] then
       local last, most = self.ahead[self.position - 1], min(4 * #self.ahead, MAX_READ_AHEAD)
-      self.ahead, self.position = self.turns:after(last, most, beginning_with(self.beginning).before), 1
+      self.ahead, self.position = self.turns:after(last, most, self.beginning .. LAST_BYTE), 1
     end
     local entry = self.ahead[self.position]
     local due_entry = entry and sub(entry, #self.beginning + 1)
@@ -47,7 +47,7 @@ local NO_CAP = { room = math.huge }
 
 local caps_of = lazy(function(queue)
   return lazy(function(turn)
-    return queue.group_cap and turn ~= UNGROUPED and { room = queue.group_cap - count_runs(queue.name, turn) } or NO_CAP
+    return { room = queue.group_cap - count_runs(queue.name, turn) }
   end)
 end)
 
@@ -56,7 +56,8 @@ end)
 function Round.of(queue, sources)
   local oldest = NONE
   for _, source in ipairs(sources) do
-    source.chosen = {}
+    source.chosen, source.beginning = {}, source.name .. ' '
+    source.before = source.beginning .. (queue.group_cap == 0 and UNGROUPED or '') .. LAST_BYTE
     if have_room(source.limits) and (source.state.moved or math.huge) < (oldest.moved or math.huge) then
       oldest = source.state
     end
@@ -72,9 +73,8 @@ function Round:find_turn()
   for _, source in ipairs(self.sources) do
     if source.due > 0 and have_room(source.limits) then
       if source.next_turn == nil then
-        local beginning = source.name .. ' '
-        local range = beginning_with(self.queue.group_cap == 0 and beginning .. UNGROUPED or beginning)
-        local entry = self.turns:after(beginning .. self.after, 1, range.before)[1] or false
+        local beginning = source.beginning
+        local entry = self.turns:after(beginning .. self.after, 1, source.before)[1] or false
         source.next_entry, source.next_turn = entry, entry and sub(entry, #beginning + 1, #beginning + #UNGROUPED)
       end
       first = source.next_turn and not (first and first < source.next_turn) and source.next_turn or first
@@ -98,13 +98,15 @@ function Round:next_group()
     self.has_seen_all = true
     return nil
   end
-  local lines = {}
-  self.after, self.seen[turn] = beginning_with(turn).before, true
+  local lines, cap = {}, self.queue.group_cap and turn ~= UNGROUPED and caps_of[self.queue][turn] or NO_CAP
+  self.after, self.seen[turn] = turn .. LAST_BYTE, true
   for _, source in ipairs(self.sources) do
     if source.next_turn == turn then
-      local line = { source = source, turn = turn, cap = caps_of[self.queue][turn], turns = self.turns, position = 1 }
-      line.beginning, line.ahead, source.next_turn = source.name .. ' ' .. turn, { source.next_entry }, nil
-      append(lines, setmetatable(line, Line))
+      source.next_turn = nil
+      append(lines, setmetatable({
+        source = source, turn = turn, cap = cap, turns = self.turns,
+        beginning = source.beginning .. turn, ahead = { source.next_entry }, position = 1, head = false,
+      }, Line))
     end
   end
   return lines
@@ -123,7 +125,7 @@ function Round:is_ready()
 end
 
 function Round:pop()
-  local line, entry, after = self.line, self.line.head, beginning_with(self.line.turn).before
+  local line, entry, after = self.line, self.line.head, self.line.turn .. LAST_BYTE
   for _, source in ipairs(self.sources) do
     if have_room(source.limits) then
       source.state.after, source.state.moved = after, self.number

@@ -4,7 +4,7 @@
 function steps.read_wait(request)
   local job, recorded, found = Jobs:get(request.id), index['steps:' .. request.id], {}
   for _, beginning in ipairs({ request.began .. '\0', request.ended .. '\0', request.own_signals }) do
-    for _, entry in ipairs(recorded:after(beginning, -1, beginning_with(beginning).before)) do
+    for _, entry in ipairs(recorded:after(beginning, -1, beginning .. LAST_BYTE)) do
       append(found, show_step(entry))
     end
   end

@@ -168,8 +168,10 @@ local function bounds(range)
   return '[' .. (range.first or ''), range.before and '(' .. range.before or '+'
 end
 
+local LAST_BYTE = '\255' -- no text in UTF-8 and no record begins with it
+
 local function beginning_with(text)
-  return { first = text, before = text .. '\255' } -- no text in UTF-8 and no record begins with this byte
+  return { first = text, before = text .. LAST_BYTE }
 end
 
 function Index:descending(range, most)
