@@ -21,6 +21,7 @@ from acemq.jobs.stores.rules import (
 from acemq.jobs.stores.sql.ending import DECIDING, Ends
 from acemq.jobs.stores.sql.fetching import to_pending
 from acemq.jobs.stores.sql.inserting import ensure_subqueues, stored_ids
+from acemq.jobs.stores.sql.layout import require_groups
 from acemq.jobs.stores.sql.rates import limit_changed, queue_rate
 from acemq.jobs.stores.sql.reading import records
 from acemq.jobs.stores.sql.rows import (
@@ -79,6 +80,16 @@ def cap(tx: JobTransaction, queue: str, most: int | None, revision: int, actor: 
     return revision + 1
 
 
+def cap_groups(tx: JobTransaction, queue: str, most: int | None, actor: Actor) -> bool:
+    check_cap(most)
+    require_groups(tx)
+    if lock_queue(tx, queue)["group_cap"] == most:
+        return False
+    _change_queue(tx, queue, {"group_cap": most})
+    write_audit(tx, actor, "cap_groups", queue, detail="no cap" if most is None else str(most))
+    return True
+
+
 def limit(tx: JobTransaction, queue: str, rate: Rate | None, actor: Actor) -> bool:
     if queue_rate(lock_queue(tx, queue)) == rate:
         return False
@@ -135,6 +146,7 @@ def edit(tx: JobTransaction, edit: JobEdit, actor: Actor) -> JobRecord:
     changes = edit_row(tx, row, edit, actor, "edit")
     if edit.run_at is not None:
         changes["due_at"] = max(to_microseconds(edit.run_at), tx.now)
+        changes["waiting"] = row["waiting"] or DELAYED  # or it would stay among the due jobs of its group
         if not row["attempt"]:
             changes |= {"eligible_since": changes["due_at"], "waiting": DELAYED}
     if "rank_key" in changes:

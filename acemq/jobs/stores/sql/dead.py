@@ -18,6 +18,7 @@ from acemq.jobs.stores.rules import (
 )
 from acemq.jobs.stores.sql import waits
 from acemq.jobs.stores.sql.controls import edit_row, write_audit
+from acemq.jobs.stores.sql.groups import restore_turns
 from acemq.jobs.stores.sql.inserting import ensure_subqueues, retake_keys
 from acemq.jobs.stores.sql.leases import free_keys
 from acemq.jobs.stores.sql.rows import (
@@ -54,7 +55,7 @@ def edit_dead(tx: JobTransaction, edit: JobEdit, actor: Actor) -> JobRecord:
 
 def requeue(tx: JobTransaction, ids: Sequence[str], how: Requeue, actor: Actor) -> Acted:
     d = tx.tables.dead
-    names = ("id", "queue", "task", "node", "rank_key", "reason", "abandoned", "retry_after_crash")
+    names = ("id", "queue", "task", "node", "rank_key", "reason", "abandoned", "retry_after_crash", "headers")
     columns = [
         d.c[name] for name in (*names, "dedupe_key", "dedupe_until", "created_at", "lock_key", "after_end", "awaited")
     ]
@@ -103,7 +104,9 @@ def _requeue(tx: JobTransaction, rows: Sequence[Row], how: Requeue, actor: Actor
     by_state: defaultdict[int, list[str]] = defaultdict(list)
     for row in rows:
         by_state[waits.come_back(tx, row)].append(row["id"])
-    ensure_subqueues(tx, {(row["queue"], row["task"], row["node"], {**row, **rank}["rank_key"]) for row in rows})
+    shared = ensure_subqueues(
+        tx, {(row["queue"], row["task"], row["node"], {**row, **rank}["rank_key"]) for row in rows}
+    )
     tx.wakes.update(row["queue"] for row in rows)
     for state, ids in by_state.items():
         values: dict[str, sa.ColumnElement[Any]] = {name: d.c[name] for name in KEPT}
@@ -112,6 +115,7 @@ def _requeue(tx: JobTransaction, rows: Sequence[Row], how: Requeue, actor: Actor
         for chunk in chunks(ids):
             moved = sa.select(*values.values()).where(tx.by_id(d, chunk))
             tx.change(sa.insert(j).from_select(list(values), tx.through_key(moved)))
+    restore_turns(tx, rows, shared)
     if how.per_second:
         spread = {row["id"]: round(place / how.per_second * 1_000_000) for place, row in enumerate(rows)}
         tx.update_each(j, [{"id": job_id, **_due(tx, due + later)} for job_id, later in spread.items()])

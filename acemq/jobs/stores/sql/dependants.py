@@ -13,6 +13,7 @@ import sqlalchemy as sa
 
 from acemq.jobs.stores.order import dependency_failure
 from acemq.jobs.stores.sql.ending import Ends
+from acemq.jobs.stores.sql.groups import restore_turns
 from acemq.jobs.stores.sql.inserting import ensure_subqueues, retake_keys
 from acemq.jobs.stores.sql.locks import due_from_now, make_due
 from acemq.jobs.stores.sql.rows import DELAYED, LOCKED, WAITING, Row
@@ -23,7 +24,7 @@ from acemq.jobs.values import DeadReason
 
 _COLUMNS = (
     *("id", "queue", "task", "node", "rank_key", "state", "reason", "fence", "attempt"),
-    *("lock_key", "after_end", "awaited", "dedupe_key", "dedupe_until"),
+    *("lock_key", "after_end", "awaited", "dedupe_key", "dedupe_until", "headers"),
 )
 
 
@@ -127,7 +128,7 @@ def _revive(tx: JobTransaction, rows: Sequence[Row]) -> None:
     d = tx.tables.dead
     for row in rows:
         come_back(tx, row)
-    ensure_subqueues(tx, {(row["queue"], row["task"], row["node"], row["rank_key"]) for row in rows})
+    shared = ensure_subqueues(tx, {(row["queue"], row["task"], row["node"], row["rank_key"]) for row in rows})
     values: dict[str, sa.ColumnElement[Any]] = {
         **{name: d.c[name] for name in KEPT},
         **{name: due_from_now(tx, d) for name in ("due_at", "eligible_since")},
@@ -136,6 +137,7 @@ def _revive(tx: JobTransaction, rows: Sequence[Row]) -> None:
     }
     moved = sa.select(*values.values()).where(tx.by_id(d, _ids(rows)))
     tx.change(sa.insert(tx.tables.jobs).from_select(list(values), tx.through_key(moved)))
+    restore_turns(tx, rows, shared)
     tx.delete(d.c.id, _ids(rows))
 
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
-from itertools import count
+from itertools import chain, count, groupby, islice
 from operator import itemgetter
 from typing import Any
 
@@ -19,6 +19,7 @@ import msgspec
 import sqlalchemy as sa
 
 from acemq.jobs.stores.sql import followups
+from acemq.jobs.stores.sql.groups import TURNS, UNGROUPED, select_in
 from acemq.jobs.stores.sql.rates import allowance, queue_limit
 from acemq.jobs.stores.sql.rows import (
     FETCHED,
@@ -32,15 +33,15 @@ from acemq.jobs.stores.sql.rows import (
     to_time,
 )
 from acemq.jobs.stores.sql.start_permits import PERMIT_COLUMNS, may_start
-from acemq.jobs.stores.sql.tables import JobTables
-from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
+from acemq.jobs.stores.sql.tables import MYSQL, JobTables
+from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction, chunks
+from acemq.jobs.stores.sql.turns import SUBQUEUE_KEY, Turns, in_turns, oldest_first, round_robin
 from acemq.jobs.values import FencedId, Fetched, FetchedJob, JobFetchRequest, RateLimit
 
 SUBQUEUES_PER_STATEMENT = 100
 CLOSED, OPEN = 0, 1
 """States of a circuit breaker."""
 
-_KEY = ("queue", "task", "node", "rank_key")
 _FETCHED_COLUMNS = (
     *("id", "queue", "rank_key", "due_at", "created_at", "scheduled_for", *PERMIT_COLUMNS),
     *("occurrence", "payload", "content_type", "headers", "tags", "created_by", "after_ids", "requeued_by"),
@@ -60,25 +61,46 @@ class Subqueue(msgspec.Struct, frozen=True):
     """How many jobs of the task may run at once, while its breaker is half-open."""
     rates: tuple[RateLimit, ...]
     """Of its queue and of its task."""
+    group_cap: int | None
 
 
-def fetch(tx: JobTransaction, request: JobFetchRequest) -> Fetched:
+def fetch(tx: JobTransaction, request: JobFetchRequest, turns: Turns) -> Fetched:
     found = _read_subqueues(tx, request)
     if not found[0]["has_followups"]:
-        return _fetch(tx, request, found)
+        return _fetch(tx, request, found, turns)
     has_more = followups.catch_up(tx)
-    done = _fetch(tx, request, _read_subqueues(tx, request))
+    done = _fetch(tx, request, _read_subqueues(tx, request), turns)
     soon = to_time(tx.now + followups.RETRY_MICROSECONDS)  # some may have met a locked row
     return msgspec.structs.replace(
         done, next_due=min(soon, done.next_due or soon), contended=done.contended or has_more
     )
 
 
-def _fetch(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row]) -> Fetched:
+def _fetch(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row], turns: Turns) -> Fetched:
     subqueues, limits = _open_subqueues(tx, request, found), _Limits(tx, request.most)
-    firsts = _first_jobs(tx, subqueues, 1)
+    firsts = _first_jobs(tx, subqueues, 1, finds_groups=tx.tables.has_groups)
     due_later = [row["due_at"] for row in firsts if row["due_at"] > tx.now]
-    ready = [row["subqueue"] for row in firsts if row["due_at"] <= tx.now]
+    heads = [row for row in firsts if row["due_at"] <= tx.now]
+    shared = {row["queue"] for row in heads if row.get("has_turns") or row["subqueue"].group_cap is not None}
+    if shared:
+        taken, started = _take_in_turns(tx, request, _list_in_turns(tx, request, heads, shared, limits, turns), limits)
+        turns.move_past(taken)
+    else:
+        taken, started = _take_oldest(tx, request, [row["subqueue"] for row in heads], limits)
+    generations = {each.task: each.generation for each in subqueues}
+    return Fetched(
+        jobs=tuple([to_fetched(row, generations[row["task"]], row["id"] in started) for row in taken]),
+        next_due=maybe_time(min(due_later + limits.next_starts, default=None)),
+        used_up=frozenset(limits.used_up),
+        contended=limits.contended,
+        now=to_time(tx.now),
+    )
+
+
+def _take_oldest(
+    tx: JobTransaction, request: JobFetchRequest, ready: list[Subqueue], limits: _Limits
+) -> tuple[list[Row], set[str]]:
+    """Return the jobs that the worker gets, and the ids of those that are started."""
     taken: list[Row] = []
     started: set[str] = set()
     is_locked = False
@@ -93,16 +115,61 @@ def _fetch(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row]) -
             if len(rows) < quota:
                 limits.use(subqueue, len(rows) - quota)
                 ready.remove(subqueue)
-    generations = {each.task: each.generation for each in subqueues}
-    return Fetched(
-        jobs=tuple(
-            [to_fetched(row, generations[row["task"]], row["id"] in started) for row in in_order(taken, request)]
-        ),
-        next_due=maybe_time(min(due_later + limits.next_starts, default=None)),
-        used_up=frozenset(limits.used_up),
-        contended=limits.contended or (is_locked and not taken),
-        now=to_time(tx.now),
+    limits.contended |= is_locked and not taken
+    return in_order(taken, request), started
+
+
+def _list_in_turns(
+    tx: JobTransaction, request: JobFetchRequest, firsts: Sequence[Row], shared: set[str], limits: _Limits, turns: Turns
+) -> Iterator[Row]:
+    """Yield the due jobs that the limits allow. `shared`: the queues that have groups."""
+    heads = [
+        {**row, **_key(row["subqueue"]), "turn": UNGROUPED} for row in firsts if limits.room_in(row["subqueue"], 1)
+    ]
+    grouped = [_key(row["subqueue"]) for row in heads if row["queue"] in shared]
+    limits.contended |= turns.admit(tx, request.queues, grouped, request.most)
+
+    def read(head: Row, most: int) -> list[Row]:
+        return [{**head, **row} for row in _first_jobs(tx, [head["subqueue"]], most) if row["due_at"] <= tx.now]
+
+    def of_queue(heads: Sequence[Row]) -> Iterator[Row]:
+        if heads[0]["queue"] not in shared:
+            return oldest_first(heads, read, limits.allow)
+        last = UNGROUPED if heads[0]["subqueue"].group_cap == 0 else TURNS
+        return in_turns(tx, heads, turns.cursor(heads[0]), last, limits.allow)
+
+    places = {queue: place for place, queue in enumerate(rotated(request))}
+    heads.sort(key=lambda row: (row["rank_key"], places[row["queue"]]))
+    return chain.from_iterable(
+        round_robin([of_queue(list(alike)) for _, alike in groupby(of_rank, itemgetter("queue"))])
+        for _, of_rank in groupby(heads, itemgetter("rank_key"))
     )
+
+
+def _take_in_turns(
+    tx: JobTransaction, request: JobFetchRequest, listed: Iterator[Row], limits: _Limits
+) -> tuple[list[Row], set[str]]:
+    taken: list[Row] = []
+    is_locked = False
+    # Again if some were locked: they must not hide the rest.
+    while chosen := [
+        limits.count(row, 1) for row in islice(listed, min(request.most - len(taken), ROWS_PER_STATEMENT))
+    ]:
+        found = _select_due(tx.tables).where(tx.by_id(tx.tables.jobs, (row["id"] for row in chosen)))
+        values = {"now": tx.now, "least_fence": tx.least_fence}
+        locked = {row["id"]: row for row in tx.all(tx.through_key(found).with_for_update(skip_locked=True), values)}
+        for row in chosen:
+            if row["id"] in locked:
+                taken.append({**row, **locked[row["id"]]})
+            else:
+                limits.count(row, -1)
+                is_locked = True
+    limits.contended |= is_locked and len(taken) < request.most
+    started: set[str] = set()
+    for is_limited in (False, True):
+        rows = [row for row in taken if limits.apply_to(row["subqueue"]) is is_limited]
+        started.update(_take(tx, rows, request, is_limited=is_limited))
+    return taken, started
 
 
 def rotated(request: JobFetchRequest) -> Sequence[str]:
@@ -110,9 +177,9 @@ def rotated(request: JobFetchRequest) -> Sequence[str]:
     return request.queues[at:] + request.queues[:at]
 
 
-def in_order(rows: Sequence[Row], request: JobFetchRequest) -> list[Row]:
-    """Sort jobs by priority, due time and age. At equal priority, the queues take turns."""
-    ordered = sorted(rows, key=_order_in_queue)
+def in_order(rows: Sequence[Row], request: JobFetchRequest, groups: Turns | None = None) -> list[Row]:
+    """Sort jobs by priority, the turns of their groups, due time and age. At equal priority, the queues take turns."""
+    ordered = sorted(groups.in_order(rows), key=itemgetter("rank_key")) if groups else sorted(rows, key=_order_in_queue)
     if len(request.queues) == 1:
         return ordered
     places = {queue: place for place, queue in enumerate(rotated(request))}
@@ -134,7 +201,8 @@ def _open_subqueues(tx: JobTransaction, request: JobFetchRequest, found: Sequenc
         if row["task"] in request.tasks and (not row["state"] or half_open) and row["cap"] != 0:
             key = (row["queue"], row["task"], row["node"], row["rank_key"])
             rates = tuple(filter(None, (queue_limit(row["queue"], row), request.rates.get(row["task"]))))
-            made.append(Subqueue(*key, row["cap"], row["generation"], row["probes"] if half_open else None, rates))
+            probes = row["probes"] if half_open else None
+            made.append(Subqueue(*key, row["cap"], row["generation"], probes, rates, row.get("group_cap")))
     return made
 
 
@@ -156,12 +224,14 @@ def _choose(
     return Counter(chosen)
 
 
-def _first_jobs(tx: JobTransaction, subqueues: Sequence[Subqueue], most: int) -> list[Row]:
+def _first_jobs(
+    tx: JobTransaction, subqueues: Sequence[Subqueue], most: int, *, finds_groups: bool = False
+) -> list[Row]:
     """Return the first pending jobs of each sub-queue, due or not, without locking them."""
     return [
         {**row, "subqueue": chunk[row["number"]]}
         for chunk in chunks(subqueues, SUBQUEUES_PER_STATEMENT)
-        for row in tx.all(_select_firsts(tx.tables, len(chunk)), {**_keys(chunk), "most": most})
+        for row in tx.all(_select_firsts(tx.tables, len(chunk), finds_groups), {**_keys(chunk), "most": most})
     ]
 
 
@@ -178,8 +248,12 @@ def _take(tx: JobTransaction, rows: Sequence[Row], request: JobFetchRequest, *, 
     return ids if permit else ()
 
 
+def _key(subqueue: Subqueue) -> Values:
+    return {name: getattr(subqueue, name) for name in SUBQUEUE_KEY}
+
+
 def _keys(subqueues: Sequence[Subqueue]) -> Values:
-    return {f"{name}{number}": getattr(each, name) for number, each in enumerate(subqueues) for name in _KEY}
+    return {f"{name}{number}": getattr(each, name) for number, each in enumerate(subqueues) for name in SUBQUEUE_KEY}
 
 
 # Statements. To build one takes longer than to run it.
@@ -189,9 +263,10 @@ def _keys(subqueues: Sequence[Subqueue]) -> Values:
 def _select_subqueues(tables: JobTables) -> sa.Executable:
     """Returns one row at least, which also says whether follow-ups are stored."""
     s, q, b = tables.subqueues, tables.queues, tables.breakers
+    limits = [q.c[name] for name in ("cap", "group_cap", "rate_starts", "rate_per") if name in q.c]
     one = sa.select(sa.select(tables.followups.c.at).exists().label("has_followups")).subquery()
     found = (
-        sa.select(s, q.c.cap, q.c.rate_starts, q.c.rate_per, b.c.state, b.c.until, b.c.generation, b.c.probes)
+        sa.select(s, *limits, b.c.state, b.c.until, b.c.generation, b.c.probes)
         .select_from(s.outerjoin(q, q.c.name == s.c.queue).outerjoin(b, b.c.task == s.c.task))
         .where(s.c.queue.in_(sa.bindparam("queues")), (s.c.node == "") | (s.c.node == sa.bindparam("node")))
         .where(q.c.paused_at.is_(None))
@@ -200,13 +275,31 @@ def _select_subqueues(tables: JobTables) -> sa.Executable:
 
 
 @lru_cache(maxsize=128)
-def _select_firsts(tables: JobTables, subqueues: int) -> sa.Executable:
+def _select_firsts(tables: JobTables, subqueues: int, finds_groups: bool) -> sa.Executable:
     columns = tables.jobs.c["queue", "rank_key", "due_at", "created_at", "id"]
-    parts = (
-        _select_pending(tables, number, sa.literal_column(str(number), sa.Integer).label("number"), *columns)
-        for number in range(subqueues)
-    )
-    return sa.union_all(*(sa.select(part.subquery()) for part in parts))
+    parts: list[sa.Select[Any]] = []
+    for number in range(subqueues):
+        first = _select_pending(tables, number, sa.literal_column(str(number), sa.Integer).label("number"), *columns)
+        parts.append(sa.select(first.subquery(), *([_has_turns(tables, number)] if finds_groups else ())))
+    return sa.union_all(*parts)
+
+
+def _has_turns(tables: JobTables, number: int) -> sa.ColumnElement[bool]:
+    c = tables.jobs.c
+    key: Values = {name: sa.bindparam(f"{name}{number}") for name in SUBQUEUE_KEY}
+    due = select_in(tables, "turns", key, c.turn).where(c.turn >= sa.literal_column("0"))
+    # MySQL's index `later` has all jobs, and `turns` has the later ones too.
+    is_mysql = tables.dialect in MYSQL
+    later = select_in(tables, "later", key, c.turn, through="turns" if is_mysql else None)
+    later = later.where(c.turn >= sa.literal_column("0"))
+    return sa.func.coalesce(*(each.limit(1).scalar_subquery() for each in (due, later))).is_not(None).label("has_turns")
+
+
+@lru_cache(maxsize=8)
+def _select_due(tables: JobTables) -> sa.Select[Any]:
+    c = tables.jobs.c
+    found = sa.select(*c[_FETCHED_COLUMNS], _next_fence(tables).label("fence"))
+    return found.where(c.state + 0 == PENDING, c.due_at <= sa.bindparam("now"))  # the sum leaves only the primary key
 
 
 @lru_cache(maxsize=8)
@@ -227,14 +320,14 @@ def _select_pending(tables: JobTables, number: int, *columns: sa.ColumnElement[A
     return (
         sa.select(*columns)
         .where(c.state == sa.literal_column(str(PENDING)))  # not bound, so that the partial index is used
-        .where(*(c[name] == sa.bindparam(f"{name}{number}") for name in _KEY))
+        .where(*(c[name] == sa.bindparam(f"{name}{number}") for name in SUBQUEUE_KEY))
         .order_by(c.due_at, c.created_at, c.id)
         .limit(sa.bindparam("most", type_=sa.Integer))
     )
 
 
 class _Limits:
-    """Counts the running jobs of queues with a cap and of tasks with a half-open breaker.
+    """Counts the running jobs of queues and groups with a cap, and of tasks with a half-open breaker.
 
     The row of the queue or breaker stays locked until the commit, so that the count stays right. A rate limit is
     only read here, so that the worker fetches no jobs that it would have to release.
@@ -247,11 +340,30 @@ class _Limits:
         """When the rate limits allow more."""
         self.used_up: set[str] = set()
         self._room: dict[tuple[str, str], int] = {}
+        self._in_groups: dict[str, Counter[int] | None] = {}
+        """Running jobs by queue and turn. `None`: another worker is counting."""
         self.contended = False
         """Another worker is counting. Its queue or task has no room for this one."""
 
     def apply_to(self, subqueue: Subqueue) -> bool:
-        return bool(subqueue.rates or self._limits_of(subqueue))
+        return bool(subqueue.rates or self._limits_of(subqueue)) or subqueue.group_cap is not None
+
+    def allow(self, job: Row) -> bool:
+        """Whether there is room for one more job of this sub-queue and turn."""
+        subqueue: Subqueue = job["subqueue"]
+        if subqueue.group_cap is not None:
+            if subqueue.queue not in self._in_groups:
+                self._in_groups[subqueue.queue] = self._count_groups(subqueue.queue)
+            running = self._in_groups[subqueue.queue]
+            if running is None or (job["turn"] != UNGROUPED and running[job["turn"]] >= subqueue.group_cap):
+                return False
+        return self.room_in(subqueue, 1) > 0
+
+    def count(self, job: Row, change: int) -> Row:
+        self.use(job["subqueue"], change)
+        if (running := self._in_groups.get(job["queue"])) is not None:
+            running[job["turn"]] += change
+        return job
 
     def room_in(self, subqueue: Subqueue, quota: int) -> int:
         """Return how many of `quota` jobs may be taken."""
@@ -282,6 +394,13 @@ class _Limits:
     def _limits_of(self, subqueue: Subqueue) -> list[tuple[tuple[str, str], int]]:
         limits = [(("queue", subqueue.queue), subqueue.cap), (("task", subqueue.task), subqueue.probes)]
         return [(key, most) for key, most in limits if most is not None]
+
+    def _count_groups(self, queue: str) -> Counter[int] | None:
+        tx, q, c = self._tx, self._tx.tables.queues.c, self._tx.tables.jobs.c
+        if not tx.lock(sa.select(q.name).where(q.name == queue), skip=True):
+            self.contended = True
+            return None
+        return Counter(tx.connection.scalars(sa.select(c.turn).where(_is_taken(tx), c.queue == queue)))
 
     def _count(self, kind: str, name: str, most: int) -> int:
         tables, j = self._tx.tables, self._tx.tables.jobs

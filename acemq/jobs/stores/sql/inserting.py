@@ -5,6 +5,7 @@ from __future__ import annotations
 import secrets
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import nullcontext
+from functools import lru_cache
 from itertools import groupby
 from operator import itemgetter
 from typing import Any, TypeAlias
@@ -12,8 +13,11 @@ from typing import Any, TypeAlias
 import sqlalchemy as sa
 
 from acemq.jobs.stores.sql import debounce, waits
+from acemq.jobs.stores.sql.groups import select_in, turns_of
+from acemq.jobs.stores.sql.layout import require_groups
 from acemq.jobs.stores.sql.rows import UNTIL_DONE, UNTIL_STARTED, Row, Values, dedupe_until, new_row, to_microseconds
 from acemq.jobs.stores.sql.snapshots import latest_rows
+from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
 from acemq.jobs.values import Inserted, NewJob, Until
 
@@ -30,6 +34,8 @@ def insert_and_wake(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool =
 
 
 def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -> list[Inserted]:
+    if any(job.group is not None for job in jobs):
+        require_groups(tx)
     there = stored_ids(tx, [job.id for job in jobs]) if repeated else set[str]()
     is_ordered = any(job.lock is not None or job.after for job in jobs)
     # Before any write, since a caller may commit in spite of the error.
@@ -41,7 +47,10 @@ def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -
         if job.id not in there and owners.get(job.id, job.id) == job.id:
             rows.append(new_row(job, tx.now))
             there.add(job.id)  # a batch may name one twice
-    ensure_subqueues(tx, {(row["queue"], row["task"], row["node"], row["rank_key"]) for row in rows})
+    shared = ensure_subqueues(tx, {(row["queue"], row["task"], row["node"], row["rank_key"]) for row in rows})
+    if tx.tables.has_groups:
+        for row, turn in zip(rows, turns_of(rows, shared), strict=True):
+            row["turn"] = turn
     if is_ordered:
         waits.link(tx, jobs, rows, dependencies, owners)
     stored = {row["id"] for row in rows}
@@ -55,13 +64,29 @@ def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -
     return [Inserted(owners.get(job.id, job.id), owners.get(job.id, job.id) == job.id) for job in jobs]
 
 
-def ensure_subqueues(tx: JobTransaction, wanted: Iterable[tuple[str, str, str, int]]) -> None:
-    """Create the sub-queues that are missing. No other transaction waits for that: this one may be a caller's."""
-    t, missing = tx.tables.subqueue_rows, set(wanted)
+def ensure_subqueues(tx: JobTransaction, wanted: Iterable[tuple[str, str, str, int]]) -> set[str]:
+    """Create the sub-queues that are missing. No other transaction waits for that: this one may be a caller's.
+
+    Returns those of their queues in which jobs take turns. MySQL need not know: its fetch finds jobs without a turn.
+    """
+    t, missing, shared = tx.tables.subqueue_rows, set(wanted), set[str]()
     for chunk in chunks({queue for queue, *_ in missing}):
-        found = tx.all(sa.select(t).where(t.c.queue.in_(chunk), t.c.nonce >= 0))
+        found = tx.all(_select_subqueues(tx.tables), {"queues": chunk})
+        shared |= {row["queue"] for row in found if row.get("turn") is not None}
         missing -= {(row["queue"], row["task"], row["node"], row["rank_key"]) for row in found}
     tx.insert(t, [dict(zip(t.c.keys(), (*each, secrets.randbits(63)), strict=True)) for each in missing])
+    return shared
+
+
+@lru_cache(maxsize=8)
+def _select_subqueues(tables: JobTables) -> sa.Executable:
+    t = tables.subqueue_rows
+    found = sa.select(t).where(t.c.queue.in_(sa.bindparam("queues")), t.c.nonce >= 0)
+    if not tables.has_groups or tables.dialect in MYSQL:
+        return found
+    return found.add_columns(
+        select_in(tables, "turns", {"queue": t.c.queue}, tables.jobs.c.turn).limit(1).label("turn")
+    )
 
 
 def stored_ids(tx: JobTransaction, ids: Sequence[str]) -> set[str]:
@@ -79,10 +104,11 @@ def stored_ids(tx: JobTransaction, ids: Sequence[str]) -> set[str]:
 def _take_keys(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[str, str]:
     """Return for each job the id of the one that has its key: its own, if the key was free."""
     first: dict[_Key, NewJob] = {}
+    former = _find_under_aliases(tx, jobs)
     for job in jobs:
         assert job.dedupe is not None
         first.setdefault((job.task, job.dedupe.key), job)
-    owners = _take(tx, {key: _key_row(job, tx.now) for key, job in first.items()})
+    owners = former | _take(tx, {key: _key_row(job, tx.now) for key, job in first.items() if key not in former})
     replaceable = debounce.lock_waiting(tx, jobs, owners)
     found: dict[str, str] = {}
     taken_over: dict[_Key, Values] = {}
@@ -92,8 +118,19 @@ def _take_keys(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[str, str]:
         if job.dedupe.replace and owners[key] not in replaceable:
             owners[key], taken_over[key] = job.id, _key_row(job, tx.now)
         found[job.id] = owners[key]
+    tx.insert_missing(tx.tables.dedupe_keys, [taken_over[key] for key in sorted(taken_over) if key in former])
     tx.update_each(tx.tables.dedupe_keys, [taken_over[key] for key in sorted(taken_over)])
     return found
+
+
+def _find_under_aliases(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[_Key, str]:
+    """Return the jobs that have these keys under a former name of their task, unless one has it under today's."""
+    t, found = tx.tables.dedupe_keys, dict[_Key, str]()
+    names = {(job.task, job.dedupe.key): job.aliases for job in jobs if job.dedupe and job.aliases}
+    for chunk in chunks(sorted({(name, key) for (task, key), aliases in names.items() for name in (task, *aliases)})):
+        found |= _by_key(tx.lock(_select_owners(t, chunk).where(tx.has_expired(t).is_not(True))))
+    former = ((key, (alias, key[1])) for key, aliases in names.items() if key not in found for alias in aliases)
+    return {key: found[old] for key, old in former if old in found}
 
 
 def _key_row(job: NewJob, now: int) -> Values:

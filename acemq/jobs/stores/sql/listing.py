@@ -171,10 +171,7 @@ def queues(tx: JobTransaction) -> list[QueueView]:
         counts[queue][state] = found
     free, held = _oldest(tx)
     names = sa.union(sa.select(q.c.name), sa.select(tx.tables.subqueue_rows.c.queue)).subquery()
-    known = sa.select(
-        names,
-        *q.c["paused_at", "paused_by", "note", "cap", "rate_starts", "rate_per", "keep_done", "keep_dead", "revision"],
-    ).order_by(names.c.name)
+    known = sa.select(names, *(column for column in q.c if column is not q.c.name)).order_by(names.c.name)
     rows = tx.all(known.outerjoin_from(names, q, q.c.name == names.c.name))
     for row in rows:
         counts[row["name"]] |= _count_pending(tx, row["name"])
@@ -215,6 +212,7 @@ def _queue_view(
         paused_by=row["paused_by"],
         note=row["note"],
         cap=row["cap"],
+        group_cap=row.get("group_cap"),
         rate=queue_rate(row),
         keep_done=row["keep_done"] and timedelta(microseconds=row["keep_done"]),
         keep_dead=row["keep_dead"] and timedelta(microseconds=row["keep_dead"]),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from functools import lru_cache
 from itertools import groupby
@@ -19,9 +19,21 @@ from acemq.jobs.stores.sql.bookmarks import Bookmarks, Floors
 from acemq.jobs.stores.sql.database import JobDatabase
 from acemq.jobs.stores.sql.ending import STRIPES
 from acemq.jobs.stores.sql.fetching import in_order, rotated
+from acemq.jobs.stores.sql.groups import turn_of
 from acemq.jobs.stores.sql.kept_connection import KeptConnection
-from acemq.jobs.stores.sql.postgresql_statements import FETCH, INSERT, START, SUCCEED
+from acemq.jobs.stores.sql.layout import Layout
+from acemq.jobs.stores.sql.postgresql_statements import (
+    FETCH,
+    FETCH_IN_TURNS,
+    FOR_GROUPED_JOBS,
+    INSERT,
+    START,
+    SUCCEED,
+    WITH_GROUPS,
+    WITHOUT_GROUPS,
+)
 from acemq.jobs.stores.sql.rows import (
+    Row,
     Values,
     maybe_microseconds,
     maybe_time,
@@ -31,27 +43,48 @@ from acemq.jobs.stores.sql.rows import (
     to_time,
 )
 from acemq.jobs.stores.sql.start_permits import stored_limits, valid_until
-from acemq.jobs.stores.sql.tables import JobTables
-from acemq.jobs.values import Fetched, Inserted, JobFetchRequest, JobOutcome, NewJob, Start, StartPermit, Succeed
+from acemq.jobs.stores.sql.turns import Turns
+from acemq.jobs.values import (
+    GROUP_HEADER,
+    Fetched,
+    Inserted,
+    JobFetchRequest,
+    JobOutcome,
+    NewJob,
+    Start,
+    StartPermit,
+    Succeed,
+)
 
 _DUPLICATE_KEY = "23505"
 _MIN_POOL = 3
 """Smallest pool of an application of which two connections are kept."""
 
-_kind_of = attrgetter(*(name for name in NewJob.__struct_fields__ if name not in ("id", "payload")))
+_COMMON = [name for name in NewJob.__struct_fields__ if name not in ("id", "payload", "headers")]
+_kind_of, _kind_of_grouped = attrgetter(*_COMMON, "headers"), attrgetter(*_COMMON)
 
 
 class FastSteps:
     """The frequent steps. Each returns `None` if its case is not the frequent one."""
 
-    def __init__(self, database: JobDatabase, tables: JobTables, *, is_own: bool, channel: str | None) -> None:
-        quote = database.sync_engine.dialect.identifier_preparer.format_table
+    def __init__(
+        self, database: JobDatabase, layout: Layout, turns: Turns, *, is_own: bool, channel: str | None
+    ) -> None:
+        quote, tables = database.sync_engine.dialect.identifier_preparer.format_table, layout.latest
         names = {
             name: quote(table) for name, table in vars(tables).items() if any(table is each for each in tables.all)
         }
-        self._insert, self._fetch, self._start, self._succeed = (
-            text.format(**names) for text in (INSERT, FETCH, START, SUCCEED)
-        )
+
+        def fill(text: str, parts: Mapping[str, str] = WITH_GROUPS) -> str:
+            return text.format(**names, **{name: part.format(**names) for name, part in parts.items()})
+
+        self._insert, self._fetch = ({False: fill(text, WITHOUT_GROUPS), True: fill(text)} for text in (INSERT, FETCH))
+        """By whether the tables have groups."""
+        self._insert_grouped = fill(INSERT, FOR_GROUPED_JOBS)
+        self._fetch_in_turns, self._start, self._succeed = map(fill, (FETCH_IN_TURNS, START, SUCCEED))
+        self._layout, self._turns = layout, turns
+        self._shared: set[tuple[str, ...]] = set()
+        """The queues of the requests whose last fetch has found groups."""
         pool_size = getattr(database.sync_engine.pool, "size", lambda: 0)()
         keeps = is_own or pool_size >= _MIN_POOL
         self._inserting = KeptConnection(database, keeps=is_own)
@@ -67,35 +100,42 @@ class FastSteps:
             await each.close()
 
     async def insert(self, now: int | None, jobs: Sequence[NewJob]) -> list[Inserted] | None:
+        shared = {job.queue for job in jobs if GROUP_HEADER in job.headers}
+        if shared and not self._layout.has_groups:
+            return None
         kinds: list[Values] = []
         end = 0
-        for _, alike in groupby(jobs, _kind_of):
+        for _, alike in groupby(jobs, _kind_of_grouped if shared else _kind_of):
             begin, end = end, end + len(list(alike))
             if jobs[begin].dedupe is not None or jobs[begin].lock is not None or jobs[begin].after:
                 return None
-            kinds.append({"first": begin + 1, "last": end, **_common_values(jobs[begin])})
+            kinds.append(
+                {
+                    "first": begin + 1,
+                    "last": end,
+                    "is_shared": jobs[begin].queue in shared,
+                    **_common_values(jobs[begin]),
+                }
+            )
         ids, payloads = [job.id for job in jobs], [job.payload for job in jobs]
         tags = list({(tag, job.id) for job in jobs for tag in job.tags})
         values = (to_text(kinds), ids, payloads, self._channel, *_columns(tags, 2))
-        return list(map(Inserted, ids)) if await self._inserting.fetch(self._insert, now, *values) else None
+        statement = self._insert_grouped if shared else self._insert[self._layout.has_groups]
+        own = ([to_text(job.headers) for job in jobs], _array([turn_of(job.group) for job in jobs])) if shared else ()
+        return list(map(Inserted, ids)) if await self._inserting.fetch(statement, now, *values, *own) else None
 
     async def fetch(self, now: int | None, request: JobFetchRequest) -> Fetched | None:
         if not self._can_settle:  # connect and prepare now: the first end may come late in a drain
             await self.settle(now, ())
             self._can_settle = True
+        if request.queues in self._shared:
+            return await self._fetch_turns(now, request)
         bookmarks, floor = self._bookmarks.to_text(), self._floors.of(request)
-        where = (rotated(request), list(request.tasks), request.node, bookmarks)
-        values = (request.most, request.worker, request.fetch_id, to_microseconds(request.lease))
-        rows = await self._fetching.fetch(
-            self._fetch,
-            now,
-            *where,
-            *values,
-            *_permit(request.start),
-            list(request.rates),
-            floor.due_at if floor else 0,
-        )
-        first = rows[0]
+        values = _fetch_values(request, bookmarks, floor.due_at if floor else 0)
+        rows = await self._fetching.fetch(self._fetch[self._layout.has_groups], now, *values)
+        if (first := rows[0])["has_turns"]:
+            self._shared.add(request.queues)
+            return await self._fetch_turns(now, request)
         taken = [] if first["id"] is None else in_order(rows, request)
         if len(taken) == request.most and now is None:
             self._bookmarks.move_to(taken)
@@ -104,9 +144,7 @@ class FastSteps:
             if now is None and not (bookmarks or floor or first["is_declined"]):
                 self._floors.note_full_look(request, first["now"], first["seconds"])
         if taken:
-            generations = msgspec.json.decode(first["generations"] or "{}")
-            jobs = tuple([to_fetched(row, generations.get(row["task"]), row["is_started"]) for row in taken])
-            return Fetched(jobs=jobs, now=to_time(first["now"]))
+            return _to_fetched(taken)
         if first["is_declined"] or first["ready"] > 1:  # the chosen jobs were locked, and must not hide others
             return None
         if bookmarks:
@@ -118,6 +156,22 @@ class FastSteps:
             is_partial=floor is not None,
             now=to_time(first["now"]),
         )
+
+    async def _fetch_turns(self, now: int | None, request: JobFetchRequest) -> Fetched | None:
+        turns = self._turns
+        if turns.needs_sweep(request.queues):
+            self._shared.discard(request.queues)  # the general fetch sweeps only if there still are groups
+            return None
+        cursors = to_text({f"{queue} {rank}": turn for (queue, rank), turn in turns.cursors.copy().items()})
+        values = (*_fetch_values(request, None, 0), cursors, turns.start)
+        rows = await self._fetching.fetch(self._fetch_in_turns, now, *values)
+        if not (first := rows[0])["has_turns"]:
+            self._shared.discard(request.queues)
+        if first["id"] is None:
+            is_idle = not (first["ready"] or first["is_declined"])
+            return Fetched(next_due=maybe_time(first["next_due"]), now=to_time(first["now"])) if is_idle else None
+        turns.move_past(taken := in_order(rows, request, turns))
+        return _to_fetched(taken)
 
     async def start(self, now: int | None, starts: Sequence[Start]) -> list[bool] | None:
         """`None`: some of them were not started, for whatever reason. It is safe to start all again."""
@@ -153,6 +207,18 @@ class FastSteps:
         for number in numbers:
             written[places[number - 1]] = True
         return written
+
+
+def _fetch_values(request: JobFetchRequest, bookmarks: str | None, floor: int) -> tuple[object, ...]:
+    where = (rotated(request), list(request.tasks), request.node, bookmarks)
+    values = (request.most, request.worker, request.fetch_id, to_microseconds(request.lease))
+    return *where, *values, *_permit(request.start), list(request.rates), floor
+
+
+def _to_fetched(rows: Sequence[Row]) -> Fetched:
+    generations = msgspec.json.decode(rows[0]["generations"] or "{}")
+    jobs = tuple([to_fetched(row, generations.get(row["task"]), row["is_started"]) for row in rows])
+    return Fetched(jobs=jobs, now=to_time(rows[0]["now"]))
 
 
 def _common_values(job: NewJob) -> Values:

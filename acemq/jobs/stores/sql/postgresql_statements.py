@@ -9,6 +9,7 @@ stay in the partial indexes while any transaction keeps an old snapshot.
 from __future__ import annotations
 
 from acemq.jobs.stores.rules import FENCE_EPOCH, FENCE_TICK
+from acemq.jobs.stores.sql.groups import TURNS
 from acemq.jobs.stores.sql.tables import KEPT
 
 _NOW = "(SELECT coalesce($1::bigint, CAST(extract(epoch FROM statement_timestamp()) * 1000000 AS bigint)))"
@@ -18,7 +19,7 @@ WITH kind AS MATERIALIZED (
   SELECT *, greatest(now + delay, run_at) AS due
   FROM {_NOW} AS clock (now), json_to_recordset($2::text::json) AS k (first int, last int, queue text, task text,
     node text, rank_key smallint, content_type text, max_attempts int, max_age bigint, retry_after_crash smallint,
-    created_by text, headers text, tags text, delay bigint, run_at bigint)
+    created_by text, headers text, tags text, delay bigint, run_at bigint, is_shared bool)
   WHERE NOT EXISTS (SELECT FROM {{done}} WHERE id = ANY ($3::text[]))
     AND NOT EXISTS (SELECT FROM {{dead}} WHERE id = ANY ($3::text[]))),
 new_subqueue AS (
@@ -31,9 +32,11 @@ tag AS (
   INSERT INTO {{tags}} (tag, job_id) SELECT * FROM unnest($6::text[], $7::text[]) WHERE EXISTS (SELECT FROM kind)),
 stored AS (
   INSERT INTO {{jobs}} (id, payload, queue, task, node, rank_key, content_type, max_attempts, max_age,
-    retry_after_crash, created_by, headers, tags, created_at, due_at, eligible_since, scheduled_for, waiting, state)
+    retry_after_crash, created_by, headers, tags, created_at, due_at, eligible_since, scheduled_for, waiting,
+    state{{turn}})
   SELECT unnest(($3::text[])[first:last]), unnest(($4::text[])[first:last]), queue, task, node, rank_key, content_type,
-    max_attempts, max_age, retry_after_crash, created_by, headers, tags, now, due, due, due, (due > now)::int, 0
+    max_attempts, max_age, retry_after_crash, created_by, {{headers}}, tags, now, due, due, due,
+    (due > now)::int, 0{{new_turn}}
   FROM kind)
 SELECT CASE WHEN $5::text IS NOT NULL THEN pg_notify($5, queue)::text END FROM kind GROUP BY queue"""
 """Jobs that differ only in id and payload are one kind. `first` and `last` are its place in the arrays.
@@ -44,6 +47,17 @@ _PENDING = "{jobs} WHERE state = 0 AND queue = o.queue AND task = o.task AND nod
 _DUE = f"""{_PENDING} AND due_at <= {_NOW} AND (due_at, created_at, id) >= (o.from_due, o.from_created, o.from_id)
   ORDER BY due_at, created_at, id"""
 
+_HAS_TURN = "{jobs} WHERE state BETWEEN 0 AND 0 AND turn IS NOT NULL"
+_OF_SUBQUEUE = "queue = o.queue AND task = o.task AND node = o.node AND rank_key = o.rank_key"
+_TURNS = f"{_HAS_TURN} AND waiting = 0 AND {_OF_SUBQUEUE} AND due_at <= {_NOW}"
+_IN_TURN = "ORDER BY turn, due_at, created_at, id"
+_IS_LATER_DUE = f"""(
+  SELECT due_at FROM {_HAS_TURN} AND waiting > 0 AND {_OF_SUBQUEUE} ORDER BY due_at LIMIT 1) <= {_NOW}"""
+
+TURN_IN_QUEUE = f"""(
+  SELECT 0 FROM {_HAS_TURN} AND waiting = 0 AND queue = {{queue}} ORDER BY task, node, rank_key, turn LIMIT 1)"""
+"""The turn of a new job without a group: null, unless its queue has jobs that take turns."""
+
 _PERMITTED = f"""(
   SELECT $10::text::text[] FROM {{workers}} w WHERE w.id = $7 AND alive_until = $11 AND alive_until > {_NOW}
     AND clock_timestamp() < now() + interval '5 s' FOR UPDATE SKIP LOCKED)::text[]"""
@@ -51,9 +65,8 @@ _PERMITTED = f"""(
 
 _LEAST_FENCE = f"(SELECT ({_NOW} - {FENCE_EPOCH}) / {FENCE_TICK} WHERE $1::bigint IS NULL)"
 
-FETCH = f"""
-WITH open AS MATERIALIZED (
-  SELECT s.*, subqueue, b.generation, q.cap IS NOT NULL OR coalesce(b.state, 0) <> 0
+_OPEN = f"""open AS MATERIALIZED (
+  SELECT s.*, subqueue, b.generation, {{has_cap}} OR coalesce(b.state, 0) <> 0
       OR q.rate_starts IS NOT NULL OR s.task = ANY ($13::text[]) AS is_limited,
     coalesce((mark ->> 0)::bigint, $14::bigint) AS from_due, coalesce((mark ->> 1)::bigint, 0) AS from_created,
     coalesce(mark ->> 2, '') AS from_id
@@ -62,15 +75,14 @@ WITH open AS MATERIALIZED (
     LATERAL (SELECT concat_ws(' ', s.queue, s.task, s.node, s.rank_key) AS subqueue) named,
     LATERAL (SELECT (SELECT $5::text::jsonb) -> subqueue AS mark) marked
   WHERE s.queue = ANY ($2::text[]) AND s.task = ANY ($3::text[]) AND s.node IN ('', $4) AND q.paused_at IS NULL
-    AND q.cap IS DISTINCT FROM 0 AND (coalesce(b.state, 0) = 0 OR b.until <= {_NOW})),
-ready AS MATERIALIZED (SELECT o.* FROM open o, LATERAL (SELECT FROM {_DUE} LIMIT 1) j),
-declined AS MATERIALIZED (SELECT FROM ready WHERE is_limited UNION ALL (SELECT FROM {{followups}} ORDER BY at LIMIT 1)),
-chosen AS MATERIALIZED (
-  SELECT subqueue FROM ready o, LATERAL (SELECT due_at, created_at, id FROM {_DUE} LIMIT $6) j
-  ORDER BY rank_key, row_number() OVER (PARTITION BY rank_key, queue ORDER BY due_at, created_at, id),
-    array_position($2::text[], queue::text)
-  LIMIT $6),
-taken AS (
+    AND q.cap IS DISTINCT FROM 0 AND (coalesce(b.state, 0) = 0 OR b.until <= {_NOW}))"""
+
+_HAS_FOLLOWUPS = "(SELECT FROM {followups} ORDER BY at LIMIT 1)"
+
+
+def _taking(rows: str) -> str:
+    """Return the end of a fetch. `rows`: a query that locks jobs and returns their `ctid`."""
+    return f"""taken AS (
   UPDATE {{jobs}} SET fence = greatest(fence + 1, {_LEAST_FENCE}),
     worker = $7, fetch_id = $8, progress = NULL, progress_note = NULL,
     (state, attempt, started_at, lease_until) = (
@@ -79,30 +91,112 @@ taken AS (
       FROM (SELECT (attempt = 0 AND dedupe_until IS DISTINCT FROM 1
         AND concat(task, ' ', max_attempts, ' ', max_age, ' ', retry_after_crash) = ANY ({_PERMITTED})) IS TRUE
         OFFSET 0) AS decided (starts))
-  WHERE ctid = ANY (ARRAY(
-    SELECT j.ctid FROM ready o, LATERAL (
-      SELECT ctid FROM {_DUE}
-      LIMIT CASE (SELECT count(*) FROM ready) WHEN 1 THEN $6
-        ELSE (SELECT count(*) FROM chosen WHERE subqueue = o.subqueue) END
-      FOR UPDATE SKIP LOCKED) j
-    WHERE NOT EXISTS (SELECT FROM declined)))
+  WHERE ctid = ANY (ARRAY({rows} WHERE NOT EXISTS (SELECT FROM declined)))
   RETURNING id, fence, task, queue, node, rank_key, max_attempts, due_at, created_at, scheduled_for,
     state = 2 AS is_started, attempt - (state = 2)::int AS attempt,
-    occurrence, payload, content_type, headers, tags, created_by, after_ids, requeued_by)
+    occurrence, payload, content_type, headers, tags, created_by, after_ids, requeued_by{{turn}})
 SELECT taken.*, {_NOW} AS now, (SELECT count(*) FROM ready) AS ready,
-  EXISTS (SELECT FROM declined) AS is_declined,
+  EXISTS (SELECT FROM declined) AS is_declined, EXISTS (SELECT FROM ready WHERE has_turns) AS has_turns,
   (SELECT json_object_agg(task, generation)::text FROM ready WHERE generation IS NOT NULL) AS generations,
   CASE WHEN id IS NULL THEN (
     SELECT min((SELECT due_at FROM {_PENDING} AND due_at > {_NOW} ORDER BY due_at LIMIT 1)) FROM open o)
   END AS next_due,
   extract(epoch FROM clock_timestamp() - statement_timestamp())::float8 AS seconds
 FROM (SELECT) one LEFT JOIN taken ON true"""
+
+
+FETCH = f"""
+WITH {_OPEN},
+ready AS MATERIALIZED (SELECT o.*, {{has_turns}} AS has_turns FROM open o, LATERAL (SELECT FROM {_DUE} LIMIT 1) j),
+declined AS MATERIALIZED (SELECT FROM ready WHERE is_limited OR has_turns UNION ALL {_HAS_FOLLOWUPS}),
+chosen AS MATERIALIZED (
+  SELECT subqueue FROM ready o, LATERAL (SELECT due_at, created_at, id FROM {_DUE} LIMIT $6) j
+  ORDER BY rank_key, row_number() OVER (PARTITION BY rank_key, queue ORDER BY due_at, created_at, id),
+    array_position($2::text[], queue::text)
+  LIMIT $6),
+""" + _taking(f"""
+    SELECT j.ctid FROM ready o, LATERAL (
+      SELECT ctid FROM {_DUE}
+      LIMIT CASE (SELECT count(*) FROM ready) WHEN 1 THEN $6
+        ELSE (SELECT count(*) FROM chosen WHERE subqueue = o.subqueue) END
+      FOR UPDATE SKIP LOCKED) j""")
 """Returns one row at least. It takes nothing if a cap or a half-open breaker limits a sub-queue with due jobs: the
 count of running jobs needs a snapshot from after the lock. A rate limit has the same effect; `$13` has its tasks.
 So have stored follow-ups, which the general fetch handles.
 
 `$5` says where to begin in some sub-queues, and `$14` at which due time in the others. A row that changed before it
-was locked is missed, and fetched next time."""
+was locked is missed, and fetched next time. If jobs take turns, it leaves them to `FETCH_IN_TURNS`."""
+
+_HAS_TURNS = f"((SELECT turn FROM {_TURNS} {_IN_TURN} LIMIT 1) IS NOT NULL OR {_IS_LATER_DUE})"
+_FIRST_AFTER = f"SELECT turn, due_at, created_at, id FROM {_TURNS} AND turn > {{}} AND turn <= high {_IN_TURN} LIMIT 1"
+
+FETCH_IN_TURNS = f"""
+WITH {_OPEN},
+ready AS MATERIALIZED (
+  SELECT o.*, {_HAS_TURNS} AS has_turns, j.turn IS NULL AS has_unturned,
+    coalesce((($15::text::jsonb) ->> concat(queue, ' ', rank_key))::bigint, $16::bigint) AS cursor
+  FROM open o, LATERAL (SELECT turn FROM {_DUE} LIMIT 1) j),
+declined AS MATERIALIZED (
+  SELECT FROM ready o WHERE is_limited OR (has_turns AND has_unturned) OR {_IS_LATER_DUE} UNION ALL {_HAS_FOLLOWUPS}),
+firsts AS MATERIALIZED (
+  SELECT subqueue, queue, task, node, rank_key, cursor, j.*, count(*) OVER (PARTITION BY subqueue) AS groups
+  FROM ready o, LATERAL (
+    SELECT walk.* FROM (VALUES (cursor, {TURNS}), (-1, cursor)) AS ranges (low, high), LATERAL (
+      WITH RECURSIVE walk AS (
+        ({_FIRST_AFTER.replace("{}", "low")})
+        UNION ALL SELECT next.* FROM walk, LATERAL ({_FIRST_AFTER.replace("{}", "walk.turn")}) next)
+      SELECT * FROM walk) walk
+    LIMIT $6) j),
+listed AS (
+  SELECT subqueue, queue, rank_key, cursor, turn, due_at, created_at, id FROM firsts
+  UNION ALL
+  SELECT subqueue, queue, rank_key, cursor, j.* FROM firsts o, LATERAL (
+    SELECT turn, due_at, created_at, id FROM {_TURNS} AND turn = o.turn {_IN_TURN} OFFSET 1 LIMIT $6 - groups) j
+  UNION ALL
+  SELECT subqueue, queue, rank_key, cursor, j.* FROM ready o, LATERAL (
+    SELECT NULL::bigint, due_at, created_at, id FROM {_DUE} LIMIT $6 * (NOT has_turns)::int) j),
+chosen AS MATERIALIZED (
+  SELECT subqueue, turn, count(*) AS quota FROM (
+    SELECT subqueue, turn FROM (
+      SELECT *, coalesce(turn, 0) AS own,
+        row_number() OVER (PARTITION BY rank_key, queue, coalesce(turn, 0) ORDER BY due_at, created_at, id) AS round
+      FROM listed) numbered
+    ORDER BY rank_key, row_number() OVER (PARTITION BY rank_key, queue ORDER BY round, own <= cursor, own),
+      array_position($2::text[], queue::text)
+    LIMIT $6) first GROUP BY subqueue, turn),
+""" + _taking(f"""
+    SELECT j.ctid FROM chosen JOIN ready o USING (subqueue), LATERAL (
+      SELECT * FROM (
+        SELECT ctid FROM {_TURNS} AND turn = chosen.turn {_IN_TURN} LIMIT quota FOR UPDATE SKIP LOCKED) turned
+      UNION ALL SELECT * FROM (
+        SELECT ctid FROM {_DUE} LIMIT quota * (chosen.turn IS NULL)::int FOR UPDATE SKIP LOCKED) unturned) j""")
+"""`FETCH` for queues with groups. `$15` has the cursors, and `$16` the cursor of all other queues and priorities.
+
+It walks from the cursor to the first job of each group, and reads further jobs only if the groups are too few.
+It declines if a job has to be admitted to the index `turns`."""
+
+
+_TURN_OF_KIND = TURN_IN_QUEUE.replace("{queue}", "kind.queue")
+WITHOUT_GROUPS = {
+    "turn": "",
+    "new_turn": "",
+    "headers": "headers",
+    "has_cap": "q.cap IS NOT NULL",
+    "has_turns": "false",
+}
+"""Parts of the statements for tables of version 2."""
+WITH_GROUPS = WITHOUT_GROUPS | {
+    "turn": ", turn",
+    "new_turn": f", {_TURN_OF_KIND}",
+    "has_cap": "coalesce(q.cap, q.group_cap) IS NOT NULL",
+    "has_turns": _HAS_TURNS,
+}
+FOR_GROUPED_JOBS = WITH_GROUPS | {
+    "headers": "unnest(($8::text[])[first:last])",
+    "new_turn": f""", unnest(CASE WHEN is_shared THEN ($9::text::bigint[])[first:last]
+      ELSE array_fill({_TURN_OF_KIND}::bigint, ARRAY[last - first + 1]) END)""",
+}
+"""For an insert in which each job has its own headers and turn, so that jobs of many groups are one kind."""
 
 _IS_RUN = "j.id = ANY (ARRAY[b.id]) AND j.fence = b.fence"
 """`ANY` rules out hash and merge joins. Rows are found by their key, and locked in the order of the batch."""

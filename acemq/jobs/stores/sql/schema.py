@@ -1,20 +1,25 @@
-"""Creates and checks the tables."""
+"""Creates, upgrades and checks the tables."""
 
 from __future__ import annotations
 
+from collections.abc import Generator
+from contextlib import contextmanager
 from uuid import uuid4
 
 import msgspec
 import sqlalchemy as sa
+from sqlalchemy.schema import CreateColumn
 
 from acemq._drivers.sql.ddl import OTHER_SCHEMA_ADVICE, create_schema
 from acemq._drivers.sql.install_lock import install_lock, lock_of
 from acemq._drivers.sql.statements import decode_text
 from acemq.errors import SchemaMissingError
-from acemq.jobs.stores.sql.tables import MYSQL, JobTables
+from acemq.jobs.stores.sql.tables import MYSQL, Column, JobTables
 
 VERSION = 2
-"""No release has had tables of version 1."""
+"""Version 2.1 adds groups. Its row still says 2, because older workers refuse a higher number."""
+_LOCK_SECONDS = 2
+"""How long an upgrade waits for open transactions. Meanwhile all other statements on its table wait behind it."""
 _VERSION, _INSTALLATION = "version", "installation"
 """Names in the table `job_meta`."""
 VERSION_ROW = {"name": _VERSION, "value": str(VERSION)}
@@ -28,6 +33,13 @@ class Found(msgspec.Struct, frozen=True):
     """Random id, made when the tables are first opened."""
     place: str
     """Database and schema of the tables, in the server's words."""
+    schema: str
+    lacking: list[Column]
+    """Columns that an upgrade would add."""
+
+    @property
+    def has_groups(self) -> bool:
+        return not self.lacking
 
     @property
     def is_complete(self) -> bool:
@@ -63,39 +75,78 @@ def find(connection: sa.Connection, tables: JobTables) -> Found:
         raise SchemaMissingError(
             f"the tables of {tables.jobs.fullname!r} have version {version}, and this acemq knows {VERSION}; upgrade it"
         )
-    for column in (column for table in tables.all if table.name in there for column in table.c):
-        if (column.table.name, column.name) not in columns:
+    present = (column for table in tables.all if table.name in there for column in table.c)
+    lacking = [column for column in present if (column.table.name, column.name) not in columns]
+    for column in lacking:
+        if not any(column is each for each in tables.added):
             raise SchemaMissingError(
                 f"the table {column.table.fullname!r} has no column {column.name!r}, so no release of acemq has made "
                 "it. Generate a migration from `store.tables()`, or create new tables under another prefix"
             )
     missing = [table for table in tables.all if table.name not in there]
-    return Found(missing, meta.get(_INSTALLATION), there.get(tables.jobs.name, ""))
+    place, schema = there.get(tables.jobs.name, ("", ""))
+    return Found(missing, meta.get(_INSTALLATION), place, schema, lacking)
 
 
-def _columns(connection: sa.Connection, tables: JobTables) -> dict[tuple[str, str], str]:
+def has_groups(connection: sa.Connection, tables: JobTables) -> bool:
+    columns = _columns(connection, tables)
+    return all((each.table.name, each.name) in columns for each in tables.variant(None, has_groups=True).added)
+
+
+def _columns(connection: sa.Connection, tables: JobTables) -> dict[tuple[str, str], tuple[str, str]]:
     """Return the place of each table and column. SQLAlchemy's reflection would take several statements for each."""
     if connection.dialect.name == "sqlite":
-        text = "SELECT t.name, c.name, '' FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.name IN :names"
+        text = "SELECT t.name, c.name, '', '' FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.name IN :names"
     elif connection.dialect.name in MYSQL:
-        text = """SELECT table_name, column_name, table_schema FROM information_schema.columns
+        text = """SELECT table_name, column_name, table_schema, table_schema FROM information_schema.columns
             WHERE table_name IN :names AND table_schema = COALESCE(:schema, DATABASE())"""
     else:
-        text = """SELECT relname, attname, current_database() || '.' || nspname
+        text = """SELECT relname, attname, current_database() || '.' || nspname, nspname
             FROM pg_class t JOIN pg_attribute ON attrelid = t.oid JOIN pg_namespace n ON n.oid = relnamespace
             WHERE relname IN :names AND COALESCE(nspname = :schema, pg_table_is_visible(t.oid))"""
     names: sa.BindParameter[list[str]] = sa.bindparam("names", [table.name for table in tables.all], expanding=True)
     rows = connection.execute(sa.text(text).bindparams(names), {"schema": tables.meta.schema})
-    return {(decode_text(row[0]), decode_text(row[1])): decode_text(row[2]) for row in rows}
+    return {(decode_text(row[0]), decode_text(row[1])): (decode_text(row[2]), decode_text(row[3])) for row in rows}
+
+
+def upgrade(connection: sa.Connection, tables: JobTables, column: Column) -> bool:
+    """Add one of `tables.added`, and the indexes of its table. Returns whether the column was missing.
+
+    On a server each needs its own transaction: one that locks two tables would deadlock with the workers.
+    """
+    with install_lock(connection, *lock_of(tables.meta.fullname)):
+        found = find(connection, tables)
+        if found.has_groups or column.table in found.missing:
+            return False
+        with _short_lock_waits(connection):
+            if is_missing := any(column is each for each in found.lacking):
+                table = connection.dialect.identifier_preparer.format_table(column.table)
+                connection.exec_driver_sql(f"ALTER TABLE {table} ADD {CreateColumn(column).compile(connection)}")
+            for index in column.table.indexes:  # MySQL commits each statement, and a process may have died between two
+                index.create(connection, checkfirst=True)
+        return is_missing
+
+
+@contextmanager
+def _short_lock_waits(connection: sa.Connection) -> Generator[None]:
+    if connection.dialect.name == "postgresql":
+        connection.exec_driver_sql(f"SET LOCAL lock_timeout = '{_LOCK_SECONDS}s'")
+    if is_mysql := connection.dialect.name in MYSQL:
+        connection.exec_driver_sql(f"SET @acemq_lock_wait = @@lock_wait_timeout, lock_wait_timeout = {_LOCK_SECONDS}")
+    try:
+        yield
+    finally:
+        if is_mysql and not connection.invalidated:
+            connection.exec_driver_sql("SET lock_wait_timeout = @acemq_lock_wait")
 
 
 def create(connection: sa.Connection, tables: JobTables) -> bool:
-    """Create what is missing, while other processes wait. Returns whether a table was."""
+    """Create the missing tables, while other processes wait. Returns whether one was. It upgrades none."""
     with install_lock(connection, *lock_of(tables.meta.fullname)):
         found = find(connection, tables)
         if found.is_complete:
             return False
-        _create_tables(connection, tables, found)
+        _create_tables(connection, tables.variant(None, has_groups=found.has_groups), found)
         if found.installation is None:  # last, so that the next process completes a creation that was interrupted
             connection.execute(sa.delete(tables.meta))
             connection.execute(sa.insert(tables.meta), [{"name": _INSTALLATION, "value": str(uuid4())}, VERSION_ROW])
@@ -107,7 +158,7 @@ def create(connection: sa.Connection, tables: JobTables) -> bool:
 def _create_tables(connection: sa.Connection, tables: JobTables, found: Found) -> None:
     create_schema(connection, tables.meta.schema)
     for table in tables.all:
-        if table in found.missing:
+        if any(table.name == each.name for each in found.missing):
             table.create(connection)
         else:  # MySQL commits each statement, and a process may have died between two
             for index in table.indexes:

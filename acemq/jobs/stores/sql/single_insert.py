@@ -7,6 +7,7 @@ import secrets
 from sqlalchemy.dialects.postgresql.base import PGDialect
 
 from acemq._drivers.sql.dialects import POSTGRESQL
+from acemq.jobs.stores.sql.postgresql_statements import TURN_IN_QUEUE
 from acemq.jobs.stores.sql.rows import DELAYED, Values, new_row
 from acemq.jobs.stores.sql.tables import JobTables
 from acemq.jobs.values import NewJob
@@ -42,17 +43,20 @@ class SingleInsert:
             "now": POSTGRESQL.statement_now,
             "notify": f"RETURNING pg_notify('{channel}', queue)" if channel else "",
         }
+        self._by_server = dict(_BY_SERVER)
+        if tables.has_groups:
+            self._by_server["turn"] = TURN_IN_QUEUE.format(jobs=quote(tables.jobs), queue="%(queue)s")
         self._texts: dict[tuple[str, ...], str] = {}
 
     def of(self, job: NewJob) -> tuple[str, Values] | None:
-        """Return the statement and its values. `None`: the job needs rows in other tables."""
-        if job.dedupe is not None or job.lock is not None or job.after or job.tags:
+        """Return the statement and its values. `None`: the job has a group, or needs rows in other tables."""
+        if job.dedupe is not None or job.lock is not None or job.after or job.tags or job.group is not None:
             return None
         row = new_row(job, 0)
         due = {"delay": row["due_at"], "run_at": 0} if job.run_at is None else {"delay": 0, "run_at": row["due_at"]}
         values = {name: value for name, value in row.items() if value is not None and name not in _BY_SERVER}
         if (text := self._texts.get(names := tuple(values))) is None:
-            columns = {name: f"%({name})s" for name in names} | _BY_SERVER
+            columns = {name: f"%({name})s" for name in names} | self._by_server
             text = _STATEMENT.format(columns=", ".join(columns), values=", ".join(columns.values()), **self._parts)
             self._texts[names] = text
         return text, {**values, **due, "nonce": secrets.randbits(63)}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
 from functools import partial
@@ -19,7 +20,7 @@ from acemq._drivers.sql.dialects import SQLITE, ErrorKind
 from acemq._drivers.sql.joining import GIVEN, AsyncTransaction, CallerTransactions, SyncTransaction, is_same_database
 from acemq._drivers.sql.sqlite_file import Durability, SqliteFile
 from acemq._util.checks import check_switch
-from acemq.core.clock import Clock
+from acemq.core.clock import SYSTEM, Clock
 from acemq.errors import AcemqError, StoreUnavailableError, WrongDatabaseError
 from acemq.jobs.stores.deaths import Deaths
 from acemq.jobs.stores.sql import followups, schema
@@ -27,13 +28,17 @@ from acemq.jobs.stores.sql import schema as versions
 from acemq.jobs.stores.sql.connecting import check_server
 from acemq.jobs.stores.sql.database import JobDatabase
 from acemq.jobs.stores.sql.errors import kind_of, passing_driver_errors, translate
+from acemq.jobs.stores.sql.layout import Layout
 from acemq.jobs.stores.sql.notifications import Notifications
 from acemq.jobs.stores.sql.postgresql import FastSteps, can_use
 from acemq.jobs.stores.sql.rows import to_microseconds
-from acemq.jobs.stores.sql.tables import JobTables, shared_tables
+from acemq.jobs.stores.sql.tables import Column, shared_tables
 from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.stores.sql.turns import Turns
 
 R = TypeVar("R")
+
+log = logging.getLogger("acemq")
 
 
 class Runner:
@@ -55,15 +60,19 @@ class Runner:
         self.database = JobDatabase(engine, durability, is_own=is_own)
         self.dialect = self.database.dialect
         self.tables = shared_tables(self.dialect, prefix, schema)
+        self._layout = Layout(self.tables, engine.url.database)
         self.notifications = Notifications(self.database, self.tables, clock, listen=listen)
+        self.turns = Turns(clock or SYSTEM)
         self.fast: FastSteps | None = None
         """The frequent steps, where there is a faster way for them."""
         if can_use(self.database.engine):
-            self.fast = FastSteps(self.database, self.tables, is_own=is_own, channel=self.notifications.channel)
+            self.fast = FastSteps(
+                self.database, self._layout, self.turns, is_own=is_own, channel=self.notifications.channel
+            )
         self._creates = self.dialect == "sqlite" if create_schema is None else create_schema
         self._deaths = deaths
         self._callers = CallerTransactions()
-        self._caller_check = CallerCheck(self.database.sync_engine, self.tables, creates=self._creates)
+        self._caller_check = CallerCheck(self.database.sync_engine, self._layout, creates=self._creates)
         self._clock = clock
         self._is_open = self._is_closed = False
 
@@ -79,9 +88,16 @@ class Runner:
             found.check(self.dialect)
         if (writer := self.database.writer) is not None:
             await self._retry(lambda: writer.call(SqliteFile.use_write_ahead_log))
+        if self._creates and not found.has_groups:
+            try:
+                await self._upgrade()
+            except StoreUnavailableError as error:  # only groups need it
+                log.warning("the tables of the job store were not upgraded: %s. Run `acemq tables create`", error)
         if not found.is_complete:
-            await self.create()
+            await self._transact(lambda tx: versions.create(tx.connection, self.tables))
+        if not (found.is_complete and found.has_groups):
             found = await self._find()
+        self._layout.note(found)
         self._caller_check.identity = found.identity
         self._is_open = not self._is_closed
 
@@ -94,13 +110,22 @@ class Runner:
                 await self.fast.close()
 
     async def create(self) -> bool:
-        return await self._transact(lambda tx: versions.create(tx.connection, tx.tables))
+        is_upgraded = await self._upgrade()
+        is_created = await self._transact(lambda tx: versions.create(tx.connection, self.tables))
+        self._layout.has_groups = True
+        return is_upgraded or is_created
+
+    async def _upgrade(self) -> bool:
+        def add(column: Column, tx: JobTransaction) -> bool:
+            return versions.upgrade(tx.connection, self.tables, column)
+
+        return sum([await self._transact(partial(add, column)) for column in self.tables.added]) > 0
 
     async def check(self) -> None:
         (await self._find()).check(self.dialect)
 
     async def _find(self) -> versions.Found:
-        return await self._transact(lambda tx: versions.find(tx.connection, tx.tables), read_only=True)
+        return await self._transact(lambda tx: versions.find(tx.connection, self.tables), read_only=True)
 
     # Steps
 
@@ -149,8 +174,16 @@ class Runner:
     def _work(
         self, work: Callable[[JobTransaction], R], connection: sa.Connection, *, is_callers: bool = False
     ) -> tuple[R, JobTransaction]:
-        tx = JobTransaction(connection, self.tables, self.given_now(), is_callers=is_callers)
+        is_opening = not (self._is_open or is_callers)
+        tables = (
+            self._layout.known(is_callers=False)
+            if is_opening
+            else self._layout.tables(connection, is_callers=is_callers)
+        )
+        tx = JobTransaction(connection, tables, self.given_now(), is_callers=is_callers)
         result = work(tx)
+        if tx.tables is not tables:  # the work has found an upgrade
+            self._layout.has_groups = True
         if tx.followups:
             followups.conclude(tx)
         self.notifications.send(tx)
@@ -220,8 +253,8 @@ class Runner:
 class CallerCheck:
     """Uses the caller's connection alone: a second one could wait for the caller's locks, or for room in the pool."""
 
-    def __init__(self, engine: sa.Engine, tables: JobTables, *, creates: bool) -> None:
-        self._engine, self._tables, self._creates = engine, tables, creates
+    def __init__(self, engine: sa.Engine, layout: Layout, *, creates: bool) -> None:
+        self._engine, self._layout, self._tables, self._creates = engine, layout, layout.latest, creates
         self._checked: WeakSet[sa.Pool] = WeakSet()
         """Pools that lead to the store's database."""
         self.identity: tuple[str, str] | None = None
@@ -234,14 +267,17 @@ class CallerCheck:
             self._lock_file(connection)
         if connection.engine.pool in self._checked:
             return
-        found = schema.find(connection, self._tables)
+        is_own = connection.engine.pool is self._engine.pool
+        named = self._layout.tables(connection, is_callers=True) if is_own and not is_file else self._tables
+        found = schema.find(connection, named.variant(None, has_groups=True))
         if not self._is_same_database(connection.engine, found):
             raise WrongDatabaseError(
                 f"{GIVEN} is on another database than that of the job store; one transaction cannot be on "
                 "both. Create the store with the engine of the session"
             )
         if is_file and self._creates and self.identity is None:
-            schema.create(connection, self._tables)  # not remembered, as the caller may roll back
+            if not found.is_complete:  # not remembered, as the caller may roll back
+                schema.create(connection, self._tables)
         else:
             found.check(connection.dialect.name)
             self._checked.add(connection.engine.pool)

@@ -34,6 +34,7 @@ from acemq.jobs.stores.sql import (
     fetching,
     followups,
     frozen,
+    groups,
     inserting,
     leases,
     listing,
@@ -67,6 +68,7 @@ from acemq.jobs.values import (
     FencedId,
     Fetched,
     FetchedJob,
+    GroupView,
     Heartbeat,
     HeartbeatResult,
     Inserted,
@@ -161,6 +163,7 @@ class DbJobStore:
             expiry=True,
             debounce=True,
             signals=True,
+            groups=True,
         )
 
     @property
@@ -196,7 +199,7 @@ class DbJobStore:
         self._use(with_own_pool(engine) if isinstance(engine, AsyncEngine) or os.getpid() != self._process else engine)
 
     async def create(self) -> bool:
-        """Create the tables that are missing. Safe from many processes at once."""
+        """Create the tables that are missing, and upgrade the others. Safe from many processes at once."""
         return await self._runner.create()
 
     async def check(self) -> None:
@@ -243,7 +246,7 @@ class DbJobStore:
     async def fetch(self, request: JobFetchRequest) -> Fetched:
         seen = self._notifications.changes.latest
         if (fetched := await self._fetch_fast(request)) is None:
-            fetched = await self._runner.run(partial(fetching.fetch, request=request))
+            fetched = await self._runner.run(partial(fetching.fetch, request=request, turns=self._runner.turns))
             self._used_up.note(fetched)
         return replace(fetched, seen=seen)
 
@@ -397,6 +400,10 @@ class DbJobStore:
     async def queues(self) -> list[QueueView]:
         return await self._runner.read(listing.queues)
 
+    async def groups(self, queue: str, most: int) -> list[GroupView]:
+        check_page(most)
+        return await self._runner.read(partial(groups.largest, queue=queue, most=most))
+
     async def faults(self, match: JobFilter, newest: int) -> list[Fault]:
         return await self._runner.read(partial(listing.faults, match=match, newest=newest))
 
@@ -431,6 +438,9 @@ class DbJobStore:
 
     async def cap(self, queue: str, most: int | None, revision: int, actor: Actor) -> int:
         return await self._runner.run(partial(controls.cap, queue=queue, most=most, revision=revision, actor=actor))
+
+    async def cap_groups(self, queue: str, most: int | None, actor: Actor) -> bool:
+        return await self._runner.run(partial(controls.cap_groups, queue=queue, most=most, actor=actor))
 
     async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
         return await self._runner.run(partial(controls.limit, queue=queue, rate=rate, actor=actor))

@@ -14,6 +14,7 @@ from sqlalchemy.dialects import mysql
 
 from acemq._drivers.sql.storage_parameters import storage_parameters
 from acemq.errors import ConfigurationError
+from acemq.jobs.stores.sql.rows import DELAY_VIEWS, DELAYED
 
 MYSQL = ("mysql", "mariadb")
 Column: TypeAlias = sa.Column[Any]
@@ -130,15 +131,10 @@ def _check_name(option: str, name: object) -> None:
 class JobTables:
     """The tables of one store."""
 
-    def __init__(self, dialect: str, prefix: str, schema: str | None, metadata: sa.MetaData) -> None:
-        """`dialect`: name of SQLAlchemy's dialect, on which the indexes depend."""
-        _check_name("prefix", prefix)
-        if schema is not None:
-            _check_name("schema", schema)
-            if dialect == "sqlite":
-                raise ConfigurationError(f"schema={schema!r} is for a server; in a SQLite file use prefix=")
-        self.metadata = metadata
-        self._dialect, self._prefix, self._schema = dialect, prefix, schema
+    def __init__(self, dialect: str, prefix: str, schema: str | None, metadata: sa.MetaData, has_groups: bool) -> None:
+        """`dialect`: name of SQLAlchemy's dialect, on which the indexes depend. `has_groups`: since version 2.1."""
+        self.metadata, self.has_groups = metadata, has_groups
+        self.dialect, self._prefix, self._schema = dialect, prefix, schema
         self.all: list[sa.Table] = []
         self.meta = self._table("job_meta", _key("name", _name()), _set("value", _short_text(255)))
         self.jobs = self._table(
@@ -202,10 +198,18 @@ class JobTables:
         self._add_rates()
         self._add_schedules()
         self._add_records()
+        self.added: list[Column] = []
+        """The columns that version 2 lacks, in the order in which an upgrade adds them."""
+        if has_groups:
+            self._add_groups()
+
+    def variant(self, schema: str | None, *, has_groups: bool) -> JobTables:
+        """Return these tables in another version, and with the name of their schema if it is given."""
+        return _shared_tables(self.dialect, self._prefix, schema or self._schema, has_groups)
 
     def add_to(self, metadata: sa.MetaData) -> list[sa.Table]:
         """Describe the tables in SQLAlchemy's own types, so that a migration needs no import of acemq."""
-        tables = JobTables(self._dialect, self._prefix, self._schema, metadata).all
+        tables = JobTables(self.dialect, self._prefix, self._schema, metadata, self.has_groups).all
         for column in (column for table in tables for column in table.columns):
             if isinstance(column.type, KeyText):
                 column.type = column.type.stored
@@ -236,6 +240,27 @@ class JobTables:
         }
         for name, (where, *columns_) in partial.items():
             sa.Index(f"{self.jobs.name}_{name}", *columns_, postgresql_where=where, sqlite_where=where)
+
+    def _add_groups(self) -> None:
+        self.added = [_maybe("turn", BIG), _maybe("group_cap", INT)]
+        for table, column in zip((self.jobs, self.queues), self.added, strict=True):
+            table.append_column(column)
+        c, zero = self.jobs.c, sa.literal_column("0", sa.Integer)
+        subqueue = (c.queue, c.task, c.node, c.rank_key)
+        indexes = {"turns": (*subqueue, c.turn, c.due_at, c.created_at, c.id), "later": (*subqueue, c.due_at)}
+        self.conditions: dict[str, tuple[sa.ColumnElement[bool], ...]]
+        """Which jobs each index is read for. No planner must confuse one of them with the index `pending`."""
+        if self.dialect in MYSQL:
+            is_later = c.waiting.in_([sa.literal_column(str(reason)) for reason in (DELAYED, *DELAY_VIEWS)])
+            self.conditions = {"turns": (c.state == zero, c.waiting == zero), "later": (c.state == zero, is_later)}
+            for name, columns in indexes.items():
+                sa.Index(f"{self.jobs.name}_{name}", c.waiting, c.state, *columns)
+            return
+        has_turn = (c.state.between(zero, zero), c.turn.is_not(None))
+        self.conditions = {"turns": (*has_turn, c.waiting == zero), "later": (*has_turn, c.waiting > zero)}
+        for name, columns in indexes.items():
+            where = sa.and_(*self.conditions[name])
+            sa.Index(f"{self.jobs.name}_{name}", *columns, postgresql_where=where, sqlite_where=where)
 
     def _add_queues(self) -> None:
         self.subqueue_rows = self._table(
@@ -447,9 +472,11 @@ def shared_tables(dialect: str, prefix: str, schema: str | None) -> JobTables:
     _check_name("prefix", prefix)
     if schema is not None:
         _check_name("schema", schema)
-    return _shared_tables(dialect, prefix, schema)
+        if dialect == "sqlite":
+            raise ConfigurationError(f"schema={schema!r} is for a server; in a SQLite file use prefix=")
+    return _shared_tables(dialect, prefix, schema, True)
 
 
-@lru_cache(maxsize=8)
-def _shared_tables(dialect: str, prefix: str, schema: str | None) -> JobTables:
-    return JobTables(dialect, prefix, schema, sa.MetaData())
+@lru_cache(maxsize=32)
+def _shared_tables(dialect: str, prefix: str, schema: str | None, has_groups: bool) -> JobTables:
+    return JobTables(dialect, prefix, schema, sa.MetaData(), has_groups)

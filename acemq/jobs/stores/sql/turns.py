@@ -1,0 +1,132 @@
+"""Lists the due jobs of a queue and priority in the turns of their groups.
+
+Each process has its own cursor. It begins at a random turn, so that no group depends on its name.
+"""
+
+from __future__ import annotations
+
+import random
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import lru_cache
+from heapq import merge
+from itertools import chain, groupby
+from operator import itemgetter
+from typing import TypeAlias
+
+import sqlalchemy as sa
+
+from acemq.core.clock import Clock
+from acemq.jobs.stores.sql.groups import ALL_JOBS, TURNS, UNGROUPED, admit, select_in
+from acemq.jobs.stores.sql.rows import Row, Values
+from acemq.jobs.stores.sql.tables import JobTables
+from acemq.jobs.stores.sql.transaction import JobTransaction
+
+SUBQUEUE_KEY = ("queue", "task", "node", "rank_key")
+MIN_SWEEP_PAUSE_SECONDS = 1.0
+_PAUSE_PER_SWEEP = 100
+"""A sweep reads all due jobs of a sub-queue. With this factor, sweeps take 1% of the time."""
+_MIN_REACH = 100
+_MIN_PAGE = 8
+
+_Check: TypeAlias = Callable[[Row], bool]
+"""Whether the limits allow one more job like this one."""
+by_age = itemgetter("due_at", "created_at", "id")
+
+
+class Turns:
+    """What the fetches of one process remember."""
+
+    def __init__(self, clock: Clock) -> None:
+        self._clock = clock
+        self.start = random.randrange(TURNS)
+        self.cursors: dict[tuple[str, int], int] = {}
+        """The last turn, by queue and `rank_key`."""
+        self._next_sweeps: dict[tuple[str, ...], float] = {}
+
+    def cursor(self, row: Row) -> int:
+        return self.cursors.get((row["queue"], row["rank_key"]), self.start)
+
+    def move_past(self, rows: Iterable[Row]) -> None:
+        self.cursors.update({(row["queue"], row["rank_key"]): row["turn"] or UNGROUPED for row in rows})
+
+    def in_order(self, rows: Sequence[Row]) -> list[Row]:
+        """Sort jobs by their round and turn."""
+        rounds = Counter[tuple[str, int, int]]()
+
+        def place(row: Row) -> tuple[int, int]:
+            turn = row["turn"] or UNGROUPED
+            rounds[group := (row["queue"], row["rank_key"], turn)] += 1
+            return rounds[group], _distance(self.cursor(row), turn)
+
+        return sorted(sorted(rows, key=by_age), key=place)
+
+    def needs_sweep(self, queues: tuple[str, ...]) -> bool:
+        return self._clock.monotonic() >= self._next_sweeps.get(queues, -1)
+
+    def admit(self, tx: JobTransaction, queues: tuple[str, ...], subqueues: Sequence[Values], most: int) -> bool:
+        """Admit due jobs, and now and then those far behind in a backlog. Returns whether more may be left."""
+        began, is_sweep = self._clock.monotonic(), self.needs_sweep(queues)
+        has_more = sum(admit(tx, each, ALL_JOBS if is_sweep else max(most, _MIN_REACH)) for each in subqueues) > 0
+        if is_sweep and not has_more:
+            now = self._clock.monotonic()
+            self._next_sweeps[queues] = now + max(MIN_SWEEP_PAUSE_SECONDS, _PAUSE_PER_SWEEP * (now - began))
+        return has_more
+
+
+def in_turns(tx: JobTransaction, heads: Sequence[Row], cursor: int, last: int, may_take: _Check) -> Iterator[Row]:
+    """Yield one job of each group, and go round again. It reads jobs only when they are asked for, and locks none.
+
+    `heads`: a row for each sub-queue, with its key. `last`: the highest turn that counts.
+    """
+
+    def read(head: Row, low: int, high: int, most: int) -> list[Row]:
+        values = {**{name: head[name] for name in SUBQUEUE_KEY}, "low": low, "high": high, "most": most, "now": tx.now}
+        return [{**head, **row} for row in tx.all(_select_turns(tx.tables), values)]
+
+    def firsts_in(head: Row) -> Iterator[Row]:
+        for low, high in ((cursor + 1, last), (UNGROUPED, min(cursor, last))):
+            while low <= high and may_take(head) and (rows := read(head, low, high, 1)):
+                yield rows[0]
+                low = rows[0]["turn"] + 1
+
+    firsts = merge(*map(firsts_in, heads), key=lambda row: _distance(cursor, row["turn"]))
+    return round_robin(
+        oldest_first(list(alike), lambda row, most: read(row, row["turn"], row["turn"], most), may_take)
+        for _, alike in groupby(firsts, itemgetter("turn"))
+    )
+
+
+def oldest_first(firsts: Sequence[Row], read: Callable[[Row, int], Sequence[Row]], may_take: _Check) -> Iterator[Row]:
+    """Merge lists of jobs, of which the first ones are known. `read` returns the beginning of a list."""
+
+    def read_on(first: Row) -> Iterator[Row]:
+        rows, seen = [first], set[str]()
+        while rows:
+            yield from rows
+            seen.update(row["id"] for row in rows)
+            more = read(first, 2 * len(seen) + _MIN_PAGE) if may_take(first) else ()
+            rows = [row for row in more if row["id"] not in seen]
+
+    return filter(may_take, merge(*map(read_on, firsts), key=by_age))
+
+
+def round_robin(lists: Iterable[Iterator[Row]]) -> Iterator[Row]:
+    """Yield one job of each list, until all are empty. It begins no list before its turn."""
+    again: list[Iterator[Row]] = []
+    for each in chain(lists, again):  # `again` grows meanwhile
+        if (row := next(each, None)) is not None:
+            again.append(each)
+            yield row
+
+
+def _distance(cursor: int, turn: int) -> int:
+    return (turn - cursor - 1) % TURNS
+
+
+@lru_cache(maxsize=8)
+def _select_turns(tables: JobTables) -> sa.Executable:
+    c, key = tables.jobs.c, {name: sa.bindparam(name, type_=tables.jobs.c[name].type) for name in SUBQUEUE_KEY}
+    found = select_in(tables, "turns", key, *c["turn", "due_at", "created_at", "id"])
+    is_next = c.turn.between(sa.bindparam("low"), sa.bindparam("high")) & (c.due_at <= sa.bindparam("now"))
+    return found.where(is_next).limit(sa.bindparam("most", type_=sa.Integer))

@@ -1,0 +1,135 @@
+"""Groups in a database: concurrent fetches, the transactions of callers, and the rows that a fetch reads."""
+
+import asyncio
+from collections import Counter
+
+import pytest
+import sqlalchemy as sa
+
+from acemq.errors import WrongDatabaseError
+from acemq.jobs.stores.signals import as_entry
+from acemq.jobs.values import GROUP_HEADER, Signal, Succeed
+from acemq.testing.conformance.jobs.bench import HOUR, OPERATOR, SECOND
+from tests.jobs.databases import DATABASES, async_engine, execute, job_store, new_database, sync_engine
+
+pytestmark = pytest.mark.full
+on_postgresql = pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+
+
+@pytest.fixture(params=DATABASES)
+def url(request):
+    return new_database(request, request.param)
+
+
+def of(group):
+    return {"headers": {GROUP_HEADER: group}}
+
+
+def groups_of(fetched):
+    return Counter(each.headers.get(GROUP_HEADER) for each in fetched)
+
+
+async def test_concurrent_fetches_fill_the_cap_of_each_group_and_never_pass_it(url, opened):
+    bench, *others = [await opened(url) for _ in range(4)]
+    await bench.insert(*(bench.job(**of(group)) for group in "abc" for _ in range(20)))
+    await bench.store.cap_groups("q", 3, OPERATOR)
+    fetched = await asyncio.gather(*(each.fetch(2) for each in (bench, *others) for _ in range(3)))
+    assert groups_of(job for jobs in fetched for job in jobs) == {"a": 3, "b": 3, "c": 3}
+
+
+@pytest.mark.parametrize("url", ["postgresql", "mariadb"], indirect=True)
+async def test_the_locked_jobs_of_a_group_hide_no_others(url, opened):
+    bench = await opened(url)
+    ids = await bench.add(30, **of("a"))
+    await bench.fetch(1)
+    with sync_engine(url, poolclass=sa.NullPool).begin() as connection:
+        for id in ids[1:21]:
+            connection.execute(sa.text("SELECT id FROM acemq_jobs WHERE id = :id FOR UPDATE"), {"id": id})
+        assert await bench.fetch_ids(3) + await bench.fetch_ids(3) == ids[21:27]
+
+
+async def test_jobs_of_a_callers_transaction_take_turns_with_a_backlog(url, opened):
+    bench = await opened(url)
+    await bench.add(300, **of("a"))
+    await bench.fetch(1)
+    engine = async_engine(url)
+    for fields in ({}, of("b")):
+        async with engine.begin() as connection:
+            await bench.store.insert_in(connection, [bench.job(**fields)])
+    await engine.dispose()
+    assert groups_of(await bench.fetch(3)) == {"a": 1, "b": 1, None: 1}
+
+
+async def test_jobs_that_were_stored_without_a_turn_get_it_from_their_header(url, opened):
+    """As those of an older version, far behind in the backlog of a group at its cap."""
+    bench = await opened(url)
+    await bench.add(300, **of("a"))
+    await bench.store.cap_groups("q", 1, OPERATOR)
+    await bench.run(1)
+    late = await bench.add(2, **of("b")) + await bench.add(2)
+    execute(url, f"UPDATE acemq_jobs SET turn = NULL WHERE id IN {tuple(late)}")
+    await bench.forward(2 * SECOND)
+    assert groups_of(await bench.fetch(10)) == {"b": 1, None: 2}
+
+
+async def test_jobs_that_become_due_together_are_admitted_in_batches(url, opened):
+    bench = await opened(url)
+    await bench.store.insert([bench.job(delay=HOUR, **of("a")) for _ in range(1_100)])
+    await bench.add(delay=HOUR + SECOND, **of("b"))
+    await bench.store.cap_groups("q", 1, OPERATOR)
+    await bench.forward(2 * HOUR)
+    assert groups_of(await bench.fetch(5) + await bench.fetch(5)) == {"a": 1, "b": 1}
+
+
+TENANT = "SET LOCAL search_path = tenant, public"
+
+
+async def with_tenant(url, opened):
+    await opened(url, schema="tenant")
+    return await opened(url)
+
+
+@on_postgresql
+@pytest.mark.parametrize("is_open", [False, True])
+async def test_a_caller_on_the_schema_of_a_tenant_writes_the_tables_of_the_workers(url, opened, is_open):
+    bench, engine = await with_tenant(url, opened), async_engine(url)
+    store, job = job_store(engine, bench.clock), bench.job()
+    if is_open:
+        await store.open()
+    async with engine.begin() as connection:
+        await connection.exec_driver_sql(TENANT)
+        await store.insert_in(connection, [job])
+        assert await store.signal_in(connection, Signal(job_id=job.id, name="go", value=as_entry(1)))
+    assert len(await bench.store.steps(job.id)) == 1
+    run = await bench.run_one()
+    async with engine.begin() as connection:
+        await connection.exec_driver_sql(TENANT)
+        assert await store.finish_in(connection, Succeed(job=run))
+    assert await bench.state(job.id) == "succeeded"
+    await store.close()
+    await engine.dispose()
+
+
+@on_postgresql
+async def test_a_store_that_was_never_open_refuses_to_guess_between_schemas(url, opened):
+    bench, engine = await with_tenant(url, opened), sync_engine(url, poolclass=sa.NullPool)
+    store = job_store(engine, bench.clock)
+
+    def enqueue(*statements):
+        with engine.begin() as connection:
+            for statement in statements:
+                connection.exec_driver_sql(statement)
+            return store.insert_in_sync(connection, [bench.job()])[0].id
+
+    with pytest.raises(WrongDatabaseError, match="give the job store a schema"):
+        enqueue(TENANT)
+    assert [enqueue(), enqueue(TENANT)] == await bench.fetch_ids(5)
+
+
+@pytest.mark.parametrize("url", ["mariadb"], indirect=True)
+async def test_a_caller_that_uses_another_database_writes_the_tables_of_the_workers(url, opened):
+    bench, engine = await opened(url), sync_engine(url, poolclass=sa.NullPool)
+    with engine.begin() as connection:
+        connection.exec_driver_sql("USE information_schema")
+        (stored,) = job_store(engine, bench.clock).insert_in_sync(connection, [bench.job()])
+    assert await bench.fetch_ids() == [stored.id]
