@@ -54,9 +54,11 @@ nav:
       - Schedules: jobs/schedules.md
       - Locks and dependencies: jobs/order.md
       - Job results and steps: jobs/results.md
+      - Workflows that wait: jobs/waiting.md
       - Sagas as jobs: jobs/sagas.md
       - Tracked messages: jobs/tracked.md
       - Jobs in child processes: jobs/processes.md
+      - Fair shares: jobs/groups.md
       - Job rate limits: jobs/rates.md
       - Recipes for jobs: jobs/recipes.md
       - Testing jobs: jobs/testing.md

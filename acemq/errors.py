@@ -50,6 +50,8 @@ AcemqError
 │   ├── ScheduleBusyError               its earlier job has not ended        .schedule .job_id
 │   ├── StaleRevisionError              changed by another caller since      .seen .found
 │   ├── JobFailedError                  the job is dead, and has no result   .job_id .reason
+│   ├── NotWaitingError                 a signal that comes too late         .job_id .name
+│   ├── WaitTimeoutError (also FatalError, TimeoutError)  no signal came     .name
 │   ├── ChildDiedError                  the process of a job has crashed     .signal .exit_code
 │   ├── UnreadableResultError (also FatalError)  a stored result does not decode
 │   └── ThrottledError                  handlers raise it: try again then    .retry_after
@@ -103,6 +105,7 @@ __all__ = [
     "MessageTooLargeError",
     "MissingExtraError",
     "NodeIdRequiredError",
+    "NotWaitingError",
     "PartitionCountError",
     "PayloadStoreError",
     "PipelineTypeError",
@@ -134,6 +137,7 @@ __all__ = [
     "UnknownTaskError",
     "UnreadableResultError",
     "UnroutableError",
+    "WaitTimeoutError",
     "WrongDatabaseError",
 ]
 

@@ -1,4 +1,7 @@
-"""DBOS: a backlog of workflows on its durable queue, run in this process. As sagas, each has three steps."""
+"""DBOS: a backlog of workflows on its durable queue, run in this process. As sagas, each has three steps.
+
+The job `signal` measures the time from `send` to the return of `recv`.
+"""
 
 from __future__ import annotations
 
@@ -7,19 +10,19 @@ import logging
 import os
 import sys
 import threading
+import time
 from typing import Any
 
 import msgspec
 import psycopg
 from dbos import DBOS, DBOSClient, DBOSConfig
 
-from benches.order import new_order
-from benches.running import Figures, Meter, Task
+from benches.order import new_order, now
+from benches.running import Arrivals, Figures, Meter, Task
 
 
-def work(task: Task) -> Figures:
+def _configure(task: Task) -> None:
     logging.disable(logging.CRITICAL)
-    meter, lock = Meter(task.count, task.limit), threading.Lock()
     config: DBOSConfig = {
         "name": "bench",
         "system_database_url": task.url,
@@ -27,6 +30,29 @@ def work(task: Task) -> Figures:
         "run_admin_server": False,
     }
     DBOS(config=config)
+
+
+def signal(task: Task) -> Figures:
+    _configure(task)
+    arrivals = Arrivals(task.count, task.limit)
+
+    @DBOS.workflow(name="job")
+    def handle() -> None:
+        arrivals.hit(DBOS.recv("approval", timeout_seconds=60))
+
+    DBOS.launch()
+    client = DBOSClient(system_database_url=task.url)
+    for _ in range(task.count):
+        waiting = DBOS.start_workflow(handle)
+        time.sleep(0.1)
+        client.send(waiting.workflow_id, now(), "approval")
+        waiting.get_result()
+    return {name: value for name, value in arrivals.figures().items() if name.endswith("_ms")}
+
+
+def work(task: Task) -> Figures:
+    _configure(task)
+    meter, lock = Meter(task.count, task.limit), threading.Lock()
 
     @DBOS.step()
     def step(order: dict[str, Any]) -> Any:
@@ -54,5 +80,6 @@ def work(task: Task) -> Figures:
 
 if __name__ == "__main__":
     asyncio.set_event_loop(asyncio.new_event_loop())
-    print(msgspec.json.encode(work(msgspec.json.decode(sys.argv[1], type=Task))).decode(), flush=True)
+    given = msgspec.json.decode(sys.argv[1], type=Task)
+    print(msgspec.json.encode((signal if given.job == "signal" else work)(given)).decode(), flush=True)
     os._exit(0)  # its threads would go on

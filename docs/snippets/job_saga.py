@@ -26,7 +26,7 @@ async def book(order: str) -> None:
 place = (
     Saga("place-order", str)
     .step("take-payment", charge)
-    .undo(refund, attempts=3)
+    .undo(refund)
     .step("book-courier", book)
 )
 placing = jobs.saga(place, retry=RetryPolicy.fixed(2, timedelta(seconds=0.1)))

@@ -1,4 +1,4 @@
-"""A saga whose worker is killed is all done or all undone."""
+"""A saga whose worker is killed is all done, all undone, or shown as half done."""
 
 from datetime import timedelta
 
@@ -20,7 +20,7 @@ RARELY = [("sqlite", False), *((kind, fails) for kind in ("postgresql", "mariadb
 @pytest.mark.parametrize(
     ("kind", "fails"), [("sqlite", True), *(pytest.param(*each, marks=pytest.mark.slow) for each in RARELY)]
 )
-async def test_a_saga_killed_at_each_point_is_all_done_or_all_undone(request, tmp_path, kind, fails):
+async def test_a_saga_killed_at_each_point_is_all_done_all_undone_or_unresolved(request, tmp_path, kind, fails):
     url, clock = new_database(request, kind), AheadClock()
     calls = CALLS if fails else CALLS[:4]
     points = POINTS[: len(calls) * len(MOMENTS)]
@@ -40,7 +40,11 @@ async def test_a_saga_killed_at_each_point_is_all_done_or_all_undone(request, tm
             await until_async(recovered)
             clock.ahead += timedelta(minutes=10)
             await jobs.work(*points, **times())
-            assert {await end_of(handle) for handle in handles} == {("compensated" if fails else "succeeded", 2)}
+            for handle in handles:
+                # The killed run may have made the call of `d`, and a lost connection in the next does not tell.
+                is_unknown = handle.queue in ("after-record-c", "before-call-d", "after-call-d")
+                end = "succeeded" if not fails else "unresolved" if is_unknown else "compensated"
+                assert await end_of(handle) == (end, 2), handle.queue
 
         for handle in handles:
             made = [(line.what, line.id) for line in workers.recorder.lines() if line.id.startswith(handle.id)]

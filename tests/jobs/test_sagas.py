@@ -7,6 +7,7 @@ from datetime import timedelta
 import pytest
 
 from acemq import (
+    Ack,
     Actor,
     ConfigurationError,
     FatalError,
@@ -15,6 +16,7 @@ from acemq import (
     JobIdempotency,
     JobRefusedError,
     Jobs,
+    JobSnooze,
     MemoryJobStore,
     Place,
     Retention,
@@ -28,7 +30,7 @@ from acemq.testing import JobsHarness
 from tests.jobs.cluster import AheadClock, end_of
 from tests.jobs.databases import async_engine, job_store, new_database
 from tests.jobs.program import IN_AN_HOUR, times
-from tests.jobs.shop_saga import Order, Shop
+from tests.jobs.shop_saga import Order, Receipt, Shop
 from tests.waiting import until_async
 
 ORDER = Order("o-1")
@@ -128,6 +130,57 @@ async def test_a_failed_undo_leaves_the_saga_unresolved_and_a_requeue_tries_only
     assert ((await harness.run(handle)).reason, str(shop)) == ("compensated", "-b")
 
 
+async def test_each_undo_has_the_attempts_of_the_saga_and_holds_no_worker_between_them(jobs, harness, shop):
+    shop.troubles = {"d": [REFUSED], "-c": [AWAY] * 4, "-b": [AWAY] * 2, "-a": [AWAY]}
+    handle = await jobs.saga(shop.saga(), retry=RetryPolicy.fixed(3, HOUR)).enqueue(ORDER)
+    await harness.advance(MINUTE)
+    assert (await handle.get()).view == "retrying"
+    job = await harness.run(handle)
+    assert (job.reason, str(shop)) == ("unresolved", "a b c d -c -c -c -b -b -b -a -a")
+    assert (job.error_type, job.last_error[:29]) == ("ConnectionError", "'c' could not be undone: away")
+
+    shop.calls.clear()
+    await jobs.dead.requeue(handle.id, by="amy")
+    assert ((await harness.run(handle)).reason, str(shop)) == ("compensated", "-c -c")
+
+
+async def test_a_step_reads_the_results_of_earlier_ones_and_the_last_is_that_of_the_job(jobs, harness, shop):
+    seen = []
+
+    async def ship(order: Order) -> list[Receipt]:
+        results = current_job().step_results
+        results["a"].step = "changed"
+        seen.append(dict(results))
+        if len(seen) == 1:
+            raise AWAY
+        with pytest.raises(KeyError, match=r"completed steps are \['a', 'b'\]"):
+            results["ship"]
+        return list(results.values())
+
+    handle = await jobs.saga(shop.saga("ab").step("ship", ship), keep_result=DAY).enqueue(ORDER)
+    await harness.run(handle)
+    assert seen == [{"a": Receipt("a"), "b": Receipt("b")}] * 2
+    assert await handle.result() == [Receipt("a"), Receipt("b")]
+
+
+@pytest.mark.parametrize(
+    ("answers", "end", "calls"),
+    [
+        ([JobSnooze(HOUR)] * 9 + [Ack.accept()], None, "a"),
+        ([Ack.retry("not yet"), None], None, "a"),
+        ([Ack.retry("not yet")] * 2, "compensated", "a -a"),
+        ([Ack.reject("never")], "compensated", "a -a"),
+    ],
+)
+async def test_a_step_can_return_the_outcomes_of_a_task(jobs, harness, shop, answers, end, calls):
+    async def look(order: Order) -> Ack | None:
+        return left.pop(0)
+
+    left = list(answers)
+    job = await harness.run(await jobs.saga(shop.saga("a").step("look", look), retry=TWICE).enqueue(ORDER))
+    assert (job.state == "dead" and job.reason, str(shop), left) == (end or False, calls, [])
+
+
 async def test_a_middleware_cannot_turn_an_undone_saga_into_a_success(jobs, harness, shop):
     async def swallow(job, proceed):
         await proceed()
@@ -182,12 +235,57 @@ async def test_a_step_cannot_finish_the_job(jobs, harness, shop):
 
 
 @pytest.mark.parametrize("is_of_call", [False, True])
-async def test_the_timeout_ends_a_step_and_does_not_cut_the_undoing(jobs, impatient, shop, is_of_call):
-    shop.hang_at("c")
+async def test_the_timeout_lets_a_step_end_and_does_not_cut_the_undoing(jobs, impatient, shop, is_of_call):
+    _, released = shop.hang_at("c")
     shop.troubles["-b"] = [AWAY]
     placing = jobs.saga(shop.saga(attempts=2, delay=HOUR), timeout=None if is_of_call else MINUTE)
-    job = await impatient.run(await placing.options(timeout=MINUTE if is_of_call else None).enqueue(ORDER))
-    assert (job.reason, job.error_type, str(shop)) == ("compensated", "HandlerTimeoutError", "a b c -b -b -a")
+    handle = await placing.options(timeout=MINUTE if is_of_call else None).enqueue(ORDER)
+    await impatient.advance(2 * MINUTE)
+    released.set()
+    assert ((await impatient.run(handle)).reason, str(shop)) == ("compensated", "a b c -c -b -b -a")
+
+
+class ReadTimeoutError(Exception): ...
+
+
+class ConnectTimeoutError(Exception): ...
+
+
+@pytest.mark.parametrize(
+    ("errors", "end"),
+    [
+        ([ReadTimeoutError(), ReadTimeoutError()], "unresolved"),
+        ([TimeoutError(), AWAY], "unresolved"),
+        ([AWAY, TimeoutError()], "unresolved"),
+        ([TimeoutError(), REFUSED], "compensated"),
+        ([ConnectTimeoutError(), AWAY], "compensated"),
+    ],
+    ids=repr,
+)
+async def test_a_timeout_leaves_the_outcome_of_a_step_unknown_until_it_answers(jobs, harness, shop, errors, end):
+    shop.troubles = {"b": list(errors)}
+    job = await harness.run(await jobs.saga(shop.saga(), retry=TWICE).enqueue(ORDER))
+    assert (job.reason, str(shop)) == (end, "a b b -a")
+
+
+async def test_a_step_that_is_cut_off_leaves_the_saga_half_done_also_after_a_requeue(jobs, impatient, shop, names_of):
+    shop.hang_at("b")
+    handle = await jobs.saga(shop.saga(), retry=ONCE).enqueue(ORDER)
+    for _ in range(2):
+        job = await impatient.run(handle)
+        assert (job.reason, job.fault, str(shop)) == ("unresolved", "half-done", "a b -a")
+        assert job.last_error.startswith("step 'b' has an unknown outcome: timed out after 900 s")
+        assert await progress(jobs, handle) == "half done: a undone, b unresolved"
+        await jobs.dead.requeue(handle.id, by="amy")
+    assert "acemq.saga.unresolved" in names_of()
+
+
+async def test_a_step_that_has_timed_out_runs_again_before_a_cancel_undoes_it(jobs, harness, shop):
+    shop.troubles = {"b": [TimeoutError()]}
+    handle = await jobs.saga(shop.saga(), retry=IN_AN_HOUR).enqueue(ORDER)
+    await harness.advance(MINUTE)
+    await jobs.cancel(handle.id, by="amy")
+    assert ((await harness.run(handle)).reason, str(shop)) == ("compensated", "a b b -b -a")
 
 
 async def test_the_timeout_counts_over_all_attempts(jobs, harness, shop):
@@ -199,7 +297,7 @@ async def test_the_timeout_counts_over_all_attempts(jobs, harness, shop):
 async def test_an_undo_that_hangs_does_not_keep_the_others_from_running(jobs, impatient, shop):
     shop.troubles = {"c": [REFUSED]}
     shop.hang_at("-b")
-    job = await impatient.run(await jobs.saga(shop.saga()).enqueue(ORDER))
+    job = await impatient.run(await jobs.saga(shop.saga(), retry=ONCE).enqueue(ORDER))
     assert (job.reason, str(shop)) == ("unresolved", "a b c -b -a")
 
 
@@ -209,6 +307,58 @@ async def test_only_a_saga_that_has_not_begun_expires(jobs, harness, shop):
     first, second = await placing.enqueue(ORDER), await placing.enqueue(ORDER)
     assert ((await harness.run(second)).reason, (await first.get()).state) == ("expired", "succeeded")
     assert (str(shop), await progress(jobs, second)) == ("a b b c d", "no step has ended")
+
+
+# Waits
+
+
+async def approval(order: Order) -> bool:
+    return await current_job().wait_for("approval", bool, timeout=3 * DAY)
+
+
+async def test_a_step_and_an_undo_can_wait(jobs, harness, shop):
+    shop.troubles = {
+        "b": [lambda: approval(ORDER)] * 2,
+        "d": [REFUSED],
+        "-a": [lambda: current_job().sleep("z", DAY)] * 2,
+    }
+    handle = await jobs.saga(shop.saga(), retry=ONCE).enqueue(ORDER)
+    await harness.advance(DAY)
+    assert ((await handle.get()).view, str(shop)) == ("suspended", "a b")
+    await jobs.signal(handle.id, "approval", True)
+    job = await harness.run(handle)
+    assert (job.reason, job.attempt, str(shop)) == ("compensated", 1, "a b b c d -c -b -a -a")
+
+
+@pytest.mark.parametrize("how", ["cancel", "timeout of the saga", "timeout of the wait"])
+@pytest.mark.parametrize(("has_undo", "end"), [(False, "compensated"), (True, "unresolved")])
+async def test_a_wait_that_is_cut_off_is_in_doubt_if_its_step_has_an_undo(jobs, harness, shop, how, has_undo, end):
+    async def withdraw(order: Order, approved: bool) -> None:
+        raise AssertionError("the step has no result")
+
+    saga = shop.saga("a").step("approve", approval)
+    placing = jobs.saga(saga.undo(withdraw) if has_undo else saga, timeout=DAY if "saga" in how else None)
+    handle, began = await placing.enqueue(ORDER), harness.clock.now()
+    await harness.advance(HOUR)
+    if how == "cancel":
+        assert await jobs.cancel(handle.id, by="amy") == "requested"
+    job = await harness.run(handle)
+    assert (job.reason, str(shop)) == (end, "a -a")
+    assert job.finished_at - began == {"cancel": HOUR, "timeout of the saga": DAY}.get(how, 3 * DAY)
+
+
+async def test_a_saga_whose_first_step_waits_has_begun(jobs, harness):
+    handle = await jobs.saga(Saga("place", Order).step("a", approval)).options(expires_in=MINUTE).enqueue(ORDER)
+    await harness.advance(HOUR)
+    await jobs.signal(handle.id, "approval", True)
+    assert (await harness.run(handle)).state == "succeeded"
+
+
+async def test_two_steps_cannot_share_a_wait(jobs, harness, shop):
+    shop.troubles = {"a": [lambda: approval(ORDER)], "b": [AWAY, lambda: approval(ORDER)]}
+    handle = await jobs.saga(shop.saga()).enqueue(ORDER)
+    await jobs.signal(handle.id, "approval", True)
+    assert "belongs to step 'a' already" in (await harness.run(handle)).last_error
 
 
 # Cancels and stops
@@ -358,7 +508,7 @@ async def test_each_store_tells_the_ends_of_sagas_from_other_deaths(request, kin
 
     url = new_database(request, kind)
     async with Jobs(job_store(url, create_schema=True), on_diagnostic=told.append) as jobs:
-        placing, refusing = jobs.saga(shop.saga("ab")), jobs.task("refuse")(refuse)
+        placing, refusing = jobs.saga(shop.saga("ab", attempts=1)), jobs.task("refuse")(refuse)
         shop.troubles = {"b": [REFUSED, REFUSED], "-a": [AWAY]}
         ends = {"cancelled": await refusing.enqueue(), "fatal": await refusing.enqueue()}
         await jobs.cancel(ends["cancelled"].id, by="amy")
@@ -393,7 +543,7 @@ async def test_the_retention_keeps_half_done_sagas_and_no_other_dead_job(request
 
     store = MemoryJobStore() if kind == "memory" else job_store(new_database(request, kind), create_schema=True)
     async with Jobs(store) as jobs:
-        placing, amy = jobs.saga(shop.saga("ab"), retry=IN_AN_HOUR), Actor(by="amy")
+        placing, amy = jobs.saga(shop.saga("ab", attempts=1), retry=IN_AN_HOUR), Actor(by="amy")
         other = jobs.task("saga.other", retry=IN_AN_HOUR)(namesake)
         shop.troubles = {"b": [REFUSED, AWAY, REFUSED], "-a": [AWAY]}
         async with jobs.work("default", **times()):

@@ -6,6 +6,7 @@ import asyncio
 import inspect
 import logging
 from collections.abc import Awaitable, Callable, Generator, Iterator, Mapping, Sequence
+from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from contextvars import Context
 from datetime import datetime, timedelta
@@ -51,7 +52,6 @@ from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.failures import BUSY_DELAY, Abandoned
 from acemq.jobs.worker.steps import RecordedSteps
-from acemq.jobs.worker.threads import calls_in_threads
 from acemq.jobs.worker.waits import Suspended, is_suspension, until_suspended
 
 if TYPE_CHECKING:
@@ -108,6 +108,7 @@ class JobRun:
     _task: asyncio.Task[None] | None = None
     _thread: asyncio.Future[object] | None = None
     _left: asyncio.Future[object] | None = None
+    _executor_calls: set[Future[None]] | frozenset[Future[None]] = frozenset()
     _timer: Timer | None = None
 
     def __init__(self, worker: WorkerContext, job: FetchedJob, task: Task[..., Any], now: float, on_end: OnEnd) -> None:
@@ -192,28 +193,35 @@ class JobRun:
                     result = await (self._call_wrapped(context) if is_wrapped else self._call(context))
         except BaseException as error:
             if not self._worker.loop.is_closed():  # or the garbage collector ends a handler that was left behind
-                self._end(await self._after_rest(error, context))
+                self._end(await self._after_rest(error))
         else:
             is_all = self._steps is None and self.cancelled is None
-            self._end(result if is_all else await self._after_rest(result, context))
+            self._end(result if is_all else await self._after_rest(result))
 
-    async def _after_rest(self, result: object, context: JobContext) -> object:
+    async def _after_rest(self, result: object) -> object:
         """Wait for the work that outlasts the handler. Return its result, or the outcome of its waits."""
         if (steps := self._steps) is not None:
             await steps.close()
         if self.cancelled is not None:
-            await self.wait_for_threads(context)
+            await self.wait_for_threads()
         if steps is None:
             return result
         self.problem, has_failed = steps.waits.problem, isinstance(result, BaseException) and not is_suspension(result)
         return steps.waits.outcome() if steps.waits.is_suspended and not has_failed else result
 
-    async def wait_for_threads(self, context: JobContext) -> None:
-        """Wait for calls of `asyncio.to_thread` that a cancellation has left running. A retry would run beside them."""
-        while not self.is_over and (calls := calls_in_threads(CURRENT_JOB, context)):
-            self._left = self._worker.loop.create_future()
-            with suppress(asyncio.CancelledError), shield_from_anyio():  # the run has the reason
-                await asyncio.wait((calls[0], self._left), return_when="FIRST_COMPLETED")
+    def follow(self, end: Future[None]) -> None:
+        """Note a call that the handler has left to a thread pool."""
+        calls: set[Future[None]] = vars(self).setdefault("_executor_calls", set())
+        calls.add(end)
+        end.add_done_callback(calls.discard)
+
+    async def wait_for_threads(self) -> None:
+        """Wait for the calls in thread pools that a cancellation has left running. A retry would run beside them."""
+        for end in self._executor_calls.copy():
+            while not self.is_over and not end.done():
+                self._left = self._worker.loop.create_future()
+                with suppress(asyncio.CancelledError), shield_from_anyio():  # the run has the reason
+                    await asyncio.wait((asyncio.wrap_future(end), self._left), return_when="FIRST_COMPLETED")
 
     @property
     def _is_suspended(self) -> bool:

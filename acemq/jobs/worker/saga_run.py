@@ -30,7 +30,7 @@ from acemq.errors import (
     UnreadableResultError,
     WaitTimeoutError,
 )
-from acemq.jobs.context import current_job, within_step
+from acemq.jobs.context import within_step
 from acemq.jobs.deaths import error_line
 from acemq.jobs.enqueueing import JobHandle
 from acemq.jobs.headers import timeout_of
@@ -307,7 +307,7 @@ class SagaJobRun:
             raise
         except BaseException as error:
             if isinstance(error, HandlerTimeoutError):
-                await self._run.wait_for_threads(current_job())
+                await self._run.wait_for_threads()
             if self._run.cancelled is not None:  # also if the function has caught its cancellation
                 raise JobStoppedError(self._run.cancelled) from error
             if isinstance(error, asyncio.CancelledError) and (task := asyncio.current_task()) and task.cancelling():

@@ -3,12 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-import sys
-import traceback
 from collections.abc import Callable
-from concurrent.futures import Future, ThreadPoolExecutor
-from contextvars import Context, ContextVar, copy_context
-from typing import Any
+from contextvars import copy_context
 
 from acemq._util.aio import SingleThreadExecutor
 from acemq._util.aio.threads import call_handler
@@ -64,27 +60,3 @@ class HandlerThreads:
         self._is_closed = True
         while self._idle:
             self._idle.pop().shutdown()
-
-
-def calls_in_threads(variable: ContextVar[Any], value: object) -> list[asyncio.Future[None]]:
-    """Return the ends of the running calls of `asyncio.to_thread` in whose context the variable has this value.
-
-    asyncio forgets such a call when its caller is cancelled. Only the stack of its thread still has it.
-    """
-    ends: list[asyncio.Future[None]] = []
-    for top in sys._current_frames().values():  # pyright: ignore[reportPrivateUsage]
-        for frame, _ in traceback.walk_stack(top):
-            if frame.f_code.co_name == "run" and frame.f_globals.get("__name__") == ThreadPoolExecutor.__module__:
-                item: Any = frame.f_locals.get("self")
-                call = getattr(item, "fn", None) or getattr(item, "task", (None,))[0]  # the second from Python 3.14
-                context = getattr(getattr(call, "func", None), "__self__", None)
-                if isinstance(context, Context) and context.get(variable) is value and not item.future.done():
-                    ends.append(_end_of(item.future))
-    return ends
-
-
-def _end_of(call: Future[object]) -> asyncio.Future[None]:
-    """Return a future without the error of the call, which asyncio would log as never retrieved."""
-    end: Future[None] = Future()
-    call.add_done_callback(lambda _: end.set_result(None))
-    return asyncio.wrap_future(end)

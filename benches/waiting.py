@@ -1,0 +1,54 @@
+"""Jobs that wait for signals, on PostgreSQL and Redis, beside DBOS."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+
+from msgspec.structs import replace
+
+from benches.databases import POSTGRESQL, Places, run_on
+from benches.jobs import DBOS, left_out
+from benches.rounds import Measure
+from benches.running import Figures, Task, python_client, run_client
+from benches.targets import Target
+from tests.services import RedisServer
+
+REDIS = "Redis"
+SIGNAL, FETCH = "from the signal to the handler", "fetch 10 jobs beside suspended ones"
+FEW, MANY = "10,000 suspended", "1,000,000 suspended"
+
+TARGETS: Sequence[Target] = tuple(
+    Target(name=name, measure=measure, ours=ours, peer=peer, figure="p50_ms", at_most=most)
+    for store in (POSTGRESQL, REDIS)
+    for name, measure, ours, peer, most in (
+        (f"{SIGNAL}, p50 on {store}, of {DBOS}", SIGNAL, store, DBOS, 1.0),
+        (f"{store}: {FETCH}, p50 with {MANY}, of {FEW}", f"{store}: {FETCH}", MANY, FEW, 1.5),
+    )
+)
+
+
+def measures(places: Places, redis: RedisServer, *, quick: bool = False) -> Sequence[Measure]:
+    def run(store: str, task: Task) -> Figures:
+        if store == POSTGRESQL:
+            return run_on(places, store, "acemq_waits", task)
+        try:
+            return run_client(python_client("acemq_waits", replace(task, url=redis.url)), 2 * task.limit + 60)
+        finally:
+            redis.execute("FLUSHALL")
+
+    signalling = Task(job="signal", queue="bench", count=50, limit=60)
+    fetching = Task(job="fetch", queue="bench", count=200 if quick else 1_000, limit=300)
+    sizes = {FEW: 10_000, MANY: 50_000 if quick else 1_000_000}
+    peers = {} if DBOS in left_out() else {DBOS: partial(run_on, places, POSTGRESQL, "dbos_jobs", signalling)}
+    return [
+        Measure(name=SIGNAL, candidates={each: partial(run, each, signalling) for each in (POSTGRESQL, REDIS)} | peers),
+        *(
+            Measure(
+                name=f"{store}: {FETCH}",
+                candidates={name: partial(run, store, replace(fetching, waiting=size)) for name, size in sizes.items()},
+                most_rounds=1,
+            )
+            for store in (POSTGRESQL, REDIS)
+        ),
+    ]
