@@ -357,7 +357,7 @@ class DirectCall:
     has_lease = True
     worker = ""
     results: Mapping[str, Any] = MappingProxyType({})
-    step_results = results
+    step_results: Mapping[str, Any] = results
     steps: StepControl
 
     def __init__(self, task: Task[..., Any], arguments: Mapping[str, object]) -> None:

@@ -290,8 +290,10 @@ class JobRun:
         return until_suspended(self.task.function(*first, **self.arguments, **dependencies))
 
     def _call_plain(self, /, *first: object, **dependencies: object) -> object:
-        with suppress(Suspended):
+        try:
             return self.task.function(*first, **self.arguments, **dependencies)
+        except Suspended:
+            return None
 
     def _succeeded(self, _: JobContext, result: object) -> bool:
         """Whether dependencies may commit. A result counts after a cancel, but not when another run may have begun."""

@@ -142,7 +142,8 @@ class SagaJobRun:
             last_run = None
             # A step that may have had its effect runs again in any case, as its undo function needs the result.
             if not (is_in_doubt or (was_waiting and step.undo)) and (why := self._why_stop(deadline, was_cancelled)):
-                return await self._stop(step, f"{why} {'during the wait of' if was_waiting else 'before'}")
+                await self._stop(step, f"{why} {'during the wait of' if was_waiting else 'before'}")
+                break
             match await self._call("step", step.name, step.do, step.timeout or self._plan.call_timeout):
                 case BaseException() as error:
                     return await self._after_failure(step, error, deadline, is_in_doubt=is_in_doubt)
@@ -190,7 +191,8 @@ class SagaJobRun:
     async def _after_wait(self, step: StepDefinition, wait: Snooze, deadline: datetime | None) -> Snooze | None:
         if why := self._why_stop(deadline, await self._was_cancelled()):
             # Only a step with an undo function is taken to have done more than wait.
-            return await self._stop(step, f"{why} during the wait of", is_unknown=step.undo is not None)
+            await self._stop(step, f"{why} during the wait of", is_unknown=step.undo is not None)
+            return None
         return wait if deadline is None else replace(wait, delay=min(wait.delay, deadline - self._clock.now()))
 
     async def _after_failure(
@@ -344,7 +346,7 @@ class _Copies(Mapping[str, object]):
         if step not in self._results:
             raise KeyError(f"step {step!r} has no result; the completed steps are {list(self._results)}")
         result = self._results[step]
-        return result if isinstance(result, JobHandle) else copy.deepcopy(result)
+        return result if result.__class__ is JobHandle else copy.deepcopy(result)
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._results)

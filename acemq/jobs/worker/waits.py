@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Mapping
-from datetime import timedelta
+from collections.abc import Awaitable
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, NoReturn, cast
 
 import msgspec
@@ -17,7 +17,7 @@ from acemq.core.reasons import flatten_errors
 from acemq.errors import ConfigurationError, FatalError, HandlerTypeError, UnreadableResultError, WaitTimeoutError
 from acemq.jobs.limits import ERROR_LIMIT, LONGEST_DELAY, check_span, cut
 from acemq.jobs.results import ResultCodec
-from acemq.jobs.stores import SignalReceiver
+from acemq.jobs.stores import JobStore, SignalReceiver
 from acemq.jobs.stores.signals import BEGAN, ENDED, TIMED_OUT, StoredWait, as_entry, signal_entry, signals_for
 from acemq.jobs.values import MAX_RESULT_BYTES, EncodedResult, FencedId, Signal, Snooze
 from acemq.jobs.worker.context import WorkerContext
@@ -162,7 +162,7 @@ def describe_wait(name: str, wait: StoredWait) -> str:
     return what if wait.until is None else f"{what} until {utc_timestamp(wait.until)}"
 
 
-async def _now(store: Any) -> Any:
+async def _now(store: JobStore) -> datetime:
     return await store.now()
 
 
@@ -191,7 +191,8 @@ def _check_same(name: str, wait: StoredWait, kind: Any, saga_step: str | None) -
 
 def _check_limit(name: str, limit: Any) -> timedelta:
     """A time that is computed from a date may have passed."""
-    if isinstance(limit, timedelta | int | float) and limit <= (timedelta() if isinstance(limit, timedelta) else 0):
+    seconds = limit.total_seconds() if isinstance(limit, timedelta) else limit
+    if type(seconds) in (int, float) and seconds <= 0:
         return timedelta()
     try:
         return check_span("duration", limit)
@@ -202,8 +203,8 @@ def _check_limit(name: str, limit: Any) -> timedelta:
 def _schema_of(kind: Any) -> dict[str, Any]:
     """Return the JSON Schema by which a sender checks its signal. Without one, only the worker does."""
 
-    def of_model(model: Any) -> Mapping[str, Any]:
-        return cast("Mapping[str, Any]", model.model_json_schema(by_alias=True))
+    def of_model(model: Any) -> dict[str, Any]:
+        return cast("dict[str, Any]", model.model_json_schema(by_alias=True))
 
     try:
         schema = msgspec.json.schema(for_msgspec(kind), schema_hook=of_model)
