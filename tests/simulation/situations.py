@@ -17,7 +17,7 @@ _RESTARTS = {"stop", "deploy", "rolling_restart"}
 
 _CENTRAL = {
     *("relay", "waits", "replay", "sent back", "visits", "gap", "claim", "reader ends", "halted", "scheduler"),
-    "requeued",
+    *("requeued", "signal", "turn"),
     *("expires", "once meets", "restarts", "loses its lease", "undoing", "duplicate", "occurrence", "enqueued"),
 }
 """Few situations begin with each of these words, and they alone reach their part of acemq."""
@@ -200,6 +200,10 @@ def of_jobs(scenario, history):
         yield from _of_job(scenario, history, label)
         yield from _of_saga(scenario, history, label)
     yield from _of_workers(scenario, history)
+    yield from _of_waits(scenario, history)
+    for one, other in pairwise(history.turns):
+        is_capped = bool(history.happened({"cap_groups"}, one.at, one.at))
+        yield "turn", bool(one.group), one.group == other.group, min(len(one.waiting), 2), is_capped
     yield from _of_schedules(scenario, history)
     for one, other in pairwise(history.saga_calls):
         yield "saga", one.is_undo, one.has_failed, other.is_undo, other.step - one.step, one.fence == other.fence
@@ -244,8 +248,10 @@ def _of_saga(scenario, history, label):
     failed, has_undo_failed = {call.step for call in calls if call.has_failed}, any(call.has_failed for call in undos)
     steps, runs = {call.step for call in undos}, {call.fence for call in undos}
     if task.has_timeout:
-        is_cut_off = any(not call.is_undo and 5.9 < call.ended - calls[0].at < 6.5 for call in calls[1:])
-        yield "undoing", "cut off by the timeout", is_cut_off, task.is_timeout_of_call
+        is_across = any(not call.is_undo and call.at < calls[0].at + 6 < call.ended for call in calls[1:])
+        yield "undoing", "a step outlasts the timeout", is_across, task.is_timeout_of_call
+    is_cut_off = any(call.answer is None and not call.is_undo for call in calls)
+    yield "undoing", "in doubt", is_cut_off, history.changes_of(label)[-1].reason, has_undo_failed
     yield "undoing", "failed steps", min(len(failed), 2), task.attempts
     if task.has_timeout and undos and calls[0].at + 5 < undos[0].at:
         yield "undoing", "at the timeout", scenario.source_of(label).trouble is None, is_calm
@@ -253,6 +259,17 @@ def _of_saga(scenario, history, label):
     yield "undoing", min(len(steps), 2), has_undo_failed, min(len(runs), 2)
     yield "saga", task.has_timeout, calls[-1].at - calls[0].at > 5, task.attempts > 1, has_undo_failed, is_calm
     yield "saga", max({calls[0].step, *failed}) > 0, min(task.attempts, 2), is_calm
+
+
+def _of_waits(scenario, history):
+    for note in history.waits:
+        task, end = scenario.task_of(note.label), history.end_of(note.label, note.fence)
+        kind = task.named_waits[note.name], note.kind, note.value == "timeout"
+        yield "wait", kind, bool(task.saga_steps), end and (end.call, end.reason or end.state)
+    for signal in history.signals:
+        notes = [each for each in history.waits if (each.label, each.name) == (signal.label, signal.name)]
+        last = next((each.kind for each in reversed(notes) if each.at < signal.at), None)
+        yield "signal", signal.result, signal.value == "timeout", last, history.state_of(signal.label, signal.at)
 
 
 def _of_workers(scenario, history):

@@ -9,8 +9,8 @@ from itertools import combinations, groupby, pairwise, permutations
 from math import inf
 
 from tests.simulation.checker import Violation
+from tests.simulation.jobs import groups, waits, workers
 from tests.simulation.jobs import scenario as times
-from tests.simulation.jobs import workers
 from tests.simulation.jobs.history import ACTIVE, DEATHS, DELAYS, ENDED, SILENCES, STOPS
 from tests.simulation.jobs.sagas import violations_of_saga
 from tests.simulation.jobs.workers import is_deaf
@@ -38,7 +38,7 @@ def each_job_ends_as_its_handler_says(scenario, history):
     for label in dict.fromkeys([*(each.job for each in history.enqueued), *history.labels()]):
         if (state := history.state_of(label)) not in ENDED:
             yield f"{label} is {state or 'not in the store'} at the end"
-        elif state == "succeeded" and history.results.get(label) != _result_of(scenario, label):
+        elif state == "succeeded" and history.results.get(label) not in _results_of(scenario, label):
             yield f"{label} has succeeded, and its result is {history.results.get(label)}"
         for before, change in pairwise(history.changes_of(label)):
             outcome = change.reason or change.state
@@ -57,8 +57,10 @@ def each_job_ends_as_its_handler_says(scenario, history):
                 yield f"{label} is {outcome} at {change.at:.3f}, and should be {' or '.join(sorted(allowed))}"
 
 
-def _result_of(scenario, label):
-    return None if _is_saga(scenario, label) or scenario.task_of(label).returns_none else label
+def _results_of(scenario, label):
+    """A saga has the result of its last step, in either build."""
+    task = scenario.task_of(label)
+    return (task.saga_steps - 1, task.saga_steps) if task.saga_steps else (None if task.returns_none else label,)
 
 
 def _outcomes_of_run(scenario, history, start, end):
@@ -87,6 +89,9 @@ def _outcomes_of_run(scenario, history, start, end):
             return {"rejected"}
         case "fatal" | "excepted", _:
             return {"fatal"} | cancelled
+        case "suspended", None:
+            is_late = _may_be_too_late(scenario, history, end, times.WAIT_SECONDS * ("sleep" in task.waits))
+            return {"pending"} | cancelled | ({"expired"} if is_late else set())
         case ("snooze", _) | (_, "shutdown"):
             return again
         case _, "cancelled":
@@ -197,7 +202,7 @@ def attempts_are_counted_and_on_time(scenario, history):
                     continue
                 if run is None:
                     used = change.attempt if task.has_timeout or task.saga_steps else used - 1
-                elif run.result == "snooze" or run.cancelled == "shutdown":
+                elif run.result in ("snooze", "suspended") or run.cancelled == "shutdown":
                     used -= 1
                     wait = times.THROTTLE_SECONDS if run.result == "snooze" and not run.cancelled else 0
                 else:
@@ -217,7 +222,7 @@ def _wrong_due_time(scenario, history, run, change, wait):
     is_requeued = any(each.call == "requeue" for each in history.changes_of(run.label))
     source = scenario.source_of(run.label)
     # jobs/order.md: "count from the moment when a job is free to run"
-    is_due_later = is_requeued or source.lock or getattr(source, "after", ())
+    is_due_later = is_requeued or source.lock or getattr(source, "after", ()) or scenario.task_of(run.label).waits
     is_limited = scenario.task_of(run.label).has_max_age and not is_due_later
     is_old = run.ended > history.call_of(run.label, run.began).due + times.MAX_AGE_SECONDS + 1
     if is_limited and is_old and not history.happened({"clock_ahead", "clock_back"}):
@@ -368,6 +373,7 @@ def _repeated_work(scenario, history, labels):
         for run in [run for run in history.runs if run.label in labels and run.label != step.label]:
             if step.at < run.began < until and step.fence == step.value:
                 yield f"{run.label} runs at {run.began:.3f}, while {step.label} has done half the work of its key"
+    yield from _twins_of_uninspected(scenario, history, labels)
     ends = [each for each in history.changes if each.label in labels]
     first = next((each for each in ends if each.state == "succeeded"), None)
     for start in history.starts():
@@ -377,8 +383,21 @@ def _repeated_work(scenario, history, labels):
     for end in [each for each in ends if each.state == "duplicate"]:
         if first is None or first.at > end.at:
             yield f"{end.label} is a duplicate, and no job has done the work of its key"
-        elif history.results.get(end.label) != _result_of(scenario, first.label):
+        elif history.results.get(end.label) not in _results_of(scenario, first.label):
             yield f"{end.label} is a duplicate of {first.label}, and has the result {history.results.get(end.label)}"
+
+
+def _twins_of_uninspected(scenario, history, labels):
+    for death in [each for each in history.changes if each.label in labels and each.reason in ("zombie", "timeout")]:
+        run = history.run_of(death.label, death.fence)
+        if run is None or scenario.task_of(run.label).retry_after_crash:
+            continue
+        if death.reason == "zombie" or run.ended > death.at:
+            freed = [each.at for each in history.changes_of(run.label) if each.at > death.at]
+            freed += [each.began for each in history.happened({"purge"}) if each.label == run.label]
+            for start in [each for each in history.starts() if each.label in labels and each.at > death.at]:
+                if (twin := history.run_of(start.label, start.fence)) and twin.began < min(freed, default=inf):
+                    yield f"{twin.label} runs at {twin.began:.3f}, while {run.label} keeps its key for an inspection"
 
 
 def _wrong_duplicates(history, until, labels):
@@ -607,4 +626,6 @@ RULES = {
     11: sagas_are_done_or_undone,
     12: workers.handlers_are_cancelled_for_a_cause,
     13: workers.due_jobs_start_in_order,
+    14: waits.waits_end_once_and_on_time,
+    15: groups.groups_take_turns,
 }

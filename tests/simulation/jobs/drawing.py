@@ -6,7 +6,18 @@ from dataclasses import replace
 from random import Random
 from typing import get_args
 
-from tests.simulation.jobs.scenario import QUEUES, Event, EventKind, Job, Scenario, Schedule, StoreCall, Task, Trouble
+from tests.simulation.jobs.scenario import (
+    QUEUES,
+    WAIT_SECONDS,
+    Event,
+    EventKind,
+    Job,
+    Scenario,
+    Schedule,
+    StoreCall,
+    Task,
+    Trouble,
+)
 from tests.simulation.scenario import ALWAYS
 
 BUSY_SECONDS = 10
@@ -40,8 +51,57 @@ def draw(seed):
     scenario = Scenario(seed, processes, concurrency, round_trip, tasks, schedules, tuple(jobs), tuple(events))
     scenario = _with_sagas(_with_options_of_calls(scenario, random), random)
     scenario = _with_broken_chain(scenario, random)
-    events = (*scenario.events, *_aimed_events(scenario, random))
-    return replace(scenario, events=tuple(sorted(events, key=lambda event: event.at)))
+    scenario = replace(scenario, events=(*scenario.events, *_aimed_events(scenario, random)))
+    scenario = _with_waits(_with_groups(scenario, random), random)
+    return replace(scenario, events=tuple(sorted(scenario.events, key=lambda event: event.at)))
+
+
+def _with_groups(scenario, random):
+    """Give the jobs groups, and add a backlog in which their turns matter."""
+    if random.random() < 0.8:
+        return scenario
+    jobs, at, tasks = list(scenario.jobs), _moment(random), [task for task in scenario.tasks if not task.saga_steps]
+    for _ in range(random.randint(3, 7)):
+        job = _job(random, at, random.choice(tasks), jobs, (), ("fail",))
+        jobs.append(replace(job, priority=0, work_seconds=random.choice((0.2, 1, 2))))
+    jobs = tuple(replace(job, group=random.choice(("a", "a", "a", "b", "c", None))) for job in jobs)
+    caps = [
+        Event(
+            "cap_groups",
+            random.choice((0, at)),
+            QUEUES.index(queue),
+            random.choice((2, 25)),
+            times=random.choice((1, 1, 2)),
+        )
+        for queue in sorted({task.queue for task in tasks})
+        if random.random() < 0.5
+    ]
+    return replace(scenario, jobs=jobs, concurrency=random.choice((1, 1, 3)), events=(*scenario.events, *caps))
+
+
+def _with_waits(scenario, random):
+    """Let tasks wait. Their signals come early, twice, with the suspension, with the timeout, or never."""
+    if random.random() < 0.65:
+        return scenario
+    scheduled, tasks, events = {each.task for each in scenario.schedules}, [], list(scenario.events)
+    for task in scenario.tasks:
+        waits = random.choices(("sleep", "timed", "timed", "endless"), k=random.choice((1, 1, 2)))
+        step = random.randrange(task.saga_steps or 1)
+        fails = bool(task.saga_steps) and random.random() < 0.3
+        waiting = replace(task, waits=tuple(waits), waiting_step=step, fails_at_timeout=fails)
+        tasks.append(task if task.name in scheduled else waiting)
+    scenario = replace(scenario, tasks=tuple(tasks))
+    for job in scenario.jobs:
+        for name, kind in scenario.task_of(job.label).named_waits.items():
+            for value in range(1, 1 if kind == "sleep" else random.choice((1, 2, 2, 3))):
+                lag = random.choice((0, 0, 2, WAIT_SECONDS, WAIT_SECONDS)) + random.randrange(9) * scenario.round_trip
+                aim = {"awaits": "wait", "lag": lag} if random.random() < 0.75 else {"awaits": "running"}
+                times = random.choice((1, 1, 2))
+                events.append(Event("signal", at=job.at, job=job.label, wait=name, value=value, times=times, **aim))
+    for kind in random.choices(("lost_answer", "slow_call", "slow_answer", "kill_at_answer"), k=random.randrange(3)):
+        call = random.choice(("signal", "signal", "record_step", "steps", "settle"))
+        events.append(replace(_event(random, kind, scenario.jobs, ()), call=call))
+    return replace(scenario, events=tuple(events))
 
 
 def _with_broken_chain(scenario, random):
@@ -82,9 +142,11 @@ def _with_sagas(scenario, random):
         has_max_age=False,
         has_growing_waits=False,
         retry_after_crash=True,
+        keeps_result=True,
         is_timeout_of_call=random.random() < 0.3,
         has_expiry=random.random() < 0.2,
         saga_steps=random.choice((2, 3, 4)),
+        undo_has_attempts=random.random() < 0.4,
     )
     jobs, troubles = list(scenario.jobs), ("fail", "fail", "fatal", "throttle", "hang", "crash")
     for _ in range(random.randint(1, 4)):
@@ -115,7 +177,7 @@ def _with_options_of_calls(scenario, random):
         return scenario
     tasks = []
     for task in scenario.tasks:
-        is_debounced = not task.is_renamed and random.random() < 0.5
+        is_debounced = random.random() < 0.5
         options = {"is_timeout_of_call": task.has_timeout, "has_expiry": random.random() < 0.6}
         tasks.append(replace(task, **options, dedupe="debounce" if is_debounced else task.dedupe))
     debounced = {task.name for task in tasks if task.dedupe == "debounce"}
@@ -134,7 +196,7 @@ def _task(random, name, features):
     def has(feature):
         return feature in features and random.random() < 0.8
 
-    task = Task(
+    return Task(
         name,
         queue=random.choice(QUEUES),
         attempts=random.choice((1, 2, 3)),
@@ -150,9 +212,6 @@ def _task(random, name, features):
         steps=random.choice((1, 2, 3)) if has("steps") else 0,
         is_renamed=has("renames"),
     )
-    if task.dedupe:  # The guide states this limit of a renamed task: "Its dedupe keys, breaker and rate start anew."
-        task = replace(task, is_renamed=False)
-    return task
 
 
 def _job(random, at, task, earlier, features, troubles):
@@ -195,7 +254,7 @@ def _schedule(random, task, features):
 
 def _event(random, kind, jobs, features):
     needs = {"claim": "idempotency", "record_step": "steps", "tick": "schedules"}
-    needs |= {"release": "idempotency", "steps": "steps", "results": "dependencies"}
+    needs |= {"release": "idempotency", "steps": "steps", "results": "dependencies", "signal": "waits"}
     calls = [call for call in get_args(StoreCall) if call not in needs or needs[call] in features]
     later = random.choice((0, 5, 20)) if kind in ("requeue", "rollback") else 0
     return Event(

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 
+from acemq import NotWaitingError, StoreUnavailableError
 from tests.simulation.jobs.history import ENDED
 from tests.simulation.jobs.scenario import QUEUES
 
@@ -15,8 +17,8 @@ POLL_SECONDS = 0.5
 class Events:
     """Each event is the method with its name, but for those that wait for a call of the store."""
 
-    def __init__(self, world, supervisors, operator):
-        self._world, self._supervisors, self._operator = world, supervisors, operator
+    def __init__(self, world, supervisors, operator, client):
+        self._world, self._supervisors, self._operator, self._client = world, supervisors, operator, client
 
     async def happen(self, event):
         await asyncio.sleep(event.at)
@@ -28,12 +30,17 @@ class Events:
             await getattr(self, event.kind)(event)
 
     async def _await_state(self, event):
+        lag = event.lag
         for _ in range(int(AWAIT_SECONDS / POLL_SECONDS)):
             state = self._world.history.state_of(event.job)
             if state == event.awaits or state in ENDED:
                 break
+            reached = (each for each in self._world.history.waits if (each.label, each.name) == (event.job, event.wait))
+            if event.awaits == "wait" and (first := next(reached, None)):
+                lag -= self._world.clock.monotonic() - first.at  # a race with the timeout needs the exact time
+                break
             await asyncio.sleep(POLL_SECONDS)
-        await asyncio.sleep(event.lag)
+        await asyncio.sleep(max(lag, 0))
 
     # The store
 
@@ -84,6 +91,20 @@ class Events:
                 supervisor.is_new = False
                 await supervisor.process.stop()
 
+    # A client, whose calls can fail
+
+    async def signal(self, event):
+        left, task = event.times, next((job.task for job in self._world.scenario.jobs if job.label == event.job), None)
+        if task is None or self._world.scenario.task_of(event.job).named_waits.get(event.wait, "sleep") == "sleep":
+            return  # the scenario was shrunk
+        while left and (job_id := self._world.id_of(self._world.history.job_of(event.job))):
+            try:
+                with suppress(NotWaitingError):
+                    await self._client.signal(job_id, event.wait, event.value)
+                left -= 1
+            except StoreUnavailableError:
+                await asyncio.sleep(1)
+
     # The operator, whose calls take no time
 
     async def pause(self, event):
@@ -100,6 +121,20 @@ class Events:
             with self._world.during("cap", label=queue):
                 await asyncio.sleep(event.seconds)
             await self._set_cap(queue, None)
+
+    async def cap_groups(self, event):
+        """Let `times` jobs of each group run at a time."""
+        queue = QUEUES[event.process % len(QUEUES)]
+        while not await self._view_of(queue):
+            await asyncio.sleep(POLL_SECONDS)
+        await self._set_group_cap(queue, event.times)
+        with self._world.during("cap_groups", label=queue):
+            await asyncio.sleep(event.seconds)
+        await self._set_group_cap(queue, None)
+
+    async def _set_group_cap(self, queue, most):
+        await self._operator.queues.cap_groups(queue, most, by=OPERATOR)
+        self._world.group_caps[queue] = most
 
     async def _set_cap(self, queue, most):
         if (view := await self._view_of(queue)) and view.cap != most:

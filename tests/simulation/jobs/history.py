@@ -75,7 +75,7 @@ class Run:
     """The enqueue whose headers it has got."""
     ended: float = inf
     result: str = "running"
-    """`ok`, `killed`, `stopped` for a cancellation or an error of a step, or the trouble of its job."""
+    """`ok`, `killed`, `stopped` for a cancellation or an error of a step, `suspended`, or the trouble of its job."""
     cancelled: str | None = None
     """Its `job.cancelled` at its end."""
     key: str = ""
@@ -109,6 +109,50 @@ class SagaCall:
     has_worked: bool = False
     has_failed: bool = False
     """By an error or at a time limit, and not because its run was to end."""
+    answer: Literal["result", "error", "fatal"] | None = None
+    """`None`: a time limit, a stop or a crash has cut it off."""
+
+
+@dataclass
+class Wait:
+    """What a handler has seen at one of its waits."""
+
+    label: str
+    name: str
+    at: float
+    store_time: float
+    fence: int
+    kind: Literal["reached", "suspended", "continued"]
+    value: int | Literal["timeout"] | None
+
+
+@dataclass
+class Signalled:
+    """A signal or a timeout as the store has answered it. Its sender may have lost the answer."""
+
+    label: str
+    name: str
+    at: float
+    store_time: float
+    value: int | Literal["timeout"]
+    result: Literal["first", "later", "refused"]
+    due: float
+    """Of its job, after the call."""
+
+
+@dataclass
+class Turn:
+    """A job of a fetch, in a scenario with groups. The jobs without one have the group `""`."""
+
+    label: str
+    at: float
+    line: tuple[str, str, int]
+    """The process, the queue and the priority."""
+    group: str
+    waiting: list[str]
+    """The groups of which the fetch could have taken a further job."""
+    excess: int
+    """Fetched and running jobs of its group beyond the cap."""
 
 
 @dataclass
@@ -131,6 +175,9 @@ class History:
     runs: list[Run] = field(default_factory=list)
     steps: list[Step] = field(default_factory=list)
     saga_calls: list[SagaCall] = field(default_factory=list)
+    waits: list[Wait] = field(default_factory=list)
+    signals: list[Signalled] = field(default_factory=list)
+    turns: list[Turn] = field(default_factory=list)
     incidents: list[Incident] = field(default_factory=list)
 
     # The state at the end
@@ -163,6 +210,9 @@ class History:
     def starts(self):
         return [change for change in self.changes if change.state == "running"]
 
+    def start_of(self, label, fence):
+        return next(each for each in self.starts() if (each.label, each.fence) == (label, fence))
+
     def end_of(self, label, fence):
         """Return the change with which the store has ended a run."""
         later = (each for each in self.changes_of(label) if each.fence >= fence)
@@ -184,6 +234,7 @@ class History:
     def timeline(self):
         """Return one line for each thing that happened, in order, and then the occurrences."""
         timed = [(each.at, each) for each in (*self.changes, *self.calls, *self.steps, *self.saga_calls)]
+        timed += [(each.at, each) for each in (*self.waits, *self.signals, *self.turns)]
         timed += [(each.began, each) for each in (*self.enqueued, *self.runs, *self.incidents)]
         lines = [f"{at:9.3f}  {_described(each)}" for at, each in sorted(timed, key=lambda pair: pair[0])]
         return lines + [f"{'':9}  {each}" for each in self.occurrences]
@@ -206,5 +257,11 @@ def _described(entry):
         case SagaCall():
             outcome = f"{'works' if entry.has_worked else 'has no effect'}{', and fails' if entry.has_failed else ''}"
             return f"{'undo' if entry.is_undo else 'step'} {entry.step} of {entry.label} {outcome}"
+        case Wait():
+            return f"wait {entry.name} of {entry.label}: {entry.kind}{f' with {entry.value}' if entry.value else ''}"
+        case Signalled():
+            return f"signal {entry.value} for {entry.name} of {entry.label}: {entry.result}"
+        case Turn():
+            return f"{entry.line[0]} fetches {entry.label} of the group {entry.group!r}, and leaves {entry.waiting}"
         case Incident():
             return str(entry)

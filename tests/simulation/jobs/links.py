@@ -5,7 +5,11 @@ from __future__ import annotations
 import asyncio
 from functools import partial
 
-from acemq import StoreUnavailableError
+from acemq import NotWaitingError, StoreUnavailableError
+from acemq.jobs.stores.signals import TIMED_OUT
+from tests.simulation.jobs.groups import record_turns
+from tests.simulation.jobs.history import Signalled
+from tests.simulation.jobs.world import seconds_of
 from tests.simulation.memory.world import Outage
 
 CHANGING_CALLS = ("insert", "start", "settle", "recover", "tick", "cancel", "requeue")
@@ -26,12 +30,30 @@ class Link:
         """The store stays open for the other processes."""
 
     async def _call(self, call, *arguments, **options):
+        if call == "signal":
+            return await self._signal(*arguments)
         answer = await getattr(self._world.store, call)(*arguments, **options)
         if call == "fetch":
             self._world.fetched_at.update((each.job.id, self._world.clock.stamp()) for each in answer.jobs)
+            if answer.jobs and self._world.has_groups:
+                await record_turns(self._world, self._process, arguments[0], answer)
         elif call in CHANGING_CALLS and (call != "recover" or answer.total):
             await self._world.observe(call, self._process)
         return answer
+
+    async def _signal(self, signal):
+        world, result = self._world, "failed"
+        try:
+            result = "first" if await world.store.signal(signal) else "later"
+        except NotWaitingError:
+            result = "refused"
+            raise
+        finally:
+            job, value = await world.store.get(signal.job_id), "timeout" if signal.value == TIMED_OUT else signal.plain
+            moment = world.clock.stamp(), seconds_of(world.store_clock.now())
+            due = seconds_of(job.due_at)
+            world.history.signals.append(Signalled(world.labels[job.id], signal.name, *moment, value, result, due))
+        return result == "first"
 
 
 class FaultyLink(Link):

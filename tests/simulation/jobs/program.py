@@ -8,10 +8,12 @@ from datetime import timedelta
 
 from acemq import Ack, FatalError, JobSnooze, RetryPolicy, StoreUnavailableError, ThrottledError
 from acemq.jobs import Dedupe, JobContext, JobIdempotency, Jobs, Misfire, Overlap, Scope, Until
+from acemq.jobs.worker.waits import Suspended
 from tests.simulation.jobs import scenario as times
 from tests.simulation.jobs.history import Enqueued, Run, Step
 from tests.simulation.jobs.sagas import SagaSteps
 from tests.simulation.jobs.scenario import Job
+from tests.simulation.jobs.waits import pass_waits
 from tests.simulation.jobs.world import label_of, seconds_of
 
 DAY = timedelta(days=1)
@@ -41,8 +43,8 @@ class Program:
                 keep_result=DAY,
             )
         is_renamed = task.is_renamed and self._is_new
-        # A task with idempotency keys is renamed as the guide says: the old build has the new name as an alias.
-        coming = [f"{task.name}.v2"] if task.is_renamed and task.is_idempotent else []
+        # A task with keys is renamed as the guide says: the old build has the new name as an alias.
+        coming = [f"{task.name}.v2"] if task.is_renamed and (task.is_idempotent or task.dedupe) else []
         return self.jobs.task(
             f"{task.name}.v2" if is_renamed else task.name,
             aliases=[task.name] if is_renamed else coming,
@@ -99,6 +101,7 @@ class Program:
             tags=[job.label],
             delay=timedelta(seconds=job.delay) if job.delay else None,
             priority=job.priority,
+            group=job.group,
             dedupe=dedupe and Dedupe(job.key, DEDUPE_UNTIL[dedupe], replace=dedupe == "debounce"),
             after=after,
             after_end=job.after_end and bool(after),
@@ -132,8 +135,12 @@ class Program:
             for name in reversed(names) if self._is_new else names:
                 value = await job.step(name, self._step, run, name, source.work_seconds / len(names))
                 self._note(run, name, "returned", value)
+            await pass_waits(self._world, job)
             await asyncio.sleep(source.work_seconds)
             return await self._end(run, self._trouble_of(source))
+        except Suspended:
+            run.result = "suspended"
+            raise
         finally:
             run.ended, run.cancelled = self._clock.stamp(), job.cancelled and job.cancelled.value
             if run.result == "running":
@@ -151,7 +158,7 @@ class Program:
     def _trouble_of(self, source):
         if not isinstance(source, Job):
             return None
-        troubled = [run for run in self._history.runs if run.label == source.label]
+        troubled = [run for run in self._history.runs if run.label == source.label and run.result != "suspended"]
         return source.trouble if len(troubled) <= source.times else None
 
     async def _end(self, run, trouble):

@@ -67,9 +67,9 @@ async def _conduct(world):
 
 async def _disturb(world, supervisors, operator):
     await asyncio.sleep(0)  # the supervisors make their processes
-    events, link = Events(world, supervisors, operator), FaultyLink(world, "client")
+    link = FaultyLink(world, "client")
     clients = {is_new: Program(world, link, "client", is_new=is_new) for is_new in (False, True)}
-    enqueues = {}
+    events, enqueues = Events(world, supervisors, operator, clients[False].jobs), {}
 
     async def enqueue(job):
         await asyncio.sleep(job.at)
@@ -100,7 +100,24 @@ async def _calm_down(world, supervisors, operator):
         record = await operator.schedules.get(schedule.name)
         await operator.schedules.edit(schedule.name, revision=record.revision, by=OPERATOR, enabled=False)
         world.history.schedules_ended = seconds_of(world.store_clock.now())
-    await _until(lambda: not world.has_active_jobs)
+    while world.has_active_jobs:
+        await _help_jobs(world, operator)
+        await asyncio.sleep(POLL_SECONDS)
+
+
+async def _help_jobs(world, operator):
+    """Send each signal that a job would wait for for ever, once. Purge dead jobs that keep an idempotency key."""
+    history = world.history
+    for job_id, label in list(world.labels.items()):
+        task, last = world.scenario.task_of(label), history.changes_of(label)[-1]
+        answered = {each.name for each in history.signals if (each.label, each.result) == (label, "first")}
+        for name in {each.name for each in history.waits if each.label == label} - answered:
+            if task.named_waits[name] == "endless" and last.state == "pending":
+                await operator.signal(job_id, name, 100, by=OPERATOR)
+        is_kept = task.is_idempotent and not task.retry_after_crash and last.reason in ("zombie", "timeout")
+        if is_kept and (await operator.dead.purge([job_id], by=OPERATOR)).affected:
+            world.forget(job_id)
+            world.note("purge", label=label)
 
 
 async def _until(is_so, at_most=CALM_SECONDS):

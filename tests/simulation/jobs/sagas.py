@@ -10,7 +10,8 @@ from math import inf
 
 from acemq import FatalError, Saga, ThrottledError, current_job
 from tests.simulation.jobs import scenario as times
-from tests.simulation.jobs.history import DELAYS, SagaCall
+from tests.simulation.jobs.history import DELAYS, STOPS, SagaCall
+from tests.simulation.jobs.waits import pass_waits
 from tests.simulation.jobs.world import label_of
 
 TIMEOUT = timedelta(seconds=times.TIMEOUT_SECONDS)
@@ -24,13 +25,15 @@ class SagaSteps:
         self._world, self._crash = world, crash
 
     def saga(self, task, *, is_new):
-        saga = Saga(task.name, str)
+        saga, own = Saga(task.name, str), {"attempts": task.attempts} if task.undo_has_attempts else {}
         for number in range(task.saga_steps + is_new):
             saga = saga.step(f"s{number}", partial(self._do, number), timeout=TIMEOUT)
-            saga = saga.undo(self._undo, attempts=task.attempts, timeout=TIMEOUT)
+            saga = saga.undo(self._undo, timeout=TIMEOUT, **own)
         return saga
 
     async def _do(self, number: int, key: str) -> int:
+        if number == self._world.scenario.task_of(label_of(current_job())).waiting_step:
+            await pass_waits(self._world, current_job())
         await self._call(number, is_undo=False)
         return number
 
@@ -54,8 +57,11 @@ class SagaSteps:
                     raise ThrottledError(retry_after=timedelta(seconds=times.THROTTLE_SECONDS))
             call.has_worked = True
             await (self._crash() if trouble == "crash" else asyncio.sleep(source.work_seconds / 2))
-        except BaseException:
+            call.answer = "result"
+        except BaseException as error:
             call.has_failed = job.cancelled is None
+            if isinstance(error, Exception):
+                call.answer = "fatal" if trouble == "fatal" else "error"
             raise
         finally:
             call.ended = world.clock.stamp()
@@ -86,11 +92,11 @@ def violations_of_saga(scenario, history, label):
         if is_recorded and (again := [each for each in undos if each.step == one.step and each.at > one.at]):
             yield f"{label} repeats the recorded undo of step {one.step} at {again[0].at:.3f}"
     yield from _wrong_attempts(scenario, history, label, calls)
-    yield from _wrong_ends(history, label, calls)
+    yield from _wrong_ends(scenario, history, label, calls)
     done = {call.step for call in calls if call.has_worked and not call.is_undo}
     undone = {call.step for call in calls if call.has_worked and call.is_undo}
     last_calls = {call.step: call for call in calls if not call.is_undo}
-    left = done - undone - {step for step, call in last_calls.items() if call.has_failed}
+    left = done - undone - {step for step, call in last_calls.items() if call.answer == "fatal"}
     end, task = history.changes_of(label)[-1], scenario.task_of(label)
     if undone - done:
         yield f"{label} undoes the steps {sorted(undone - done)}, which were never done"
@@ -102,32 +108,60 @@ def violations_of_saga(scenario, history, label):
     elif left and end.call == "cancel":
         yield f"the cancel of {label} leaves the steps {sorted(left)} done"
     is_cancelled = any(each.label == label for each in history.happened(CANCELS))
-    has_cause = is_cancelled or task.has_timeout or any(call.has_failed and not call.is_undo for call in calls)
+    has_cause = (
+        is_cancelled
+        or task.fails_at_timeout
+        or task.has_timeout
+        or any(call.has_failed and not call.is_undo for call in calls)
+    )
     if end.reason in ("compensated", "unresolved") and not has_cause:
         yield f"{label} is undone, although no step has failed"
     if end.reason == "compensated" and left:
         yield f"{label} is compensated, and leaves the steps {sorted(left)} done"
-    if end.reason in ("compensated", "unresolved") and (untried := left - {c.step for c in calls if c.is_undo}):
+    untried = {step for step in left if last_calls[step].answer == "result"} - {call.step for call in undos}
+    if end.reason in ("compensated", "unresolved") and untried:
         yield f"{label} is {end.reason}, and has not tried to undo the steps {sorted(untried)}"
     if (end.state == "succeeded" or end.reason == "compensated") and label in history.half_done:
         yield f"{label} is shown as half done, and is not"
     for cancel in [each for each in history.happened(CANCELS) if each.label == label]:
         for call in [each for each in calls if not each.is_undo and each.at > cancel.began + 2]:
             is_requeued = any(each.call == "requeue" and each.at > cancel.began for each in history.changes_of(label))
-            if not is_requeued and not history.happened(DELAYS, cancel.began - times.HEARTBEAT_SECONDS, call.at):
+            has_waited = task.waits and call.step == task.waiting_step  # it has begun before its waits
+            if not (is_requeued or has_waited) and not history.happened(
+                DELAYS, cancel.began - times.HEARTBEAT_SECONDS, call.at
+            ):
                 yield f"{label} begins step {call.step} at {call.at:.3f}, after its cancel"
-    if end.reason == "unresolved" and not any(call.has_failed and call.is_undo for call in calls):
-        yield f"{label} is unresolved, although no undo has failed"
 
 
-def _wrong_ends(history, label, calls):
+def _wrong_ends(scenario, history, label, calls):
     """Yield what is wrong with the ends of a saga before and after a requeue."""
     # jobs/sagas.md: "requeue, which tries the remaining ones"
-    for end in [each for each in history.changes_of(label) if each.reason in ("compensated", "unresolved")]:
+    since = 0
+    for end in history.changes_of(label):
+        if end.reason not in ("compensated", "unresolved"):
+            continue
         last_undos = {call.step: call for call in calls if call.is_undo and call.at < end.at}
         failed = [call for call in last_undos.values() if call.has_failed]
-        if bool(failed) != (end.reason == "unresolved") or any(call.fence != end.fence for call in failed):
-            yield f"{label} is {end.reason} at {end.at:.3f}, after the failed undos {[call.step for call in failed]}"
+        is_unknown = _has_unknown_step(scenario, history, end, calls)
+        # A worker that is lost or stopped may have begun a step, for all that the next one knows.
+        is_cut = history.happened(STOPS, until=end.at) or any(c.call == "recover" for c in history.changes_of(label))
+        what = f"{label} is {end.reason} at {end.at:.3f}"
+        if end.reason == "compensated" and is_unknown:
+            yield f"{what}, although the outcome of a step is unknown"
+        is_wrong = bool(failed) if end.reason == "compensated" else not (failed or is_unknown or is_cut)
+        if is_wrong or any(call.at < since for call in failed):
+            yield f"{what}, after the failed undos {[call.step for call in failed]}"
+        since = end.at
+
+
+def _has_unknown_step(scenario, history, end, calls):
+    """Whether the last step was cut off, also in a wait, and no later attempt has returned or failed fatally."""
+    forward, task = [call for call in calls if not call.is_undo and call.at < end.at], scenario.task_of(end.label)
+    has_waited = any(each.label == end.label and each.at < end.at for each in history.waits)
+    if has_waited and all(call.step < task.waiting_step for call in forward):
+        return True
+    answers = [call.answer for call in forward if call.step == forward[-1].step and call.answer != "error"]
+    return answers[-1:] == [None]
 
 
 def _wrong_attempts(scenario, history, label, calls):
@@ -137,13 +171,17 @@ def _wrong_attempts(scenario, history, label, calls):
         is_frozen = history.happened({"freeze"}, call.at, call.ended)
         if times.TIMEOUT_SECONDS + 0.1 < call.ended - call.at < inf and not is_frozen:
             yield f"{label} runs step {call.step} at {call.at:.3f} beyond its time limit"
-    # jobs/sagas.md: "`timeout=` counts from the start of the saga, and also begins the undoing."
+        # The limit of a step includes the calls of the store for its waits.
+        is_early = call.has_failed and call.answer is None and call.ended - call.at < times.TIMEOUT_SECONDS - 0.1
+        is_frozen = history.happened({"freeze"}, call.at - times.TIMEOUT_SECONDS, call.ended)
+        if is_early and not is_frozen and not (task.waits and call.step == task.waiting_step):
+            yield f"{label} has step {call.step} cut off at {call.ended:.3f}, before its time limit"
     for before, call in pairwise(calls) if task.has_timeout else ():
-        # The first step of a run may be in doubt, and then runs in any case.
+        # The first step of a run may be in doubt, and then runs in any case. Waits can delay the call of a step.
         is_limited = not call.is_undo and before.fence == call.fence
-        is_late = calls[0].at + times.TIMEOUT_SECONDS + 1 < (call.at if call.ended == inf else call.ended)
-        if is_limited and is_late and not history.happened({"freeze"}, call.at, call.ended):
-            yield f"{label} runs step {call.step} until {call.ended:.3f}, beyond the timeout of its saga"
+        is_limited = is_limited and not (task.waits and call.step == task.waiting_step)
+        if is_limited and calls[0].at + times.TIMEOUT_SECONDS + 0.1 < call.at:
+            yield f"{label} begins step {call.step} at {call.at:.3f}, after the timeout of its saga"
     # A failure counts only if its worker has recorded it.
     if any(each.call in ("recover", "requeue") for each in changes) or history.happened(
         {"stop", "forced_stop"}, until=changes[-1].at
@@ -153,10 +191,11 @@ def _wrong_attempts(scenario, history, label, calls):
         is_same = (one.step, one.is_undo) == (later.step, later.is_undo)
         if is_same and not one.has_failed and one.ended < inf:
             yield f"{label} repeats step {one.step} at {later.at:.3f}, which has not failed"
-        elif is_same and not one.is_undo and not history.happened({"clock_ahead"}):
-            wait = times.THROTTLE_SECONDS if source.trouble == "throttle" else task.retry_seconds
-            if source.trouble == "fatal" or later.at < one.ended + wait - 0.01:
-                yield f"{label} tries step {one.step} again at {later.at:.3f}, too early or in vain"
+        elif is_same and not (one.is_undo and task.undo_has_attempts) and not history.happened({"clock_ahead"}):
+            trouble = source.undo_trouble if one.is_undo else source.trouble
+            wait = times.THROTTLE_SECONDS if trouble == "throttle" else task.retry_seconds
+            if trouble == "fatal" or later.at < one.ended + wait - 0.01 or later.fence == one.fence:
+                yield f"{label} tries step {one.step} again at {later.at:.3f}, too early, in vain or in the same run"
     is_cut_short = task.has_timeout or any(each.label == label for each in history.happened(CANCELS))
     for (step, is_undo), same in groupby(calls, lambda call: (call.step, call.is_undo)):
         failures = [call.has_failed for call in same]

@@ -23,6 +23,7 @@ StoreCall = Literal[
     "steps",
     "release",
     "recover",
+    "signal",
 ]
 
 EventKind = Literal[
@@ -68,6 +69,9 @@ THROTTLE_SECONDS = 4
 DEDUPE_SECONDS = 5
 TOLERANCE_SECONDS = 4
 WINDOW_SECONDS = 12
+WAIT_SECONDS = 5
+"""Length of a sleep, and timeout of a wait."""
+YEAR_SECONDS = 365 * 86_400
 
 
 @dataclass(frozen=True, repr=False)
@@ -96,6 +100,18 @@ class Task(Brief):
     """The new build has another name for it, and the old one as an alias."""
     saga_steps: int = 0
     """It is a saga with so many steps. The new build has one more at the end."""
+    waits: tuple[Literal["sleep", "timed", "endless"], ...] = ()
+    """They come after its steps. The last two kinds wait for a signal."""
+    waiting_step: int = 0
+    """The step of a saga that begins with the waits."""
+    fails_at_timeout: bool = False
+    """That step does not catch the timeout of a wait."""
+    undo_has_attempts: bool = False
+    """Each undo function has `attempts=` of its own, instead of the saga's `retry=`."""
+
+    @property
+    def named_waits(self):
+        return {f"w{number}": kind for number, kind in enumerate(self.waits)}
 
     def wait_after(self, attempt):
         return self.retry_seconds * (attempt if self.has_growing_waits else 1)
@@ -114,6 +130,7 @@ class Job(Brief):
     """For idempotency and dedupe."""
     delay: float = 0
     priority: int = 0
+    group: str | None = None
     lock: str | None = None
     after: tuple[str, ...] = ()
     after_end: bool = False
@@ -148,7 +165,7 @@ class Schedule(Brief):
 
 @dataclass(frozen=True, repr=False)
 class Event(Brief):
-    kind: EventKind
+    kind: EventKind | Literal["signal", "cap_groups"]
     at: float = 0
     process: int = 0
     seconds: float = 1
@@ -158,9 +175,12 @@ class Event(Brief):
     """How many calls it hits."""
     job: str | None = None
     """The job of an operator's call. `None`: all jobs."""
-    awaits: Literal["running", "dead"] | None = None
+    awaits: Literal["running", "dead", "wait"] | None = None
     """From `at` on, the event waits for this state of its job, and then for `lag`."""
     lag: float = 0
+    wait: str = "w0"
+    """The wait that it awaits, or for which it is a signal."""
+    value: int = 1
 
 
 @dataclass(frozen=True, repr=False)

@@ -11,7 +11,8 @@ from msgspec import structs
 
 from acemq import MemoryJobStore
 from acemq.jobs import CancelReason, Overlap, Worker
-from acemq.jobs.values import Bury, JobClaim, Retry, Succeed
+from acemq.jobs.values import Bury, JobClaim, Retry, Snooze, Succeed
+from acemq.jobs.worker import saga_run
 from acemq.jobs.worker.job_run import JobRun
 from tests.simulation.jobs import checker
 from tests.simulation.jobs.scenario import Event, Job, Scenario, Task
@@ -144,6 +145,22 @@ def forget_priorities(patch):
     change_each(patch, "insert", lambda job: structs.replace(job, priority=0))
 
 
+def miss_signals_during_a_run(patch):
+    change_each(patch, "settle", lambda end: structs.replace(end, unless=()) if isinstance(end, Snooze) else end)
+
+
+def forget_turns(patch):
+    patch.setattr("acemq.jobs.stores.memory.subqueues.bisect_right", lambda turns, turn: 0)
+
+
+def ignore_group_caps(patch):
+    answer(patch, "cap_groups", True)
+
+
+def take_timeouts_for_failures(patch):
+    patch.setattr(saga_run, "_is_timeout", lambda error: False)
+
+
 def has_event(scenario, *kinds):
     return any(event.kind in kinds for event in scenario.events)
 
@@ -167,6 +184,10 @@ FAULTS = [
     (6, keep_the_key_open_without_a_result, lambda scenario: any(task.returns_none for task in scenario.tasks)),
     (12, go_on_without_the_lease, lambda scenario: has_event(scenario, "cut", "freeze")),
     (13, forget_priorities, lambda scenario: any(job.priority for job in scenario.jobs)),
+    (14, miss_signals_during_a_run, lambda scenario: has_event(scenario, "signal")),
+    (15, forget_turns, lambda scenario: any(job.group for job in scenario.jobs)),
+    (15, ignore_group_caps, lambda scenario: has_event(scenario, "cap_groups")),
+    (11, take_timeouts_for_failures, lambda scenario: has_trouble(scenario, "hang")),
 ]
 """The rule that must find it, a fault, and the scenarios that can show it. The others are left out to save time."""
 

@@ -79,10 +79,11 @@ def _free_since(scenario, history, start):
     if source.lock or getattr(source, "after", ()) or scenario.task_of(start.label).dedupe == "debounce":
         return None
     before = [each for each in history.changes_of(start.label) if each.at < start.at][-1]
-    return max(before.at, before.due)
+    wakes = [each.due for each in history.signals if each.label == start.label and before.at < each.at < start.at]
+    return max(before.at, min([before.due, *wakes]))
 
 
 def _is_disturbed(history, until):
     return history.happened(
-        {*DELAYS, *DEATHS, *STOPS, "down", "pause", "cap", "clock_ahead", "clock_back"}, until=until
+        {*DELAYS, *DEATHS, *STOPS, "down", "pause", "cap", "cap_groups", "clock_ahead", "clock_back"}, until=until
     )

@@ -47,6 +47,8 @@ class World(Recorder):
         """Labels by the id of their job."""
         self.fetched_at = {}
         """Time of the last fetch of each job, by id."""
+        self.group_caps = {}
+        self.has_groups = any(job.group for job in scenario.jobs)
         self._seen = {}
         """The last state, by id, of each job that has not succeeded."""
         self._revisions = {}
@@ -57,6 +59,10 @@ class World(Recorder):
     @property
     def has_active_jobs(self):
         return any(state != "dead" for state, _ in self._seen.values())
+
+    def forget(self, job_id):
+        """For a dead job that an operator purges."""
+        del self._seen[job_id]
 
     async def observe(self, call, process):
         """Record what a call has changed. Nothing else runs meanwhile, as the memory store never suspends."""
