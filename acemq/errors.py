@@ -37,6 +37,7 @@ AcemqError
 │       └── DecryptError                it cannot be decrypted               .key_id
 ├── SchemaNotFoundError                 the registry has no such schema      .subject .id
 ├── FatalError                          never retried; handlers may raise it
+│   ├── WaitTimeoutError (TimeoutError)  no signal came within the limit     .name
 │   ├── RouteError                      a routing slip that cannot be followed
 │   ├── StreamRetryError                a handler of a stream asked for another delivery
 │   └── IdempotencyConflictError        one key, two different messages      .key
@@ -51,7 +52,6 @@ AcemqError
 │   ├── StaleRevisionError              changed by another caller since      .seen .found
 │   ├── JobFailedError                  the job is dead, and has no result   .job_id .reason
 │   ├── NotWaitingError                 a signal that comes too late         .job_id .name
-│   ├── WaitTimeoutError (also FatalError, TimeoutError)  no signal came     .name
 │   ├── ChildDiedError                  the process of a job has crashed     .signal .exit_code
 │   ├── UnreadableResultError (also FatalError)  a stored result does not decode
 │   └── ThrottledError                  handlers raise it: try again then    .retry_after
@@ -536,7 +536,7 @@ class NotWaitingError(JobError):
         super().__init__(f"signal {name!r} is refused, as job {job_id} {why}")
 
 
-class WaitTimeoutError(JobError, FatalError, TimeoutError):
+class WaitTimeoutError(FatalError, TimeoutError):
     """No signal came within the timeout of `wait_for`. That is recorded, so a later attempt gets this error too."""
 
     def __init__(self, name: str) -> None:
