@@ -3,7 +3,7 @@ import asyncio
 from acemq import JobContext, Jobs, MemoryJobStore
 
 jobs = Jobs(MemoryJobStore())
-started = []
+started: list[str | None] = []
 
 
 @jobs.task("export.v1")

@@ -110,10 +110,10 @@ class DjangoJobStore:
     async def insert_in(self, within: Any, jobs: Sequence[NewJob]) -> list[Inserted]:
         return await self._writer.insert_in(within, jobs)
 
-    def signal_in_sync(self, within: Any, signal: Signal) -> bool:
+    def signal_in_sync(self, within: object, signal: Signal) -> bool:
         if self.is_in_database and within is self.database:
             return self.database.signal(signal)
-        return cast("TransactionalSignals", self._store).signal_in_sync(within, signal)
+        return cast("TransactionalSignals", self._store).signal_in_sync(cast("Any", within), signal)
 
     async def finish_in(self, within: Any, done: Succeed) -> bool:
         return await self._writer.finish_in(within, done)
