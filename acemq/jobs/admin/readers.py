@@ -27,6 +27,7 @@ from acemq.jobs.values import (
     JobFilter,
     JobRecord,
     JobState,
+    JobView,
     Page,
     Place,
     Point,
@@ -95,9 +96,9 @@ class JobReader:
         return progress_of(job, await store.steps(job_id), await store.attempts(job_id))
 
     async def waits(self, job_id: str) -> list[JobWait]:
-        """Return what a job waits for, the oldest wait first. Empty: it does not wait, is unknown or has ended."""
+        """Return what a job waits for, the oldest wait first. Empty: it is not suspended, or unknown."""
         job = await self._runtime.get(job_id)
-        return [] if job is None or job.finished_at else open_waits(await self._runtime.store.steps(job_id))
+        return open_waits(await self._runtime.store.steps(job_id)) if job and job.view is JobView.SUSPENDED else []
 
     async def explain(self, job_id: str) -> list[JobEvent]:
         """Return what has happened to a job, in the order of time. Empty: the store does not have the job."""

@@ -123,6 +123,7 @@ class SagaJobRun:
         codec = self._plan.codecs[step] if state == "done" else self._plan.note_codec
         value = await self._steps.record(entry.name, value, codec)
         self._log.append(entry)
+        await self._steps.waits.store_ends()
         return value
 
     @property

@@ -208,6 +208,7 @@ class RecordedSteps:
         """Return the recorded result. `None`: the step may run now."""
         if name in await self.read(name):
             return self._recorded[name]
+        await self.waits.store_ends()
         self.check_new(f"step {name!r}")
         return None
 
@@ -255,6 +256,10 @@ class RecordedSteps:
         await self.write(name, encoded := codec.encode(value))
         # After the write: once a wrong annotation is corrected, the requeued job does not repeat the step.
         return codec.decode(encoded)
+
+    def note(self, name: str, encoded: EncodedResult) -> EncodedResult:
+        """Let this run read an entry that is not stored yet."""
+        return self._recorded.setdefault(name, encoded)
 
     async def write(self, name: str, encoded: EncodedResult) -> None:
         if not await self.ask(name, lambda store: store.record_step(self._job, name, encoded)):

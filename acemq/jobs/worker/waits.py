@@ -52,6 +52,8 @@ class Waits:
         self._steps, self._job, self._worker = steps, job, worker
         self._open: list[Snooze] = []
         """Several, if the handler awaits them side by side."""
+        self._ends: dict[str, EncodedResult] = {}
+        """Of the waits that have ended in this run, until they are stored."""
         self.is_suspended = False
         self.problem = ""
         """Why the job cannot continue until a person acts."""
@@ -69,6 +71,12 @@ class Waits:
             suspends=True,
             unless=tuple(name for each in waits for name in each.unless),
         )
+
+    async def store_ends(self) -> None:
+        """Call it before each step and suspension. Until then, a later run would find the same ends by itself."""
+        for name, end in self._ends.copy().items():
+            await self._steps.write(ENDED + name, end)
+            self._ends.pop(name, None)
 
     async def wait(self, name: str, kind: Any, limit: Duration | None, saga_step: str | None) -> Any:
         """Return the value of the signal, or raise `Suspended`. `kind` is `UNSET` for a sleep."""
@@ -98,7 +106,7 @@ class Waits:
     async def _look(
         self, name: str, kind: Any, limit: Duration | None, saga_step: str | None, codec: ResultCodec | None
     ) -> Snooze | None:
-        """Record the end of the wait if it has come. Otherwise return how long the job is to be suspended."""
+        """Note the end of the wait if it has come. Otherwise return how long the job is to be suspended."""
         steps = self._steps
         with steps.running():
             if BEGAN + name not in await steps.read(name) and (
@@ -122,7 +130,7 @@ class Waits:
                     break
                 await self._time_out(name, len(signals))
                 recorded = await steps.read(name, again=True)
-            await steps.write(ENDED + name, as_entry(number))
+            self._ends[name] = steps.note(ENDED + name, as_entry(number))
             return None
 
     async def _begin(self, name: str, kind: Any, limit: Duration | None, saga_step: str | None) -> Snooze | None:
@@ -153,6 +161,9 @@ class Waits:
         self._open.append(snooze)
         await asyncio.sleep(0)
         await self._steps.until_none_runs()  # a task group would cancel the steps beside this wait
+        with self._steps.running():
+            await self.store_ends()
+        await self._steps.until_none_runs()
         self.is_suspended = bool(self._open)
         raise Suspended(f"job {self._job.id} {snooze.note}")
 
