@@ -123,6 +123,15 @@ async def test_a_job_that_the_release_has_requeued_is_found_behind_a_capped_back
     assert [(each.name, each.pending) for each in await bench.store.groups("q", 9)] == [("a", 598), ("b", 0)]
 
 
+async def test_a_job_that_the_release_has_taken_is_not_fetched_again_while_the_counts_agree(bench, old):
+    (dead,) = await bench.add_dead(**of("a"))
+    await bench.add(**of("a"))
+    with old():
+        await bench.run_one()
+        await bench.store.requeue([dead], Requeue(), OPERATOR)
+    assert await bench.fetch_ids(10) == [dead]
+
+
 async def test_a_backlog_that_the_release_has_run_hides_no_job(bench, old):
     *_, last = await bench.add(1_500, **of("a"))
     with old():

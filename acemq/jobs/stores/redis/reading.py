@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import AsyncIterator, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Literal
@@ -90,13 +91,17 @@ class RedisJobReading:
 
     async def groups(self, queue: str, most: int) -> list[GroupView]:
         check_page(most)
-        largest: list[tuple[str, int, int]] = []
+        largest: list[tuple[str, int]] = []
         after: str | Literal[False] = ""
         while after is not False:
             above = largest[-1][1] if len(largest) == most else 0
             found, after = await self._runner.step("groups", queue=queue, after=after, above=above)
             largest = sorted([*largest, *found], key=lambda group: (-group[1], group[0]))[:most]
-        return [GroupView(name=name, pending=max(0, size - runs), running=runs) for name, size, runs in largest]
+        if not largest:
+            return []
+        # A heartbeat may repeat a job.
+        runs = Counter({id: name async for _, (id, of_queue, name) in self._all("runs") if of_queue == queue}.values())
+        return [GroupView(name=name, pending=max(0, size - runs[name]), running=runs[name]) for name, size in largest]
 
     async def breakers(self) -> list[BreakerState]:
         return [from_lua(BreakerState, each) for each in await self._runner.step("breakers")]

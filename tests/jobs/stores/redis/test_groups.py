@@ -48,6 +48,19 @@ async def test_a_cap_of_nothing_passes_only_jobs_without_a_group(bench):
     assert await groups_fetched(bench, 9) == [None, None]
 
 
+async def test_a_new_cap_counts_the_jobs_that_run_already(bench):
+    await add(bench, "a" * 9)
+    await add(bench, "a", queue="r")
+    await bench.run(queues="r")
+    first, _ = await bench.run(2)
+    for _ in range(2):
+        await bench.store.cap_groups("q", 3, OPERATOR)
+        (run,) = await bench.run(9)
+        await bench.store.cap_groups("q", None, OPERATOR)
+        await bench.succeed(first)
+        first = run
+
+
 async def test_jobs_of_another_task_cost_no_group_its_turn(bench):
     await add(bench, "abc" * 3)
     await add(bench, "a" * 9, task="u")

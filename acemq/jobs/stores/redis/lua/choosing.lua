@@ -124,7 +124,9 @@ local function choose_jobs(request)
   for position = #priorities, 1, -1 do
     take_in_turn(turns_by_priority[priorities[position]], ids, request.most)
   end
-  map(rounds, Round.close)
+  for _, round in ipairs(rounds) do
+    ids = round:close() and ids or NONE
+  end
   local jobs = Jobs:get_all(ids)
   for _, source in ipairs(all) do
     if #jobs < #ids then

@@ -43,6 +43,15 @@ end)
 
 queue_step('cap_groups', function(queue, request)
   local is_changed = queue.group_cap ~= request.most
+  if not request.most then
+    index['runs:' .. queue.name]:delete()
+  elseif not queue.group_cap then
+    for _, job in ipairs(Jobs:get_all(map(index.leases:all(), id_in_lease))) do
+      if job.group and job.queue == queue.name then
+        index_run(job, Index.add)
+      end
+    end
+  end
   queue.group_cap, queue.has_groups = request.most, true -- an older version stores jobs without setting it
   return is_changed
 end)

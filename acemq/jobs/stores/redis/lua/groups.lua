@@ -6,7 +6,7 @@
 local REPAIR_BATCH_SIZE, MAX_REPAIRS_PER_STEP = 250, 2000
 local CHECK_INTERVAL = 10 * SECOND
 
--- `is_behind`: the next fetch has more to repair, and can find more jobs.
+-- `is_behind`: the next fetch has more to repair, and can find more jobs. This one checks each entry that it takes.
 local Groups = { is_behind = false }
 local repairs_left = MAX_REPAIRS_PER_STEP
 
@@ -105,8 +105,12 @@ function Groups.forget_unused(queue)
   end
 end
 
-local function count_runs(queue, turn)
-  return index['runs:' .. queue]:count(beginning_with(turn))
+-- Returns entries of `leases`, each with the id, queue and group of its job.
+function steps.runs(request)
+  return map(index.leases:after(request.after, request.most), function(entry)
+    local job = Jobs:get(id_in_lease(entry)) or NONE
+    return { entry, { id_in_lease(entry), job.queue or false, job.group or false } }
+  end)
 end
 
 local MEMBERS_PER_READ, READS_PER_STEP = 20, 100
@@ -125,7 +129,7 @@ function steps.groups(request)
     end
     after, sizes[last] = last, members:count(beginning_with(last .. '\0'))
     for group, size in pairs(sizes) do
-      append(found, size > request.above and { group, size, count_runs(request.queue, turn_of[group]) } or nil)
+      append(found, size > request.above and { group, size } or nil)
     end
   end
   return { found, after }

@@ -58,6 +58,10 @@ local function turn_entry(subqueue, job, due_entry)
   return subqueue.name .. ' ' .. (job.group and turn_of[job.group] or UNGROUPED) .. due_entry
 end
 
+local function index_run(job, change)
+  change(index['runs:' .. job.queue], turn_of[job.group] .. job.id)
+end
+
 local function index_member(job, change)
   if job.group then
     change(index['members:' .. job.queue], job.group .. '\0' .. job.id)
@@ -86,8 +90,8 @@ local function index_state(job, change, count)
   queue[state] = queue[state] + count
   if job.group then
     queue.has_groups = true
-    if state ~= 'pending' then
-      change(index['runs:' .. job.queue], turn_of[job.group] .. job.id)
+    if queue.group_cap and state ~= 'pending' then
+      index_run(job, change)
     end
   end
   if blocked then

@@ -40,7 +40,7 @@ local Audit = Records.of('audit')
 -- due:{queue} {task} {node} {priority}     {due}{created}{id}          a sub-queue
 -- subqueues:{queue}                        {task} {node} {priority}
 -- turns:{queue}                            {sub-queue} {turn}{entry}   its due jobs, while the queue has groups
--- runs:{queue}                             {turn}{id}                  fetched and running jobs with a group
+-- runs:{queue}                             {turn}{id}                  fetched and running jobs under a group cap
 -- members:{queue}                          {group}\0{id}               unfinished jobs with a group
 -- leases                                   {expiry}{id} {fetch id}     fetched and running jobs
 -- cancels:{worker}                         {id}

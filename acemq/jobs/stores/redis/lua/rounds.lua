@@ -30,7 +30,7 @@ function Line:is_ready()
     local entry = self.ahead[self.position]
     local due_entry = entry and sub(entry, #self.beginning + 1)
     self.position = self.position + 1
-    if entry and time_of(due_entry) <= now and self.source.jobs:has(due_entry) then
+    if entry and (not Groups.is_behind or time_of(due_entry) <= now and self.source.jobs:has(due_entry)) then
       self.head = due_entry
     elseif entry then
       self.turns:remove(entry)
@@ -47,7 +47,7 @@ local NO_CAP = { room = math.huge }
 
 local caps_of = lazy(function(queue)
   return lazy(function(turn)
-    return { room = queue.group_cap - count_runs(queue.name, turn) }
+    return { room = queue.group_cap - index['runs:' .. queue.name]:count(beginning_with(turn)) }
   end)
 end)
 
@@ -56,7 +56,7 @@ end)
 function Round.of(queue, sources)
   local oldest = NONE
   for _, source in ipairs(sources) do
-    source.chosen, source.beginning = {}, source.name .. ' '
+    source.chosen, source.chosen_from, source.beginning = {}, {}, source.name .. ' '
     source.before = source.beginning .. (queue.group_cap == 0 and UNGROUPED or '') .. LAST_BYTE
     if have_room(source.limits) and (source.state.moved or math.huge) < (oldest.moved or math.huge) then
       oldest = source.state
@@ -74,7 +74,7 @@ function Round:find_turn()
     if source.due > 0 and have_room(source.limits) then
       if source.next_turn == nil then
         local beginning = source.beginning
-        local entry = self.turns:after(beginning .. self.after, 1, source.before)[1] or false
+        local entry = self.turns:after(beginning .. self.after, '1', source.before)[1] or false
         source.next_entry, source.next_turn = entry, entry and sub(entry, #beginning + 1, #beginning + #UNGROUPED)
       end
       first = source.next_turn and not (first and first < source.next_turn) and source.next_turn or first
@@ -134,18 +134,25 @@ function Round:pop()
   use_room(line.source.limits)
   line.cap.room, line.head = line.cap.room - 1, nil
   append(line.source.chosen, entry)
+  append(line.source.chosen_from, line.beginning)
   append(self.again, self.lines)
   return id_in_subqueue(entry)
 end
 
 -- Set the `head` of each source for `next_due`. Jobs that only the cap of their group holds back do not count.
+-- While the counts agree, the chosen entries are checked only here. False: one is outdated, and the choice is void.
 function Round:close()
-  local has_more = self:is_ready()
+  local has_more, is_valid = self:is_ready(), true
   for _, source in ipairs(self.sources) do
+    for _, position in ipairs(source.jobs:find_missing(source.chosen)) do
+      self.turns:remove(source.chosen_from[position] .. source.chosen[position])
+      is_valid, Groups.is_behind = false, true
+    end
     if source.due <= #source.chosen or not has_more and have_room(source.limits) then
       source.head = source.jobs:after(stamp[now + 1], 1)[1]
     end
   end
+  return is_valid
 end
 
 -- Return their turns to the chosen jobs from position `first` on, for which a fetch has had no room.

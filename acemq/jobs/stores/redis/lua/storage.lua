@@ -141,12 +141,24 @@ function Index:slice(first, last)
   return call('ZRANGE', self.key, first, last)
 end
 
+-- Return the positions of those entries that it lacks.
+function Index:find_missing(entries)
+  local missing = {}
+  for first = 1, #entries, MAX_WORDS_PER_COMMAND do
+    local last = min(#entries, first + MAX_WORDS_PER_COMMAND - 1)
+    for position, score in ipairs(call('ZMSCORE', self.key, unpack(entries, first, last))) do
+      missing[#missing + 1] = not score and first + position - 1 or nil
+    end
+  end
+  return missing
+end
+
 function Index:all()
   return self:slice(0, -1)
 end
 
 function Index:after(entry, most, before)
-  return call('ZRANGE', self.key, '(' .. entry, before and '(' .. before or '+', 'BYLEX', 'LIMIT', 0, most)
+  return call('ZRANGE', self.key, '(' .. entry, before and '(' .. before or '+', 'BYLEX', 'LIMIT', '0', most)
 end
 
 -- Return the first entries whose time is not later than `time`.
