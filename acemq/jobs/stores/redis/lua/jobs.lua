@@ -276,7 +276,7 @@ local function is_half_done(job)
   return string.find(job.task, '^saga%.')
     and not (job.reason == 'expired' or job.reason == 'dependency')
     and not string.find(job.error_type or '', '^compensated: ')
-    and (job.attempt > 0 or job.interruptions > 0 or job.requeued_by)
+    and (job.attempt > 0 or job.interruptions > 0 or job.requeued_by or job.suspended_by)
     and not (job.max_attempts or job.max_age)
 end
 
