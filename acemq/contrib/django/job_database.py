@@ -95,7 +95,8 @@ class DjangoJobDatabase:
     def create_tables(self) -> bool:
         """Create, complete or upgrade the tables. Returns whether something was missing."""
         changes: list[bool] = []
-        for step in (*(partial(schema.upgrade, column=each) for each in self._tables.added), schema.create):
+        upgrades = [partial(schema.upgrade, column=each) for each in self._tables.added]
+        for step in [*upgrades, partial(schema.create)]:
             with transaction.atomic(self.alias), self._connection() as connection:
                 changes.append(step(connection, self._tables))
         self._layout = Layout(self._tables)

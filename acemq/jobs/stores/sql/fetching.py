@@ -123,7 +123,7 @@ def _list_in_turns(
     tx: JobTransaction, request: JobFetchRequest, firsts: Sequence[Row], shared: set[str], limits: _Limits, turns: Turns
 ) -> Iterator[Row]:
     """Yield the due jobs that the limits allow. `shared`: the queues that have groups."""
-    heads = [
+    heads: list[Row] = [
         {**row, **_key(row["subqueue"]), "turn": UNGROUPED} for row in firsts if limits.room_in(row["subqueue"], 1)
     ]
     grouped = [_key(row["subqueue"]) for row in heads if row["queue"] in shared]

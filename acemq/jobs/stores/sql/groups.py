@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Mapping, Sequence
 from functools import lru_cache
-from typing import Any
+from typing import Any, cast
 
 import sqlalchemy as sa
 
@@ -58,13 +58,12 @@ def select_in(
 ) -> sa.Select[Any]:
     """Read the index `turns` or `later` in its order. `key`: values of its first columns."""
     j = tables.jobs
-    found = sa.select(*columns).where(*tables.conditions[index], *(j.c[name] == key[name] for name in key))
+    found: Any = sa.select(*columns).where(*tables.conditions[index], *(j.c[name] == key[name] for name in key))
     for dialect in MYSQL:
         found = found.with_hint(j, f"FORCE INDEX ({j.name}_{through or index})", dialect)
-    if index == "later" and tables.dialect in MYSQL:  # where it has one range for each reason to wait
-        return found
     order = ("task", "node", "rank_key", *(("due_at",) if index == "later" else ("turn", "due_at", "created_at", "id")))
-    return found.order_by(*(j.c[name] for name in order if name not in key))
+    is_sorted = index != "later" or tables.dialect not in MYSQL  # where it has one range for each reason to wait
+    return cast("sa.Select[Any]", found.order_by(*(j.c[name] for name in order if is_sorted and name not in key)))
 
 
 def admit(tx: JobTransaction, subqueue: Values, reach: int) -> bool:

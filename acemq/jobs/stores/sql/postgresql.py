@@ -101,7 +101,9 @@ class FastSteps:
 
     async def insert(self, now: int | None, jobs: Sequence[NewJob]) -> list[Inserted] | None:
         shared = {job.queue for job in jobs if GROUP_HEADER in job.headers}
-        if shared and not self._layout.has_groups:
+        if not self._layout.has_groups and (
+            shared or not self._layout.is_known
+        ):  # the general step looks for an upgrade
             return None
         kinds: list[Values] = []
         end = 0
@@ -128,6 +130,8 @@ class FastSteps:
         if not self._can_settle:  # connect and prepare now: the first end may come late in a drain
             await self.settle(now, ())
             self._can_settle = True
+        if not self._layout.is_known:
+            return None
         if request.queues in self._shared:
             return await self._fetch_turns(now, request)
         bookmarks, floor = self._bookmarks.to_text(), self._floors.of(request)

@@ -127,7 +127,7 @@ So have stored follow-ups, which the general fetch handles.
 `$5` says where to begin in some sub-queues, and `$14` at which due time in the others. A row that changed before it
 was locked is missed, and fetched next time. If jobs take turns, it leaves them to `FETCH_IN_TURNS`."""
 
-_HAS_TURNS = f"((SELECT turn FROM {_TURNS} {_IN_TURN} LIMIT 1) IS NOT NULL OR {_IS_LATER_DUE})"
+_HAS_TURNS = f"((SELECT turn FROM {_TURNS} {_IN_TURN} LIMIT 1) IS NOT NULL OR {_IS_LATER_DUE}) IS TRUE"
 _FIRST_AFTER = f"SELECT turn, due_at, created_at, id FROM {_TURNS} AND turn > {{}} AND turn <= high {_IN_TURN} LIMIT 1"
 
 FETCH_IN_TURNS = f"""

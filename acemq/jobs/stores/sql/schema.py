@@ -84,7 +84,7 @@ def find(connection: sa.Connection, tables: JobTables) -> Found:
                 "it. Generate a migration from `store.tables()`, or create new tables under another prefix"
             )
     missing = [table for table in tables.all if table.name not in there]
-    place, schema = there.get(tables.jobs.name, ("", ""))
+    place, schema = there.get(tables.jobs.name) or next(iter(there.values()), ("", ""))
     return Found(missing, meta.get(_INSTALLATION), place, schema, lacking)
 
 
@@ -122,8 +122,7 @@ def upgrade(connection: sa.Connection, tables: JobTables, column: Column) -> boo
             if is_missing := any(column is each for each in found.lacking):
                 table = connection.dialect.identifier_preparer.format_table(column.table)
                 connection.exec_driver_sql(f"ALTER TABLE {table} ADD {CreateColumn(column).compile(connection)}")
-            for index in column.table.indexes:  # MySQL commits each statement, and a process may have died between two
-                index.create(connection, checkfirst=True)
+            _create_indexes(connection, column.table, found)
         return is_missing
 
 
@@ -160,6 +159,23 @@ def _create_tables(connection: sa.Connection, tables: JobTables, found: Found) -
     for table in tables.all:
         if any(table.name == each.name for each in found.missing):
             table.create(connection)
-        else:  # MySQL commits each statement, and a process may have died between two
-            for index in table.indexes:
-                index.create(connection, checkfirst=True)
+        else:
+            _create_indexes(connection, table, found)
+
+
+def _create_indexes(connection: sa.Connection, table: sa.Table, found: Found) -> None:
+    """Create those that are missing: MySQL commits each statement, and a process may have died between two.
+
+    SQLAlchemy's reflection does not work on a connection of Django.
+    """
+    text = {
+        "sqlite": "SELECT name FROM sqlite_master WHERE tbl_name = :table",
+        "postgresql": "SELECT indexname FROM pg_indexes WHERE tablename = :table AND schemaname = :schema",
+    }.get(
+        connection.dialect.name,
+        "SELECT index_name FROM information_schema.statistics WHERE table_name = :table AND table_schema = :schema",
+    )
+    there = set(map(decode_text, connection.scalars(sa.text(text), {"table": table.name, "schema": found.schema})))
+    for index in table.indexes:
+        if index.name not in there:
+            index.create(connection)
