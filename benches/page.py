@@ -18,6 +18,7 @@ TITLES = {
     "streams": "Streams on RabbitMQ",
     "avro": "Avro",
     "jobs": "Jobs",
+    "groups": "Groups of jobs",
     "django": "Django tasks and child processes",
     "operating": "Reads of an operator",
     "deck": "The Deck",
