@@ -8,7 +8,7 @@ import acemq
 from acemq.core.clock import SYSTEM, MovableClock
 from acemq.errors import ConfigurationError
 from acemq.jobs.stores.memory import MemoryJobStore
-from acemq.jobs.values import Bury, DeadReason, JobFilter, NewJob, Place, Succeed
+from acemq.jobs.values import GROUP_HEADER, Bury, DeadReason, JobFilter, NewJob, Place, Succeed
 from acemq.testing.conformance import Impossible, JobStoreConformance
 from acemq.testing.conformance.jobs.bench import Bench
 
@@ -64,6 +64,15 @@ async def test_a_stored_job_shares_nothing_with_its_caller():
     await store.insert([NewJob(id="1", task="t", queue="q", payload="{}", headers=headers)])
     headers["a"] = "2"
     assert (await store.get("1")).headers == {"a": "1"}
+
+
+async def test_each_of_thousands_of_groups_has_one_turn_in_a_round():
+    bench, names = bench_on(MemoryJobStore(clock=MovableClock())), [f"g{number}" for number in range(2_000)]
+    await bench.insert(*(bench.job(headers={GROUP_HEADER: name}) for name in names * 2))
+    for _ in range(2):
+        jobs = [job for _ in range(20) for job in await bench.fetch(100)]
+        assert sorted(job.headers[GROUP_HEADER] for job in jobs) == sorted(names)
+    assert await bench.fetch() == []
 
 
 @pytest.mark.parametrize("option", ["max_active", "max_done", "max_dead"])

@@ -6,6 +6,7 @@ import heapq
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Iterator
 from datetime import datetime
+from itertools import islice
 from typing import TYPE_CHECKING, TypeAlias
 from zlib import crc32
 
@@ -15,6 +16,8 @@ if TYPE_CHECKING:
 
 _COMPACT_FROM = 64
 """Number of outdated entries from which a heap is made anew. Below it, that costs more than it frees."""
+_BUCKET_SHIFT = 22
+"""Leaves 1,024 buckets for the positions of groups."""
 
 Turn: TypeAlias = tuple[int, str]
 """Position and name of a group in the round of its queue."""
@@ -26,6 +29,35 @@ def _turn_of(group: str) -> Turn:
 
 
 _UNGROUPED = _turn_of("")
+
+
+class Round:
+    """Turns in their order. They are in buckets, as a change to one sorted list costs more with each group."""
+
+    __slots__ = ("_buckets", "_keys")
+
+    def __init__(self) -> None:
+        self._buckets: dict[int, list[Turn]] = {}
+        self._keys: list[int] = []
+
+    def add(self, turn: Turn) -> None:
+        if (key := turn[0] >> _BUCKET_SHIFT) not in self._buckets:
+            insort(self._keys, key)
+        insort(self._buckets.setdefault(key, []), turn)
+
+    def remove(self, turn: Turn) -> None:
+        bucket = self._buckets[key := turn[0] >> _BUCKET_SHIFT]
+        del bucket[bisect_left(bucket, turn)]
+        if not bucket:
+            del self._buckets[key], self._keys[bisect_left(self._keys, key)]
+
+    def after(self, turn: Turn) -> Iterator[Turn]:
+        """Go round once. The last turns may repeat the first."""
+        bucket = self._buckets.get(key := turn[0] >> _BUCKET_SHIFT, [])
+        yield from islice(bucket, bisect_right(bucket, turn), None)
+        start = bisect_right(self._keys, key)
+        for index in range(start - len(self._keys), start):
+            yield from self._buckets[self._keys[index]]
 
 
 class JobHeap:
@@ -94,8 +126,8 @@ class GroupedSubqueue(Subqueue):
         super().__init__(task, node, priority)
         self._later = JobHeap()
         self._due: dict[str, JobHeap] = {}
-        self._round: list[Turn] = []
-        """The keys of `_due`, sorted."""
+        self._round = Round()
+        """The keys of `_due`."""
 
     def add(self, row: JobRow, now: Callable[[], datetime]) -> None:
         self.push(row)
@@ -105,7 +137,7 @@ class GroupedSubqueue(Subqueue):
     def _due_of(self, group: str) -> JobHeap:
         if group not in self._due:
             self._due[group] = JobHeap()
-            insort(self._round, _turn_of(group))
+            self._round.add(_turn_of(group))
         return self._due[group]
 
     def remove(self, row: JobRow) -> None:
@@ -113,7 +145,8 @@ class GroupedSubqueue(Subqueue):
         heap = self._later if row.is_later else self._due[row.group]
         heap.note_outdated()
         if not (row.is_later or heap.size):
-            del self._due[row.group], self._round[bisect_left(self._round, _turn_of(row.group))]
+            del self._due[row.group]
+            self._round.remove(_turn_of(row.group))
 
     def next_after(self, turn: Turn, queue: JobQueueRow, now: datetime) -> tuple[Turn, JobRow] | None:
         for row in self._later.pop_due(now):
@@ -121,11 +154,9 @@ class GroupedSubqueue(Subqueue):
             self._due_of(row.group).push(row)
         if queue.group_cap == 0:  # with any other cap, the loop passes at most one group for each running job
             return None
-        start = bisect_right(self._round, turn)
-        for index in range(start - len(self._round), start):
-            turn = self._round[index]
-            if queue.group_cap is None or queue.in_flight_of[turn[1]] < queue.group_cap:
-                return turn, self._due[turn[1]].first()
+        for each in self._round.after(turn):
+            if queue.group_cap is None or queue.in_flight_of[each[1]] < queue.group_cap:
+                return each, self._due[each[1]].first()
         return None
 
     def next_due(self, queue: JobQueueRow, now: datetime) -> datetime | None:
