@@ -352,6 +352,7 @@ def one_job_of_a_key_does_the_work(scenario, history):
     jobs/guide.md: "While a job of this task holds the key, nothing is stored, and the handle's `was_new` is `False`."
     jobs/guide.md: "The key is free again at `Until.STARTED`, at `Until.DONE`, or a duration after the enqueue."
     jobs/guide.md: "With `idempotency=`, first deploy the new name as an alias, or old workers repeat work."
+    jobs/guide.md: "they wait until you requeue or purge it"
     jobs/guide.md: "keep the old name in `aliases=` until its jobs and idempotency keys are gone."
     """
     for task in scenario.tasks:
@@ -605,7 +606,10 @@ def sagas_are_done_or_undone(scenario, history):
     jobs/sagas.md: "Steps are undone in reverse order. Once the undoing has begun, no step runs again"
     jobs/sagas.md: "A recorded step or undo does not run again. One that a crash or a stop has interrupted does"
     jobs/sagas.md: "A cancel lets the running step end, and then undoes the saga."
-    jobs/sagas.md: "**The failed step is not undone**, also if it has timed out."
+    jobs/sagas.md: "**The failed step is not undone.**"
+    jobs/sagas.md: "the saga ends as `unresolved`, never as `compensated`"
+    jobs/sagas.md: "Each undo function has the attempts of `retry=` too, and holds no worker between them."
+    jobs/sagas.md: "After it, the running step may end, and then the undoing begins."
     """
     for label in history.labels():
         if _is_saga(scenario, label):
