@@ -51,7 +51,7 @@ AcemqError
 │   ├── ScheduleBusyError               its earlier job has not ended        .schedule .job_id
 │   ├── StaleRevisionError              changed by another caller since      .seen .found
 │   ├── JobFailedError                  the job is dead, and has no result   .job_id .reason
-│   ├── NotWaitingError                 a signal that comes too late         .job_id .name
+│   ├── NotWaitingError                 a signal that comes too late         .job_id .name .is_repeat
 │   ├── ChildDiedError                  the process of a job has crashed     .signal .exit_code
 │   ├── UnreadableResultError (also FatalError)  a stored result does not decode
 │   └── ThrottledError                  handlers raise it: try again then    .retry_after
@@ -529,10 +529,13 @@ class JobFailedError(JobError):
 
 
 class NotWaitingError(JobError):
-    """No wait can take a signal: its job is unknown or has ended, or the wait has timed out. Nothing was stored."""
+    """No wait can take a signal: its job is unknown or has ended, or the wait has timed out. Nothing was stored.
 
-    def __init__(self, job_id: str, name: str, why: str) -> None:
-        self.job_id, self.name = job_id, name
+    `is_repeat`: the job had a signal of this name before its end, so the event is not lost.
+    """
+
+    def __init__(self, job_id: str, name: str, why: str, *, is_repeat: bool = False) -> None:
+        self.job_id, self.name, self.is_repeat = job_id, name, is_repeat
         super().__init__(f"signal {name!r} is refused, as job {job_id} {why}")
 
 

@@ -23,7 +23,8 @@ SUBJECTS = {
     "web": "contrib.fastapi.messaging contrib.fastapi.health_router contrib.starlette.health_routes",
     "django": "contrib.django.publish_on_commit contrib.django.add_to_outbox contrib.django.closing_old_connections "
     "contrib.django.connection contrib.django.task_options contrib.django.with_options contrib.django.schedule "
-    "contrib.django.get_jobs contrib.django.enqueue contrib.django.deck_urls contrib.django.testing.TaskHarness",
+    "contrib.django.get_jobs contrib.django.enqueue contrib.django.signal_job contrib.django.asignal_job "
+    "contrib.django.deck_urls contrib.django.testing.TaskHarness",
     "deck": "deck.Deck deck.Operator",
     "aio-pika": "contrib.aio_pika.connect",
     "watching": "Health HealthPart QueueStats Depth Capabilities Diagnostic LogContext use_fast_metrics",

@@ -69,8 +69,8 @@ ERRORS = {
     "TaskDefinitionError": "The function cannot be a task, or another task has its name. Correct what the text names.",
     "WrongDatabaseError": "The transaction and the job store are on different databases. Use the same engine for both.",
     "JobFailedError": "The job is dead, so it has no result. The text has the reason and the last error.",
-    "NotWaitingError": "The job of a signal is unknown or has ended, or its wait has timed out. Handle the event "
-    "without the job, for example by a refund.",
+    "NotWaitingError": "The job of a signal is unknown or has ended, or its wait has timed out. Unless the error "
+    "has `is_repeat`, handle the event without the job, for example by a refund.",
     "WaitTimeoutError": "No signal came in time. Catch `TimeoutError` around `wait_for` to continue without it.",
     "JobError": "A child process could not load the task, so its function has not run. "
     "The job is retried by its policy.",

@@ -34,7 +34,11 @@ def _misfit(value: Any, schema: object, named: Mapping[str, Any], place: str) ->
     if branches := rules.get("anyOf") or rules.get("oneOf"):
         misfits = [_misfit(value, each, named, place) for each in branches]
         return None if None in misfits else ", or ".join(dict.fromkeys(map(str, misfits)))
-    if (choices := [rules["const"]] if "const" in rules else rules.get("enum")) and value not in choices:
+    if rules.get("format") == "decimal" and value.__class__ in _KINDS["number"]:
+        return None
+    choices = [rules["const"]] if "const" in rules else rules.get("enum")
+    # A number may combine the members of a `Flag`.
+    if choices and value not in choices and not (value.__class__ is int and choices[0].__class__ is int):
         return f"{place} must be one of {choices}"
     if isinstance(kind := rules.get("type"), str) and kind in _KINDS and value.__class__ not in _KINDS[kind]:
         return f"{place} must be of JSON type {kind}, not {value.__class__.__name__}"

@@ -16,6 +16,7 @@ import msgspec
 from acemq._util.inspection import is_union, return_annotation, without_alias
 from acemq.core.ack import Ack
 from acemq.core.codec import Codecs, Reader
+from acemq.core.codec.class_parts import is_record
 from acemq.errors import DecodeError, EncodeError, FatalError, HandlerTypeError, UnreadableResultError
 from acemq.jobs.arguments import from_stored, to_stored
 from acemq.jobs.round_trip import are_equal, find_garbling
@@ -146,6 +147,12 @@ def write_fields(fields: dict[str, object], codecs: Codecs, what: str, verb: str
             f"store the data elsewhere, and {verb} its key"
         )
     return EncodedResult(*to_stored(body, content_type))
+
+
+def with_class(value: object) -> dict[str, object]:
+    """Return the fields of a value whose reader is not known yet. If that expects a base class, it gets this one."""
+    is_own = is_record(kind := type(value))
+    return {"result": value, "subclass": ["", _name_of(kind)]} if is_own else {"result": value}
 
 
 def _name_of(kind: type) -> str:

@@ -12,7 +12,7 @@ from acemq.core.codec import Codecs
 from acemq.errors import CapabilityError, EncodeError, FatalError, JobRefusedError
 from acemq.jobs.context import check_wait_name
 from acemq.jobs.limits import actor_of, check_id
-from acemq.jobs.results import write_fields
+from acemq.jobs.results import with_class, write_fields
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.stores import JobStore, TransactionalSignals
 from acemq.jobs.stores.signals import BEGAN, ENDED, StoredWait
@@ -48,7 +48,7 @@ def new_signal(runtime: JobRuntime, job_id: str, name: str, value: object, by: s
     if not runtime.store.capabilities.signals:
         raise CapabilityError(f"the {runtime.store.name} job store", "signals", "signal()")
     try:
-        encoded = write_fields({"result": value}, runtime.codecs, "has a value that", "send")
+        encoded = write_fields(with_class(value), runtime.codecs, "has a value that", "send")
     except FatalError as error:
         raise JobRefusedError("signal", name, str(error)) from error
     actor = None if by is None else actor_of(by)

@@ -18,6 +18,7 @@ from acemq import (
     Jobs,
     JobSnooze,
     MemoryJobStore,
+    NotWaitingError,
     Place,
     Retention,
     RetryPolicy,
@@ -268,6 +269,20 @@ async def test_a_timeout_leaves_the_outcome_of_a_step_unknown_until_it_answers(j
     assert (job.reason, str(shop)) == (end, "a b b -a")
 
 
+async def test_neither_a_snooze_nor_a_policy_ends_the_doubt_after_a_timeout(jobs, harness, shop):
+    async def charge(order: Order) -> JobSnooze | None:
+        if isinstance(answer := answers.pop(0), Exception):
+            raise answer
+        return answer
+
+    answers = [TimeoutError(), JobSnooze(HOUR), AWAY]
+    snoozing = jobs.saga(Saga("snoozing", Order).step("charge", charge), retry=TWICE)
+    assert ((await harness.run(await snoozing.enqueue(ORDER))).reason, answers) == ("unresolved", [])
+    shop.troubles = {"b": [TimeoutError()]}
+    job = await harness.run(await jobs.saga(shop.saga(), retry=TWICE.except_for(TimeoutError)).enqueue(ORDER))
+    assert (job.reason, str(shop)) == ("unresolved", "a b -a")
+
+
 async def test_a_step_that_is_cut_off_leaves_the_saga_half_done_also_after_a_requeue(jobs, impatient, shop, names_of):
     shop.hang_at("b")
     handle = await jobs.saga(shop.saga(), retry=ONCE).enqueue(ORDER)
@@ -345,6 +360,32 @@ async def test_a_wait_that_is_cut_off_is_in_doubt_if_its_step_has_an_undo(jobs, 
     job = await harness.run(handle)
     assert (job.reason, str(shop)) == (end, "a -a")
     assert job.finished_at - began == {"cancel": HOUR, "timeout of the saga": DAY}.get(how, 3 * DAY)
+
+
+async def test_a_signal_before_the_timeout_is_read_and_one_during_the_undoing_is_refused(jobs, harness, shop):
+    shop.troubles = {"-a": [AWAY]}
+    placing = jobs.saga(shop.saga("a").step("approve", approval), timeout=DAY, retry=IN_AN_HOUR)
+    in_time, late = await placing.enqueue(ORDER), await placing.enqueue(ORDER)
+    await harness.advance(HOUR)
+    await jobs.queues.pause("default", by="amy")
+    await jobs.signal(in_time.id, "approval", True)
+    await harness.advance(DAY)
+    await jobs.queues.resume("default", by="amy")
+    await harness.advance(MINUTE)
+    assert ((await in_time.get()).state, (await late.get()).view) == ("succeeded", "retrying")
+    with pytest.raises(NotWaitingError, match="timeout"):
+        await jobs.signal(late.id, "approval", True)
+
+
+async def test_an_undo_with_its_own_attempts_can_wait(jobs, harness, shop):
+    async def settle():
+        await current_job().sleep("settle", timedelta())
+        if shop.calls.count("-a") == 1:
+            raise AWAY
+
+    shop.troubles = {"b": [REFUSED], "-a": [settle] * 2}
+    job = await harness.run(await jobs.saga(shop.saga(attempts=2)).enqueue(ORDER))
+    assert (job.reason, str(shop)) == ("compensated", "a b -a -a")
 
 
 async def test_a_saga_whose_first_step_waits_has_begun(jobs, harness):
@@ -467,6 +508,16 @@ async def test_lost_runs_never_count_as_the_failure_of_a_step(shop, lost_runs, e
                 assert await progress(jobs, handle) == "half done: a done"
                 await jobs.dead.requeue(handle.id, by="amy")
                 assert await end_of(handle) == ("succeeded", 1)
+
+
+async def test_an_undo_that_has_failed_is_not_repeated_after_each_lost_run(jobs, shop):
+    shop.troubles = {"c": [REFUSED], "-b": [AWAY] * 9}
+    handle = await jobs.saga(shop.saga(), retry=ONCE).enqueue(ORDER)
+    for _ in range(2):
+        await interrupt_at(jobs, shop, "-a")
+    async with jobs.work("default", **times()):
+        assert await end_of(handle) == ("unresolved", 1)
+    assert str(shop) == "a b c -b -a -a -a"
 
 
 # Deploys

@@ -5,6 +5,7 @@ import threading
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
+from decimal import Decimal
 from typing import Literal
 
 import pydantic
@@ -46,6 +47,15 @@ class Approval:
 class Payment(pydantic.BaseModel):
     cents: int
     approvals: list[Approval] = []
+
+
+class Aliased(pydantic.BaseModel, populate_by_name=True):
+    cents: int = pydantic.Field(validation_alias="minor")
+
+
+@dataclass
+class Veto(Approval):
+    reason: str = ""
 
 
 @pytest.fixture
@@ -128,6 +138,18 @@ async def test_an_early_signal_is_kept_and_the_first_of_several_counts(jobs, har
         ["reserve", Approval("amy")],
         [],
     )
+
+
+async def test_a_subclass_arrives_whole_and_a_repeat_after_the_end_is_told_from_a_late_signal(jobs, harness, calls):
+    order, veto = ordering(jobs, calls), Veto("amy", "no", "too dear")
+    approved, timed_out = await order.enqueue(), await order.enqueue(0)
+    await jobs.signal(approved.id, "approval", veto)
+    await harness.run_until_idle()
+    assert veto in calls
+    for handle in (approved, timed_out):
+        with pytest.raises(NotWaitingError) as refusal:
+            await jobs.signal(handle.id, "approval", veto)
+        assert refusal.value.is_repeat is (handle is approved)
 
 
 async def test_a_timeout_is_recorded_and_a_later_signal_is_refused(jobs, harness, calls):
@@ -275,6 +297,8 @@ async def test_a_job_whose_wait_was_renamed_keeps_waiting_until_a_version_fits(c
         (int | None, True, "not bool", None),
         (dict[str, float], {"a": "1"}, "an item of the value", {"a": 1}),
         (None, 0, "null", None),
+        (Decimal, [1], "not list", 12.5),
+        (Aliased, {"amount": 1}, "lacks the field", Aliased(cents=1)),
         (str, "x" * 70_000, "may have 65,536", "x" * 60_000),
         (str, object(), "cannot be encoded", ""),
     ],
@@ -380,6 +404,21 @@ async def test_signals_that_race_with_the_wait_and_its_timeout_continue_the_job_
         async with jobs.work("default", concurrency=8, **times()):
             for first in range(4):
                 await asyncio.gather(*map(race, range(first, 40, 4)))
+
+
+@pytest.mark.parametrize("kind", ["memory", "sqlite", "redis"])
+async def test_a_signal_wakes_a_job_whose_due_time_was_edited(request, kind, calls):
+    store = MemoryJobStore() if kind == "memory" else job_store(new_database(request, kind), create_schema=True)
+    async with Jobs(store) as jobs:
+        order = ordering(jobs, calls)
+        await jobs.work("default", **times())
+        job = await (handle := await suspended(await order.enqueue())).get()
+        await jobs.edit(job.id, revision=job.revision, by="amy", run_at=job.created_at + DAY)
+        await jobs.signal(job.id, "approval", Approval("amy"))
+        assert await end_of(handle) == ("succeeded", 1)
+        with pytest.raises(NotWaitingError) as refusal:
+            await jobs.signal(job.id, "approval", Approval("amy"))
+    assert refusal.value.is_repeat
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgresql", pytest.param("mariadb", marks=pytest.mark.slow)])

@@ -57,6 +57,11 @@ def signal_entry(name: str, number: int | str) -> str:
     return f"{_SIGNAL}{name}\n{number}"
 
 
+def name_and_number(entry: str) -> tuple[str, int]:
+    name, _, number = entry.removeprefix(_SIGNAL).partition("\n")
+    return name, int(number)
+
+
 def signals_for(name: str, steps: Mapping[str, EncodedResult]) -> list[EncodedResult]:
     """Return the stored signals of one name, the oldest first."""
     return [steps[each] for each in takewhile(steps.__contains__, (signal_entry(name, number) for number in count(1)))]
@@ -71,10 +76,13 @@ def entry_for(signal: Signal, state: JobState | None, steps: Mapping[str, Encode
     name, job_id = signal.name, signal.job_id
     if state is None:
         raise NotWaitingError(job_id, name, "is not in the store; check its id. Ended jobs are deleted after a time")
+    earlier = signals_for(name, steps)
     if state in (JobState.SUCCEEDED, JobState.DEAD):
         how = "is dead; requeue it first" if state is JobState.DEAD else "has succeeded already"
-        raise NotWaitingError(job_id, name, how)
-    earlier = signals_for(name, steps)
+        is_repeat = bool(earlier) and TIMED_OUT not in earlier
+        raise NotWaitingError(
+            job_id, name, how + (". It has had this signal" if is_repeat else ""), is_repeat=is_repeat
+        )
     entry = signal_entry(name, len(earlier) + 1)
     if signal.value == TIMED_OUT:
         return entry if len(earlier) == signal.seen else None

@@ -141,15 +141,15 @@ class SagaJobRun:
         for step in self._plan.steps[len(self._results) :]:
             is_in_doubt, was_waiting = _doubt_after(last_run, step)
             last_run = None
-            # A step that may have had its effect runs again in any case, as its undo function needs the result.
-            if not (is_in_doubt or (was_waiting and step.undo)) and (why := self._why_stop(deadline, was_cancelled)):
-                await self._stop(step, f"{why} {'during the wait of' if was_waiting else 'before'}")
+            # A step that has begun runs again in any case: it may have had its effect, or a signal.
+            if not (is_in_doubt or was_waiting) and (why := self._why_stop(deadline, was_cancelled)):
+                await self._stop(step, f"{why} before")
                 break
             match await self._call("step", step.name, step.do, step.timeout or self._plan.call_timeout):
                 case BaseException() as error:
                     return await self._after_failure(step, error, deadline, is_in_doubt=is_in_doubt)
                 case Snooze() as wait:
-                    return await self._after_wait(step, wait, deadline)
+                    return await self._after_wait(step, wait, deadline, is_in_doubt=is_in_doubt)
                 case (result,):
                     self._results[step.name] = await self._record("done", step.name, result)
         return None
@@ -181,20 +181,29 @@ class SagaJobRun:
 
     async def _last_run(self) -> AttemptRecord | None:
         """Return the last run that may have called a step or an undo function."""
-        runs = () if self._job.fence == 1 else await self._read_earlier_runs()
-        return next((run for run in reversed(runs) if has_begun([run])), None)
+        return next((run for run in reversed(await self._read_earlier_runs()) if has_begun([run])), None)
 
     async def _read_earlier_runs(self) -> Sequence[AttemptRecord]:
+        if self._job.fence == 1:
+            return ()
         if self._earlier_runs is None:
             self._earlier_runs = await self._steps.ask(self._plan.name, lambda store: store.attempts(self._job.id))
         return self._earlier_runs
 
-    async def _after_wait(self, step: StepDefinition, wait: Snooze, deadline: datetime | None) -> Snooze | None:
-        if why := self._why_stop(deadline, await self._was_cancelled()):
-            # Only a step with an undo function is taken to have done more than wait.
-            await self._stop(step, f"{why} during the wait of", is_unknown=step.undo is not None)
-            return None
-        return wait if deadline is None else replace(wait, delay=min(wait.delay, deadline - self._clock.now()))
+    async def _after_wait(
+        self, step: StepDefinition, wait: Snooze, deadline: datetime | None, *, is_in_doubt: bool
+    ) -> Snooze | None:
+        # A step that has reached a wait has repeated all that came before it. A snooze tells nothing of that.
+        if is_in_doubt := is_in_doubt and not wait.suspends:
+            wait = replace(wait, note=_about(step.name, f"{_UNKNOWN}it has put the job off"))
+        if not (why := self._why_stop(deadline, await self._was_cancelled())):
+            left = wait.delay if deadline is None else max(deadline - self._clock.now(), timedelta())
+            return replace(wait, delay=min(wait.delay, left))
+        if not await self._steps.waits.refuse_signals(wait):
+            return replace(wait, delay=timedelta())
+        # Only a step with an undo function is taken to have done more than wait.
+        await self._stop(step, f"{why} during the wait of", is_unknown=is_in_doubt or step.undo is not None)
+        return None
 
     async def _after_failure(
         self, step: StepDefinition, error: BaseException, deadline: datetime | None, *, is_in_doubt: bool
@@ -205,7 +214,7 @@ class SagaJobRun:
             is_unknown = step.undo is not None
         else:  # a fatal error is the step's own answer, which ends the doubt about earlier attempts too
             is_fatal = isinstance(outcome, Bury) and outcome.reason is DeadReason.FATAL
-            is_unknown = not is_fatal and (is_in_doubt or any(map(_is_timeout, flatten_errors(error))))
+            is_unknown = any(map(_is_timeout, flatten_errors(error))) or (is_in_doubt and not is_fatal)
         failure = describe(self._plan.rules, f"failed {step.name}", error)
         failure = _with_text(failure, _about(step.name, _UNKNOWN if is_unknown else _FAILED) + failure.text)
         is_in_time = isinstance(outcome, Retry) and (deadline is None or self._clock.now() + outcome.delay < deadline)
@@ -234,28 +243,36 @@ class SagaJobRun:
         ended_at = next(entry.step for entry in self._log if entry.state in ("failed", "stopped"))
         if cause.fault == HALF_DONE_FAULT and states[ended_at] != "unresolved":
             await self._record("unresolved", ended_at)
-        steps = [step for step in reversed(self._plan.steps[: len(self._results)]) if states[step.name] != "undone"]
-        # After a retry or a wait, the undo functions before it have had their attempts. After a requeue, all get them.
-        last_text = "" if (last := await self._last_run()) is None or last.outcome == "dead" else last.text or ""
-        first = next((at for at, step in enumerate(steps) if last_text.startswith(_about(f"{step.name}/undo"))), 0)
-        failed = [step.name for step in steps[:first] if step.undo is not None]
-        for step in steps[first:]:
-            match None if step.undo is None else await self._undo(step, step.undo):
+        # An undo function that has used its attempts gets new ones only by a requeue, which follows a death.
+        last_death = str(
+            max((run.fence for run in await self._read_earlier_runs() if run.outcome == "dead"), default=0)
+        )
+        failed: list[str] = []
+        for step in reversed(self._plan.steps[: len(self._results)]):
+            if step.undo is None or states[step.name] == "undone":
+                continue
+            if states[step.name] == "unresolved" and (await self._last_note(step.name)).get("after") == last_death:
+                failed.append(step.name)
+                continue
+            match await self._undo(step, step.undo):
                 case Retry() | Snooze() as later:
                     return later
                 case BaseException() as error:
                     self._run.error = error
                     failed.append(step.name)
-                    await self._record("unresolved", step.name, _note_of(describe(self._plan.rules, "", error)))
+                    note = _note_of(describe(self._plan.rules, "", error))
+                    await self._record("unresolved", step.name, {**note, "after": last_death})
                     text = f"step {step.name!r} of saga {self._plan.name!r} is not undone"
                     self._tell(SAGA_UNRESOLVED, "error", text, error)
                 case (_,):
                     await self._record("undone", step.name)
-                case None:
-                    pass
         if failed or cause.fault == HALF_DONE_FAULT:
             return await self._unresolved(cause, failed)
         return Bury(job=self._job, reason=DeadReason.COMPENSATED, failure=cause)
+
+    async def _last_note(self, step: str) -> Mapping[str, str]:
+        entry = next(each for each in reversed(self._log) if each.step == step)
+        return self._plan.note_codec.decode((await self._steps.read(step))[entry.name]) or {}
 
     async def _unresolved(self, cause: FailureText, failed: Sequence[str]) -> Bury:
         """Return the end of a saga whose undo functions have `failed`, or whose last step may have had its effect."""
@@ -263,11 +280,10 @@ class SagaJobRun:
             cause, f"{cause.text}; the steps before it are undone. Check its effect, then purge this job"
         )
         if failed:
-            entry = next(each for each in reversed(self._log) if each.state == "unresolved" and each.step in failed)
-            note = self._plan.note_codec.decode((await self._steps.read(entry.step))[entry.name])
-            failure = (
-                describe(self._plan.rules, "", self._run.error) if self._run.error or not note else FailureText(**note)
-            )
+            note = await self._last_note(failed[-1])
+            failure = FailureText(error_type=note["error_type"], text=note["text"])
+            if self._run.error is not None:  # of this run, with its traceback
+                failure = describe(self._plan.rules, "", self._run.error)
             why = error_line(cause.error_type, cause.text)
             names = ", ".join(map(repr, failed))
             failure = _with_text(failure, f"{names} could not be undone: {failure.text} (the saga ended with {why})")
@@ -303,7 +319,7 @@ class SagaJobRun:
         name, waits = step if what == "step" else f"{step}/undo", self._steps.waits
         span = nullcontext() if self._spans is None else self._spans.span(what, step, self._report)
         try:
-            with within_step(name, function, of_saga=True), span:
+            with within_step(name, function, of_saga=True), span, self._steps.freeing_names():
                 async with _limited(self._clock, limit):
                     result = await until_suspended(function(subject, *results))
         except (KeyboardInterrupt, GeneratorExit):
@@ -367,7 +383,7 @@ def _doubt_after(run: AttemptRecord | None, step: StepDefinition) -> tuple[bool,
         return False, False
     text = run.text or ""
     if run.outcome == "snoozed":
-        return False, text.startswith(_about(step.name))
+        return text.startswith(_about(step.name, _UNKNOWN)), text.startswith(_about(step.name))
     return not text.startswith(_about(step.name, _FAILED)), False
 
 

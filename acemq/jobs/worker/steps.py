@@ -204,6 +204,17 @@ class RecordedSteps:
                 self._names.remove(name)  # the handler may try it again
             raise
 
+    @contextmanager
+    def freeing_names(self) -> Generator[None]:
+        """If the block fails, it may run again in this run, with the same steps and waits."""
+        before = self._names.copy()
+        try:
+            yield
+        except BaseException:
+            with self._names_lock:
+                self._names = before
+            raise
+
     async def _find(self, name: str) -> EncodedResult | None:
         """Return the recorded result. `None`: the step may run now."""
         if name in await self.read(name):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable
 from datetime import datetime, timedelta
+from itertools import product
 from typing import TYPE_CHECKING, Any, NoReturn, cast
 
 import msgspec
@@ -18,7 +19,16 @@ from acemq.errors import ConfigurationError, FatalError, HandlerTypeError, Unrea
 from acemq.jobs.limits import ERROR_LIMIT, LONGEST_DELAY, check_span, cut
 from acemq.jobs.results import ResultCodec
 from acemq.jobs.stores import JobStore, SignalReceiver
-from acemq.jobs.stores.signals import BEGAN, ENDED, TIMED_OUT, StoredWait, as_entry, signal_entry, signals_for
+from acemq.jobs.stores.signals import (
+    BEGAN,
+    ENDED,
+    TIMED_OUT,
+    StoredWait,
+    as_entry,
+    name_and_number,
+    signal_entry,
+    signals_for,
+)
 from acemq.jobs.values import MAX_RESULT_BYTES, EncodedResult, FencedId, Signal, Snooze
 from acemq.jobs.worker.context import WorkerContext
 
@@ -153,9 +163,14 @@ class Waits:
             await steps.read(name, again=True)  # its signal may have come during this run
         return None
 
-    async def _time_out(self, name: str, seen: int) -> None:
+    async def refuse_signals(self, given_up: Snooze) -> bool:
+        """Let these waits time out now, so that senders learn it. `False`: a signal has come first."""
+        slots = [name_and_number(each) for each in given_up.unless]
+        return all([await self._time_out(name, number - 1) for name, number in slots])
+
+    async def _time_out(self, name: str, seen: int) -> bool:
         timeout = Signal(job_id=self._job.id, name=name, value=TIMED_OUT, seen=seen)
-        await self._steps.ask(name, lambda store: cast("SignalReceiver", store).signal(timeout))
+        return await self._steps.ask(name, lambda store: cast("SignalReceiver", store).signal(timeout))
 
     async def _suspend(self, snooze: Snooze) -> NoReturn:
         self._open.append(snooze)
@@ -215,7 +230,10 @@ def _schema_of(kind: Any) -> dict[str, Any]:
     """Return the JSON Schema by which a sender checks its signal. Without one, only the worker does."""
 
     def of_model(model: Any) -> dict[str, Any]:
-        return cast("dict[str, Any]", model.model_json_schema(by_alias=True))
+        """A model may be written with its aliases or without, and in other types than it reads."""
+        forms = product(("validation", "serialization"), (True, False))
+        schemas = [model.model_json_schema(mode=mode, by_alias=by_alias) for mode, by_alias in forms]
+        return {"anyOf": [each for place, each in enumerate(schemas) if each not in schemas[:place]]}
 
     try:
         schema = msgspec.json.schema(for_msgspec(kind), schema_hook=of_model)
