@@ -29,6 +29,7 @@ from acemq.jobs.stores.sql.rows import (
     FETCHED,
     PENDING,
     RUNNING,
+    SUSPENDED,
     Row,
     Values,
     to_microseconds,
@@ -148,7 +149,8 @@ def edit(tx: JobTransaction, edit: JobEdit, actor: Actor) -> JobRecord:
         changes["due_at"] = max(to_microseconds(edit.run_at), tx.now)
         changes["waiting"] = row["waiting"] or DELAYED  # or it would stay among the due jobs of its group
         if not row["attempt"]:
-            changes |= {"eligible_since": changes["due_at"], "waiting": DELAYED}
+            changes["eligible_since"] = changes["due_at"]
+            changes["waiting"] = SUSPENDED if row["waiting"] == SUSPENDED else DELAYED
     if "rank_key" in changes:
         ensure_subqueues(tx, [(row["queue"], row["task"], row["node"], changes["rank_key"])])
     tx.change(sa.update(j).where(j.c.id == edit.id).values(changes))

@@ -47,6 +47,7 @@ def purge_expired(tx: JobTransaction, retention: Retention, most: int) -> Purged
     tables = tx.tables
     t = tables.claims.c
     is_orphan = t.expires_at.is_(None) & ~sa.exists().where(tables.jobs.c.id == t.job_id)
+    is_orphan &= ~sa.exists().where(tables.dead.c.id == t.job_id)  # one that needs an inspection keeps its claim
     ticks = tables.ticks.c
     is_gone_node = (ticks.scope != Scope.CLUSTER.value) & (ticks.checked_until <= tx.now - to_microseconds(NODE_KEPT))
     old = (

@@ -82,7 +82,7 @@ def in_turns(tx: JobTransaction, heads: Sequence[Row], cursor: int, last: int, m
 
     def read(head: Row, low: int, high: int, most: int) -> list[Row]:
         values = {**{name: head[name] for name in SUBQUEUE_KEY}, "low": low, "high": high, "most": most, "now": tx.now}
-        return [{**head, **row} for row in tx.all(_select_turns(tx.tables), values)]
+        return [{**head, **row} for row in tx.all(_select_turns(tx.tables, low == high), values)]
 
     def firsts_in(head: Row) -> Iterator[Row]:
         for low, high in ((cursor + 1, last), (UNGROUPED, min(cursor, last))):
@@ -125,8 +125,11 @@ def _distance(cursor: int, turn: int) -> int:
 
 
 @lru_cache(maxsize=8)
-def _select_turns(tables: JobTables) -> sa.Executable:
+def _select_turns(tables: JobTables, is_one_group: bool) -> sa.Executable:
+    """For a range of one turn, MariaDB would sort all jobs of the group."""
     c, key = tables.jobs.c, {name: sa.bindparam(name, type_=tables.jobs.c[name].type) for name in SUBQUEUE_KEY}
+    if is_one_group:
+        key["turn"] = sa.bindparam("low")
     found = select_in(tables, "turns", key, *c["turn", "due_at", "created_at", "id"])
-    is_next = c.turn.between(sa.bindparam("low"), sa.bindparam("high")) & (c.due_at <= sa.bindparam("now"))
-    return found.where(is_next).limit(sa.bindparam("most", type_=sa.Integer))
+    found = found if is_one_group else found.where(c.turn.between(sa.bindparam("low"), sa.bindparam("high")))
+    return found.where(c.due_at <= sa.bindparam("now")).limit(sa.bindparam("most", type_=sa.Integer))
