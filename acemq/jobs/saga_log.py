@@ -52,8 +52,14 @@ def is_saga(job: JobRecord) -> bool:
 
 
 def has_begun(runs: Iterable[AttemptRecord]) -> bool:
-    """Whether a step may have had an effect, also one without a record. A snooze outside a step has none."""
-    return any(run.outcome != "snoozed" or (run.text or "").startswith(IN_STEP) for run in runs)
+    """Whether a step may have had an effect, also one without a record.
+
+    A run that has expired, or has snoozed outside a step, has called none.
+    """
+    return any(
+        (run.text or "").startswith(IN_STEP) if run.outcome == "snoozed" else run.reason is not DeadReason.EXPIRED
+        for run in runs
+    )
 
 
 class SagaProgress(msgspec.Struct, frozen=True):

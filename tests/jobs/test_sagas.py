@@ -324,6 +324,17 @@ async def test_only_a_saga_that_has_not_begun_expires(jobs, harness, shop):
     assert (str(shop), await progress(jobs, second)) == ("a b b c d", "no step has ended")
 
 
+async def test_a_run_that_has_only_expired_leaves_no_step_in_doubt(jobs, harness, shop):
+    shop.troubles = {"a": [AWAY]}
+    handle = await jobs.saga(shop.saga(), retry=ONCE).options(expires_in=MINUTE).enqueue(ORDER)
+    await jobs.queues.pause("default", by="amy")
+    await harness.advance(HOUR)
+    await jobs.queues.resume("default", by="amy")
+    assert (await harness.run(handle)).reason == "expired"
+    await jobs.dead.requeue(handle.id, by="amy")
+    assert ((await harness.run(handle)).reason, str(shop)) == ("compensated", "a")
+
+
 # Waits
 
 
@@ -611,6 +622,24 @@ async def test_the_retention_keeps_half_done_sagas_and_no_other_dead_job(request
         assert [(await store.purge_expired(at_once, 1)).dead for _ in range(4)] == [1, 1, 1, 0]
         kept = (await jobs.dead.page()).rows
         assert {job.id: job.fault for job in kept} == {unresolved.id: "half-done", cancelled.id: "half-done"}
+
+
+@pytest.mark.parametrize("kind", ["memory", "sqlite", "redis"])
+async def test_a_worker_undoes_a_waiting_saga_that_the_store_has_buried(request, kind, shop):
+    async def is_suspended():
+        return (await handle.get()).view == "suspended"
+
+    async def is_undone():
+        return (await handle.get()).reason == "compensated"
+
+    store = MemoryJobStore() if kind == "memory" else job_store(new_database(request, kind), create_schema=True)
+    async with Jobs(store) as jobs:
+        handle = await jobs.saga(shop.saga("a").step("approve", approval)).enqueue(ORDER)
+        async with jobs.work("default", **times(recovery_interval=0.05)):
+            await until_async(is_suspended)
+            await store.cancel(handle.id, Actor(by="amy"))
+            await until_async(is_undone)
+    assert str(shop) == "a -a"
 
 
 @pytest.mark.parametrize("kind", ["postgresql", pytest.param("mariadb", marks=pytest.mark.slow)])

@@ -99,7 +99,7 @@ async def test_a_worker_of_the_release_runs_the_last_debounced_call_and_ignores_
 async def test_the_release_works_reads_and_requeues_beside_sagas_and_their_reasons(releases, url, shop):
     steps = shop_saga.Shop()
     steps.troubles = {"b": [FatalError("no courier")] * 2, "-a": [ConnectionError("away")]}
-    placing, order = shop.jobs.saga(steps.saga("ab"), queue="sagas"), shop_saga.Order("o-1")
+    placing, order = shop.jobs.saga(steps.saga("ab", attempts=1), queue="sagas"), shop_saga.Order("o-1")
     unserved = await placing.options(queue="default").enqueue(order)
     async with shop.jobs.work("sagas", concurrency=1):
         unresolved, compensated = await placing.enqueue(order), await placing.enqueue(order)

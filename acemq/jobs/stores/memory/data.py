@@ -178,7 +178,7 @@ class JobData:
         if not row.needs_inspection:
             self.release_claim(row)
         self.note_failure(row, reason, failure)
-        has_run = row.attempt or row.interruptions or row.requeued_by
+        has_run = row.attempt or row.interruptions or row.requeued_by or row.attempts
         if may_be_half_done(row.task, reason, failure) and has_run and not (row.max_attempts or row.max_age):
             row.fault = HALF_DONE_FAULT
         self.dead[row.id] = row

@@ -123,7 +123,7 @@ class Ends:
             "error_type": failure and storable(failure.error_type),
             "error": failure and storable(failure.text),
             "traceback": failure and storable(failure.traceback),
-            "fault": HALF_DONE_FAULT if _is_half_done(row, reason, failure) else failure and failure.fault,
+            "fault": HALF_DONE_FAULT if _is_half_done(self._tx, row, reason, failure) else failure and failure.fault,
             "abandoned": int(abandoned),
         }
         self._dead.append((row, details))
@@ -227,12 +227,12 @@ def _is_in_doubt(row: Row, dead: Values) -> bool:
     return needs_inspection(dead["reason"], abandoned=dead["abandoned"], retry_after_crash=row["retry_after_crash"])
 
 
-def _is_half_done(row: Row, reason: DeadReason, failure: FailureText | None) -> bool:
-    return (
-        may_be_half_done(row["task"], reason, failure)
-        and any(row[name] for name in ("attempt", "interruptions", "requeued_by"))
-        and not (row["max_attempts"] or row["max_age"])
-    )
+def _is_half_done(tx: JobTransaction, row: Row, reason: DeadReason, failure: FailureText | None) -> bool:
+    if not may_be_half_done(row["task"], reason, failure) or row["max_attempts"] or row["max_age"]:
+        return False
+    runs = tx.tables.attempts  # one that has ended in a wait has used no attempt
+    has_run = any(row[name] for name in ("attempt", "interruptions", "requeued_by"))
+    return has_run or tx.first(sa.select(runs.c.fence).where(runs.c.job_id == row["id"]).limit(1)) is not None
 
 
 def lock_runs(tx: JobTransaction, ids: Iterable[str]) -> Sequence[Row]:
