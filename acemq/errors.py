@@ -531,7 +531,7 @@ class JobFailedError(JobError):
 class NotWaitingError(JobError):
     """No wait can take a signal: its job is unknown or has ended, or the wait has timed out. Nothing was stored.
 
-    `is_repeat`: the job had a signal of this name before its end, so the event is not lost.
+    `is_repeat`: the job had a signal of this name before its end. A dead job may not have read it.
     """
 
     def __init__(self, job_id: str, name: str, why: str, *, is_repeat: bool = False) -> None:

@@ -35,6 +35,7 @@ from benches import (
     retries,
     streams,
     telemetry,
+    waiting,
 )
 from benches.results import ENOUGH, Results, conclude, summary, write
 from benches.rounds import Measure, Run, run_rounds
@@ -58,7 +59,7 @@ SUITES = (
     "costs",
     "telemetry",
 )
-ASKED_FOR = ("avro", "aws", "jobs", "groups", "django", "million", "operating", "deck", "peers", "streams")
+ASKED_FOR = ("avro", "aws", "jobs", "groups", "waiting", "django", "million", "operating", "deck", "peers", "streams")
 """Suites that take long or need more packages. They run only if they are named."""
 INCLUDED = {"jobs": ("django",)}
 """Suites that also run when another is named."""
@@ -157,7 +158,14 @@ def _jobs(rounds: int, quick: bool, only: str) -> Results:
     return conclude("jobs", targets, runs, rounds=rounds, quick=quick, broker=broker, left_out=jobs.left_out())
 
 
-def _groups(rounds: int, quick: bool, only: str) -> Results:
+def _on_job_stores(
+    suite: str,
+    measures: Callable[..., Sequence[Measure]],
+    targets: Sequence[Target],
+    rounds: int,
+    quick: bool,
+    only: str,
+) -> Results:
     with (
         PostgreSQL.obtain() as server,
         RedisServer.obtain(appendfsync="everysec", auto_aof_rewrite_percentage="0") as in_redis,
@@ -166,8 +174,8 @@ def _groups(rounds: int, quick: bool, only: str) -> Results:
         version = server.execute("SHOW server_version").split()[0]
         broker = f"PostgreSQL {version}, Redis {in_redis.info('server')['redis_version']}"
         places = databases.Places({databases.POSTGRESQL: server}, Path(folder))
-        runs = _runs(groups.measures(places, in_redis, quick=quick), rounds, only)
-    return conclude("groups", _of(groups.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
+        runs = _runs(measures(places, in_redis, quick=quick), rounds, only)
+    return conclude(suite, _of(targets, only), runs, rounds=rounds, quick=quick, broker=broker)
 
 
 def _django(rounds: int, quick: bool, only: str) -> Results:
@@ -238,7 +246,8 @@ RUN: dict[str, Suite] = {
     "aws": _aws,
     "databases": _on_databases("databases", databases.measures, databases.TARGETS, databases.left_out()),
     "jobs": _jobs,
-    "groups": _groups,
+    "groups": partial(_on_job_stores, "groups", groups.measures, groups.TARGETS),
+    "waiting": partial(_on_job_stores, "waiting", waiting.measures, waiting.TARGETS),
     "django": _django,
     "operating": _on_databases("operating", operating.measures, operating.TARGETS),
     "deck": _on_databases("deck", deck.measures, deck.TARGETS),

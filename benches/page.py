@@ -19,6 +19,7 @@ TITLES = {
     "avro": "Avro",
     "jobs": "Jobs",
     "groups": "Groups of jobs",
+    "waiting": "Jobs that wait",
     "django": "Django tasks and child processes",
     "operating": "Reads of an operator",
     "deck": "The Deck",

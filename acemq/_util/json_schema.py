@@ -1,12 +1,16 @@
 """Compares a value with the JSON Schema of a type, for a program that does not have the type itself.
 
-It checks kinds, required fields and choices. All other rules are left to the type's own decoder.
+It checks kinds, required fields, choices, bounds and common formats. The type's own decoder checks the rest.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from datetime import datetime
+from decimal import Decimal
+from operator import ge, gt, le, lt
 from typing import Any, cast
+from uuid import UUID
 
 _KINDS: dict[str, tuple[type, ...]] = {
     "null": (type(None),),
@@ -17,6 +21,13 @@ _KINDS: dict[str, tuple[type, ...]] = {
     "array": (list,),
     "object": (dict,),
 }
+_FORMATS: dict[object, Callable[[str], object]] = {
+    "decimal": Decimal,
+    "uuid": UUID,
+    "date": datetime.fromisoformat,
+    "date-time": datetime.fromisoformat,
+}
+_BOUNDS = {"minimum": ge, "maximum": le, "exclusiveMinimum": gt, "exclusiveMaximum": lt}
 
 
 def find_misfit(value: Any, schema: Mapping[str, Any]) -> str | None:
@@ -34,8 +45,17 @@ def _misfit(value: Any, schema: object, named: Mapping[str, Any], place: str) ->
     if branches := rules.get("anyOf") or rules.get("oneOf"):
         misfits = [_misfit(value, each, named, place) for each in branches]
         return None if None in misfits else ", or ".join(dict.fromkeys(map(str, misfits)))
-    if rules.get("format") == "decimal" and value.__class__ in _KINDS["number"]:
-        return None
+    if value.__class__ in _KINDS["number"]:
+        if rules.get("format") == "decimal":
+            return None
+        for rule, holds in _BOUNDS.items():
+            if rule in rules and not holds(value, rules[rule]):
+                return f"{place} is beyond its {rule} of {rules[rule]}"
+    if value.__class__ is str and (form := rules.get("format")) in _FORMATS:
+        try:
+            _FORMATS[form](value)
+        except (ValueError, ArithmeticError):
+            return f"{place} is not in the format {form}"
     choices = [rules["const"]] if "const" in rules else rules.get("enum")
     # A number may combine the members of a `Flag`.
     if choices and value not in choices and not (value.__class__ is int and choices[0].__class__ is int):

@@ -6,6 +6,7 @@ from datetime import timedelta
 from acemq import DbJobStore
 from acemq.jobs import JobContext, Jobs
 
+DAY = timedelta(days=1)
 folder = tempfile.TemporaryDirectory()
 jobs = Jobs(DbJobStore(f"sqlite:///{folder.name}/jobs.db"))
 
@@ -23,7 +24,7 @@ async def tell(text: str) -> None:
 async def fulfil(job: JobContext, order: str) -> None:
     await job.step("reserve", tell, f"reserved {order}")
     try:
-        approval = await job.wait_for("approval", Approval, timeout=timedelta(days=3))
+        approval = await job.wait_for("approval", Approval, timeout=3 * DAY)
     except TimeoutError:
         await job.step("release", tell, f"released {order}")
         return

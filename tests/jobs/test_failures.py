@@ -288,7 +288,7 @@ async def test_a_timeout_frees_the_idempotency_key_and_the_place_of_its_job(stor
             await until_async(lambda: is_empty(jobs))
             assert (await state_of(handle), (await handle.get()).abandoned) == ((end, attempts), how == "goes on")
             if how == "goes on":  # an abandoned job keeps its key until a person has looked at it
-                await jobs.dead.purge(handle.id, by="amy")
+                await jobs.dead.purge([handle.id], by="amy")
         released.set()
 
 

@@ -6,8 +6,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import timedelta
 from decimal import Decimal
-from typing import Literal
+from typing import Annotated, Literal
 
+import msgspec
 import pydantic
 import pytest
 
@@ -298,6 +299,8 @@ async def test_a_job_whose_wait_was_renamed_keeps_waiting_until_a_version_fits(c
         (dict[str, float], {"a": "1"}, "an item of the value", {"a": 1}),
         (None, 0, "null", None),
         (Decimal, [1], "not list", 12.5),
+        (Decimal, "12,50", "not in the format decimal", "12.50"),
+        (Annotated[int, msgspec.Meta(gt=0)], 0, "beyond its exclusiveMinimum of 0", 1),
         (Aliased, {"amount": 1}, "lacks the field", Aliased(cents=1)),
         (str, "x" * 70_000, "may have 65,536", "x" * 60_000),
         (str, object(), "cannot be encoded", ""),
@@ -332,7 +335,7 @@ async def test_the_worker_passes_over_signals_that_the_sender_could_not_check(jo
 async def test_a_signal_needs_an_unfinished_job_and_a_name(jobs, harness, calls):
     await harness.run(ended := await ordering(jobs, calls).enqueue(timeout=0))
     for job_id, name, kind, text in (
-        (ended.id, "approval", NotWaitingError, "has succeeded already"),
+        (ended.id, "other", NotWaitingError, "has succeeded already"),
         ("unknown", "approval", NotWaitingError, "is not in the store"),
         (ended, "approval", JobRefusedError, "handle.id"),
         *((ended.id, name, JobRefusedError, "signal name") for name in ("", "x" * 101, "a\nb", None)),
@@ -419,6 +422,23 @@ async def test_a_signal_wakes_a_job_whose_due_time_was_edited(request, kind, cal
         with pytest.raises(NotWaitingError) as refusal:
             await jobs.signal(job.id, "approval", Approval("amy"))
     assert refusal.value.is_repeat
+
+
+@pytest.mark.parametrize("kind", ["postgresql", pytest.param("mariadb", marks=pytest.mark.slow)])
+async def test_a_signal_that_waits_for_its_uncommitted_twin_holds_up_no_other_job(request, kind, calls):
+    engine = async_engine(url := new_database(request, kind))
+    async with Jobs(job_store(url, create_schema=True)) as jobs:
+        order = ordering(jobs, calls)
+        await jobs.work("default", **times())
+        handle = await suspended(await order.enqueue())
+        async with engine.begin() as connection:
+            await jobs.signal_in(connection, handle.id, "approval", Approval("amy"))
+            twin = asyncio.create_task(jobs.signal(handle.id, "approval", Approval("amy")))
+            other = await suspended(await order.enqueue())
+            await jobs.signal(other.id, "approval", Approval("bob"))
+            assert (await end_of(other), twin.done()) == (("succeeded", 1), False)
+        assert (await twin, await end_of(handle)) == (False, ("succeeded", 1))
+    await engine.dispose()
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgresql", pytest.param("mariadb", marks=pytest.mark.slow)])

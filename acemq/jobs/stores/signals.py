@@ -77,17 +77,17 @@ def entry_for(signal: Signal, state: JobState | None, steps: Mapping[str, Encode
     if state is None:
         raise NotWaitingError(job_id, name, "is not in the store; check its id. Ended jobs are deleted after a time")
     earlier = signals_for(name, steps)
+    if TIMED_OUT in earlier and signal.value != TIMED_OUT:
+        raise NotWaitingError(job_id, name, "has reached the timeout of that wait, which no requeue undoes")
     if state in (JobState.SUCCEEDED, JobState.DEAD):
         how = "is dead; requeue it first" if state is JobState.DEAD else "has succeeded already"
-        is_repeat = bool(earlier) and TIMED_OUT not in earlier
+        is_repeat = bool(earlier)
         raise NotWaitingError(
             job_id, name, how + (". It has had this signal" if is_repeat else ""), is_repeat=is_repeat
         )
     entry = signal_entry(name, len(earlier) + 1)
     if signal.value == TIMED_OUT:
         return entry if len(earlier) == signal.seen else None
-    if TIMED_OUT in earlier:
-        raise NotWaitingError(job_id, name, "has continued without it at the timeout of its wait")
     if BEGAN + name in steps:
         _check_type(signal, StoredWait.of(steps[BEGAN + name]))
     if ENDED + name in steps or signal.value in earlier:

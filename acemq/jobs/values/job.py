@@ -181,7 +181,10 @@ _EXPLAINED = {
     "node_missing": ("no worker of its node fetched it", "start a worker there and requeue, or purge"),
     "dependency": ("a job that it waited for is dead", "requeue the job that failed first; this one then waits again"),
     "compensated": ("a saga has undone its steps", "none; to try again, enqueue a new job"),
-    "unresolved": ("a saga could not undo all its steps", "repair the cause, then requeue to undo the rest"),
+    "unresolved": (
+        "a saga could not undo all its steps",
+        "repair the cause, then requeue to undo the rest; after an unknown outcome, repair by hand and purge",
+    ),
 }
 
 

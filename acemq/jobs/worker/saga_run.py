@@ -276,9 +276,7 @@ class SagaJobRun:
 
     async def _unresolved(self, cause: FailureText, failed: Sequence[str]) -> Bury:
         """Return the end of a saga whose undo functions have `failed`, or whose last step may have had its effect."""
-        failure = _with_text(
-            cause, f"{cause.text}; the steps before it are undone. Check its effect, then purge this job"
-        )
+        failure = _with_text(cause, f"{cause.text}; the steps before it are undone")
         if failed:
             note = await self._last_note(failed[-1])
             failure = FailureText(error_type=note["error_type"], text=note["text"])

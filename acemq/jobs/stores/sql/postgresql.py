@@ -15,6 +15,8 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from acemq._drivers.sql.errors import error_code
+from acemq.errors import JobRefusedError, NotWaitingError
+from acemq.jobs.stores.signals import BEGAN, entry_for
 from acemq.jobs.stores.sql.bookmarks import Bookmarks, Floors
 from acemq.jobs.stores.sql.database import JobDatabase
 from acemq.jobs.stores.sql.ending import STRIPES
@@ -28,10 +30,14 @@ from acemq.jobs.stores.sql.postgresql_statements import (
     FOR_GROUPED_JOBS,
     INSERT,
     START,
+    STEPS,
     SUCCEED,
+    WAIT,
+    WAKE,
     WITH_GROUPS,
     WITHOUT_GROUPS,
 )
+from acemq.jobs.stores.sql.results import to_encoded
 from acemq.jobs.stores.sql.rows import (
     Row,
     Values,
@@ -50,13 +56,15 @@ from acemq.jobs.values import (
     Inserted,
     JobFetchRequest,
     JobOutcome,
+    JobState,
     NewJob,
+    Signal,
     Start,
     StartPermit,
     Succeed,
 )
 
-_DUPLICATE_KEY = "23505"
+_DUPLICATE_KEY, _LOCK_TIMEOUT = "23505", "55P03"
 _MIN_POOL = 3
 """Smallest pool of an application of which two connections are kept."""
 
@@ -82,6 +90,7 @@ class FastSteps:
         """By whether the tables have groups."""
         self._insert_grouped = fill(INSERT, FOR_GROUPED_JOBS)
         self._fetch_in_turns, self._start, self._succeed = map(fill, (FETCH_IN_TURNS, START, SUCCEED))
+        self._steps, self._wait, self._wake = map(fill, (STEPS, WAIT, WAKE))
         self._layout, self._turns = layout, turns
         self._shared: set[tuple[str, ...]] = set()
         """The queues of the requests whose last fetch has found groups."""
@@ -211,6 +220,26 @@ class FastSteps:
         for number in numbers:
             written[places[number - 1]] = True
         return written
+
+    async def steps(self, ids: Sequence[str]) -> Sequence[Row]:
+        return await self._inserting.fetch(self._steps, ids)
+
+    async def wake(self, now: int | None, signal: Signal) -> str | None:
+        """Store the signal for which a job is suspended, and return the job's queue."""
+        began = BEGAN + signal.name
+        if not (rows := await self._inserting.fetch(self._wait, signal.job_id, began)):
+            return None
+        try:
+            entry = entry_for(signal, JobState.PENDING, {began: to_encoded(rows[0])})
+            values = (signal.job_id, entry, signal.value.payload, signal.value.content_type, self._channel)
+            woken = await self._inserting.fetch(self._wake, now, *values)
+        except (JobRefusedError, NotWaitingError):  # the general step may know a better reason
+            return None
+        except Exception as error:
+            if error_code(error) != _LOCK_TIMEOUT:
+                raise
+            return None
+        return woken[0]["queue"] if woken else None
 
 
 def _fetch_values(request: JobFetchRequest, bookmarks: str | None, floor: int) -> tuple[object, ...]:

@@ -233,3 +233,19 @@ SELECT ARRAY(SELECT number FROM gone), (SELECT count(*) FROM gone) < $5 AND (SEL
 """Returns the numbers of the archived runs, from 1, and whether others of the `$5` jobs are still active.
 
 It leaves out jobs with a lock or with dependants. What follows their end needs a snapshot from after the row's lock."""
+
+STEPS = "SELECT * FROM {steps} WHERE job_id = ANY ($1::text[])"
+
+WAIT = "SELECT payload, content_type FROM {steps} WHERE job_id = $1 AND name = $2"
+
+WAKE = f"""
+WITH job AS MATERIALIZED (
+  SELECT id FROM {{jobs}} WHERE id = $2 AND state + 0 = 0 AND waiting + 0 = 4
+    AND set_config('lock_timeout', '20ms', true) IS NOT NULL FOR UPDATE SKIP LOCKED),
+stored AS (
+  INSERT INTO {{steps}} (job_id, name, payload, content_type) SELECT id, $3, $4, $5 FROM job
+  ON CONFLICT DO NOTHING RETURNING job_id)
+UPDATE {{jobs}} SET due_at = least(due_at, {_NOW}), eligible_since = least(due_at, {_NOW}), waiting = 0
+WHERE id = (SELECT job_id FROM stored)
+RETURNING queue, CASE WHEN $6::text IS NOT NULL THEN pg_notify($6, queue)::text END"""
+"""Stores the first signal for a suspended job. Enqueues share its connection, so it waits for no caller's signal."""

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 import sqlalchemy as sa
@@ -44,15 +45,16 @@ def record_steps(tx: JobTransaction, steps: Sequence[NewStep], *, skip_locked: b
     return [each.job in runs for each in steps]
 
 
-def have_steps(tx: JobTransaction, ids: Sequence[str]) -> list[bool]:
+def read_steps(tx: JobTransaction, ids: Sequence[str]) -> Sequence[Row]:
     t = tx.tables.steps
-    found = {row["job_id"] for row in tx.all(sa.select(t.c.job_id).distinct().where(tx.by_id(t, ids, "job_id")))}
-    return [job_id in found for job_id in ids]
+    return tx.all(sa.select(t).where(tx.by_id(t, ids, "job_id")))
 
 
-def read_steps(tx: JobTransaction, job_id: str) -> dict[str, EncodedResult]:
-    t = tx.tables.steps
-    return {row["name"]: to_encoded(row) for row in tx.all(sa.select(t).where(t.c.job_id == job_id))}
+def steps_of_each(ids: Sequence[str], rows: Iterable[Row]) -> list[dict[str, EncodedResult]]:
+    found: defaultdict[str, dict[str, EncodedResult]] = defaultdict(dict)
+    for row in rows:
+        found[row["job_id"]][row["name"]] = to_encoded(row)
+    return [dict(found[job_id]) for job_id in ids]
 
 
 def to_encoded(row: Row) -> EncodedResult:

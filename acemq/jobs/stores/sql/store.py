@@ -27,6 +27,7 @@ from acemq.jobs.stores.changes import ANY_QUEUE
 from acemq.jobs.stores.deaths import Deaths
 from acemq.jobs.stores.rules import check_new_jobs, check_page, details_of
 from acemq.jobs.stores.shared_calls import SharedCalls, SharedInserts
+from acemq.jobs.stores.signals import TIMED_OUT
 from acemq.jobs.stores.sql import (
     breakers,
     controls,
@@ -48,7 +49,14 @@ from acemq.jobs.stores.sql import (
 )
 from acemq.jobs.stores.sql.ddl import job_tables_sql
 from acemq.jobs.stores.sql.rates import UsedUpLimits
-from acemq.jobs.stores.sql.results import MAX_SHARED_STEPS, NewStep, have_steps, read_results, read_steps, record_steps
+from acemq.jobs.stores.sql.results import (
+    MAX_SHARED_STEPS,
+    NewStep,
+    read_results,
+    read_steps,
+    record_steps,
+    steps_of_each,
+)
 from acemq.jobs.stores.sql.rows import to_time
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.step_runner import Runner
@@ -176,7 +184,7 @@ class DbJobStore:
         self._runner = self._make_runner(engine=engine)
         self._insert = SharedInserts(self._insert_now)
         self._record_steps = SharedCalls(partial(self._record_steps_now, skip_locked=True), MAX_SHARED_STEPS)
-        self._have_steps = SharedCalls(self._have_steps_now, MAX_SHARED_STEPS)
+        self._read_steps = SharedCalls(self._read_steps_now, MAX_SHARED_STEPS)
         self._notifications = self._runner.notifications
 
     # Setup
@@ -300,14 +308,18 @@ class DbJobStore:
         return await self._runner.run(partial(record_steps, steps=steps, skip_locked=skip_locked))
 
     async def steps(self, job_id: str) -> dict[str, EncodedResult]:
-        if not any(await self._have_steps([job_id])):  # as for most runs, which can share the question
-            return {}
-        return await self._runner.read(partial(read_steps, job_id=job_id))
+        return (await self._read_steps([job_id]))[0]
 
-    async def _have_steps_now(self, ids: Sequence[str]) -> list[bool]:
-        return await self._runner.read(partial(have_steps, ids=ids))
+    async def _read_steps_now(self, ids: Sequence[str]) -> list[dict[str, EncodedResult]]:
+        if (fast := self._runner.fast) is None:
+            return steps_of_each(ids, await self._runner.read(partial(read_steps, ids=ids)))
+        return steps_of_each(ids, await self._runner.run_fast(lambda _: fast.steps(ids)))
 
     async def signal(self, signal: Signal) -> bool:
+        fast = self._runner.fast if signal.actor is None and signal.value != TIMED_OUT else None
+        if fast is not None and (queue := await self._runner.run_fast(partial(fast.wake, signal=signal))):
+            self._notifications.wake(queue)
+            return True
         return await self._runner.run(partial(signals.send, signal=signal))
 
     async def signal_in(self, within: AsyncTransaction, signal: Signal) -> bool:
