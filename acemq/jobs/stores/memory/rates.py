@@ -52,14 +52,15 @@ class FetchAllowance:
         self._starts, self._of_tasks, self._now = starts, of_tasks, now
         self._taken: Counter[str] = Counter()
 
-    def take(self, queue: JobQueueRow, task: str) -> bool:
+    def has_room(self, queue: JobQueueRow, task: str) -> bool:
         if queue.limit is None and task not in self._of_tasks:
             return True
         limits = limits_of(queue, self._of_tasks.get(task))
-        if any(self._starts.room(limit, self._now) <= self._taken[limit.key] for limit in limits):
-            return False
-        self._taken.update(limit.key for limit in limits)
-        return True
+        return all(self._starts.room(limit, self._now) > self._taken[limit.key] for limit in limits)
+
+    def take(self, queue: JobQueueRow, task: str) -> None:
+        if queue.limit is not None or task in self._of_tasks:
+            self._taken.update(limit.key for limit in limits_of(queue, self._of_tasks.get(task)))
 
     def next_start(self, queue: JobQueueRow, task: str, due: datetime) -> datetime:
         for limit in limits_of(queue, self._of_tasks.get(task)):

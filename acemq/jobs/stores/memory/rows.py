@@ -184,8 +184,8 @@ class JobQueueRow:
         self.unfinished_of: Counter[str] = Counter()
         self.in_flight_of: Counter[str] = Counter()
         """Both count the jobs of each group."""
-        self.cursors: dict[tuple[int, str, frozenset[str]], Turn] = {}
-        """The group that had the last turn, by priority, and by the node and tasks of the workers."""
+        self.cursors: dict[tuple[int, str, frozenset[str]], dict[str, Turn]] = {}
+        """The last turn, by priority, by the node and tasks of the workers, and by the task if it has a limit."""
 
     def count(self, row: JobRow, change: int) -> None:
         self.counts[row.state] += change

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import heapq
 from bisect import bisect_left, bisect_right, insort
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
 from datetime import datetime
 from itertools import islice
 from typing import TYPE_CHECKING, TypeAlias
@@ -166,29 +166,41 @@ class GroupedSubqueue(Subqueue):
 
 
 def groups_in_turn(
-    queue: JobQueueRow, subqueues: list[Subqueue], request: JobFetchRequest, admit: Callable[[str], bool], now: datetime
+    queue: JobQueueRow,
+    subqueues: list[Subqueue],
+    request: JobFetchRequest,
+    limited: Container[str],
+    has_room: Callable[[str], bool],
+    now: datetime,
 ) -> Iterator[JobRow]:
-    """Return the due jobs of sub-queues of one priority, one of each group in turn. `admit` gets the task of each.
+    """Return the due jobs of sub-queues of one priority, one of each group in turn.
 
-    Each job has to be moved before the next one is taken.
+    Each job has to be moved before the next one is taken. The tasks in `limited` have their own cursors, which move
+    only while they have room. The round begins at the cursor that has stood still the longest.
     """
-    # With one cursor for all, workers of other tasks could move it past the same group every time.
-    key = subqueues[0].priority, request.node, request.tasks
+
+    def with_room() -> list[str]:
+        return [each.task if each.task in limited else "" for each in subqueues if has_room(each.task)]
+
+    # With one cursor for all, other tasks and their workers could move it past the same group every time.
+    cursors = queue.cursors.setdefault((subqueues[0].priority, request.node, request.tasks), {})
     firsts: list[tuple[bool, Turn, datetime, datetime, str, JobRow, Subqueue]] = []
-    cursor, changed = queue.cursors.get(key, _UNGROUPED), subqueues
+    cursor, changed = next((cursors[task] for task in cursors if task in with_room()), _UNGROUPED), subqueues
     while True:
         for subqueue in changed:
             if found := subqueue.next_after(cursor, queue, now):
                 turn, row = found
                 heapq.heappush(firsts, (turn <= cursor, turn, row.due_at, row.created_at, row.id, row, subqueue))
-        while firsts and not admit(firsts[0][6].task):
+        while firsts and not has_room(firsts[0][6].task):
             heapq.heappop(firsts)
         if not firsts:
             return
         _, turn, _, _, _, row, subqueue = heapq.heappop(firsts)
         changed = [subqueue]
         if row.group or turn != cursor:
-            cursor = queue.cursors[key] = turn
+            for task in with_room():
+                cursors.pop(task, None)
+                cursors[task] = cursor = turn
             changed += (each[6] for each in firsts)
             firsts.clear()
         yield row

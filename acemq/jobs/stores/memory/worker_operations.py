@@ -123,17 +123,19 @@ class WorkerOperations:
                     by_priority[subqueue.priority].setdefault(queue, []).append(subqueue)
         jobs: list[FetchedJob] = []
         rates = FetchAllowance(data.starts, request.rates, now)
+        limited = {*request.rates, *(task for task, breaker in data.breakers.items() if breaker.is_open)}
         for _, ready in sorted(by_priority.items(), reverse=True):
             # One job from each queue in turn, so that the backlog of one delays no other.
             turns = deque(
-                groups_in_turn(queue, subqueues, request, partial(self._admit, queue, rates, now), now)
-                for queue, subqueues in ready.items()
+                (queue, groups_in_turn(queue, each, request, limited, partial(self._has_room, queue, rates, now), now))
+                for queue, each in ready.items()
             )
             while turns and len(jobs) < request.most:
-                rows = turns.popleft()
+                queue, rows = turns.popleft()
                 if (row := next(rows, None)) is not None:
+                    rates.take(queue, row.task)
                     jobs.append(self._fetch(row, request, now))
-                    turns.append(rows)
+                    turns.append((queue, rows))
         return Fetched(jobs=tuple(jobs), next_due=self._next_due(request, queues, rates, now), now=now, seen=seen)
 
     def _is_for(self, request: JobFetchRequest, subqueue: Subqueue) -> bool:
@@ -145,8 +147,8 @@ class WorkerOperations:
             return queue.has_room
         return queue.has_room and breaker.is_half_open(now) and self._data.active.of_task.get(task, 0) < breaker.probes
 
-    def _admit(self, queue: JobQueueRow, rates: FetchAllowance, now: datetime, task: str) -> bool:
-        return self._may_take(queue, task, now) and rates.take(queue, task)
+    def _has_room(self, queue: JobQueueRow, rates: FetchAllowance, now: datetime, task: str) -> bool:
+        return self._may_take(queue, task, now) and rates.has_room(queue, task)
 
     def _fetch(self, row: JobRow, request: JobFetchRequest, now: datetime) -> FetchedJob:
         self._data.active.move(row, JobState.FETCHED)

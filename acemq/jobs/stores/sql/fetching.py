@@ -35,7 +35,7 @@ from acemq.jobs.stores.sql.rows import (
 from acemq.jobs.stores.sql.start_permits import PERMIT_COLUMNS, may_start
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction, chunks
-from acemq.jobs.stores.sql.turns import SUBQUEUE_KEY, Turns, in_turns, oldest_first, round_robin
+from acemq.jobs.stores.sql.turns import SUBQUEUE_KEY, Lane, Turns, in_turns, oldest_first, round_robin
 from acemq.jobs.values import FencedId, Fetched, FetchedJob, JobFetchRequest, RateLimit
 
 SUBQUEUES_PER_STATEMENT = 100
@@ -84,7 +84,6 @@ def _fetch(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row], t
     shared = {row["queue"] for row in heads if row.get("has_turns") or row["subqueue"].group_cap is not None}
     if shared:
         taken, started = _take_in_turns(tx, request, _list_in_turns(tx, request, heads, shared, limits, turns), limits)
-        turns.move_past(taken)
     else:
         taken, started = _take_oldest(tx, request, [row["subqueue"] for row in heads], limits)
     generations = {each.task: each.generation for each in subqueues}
@@ -132,11 +131,18 @@ def _list_in_turns(
     def read(head: Row, most: int) -> list[Row]:
         return [{**head, **row} for row in _first_jobs(tx, [head["subqueue"]], most) if row["due_at"] <= tx.now]
 
+    def lanes(heads: Sequence[Row]) -> Iterator[Lane]:
+        for each in (head["subqueue"] for head in heads if limits.allow(head)):
+            yield each.queue, each.rank_key, each.task if each.rates or each.probes is not None else request.tasks
+
     def of_queue(heads: Sequence[Row]) -> Iterator[Row]:
         if heads[0]["queue"] not in shared:
-            return oldest_first(heads, read, limits.allow)
+            yield from oldest_first(heads, read, limits.allow)
+            return
         last = UNGROUPED if heads[0]["subqueue"].group_cap == 0 else TURNS
-        return in_turns(tx, heads, turns.cursor(heads[0]), last, limits.allow)
+        for row in in_turns(tx, heads, turns.cursor(*lanes(heads)), last, limits.allow):
+            turns.move_past(row["turn"], *lanes(heads))
+            yield row
 
     places = {queue: place for place, queue in enumerate(rotated(request))}
     heads.sort(key=lambda row: (row["rank_key"], places[row["queue"]]))
@@ -179,7 +185,8 @@ def rotated(request: JobFetchRequest) -> Sequence[str]:
 
 def in_order(rows: Sequence[Row], request: JobFetchRequest, groups: Turns | None = None) -> list[Row]:
     """Sort jobs by priority, the turns of their groups, due time and age. At equal priority, the queues take turns."""
-    ordered = sorted(groups.in_order(rows), key=itemgetter("rank_key")) if groups else sorted(rows, key=_order_in_queue)
+    rows = groups.in_order(rows, request.tasks) if groups else rows
+    ordered = sorted(rows, key=itemgetter("rank_key") if groups else _order_in_queue)
     if len(request.queues) == 1:
         return ordered
     places = {queue: place for place, queue in enumerate(rotated(request))}

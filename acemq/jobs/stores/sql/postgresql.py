@@ -175,7 +175,8 @@ class FastSteps:
         if turns.needs_sweep(request.queues):
             self._shared.discard(request.queues)  # the general fetch sweeps only if there still are groups
             return None
-        cursors = to_text({f"{queue} {rank}": turn for (queue, rank), turn in turns.cursors.copy().items()})
+        own = (lane for lane in turns.cursors.copy() if lane[2] == request.tasks)
+        cursors = to_text({f"{lane[0]} {lane[1]}": turns.cursor(lane) for lane in own})
         values = (*_fetch_values(request, None, 0), cursors, turns.start)
         rows = await self._fetching.fetch(self._fetch_in_turns, now, *values)
         if not (first := rows[0])["has_turns"]:
@@ -183,7 +184,9 @@ class FastSteps:
         if first["id"] is None:
             is_idle = not (first["ready"] or first["is_declined"])
             return Fetched(next_due=maybe_time(first["next_due"]), now=to_time(first["now"])) if is_idle else None
-        turns.move_past(taken := in_order(rows, request, turns))
+        taken = in_order(rows, request, turns)
+        for lane, turn in {(row["queue"], row["rank_key"], request.tasks): row["turn"] for row in taken}.items():
+            turns.move_past(turn, lane)
         return _to_fetched(taken)
 
     async def start(self, now: int | None, starts: Sequence[Start]) -> list[bool] | None:

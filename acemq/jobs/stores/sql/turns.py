@@ -1,6 +1,7 @@
 """Lists the due jobs of a queue and priority in the turns of their groups.
 
-Each process has its own cursor. It begins at a random turn, so that no group depends on its name.
+Each process has its own cursors. They begin at a random turn, so that no group depends on its name. A task with a
+limit has its own, which moves only while the task has room. Otherwise other tasks would move it past the same groups.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from heapq import merge
-from itertools import chain, groupby
+from itertools import chain, count, groupby
 from operator import itemgetter
 from typing import TypeAlias
 
@@ -31,6 +32,8 @@ _MIN_PAGE = 8
 
 _Check: TypeAlias = Callable[[Row], bool]
 """Whether the limits allow one more job like this one."""
+Lane: TypeAlias = tuple[str, int, str | frozenset[str]]
+"""What has a cursor: a queue and `rank_key`, with one task that has a limit, or with all tasks of a worker."""
 by_age = itemgetter("due_at", "created_at", "id")
 
 
@@ -40,24 +43,27 @@ class Turns:
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
         self.start = random.randrange(TURNS)
-        self.cursors: dict[tuple[str, int], int] = {}
-        """The last turn, by queue and `rank_key`."""
+        self.cursors: dict[Lane, tuple[int, int]] = {}
+        """The number of the last move, and its turn."""
+        self._moves = count()
         self._next_sweeps: dict[tuple[str, ...], float] = {}
 
-    def cursor(self, row: Row) -> int:
-        return self.cursors.get((row["queue"], row["rank_key"]), self.start)
+    def cursor(self, *lanes: Lane) -> int:
+        """Return the one that has stood still the longest."""
+        return min(filter(None, map(self.cursors.get, lanes)), default=(0, self.start))[1]
 
-    def move_past(self, rows: Iterable[Row]) -> None:
-        self.cursors.update({(row["queue"], row["rank_key"]): row["turn"] or UNGROUPED for row in rows})
+    def move_past(self, turn: int | None, *lanes: Lane) -> None:
+        self.cursors.update(dict.fromkeys(lanes, (next(self._moves), turn or UNGROUPED)))
 
-    def in_order(self, rows: Sequence[Row]) -> list[Row]:
-        """Sort jobs by their round and turn."""
+    def in_order(self, rows: Sequence[Row], tasks: frozenset[str]) -> list[Row]:
+        """Sort jobs of tasks without limits by their round and turn."""
         rounds = Counter[tuple[str, int, int]]()
+        cursors = {each: self.cursor(each) for each in {(row["queue"], row["rank_key"], tasks) for row in rows}}
 
         def place(row: Row) -> tuple[int, int]:
             turn = row["turn"] or UNGROUPED
             rounds[group := (row["queue"], row["rank_key"], turn)] += 1
-            return rounds[group], _distance(self.cursor(row), turn)
+            return rounds[group], _distance(cursors[row["queue"], row["rank_key"], tasks], turn)
 
         return sorted(sorted(rows, key=by_age), key=place)
 

@@ -8,7 +8,18 @@ from typing import Any, cast
 from msgspec.structs import replace
 
 from acemq.jobs.stores import GroupControls
-from acemq.jobs.values import GROUP_HEADER, GROUP_LIMIT, Dedupe, GroupView, JobEdit, Requeue, Until
+from acemq.jobs.values import (
+    GROUP_HEADER,
+    GROUP_LIMIT,
+    Dedupe,
+    GroupView,
+    JobEdit,
+    Rate,
+    RateLimit,
+    Requeue,
+    Until,
+    task_rate_key,
+)
 from acemq.testing.conformance.jobs.bench import FETCH_LEASE, HOUR, MINUTE, OPERATOR, SECOND, START, Bench
 from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 from acemq.testing.conformance.jobs.runner import job_scenario
@@ -147,3 +158,17 @@ class GroupScenarios(JobStoreHooks):
         largest = [GroupView(name="b", pending=4, running=0), GroupView(name="a", pending=2, running=1)]
         assert await _controls(bench).groups("q", 2) == largest
         assert [each.name for each in await _controls(bench).groups("q", 10)] == ["b", "a", "c"]
+
+    @job_scenario("J-258", "the groups of a task with a rate limit take turns beside a task without one", "groups")
+    async def test_j258_limited_task(self, bench: Bench) -> None:
+        rates, limited = {"t": RateLimit(task_rate_key("t"), Rate(1, per=MINUTE))}, list[str]()
+        for name in "abcd":
+            await _add(bench, name, 4)
+        await _add(bench, "other", 50, task="u")
+        for _ in range(4):
+            for _ in range(3):
+                for each in await bench.fetch(2, tasks=("t", "u"), rates=rates):
+                    await bench.start(each.job, rate=rates.get(each.task))
+                    limited += [each.headers[GROUP_HEADER]] if each.task == "t" else []
+            await bench.forward(MINUTE)
+        assert sorted(limited) == [*"abcd"]
