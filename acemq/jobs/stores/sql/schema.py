@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Container, Generator
 from contextlib import contextmanager
 from uuid import uuid4
 
@@ -34,12 +34,10 @@ class Found(msgspec.Struct, frozen=True):
     place: str
     """Database and schema of the tables, in the server's words."""
     schema: str
-    lacking: list[Column]
-    """Columns that an upgrade would add."""
-
-    @property
-    def has_groups(self) -> bool:
-        return not self.lacking
+    parts: Container[tuple[str, str]]
+    """Its columns and indexes, each with the name of its table."""
+    has_groups: bool
+    """Whether an upgrade would add nothing."""
 
     @property
     def is_complete(self) -> bool:
@@ -67,8 +65,8 @@ def create_advice(dialect: str) -> str:
 
 def find(connection: sa.Connection, tables: JobTables) -> Found:
     """Look for the tables. Raises `SchemaMissingError` if they belong to another version of acemq."""
-    columns = _columns(connection, tables)
-    there = {table: place for (table, _), place in columns.items()}
+    parts = _parts(connection, tables)
+    there = {table: place for (table, _), place in parts.items()}
     rows = connection.execute(sa.select(tables.meta)) if tables.meta.name in there else ()
     meta: dict[str, str] = {row.name: row.value for row in rows}
     if (version := int(meta.get(_VERSION, VERSION))) > VERSION:
@@ -76,41 +74,49 @@ def find(connection: sa.Connection, tables: JobTables) -> Found:
             f"the tables of {tables.jobs.fullname!r} have version {version}, and this acemq knows {VERSION}; upgrade it"
         )
     present = (column for table in tables.all if table.name in there for column in table.c)
-    lacking = [column for column in present if (column.table.name, column.name) not in columns]
-    for column in lacking:
-        if not any(column is each for each in tables.added):
+    for column in present:
+        if (column.table.name, column.name) not in parts and not any(column is each for each in tables.added):
             raise SchemaMissingError(
                 f"the table {column.table.fullname!r} has no column {column.name!r}, so no release of acemq has made "
                 "it. Generate a migration from `store.tables()`, or create new tables under another prefix"
             )
     missing = [table for table in tables.all if table.name not in there]
     place, schema = there.get(tables.jobs.name) or next(iter(there.values()), ("", ""))
-    return Found(missing, meta.get(_INSTALLATION), place, schema, lacking)
+    has_groups = all(part in parts for part in tables.added_parts if part[0] in there)
+    return Found(missing, meta.get(_INSTALLATION), place, schema, parts, has_groups)
 
 
 def has_groups(connection: sa.Connection, tables: JobTables) -> bool:
-    columns = _columns(connection, tables)
-    return all((each.table.name, each.name) in columns for each in tables.variant(None, has_groups=True).added)
+    return _parts(connection, tables).keys() >= tables.variant(None, has_groups=True).added_parts
 
 
-def _columns(connection: sa.Connection, tables: JobTables) -> dict[tuple[str, str], tuple[str, str]]:
-    """Return the place of each table and column. SQLAlchemy's reflection would take several statements for each."""
+def _parts(connection: sa.Connection, tables: JobTables) -> dict[tuple[str, str], tuple[str, str]]:
+    """Return the place of each column and index. SQLAlchemy's reflection would take several statements for each."""
     if connection.dialect.name == "sqlite":
-        text = "SELECT t.name, c.name, '', '' FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.name IN :names"
+        texts = [
+            """SELECT tbl_name, coalesce(c.name, t.name), '', ''
+            FROM sqlite_master t LEFT JOIN pragma_table_info(t.name) c WHERE tbl_name IN :names"""
+        ]
     elif connection.dialect.name in MYSQL:
-        text = """SELECT table_name, column_name, table_schema, table_schema FROM information_schema.columns
+        text = """SELECT table_name, {}, table_schema, table_schema FROM information_schema.{}
             WHERE table_name IN :names AND table_schema = COALESCE(:schema, DATABASE())"""
+        texts = [text.format("column_name", "columns"), text.format("index_name", "statistics")]
     else:
-        text = """SELECT relname, attname, current_database() || '.' || nspname, nspname
-            FROM pg_class t JOIN pg_attribute ON attrelid = t.oid JOIN pg_namespace n ON n.oid = relnamespace
+        texts = [
+            """SELECT relname, attname, current_database() || '.' || nspname, nspname
+            FROM pg_class t JOIN pg_namespace n ON n.oid = relnamespace, LATERAL (
+              SELECT attname FROM pg_attribute WHERE attrelid = t.oid UNION ALL
+              SELECT i.relname FROM pg_index JOIN pg_class i ON i.oid = indexrelid WHERE indrelid = t.oid) part
             WHERE relname IN :names AND COALESCE(nspname = :schema, pg_table_is_visible(t.oid))"""
+        ]
     names: sa.BindParameter[list[str]] = sa.bindparam("names", [table.name for table in tables.all], expanding=True)
-    rows = connection.execute(sa.text(text).bindparams(names), {"schema": tables.meta.schema})
+    values = {"schema": tables.meta.schema}
+    rows = (row for text in texts for row in connection.execute(sa.text(text).bindparams(names), values).all())
     return {(decode_text(row[0]), decode_text(row[1])): (decode_text(row[2]), decode_text(row[3])) for row in rows}
 
 
 def upgrade(connection: sa.Connection, tables: JobTables, column: Column) -> bool:
-    """Add one of `tables.added`, and the indexes of its table. Returns whether the column was missing.
+    """Add one of `tables.added`, and the indexes of its table. Returns whether the upgrade was incomplete.
 
     On a server each needs its own transaction: one that locks two tables would deadlock with the workers.
     """
@@ -119,11 +125,11 @@ def upgrade(connection: sa.Connection, tables: JobTables, column: Column) -> boo
         if found.has_groups or column.table in found.missing:
             return False
         with _short_lock_waits(connection):
-            if is_missing := any(column is each for each in found.lacking):
+            if (column.table.name, column.name) not in found.parts:
                 table = connection.dialect.identifier_preparer.format_table(column.table)
                 connection.exec_driver_sql(f"ALTER TABLE {table} ADD {CreateColumn(column).compile(connection)}")
             _create_indexes(connection, column.table, found)
-        return is_missing
+        return True
 
 
 @contextmanager
@@ -164,18 +170,7 @@ def _create_tables(connection: sa.Connection, tables: JobTables, found: Found) -
 
 
 def _create_indexes(connection: sa.Connection, table: sa.Table, found: Found) -> None:
-    """Create those that are missing: MySQL commits each statement, and a process may have died between two.
-
-    SQLAlchemy's reflection does not work on a connection of Django.
-    """
-    text = {
-        "sqlite": "SELECT name FROM sqlite_master WHERE tbl_name = :table",
-        "postgresql": "SELECT indexname FROM pg_indexes WHERE tablename = :table AND schemaname = :schema",
-    }.get(
-        connection.dialect.name,
-        "SELECT index_name FROM information_schema.statistics WHERE table_name = :table AND table_schema = :schema",
-    )
-    there = set(map(decode_text, connection.scalars(sa.text(text), {"table": table.name, "schema": found.schema})))
+    """Create those that are missing: MySQL commits each statement, and a process may have died between two."""
     for index in table.indexes:
-        if index.name not in there:
+        if (table.name, str(index.name)) not in found.parts:
             index.create(connection)

@@ -200,6 +200,8 @@ class JobTables:
         self._add_records()
         self.added: list[Column] = []
         """The columns that version 2 lacks, in the order in which an upgrade adds them."""
+        self.added_parts: set[tuple[str, str]] = set()
+        """The names of these columns and of their indexes, each with that of its table."""
         if has_groups:
             self._add_groups()
 
@@ -248,6 +250,8 @@ class JobTables:
         c, zero = self.jobs.c, sa.literal_column("0", sa.Integer)
         subqueue = (c.queue, c.task, c.node, c.rank_key)
         indexes = {"turns": (*subqueue, c.turn, c.due_at, c.created_at, c.id), "later": (*subqueue, c.due_at)}
+        self.added_parts = {(each.table.name, each.name) for each in self.added}
+        self.added_parts |= {(self.jobs.name, f"{self.jobs.name}_{name}") for name in indexes}
         self.conditions: dict[str, tuple[sa.ColumnElement[bool], ...]]
         """Which jobs each index is read for. No planner must confuse one of them with the index `pending`."""
         if self.dialect in MYSQL:

@@ -6,7 +6,7 @@ from collections import Counter
 import pytest
 import sqlalchemy as sa
 
-from acemq.errors import WrongDatabaseError
+from acemq.errors import SchemaMissingError, WrongDatabaseError
 from acemq.jobs.stores.signals import as_entry
 from acemq.jobs.values import GROUP_HEADER, Signal, Succeed
 from acemq.testing.conformance.jobs.bench import HOUR, OPERATOR, SECOND
@@ -79,6 +79,19 @@ async def test_jobs_that_become_due_together_are_admitted_in_batches(url, opened
     await bench.store.cap_groups("q", 1, OPERATOR)
     await bench.forward(2 * HOUR)
     assert groups_of(await bench.fetch(5) + await bench.fetch(5)) == {"a": 1, "b": 1}
+
+
+async def test_tables_without_the_indexes_of_groups_run_other_jobs_until_they_are_upgraded(url, opened):
+    """As in the middle of a migration on MariaDB, which commits each statement."""
+    await (await opened(url)).store.close()
+    for name in ("turns", "later"):
+        execute(url, f"DROP INDEX acemq_jobs_{name}" + (" ON acemq_jobs" if url.startswith(("maria", "mysql")) else ""))
+    bench = await opened(url, create_schema=False)
+    assert await bench.add() == await bench.fetch_ids()
+    with pytest.raises(SchemaMissingError, match="without groups"):
+        await bench.add(**of("a"))
+    assert [await bench.store.create() for _ in range(2)] == [True, False]
+    assert await bench.add(**of("a")) == await bench.fetch_ids()
 
 
 TENANT = "SET LOCAL search_path = tenant, public"
