@@ -84,6 +84,10 @@ def _fetch(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row], t
     shared = {row["queue"] for row in heads if row.get("has_turns") or row["subqueue"].group_cap is not None}
     if shared:
         taken, started = _take_in_turns(tx, request, _list_in_turns(tx, request, heads, shared, limits, turns), limits)
+        for each in (row["subqueue"] for row in heads if len(taken) < request.most):
+            if each.group_cap is not None:  # its first job may be held, and a later one not
+                values = {**_keys([each]), "now": tx.now, "most": 1}
+                due_later += tx.connection.scalars(_select_next_due(tx.tables), values)
     else:
         taken, started = _take_oldest(tx, request, [row["subqueue"] for row in heads], limits)
     generations = {each.task: each.generation for each in subqueues}
@@ -307,6 +311,11 @@ def _select_due(tables: JobTables) -> sa.Select[Any]:
     c = tables.jobs.c
     found = sa.select(*c[_FETCHED_COLUMNS], _next_fence(tables).label("fence"))
     return found.where(c.state + 0 == PENDING, c.due_at <= sa.bindparam("now"))  # the sum leaves only the primary key
+
+
+@lru_cache(maxsize=8)
+def _select_next_due(tables: JobTables) -> sa.Executable:
+    return _select_pending(tables, 0, tables.jobs.c.due_at).where(tables.jobs.c.due_at > sa.bindparam("now"))
 
 
 @lru_cache(maxsize=8)

@@ -172,3 +172,11 @@ class GroupScenarios(JobStoreHooks):
                     limited += [each.headers[GROUP_HEADER]] if each.task == "t" else []
             await bench.forward(MINUTE)
         assert sorted(limited) == [*"abcd"]
+
+    @job_scenario("J-259", "a group at its cap does not hide when the next job is due", "groups")
+    async def test_j259_next_due(self, bench: Bench) -> None:
+        await _add(bench, "a", 3)
+        await _controls(bench).cap_groups("q", 1, OPERATOR)
+        await bench.run_one()
+        await _add(bench, "b", delay=SECOND)
+        assert (await bench.request()).next_due == START + SECOND
