@@ -138,20 +138,18 @@ ready AS MATERIALIZED (
   FROM open o, LATERAL (SELECT turn FROM {_DUE} LIMIT 1) j),
 declined AS MATERIALIZED (
   SELECT FROM ready o WHERE is_limited OR (has_turns AND has_unturned) OR {_IS_LATER_DUE} UNION ALL {_HAS_FOLLOWUPS}),
-firsts AS MATERIALIZED (
-  SELECT subqueue, queue, task, node, rank_key, cursor, j.*, count(*) OVER (PARTITION BY subqueue) AS groups
-  FROM ready o, LATERAL (
-    SELECT walk.* FROM (VALUES (cursor, {TURNS}), (-1, cursor)) AS ranges (low, high), LATERAL (
-      WITH RECURSIVE walk AS (
-        ({_FIRST_AFTER.replace("{}", "low")})
-        UNION ALL SELECT next.* FROM walk, LATERAL ({_FIRST_AFTER.replace("{}", "walk.turn")}) next)
-      SELECT * FROM walk) walk
-    LIMIT $6) j),
 listed AS (
-  SELECT subqueue, queue, rank_key, cursor, turn, due_at, created_at, id FROM firsts
-  UNION ALL
-  SELECT subqueue, queue, rank_key, cursor, j.* FROM firsts o, LATERAL (
-    SELECT turn, due_at, created_at, id FROM {_TURNS} AND turn = o.turn {_IN_TURN} OFFSET 1 LIMIT $6 - groups) j
+  SELECT subqueue, queue, rank_key, cursor, j.* FROM ready o, LATERAL (
+    WITH RECURSIVE rounds AS (
+      SELECT walk.* FROM (VALUES (cursor, {TURNS}), (-1, cursor)) AS ranges (low, high), LATERAL (
+        WITH RECURSIVE walk AS (
+          ({_FIRST_AFTER.replace("{}", "low")})
+          UNION ALL SELECT next.* FROM walk, LATERAL ({_FIRST_AFTER.replace("{}", "walk.turn")}) next)
+        SELECT * FROM walk) walk
+      UNION ALL SELECT next.* FROM rounds r, LATERAL (
+        SELECT turn, due_at, created_at, id FROM {_TURNS} AND turn = r.turn
+          AND (due_at, created_at, id) > (r.due_at, r.created_at, r.id) {_IN_TURN} LIMIT 1) next)
+    SELECT * FROM rounds LIMIT $6) j
   UNION ALL
   SELECT subqueue, queue, rank_key, cursor, j.* FROM ready o, LATERAL (
     SELECT NULL::bigint, due_at, created_at, id FROM {_DUE} LIMIT $6 * (NOT has_turns)::int) j),
@@ -172,7 +170,7 @@ chosen AS MATERIALIZED (
         SELECT ctid FROM {_DUE} LIMIT quota * (chosen.turn IS NULL)::int FOR UPDATE SKIP LOCKED) unturned) j""")
 """`FETCH` for queues with groups. `$15` has the cursors, and `$16` the cursor of all other queues and priorities.
 
-It walks from the cursor to the first job of each group, and reads further jobs only if the groups are too few.
+It walks from the cursor to the first job of each group, and goes round again until it has `$6` jobs.
 It declines if a job has to be admitted to the index `turns`."""
 
 

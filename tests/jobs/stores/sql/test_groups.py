@@ -94,6 +94,22 @@ async def test_tables_without_the_indexes_of_groups_run_other_jobs_until_they_ar
     assert await bench.add(**of("a")) == await bench.fetch_ids()
 
 
+@on_postgresql
+async def test_a_fetch_from_few_groups_reads_few_entries_for_each_job(url, opened):
+    bench, engine = await opened(url), async_engine(url)
+    await bench.store.insert([bench.job(**of(str(n % 40))) for n in range(2_000)])
+    await bench.fetch(1)
+    assert set(groups_of(await bench.fetch(80)).values()) == {2}
+    await bench.store.close()  # its connections report what they have read when they end
+    read = "SELECT idx_tup_read FROM pg_stat_user_indexes WHERE indexrelname = 'acemq_jobs_turns'"
+    entries = 0
+    while entries < 80:
+        async with engine.connect() as connection:
+            entries = await connection.scalar(sa.text(read))
+    await engine.dispose()
+    assert entries < 5 * 80
+
+
 TENANT = "SET LOCAL search_path = tenant, public"
 
 
