@@ -144,7 +144,7 @@ def _list_in_turns(
             yield from oldest_first(heads, read, limits.allow)
             return
         last = UNGROUPED if heads[0]["subqueue"].group_cap == 0 else TURNS
-        for row in in_turns(tx, heads, turns.cursor(*lanes(heads)), last, limits.allow):
+        for row in in_turns(tx, heads, turns.cursor(*lanes(heads)), last, limits.allow, limits.capped(heads[0])):
             turns.move_past(row["turn"], *lanes(heads))
             yield row
 
@@ -374,6 +374,11 @@ class _Limits:
             if running is None or (job["turn"] != UNGROUPED and running[job["turn"]] >= subqueue.group_cap):
                 return False
         return self.room_in(subqueue, 1) > 0
+
+    def capped(self, job: Row) -> list[int]:
+        """Return the turns of the groups at their cap. `allow` must have seen a job of this queue."""
+        running = self._in_groups.get(job["queue"]) or Counter[int]()
+        return sorted(turn for turn, jobs in running.items() if turn and jobs >= job["subqueue"].group_cap)
 
     def count(self, job: Row, change: int) -> Row:
         self.use(job["subqueue"], change)

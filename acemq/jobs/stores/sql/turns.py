@@ -7,6 +7,7 @@ limit has its own, which moves only while the task has room. Otherwise other tas
 from __future__ import annotations
 
 import random
+from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
@@ -20,8 +21,8 @@ import sqlalchemy as sa
 from acemq.core.clock import Clock
 from acemq.jobs.stores.sql.groups import ALL_JOBS, TURNS, UNGROUPED, admit, select_in
 from acemq.jobs.stores.sql.rows import Row, Values
-from acemq.jobs.stores.sql.tables import JobTables
-from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.stores.sql.tables import MYSQL, JobTables
+from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, JobTransaction
 
 SUBQUEUE_KEY = ("queue", "task", "node", "rank_key")
 MIN_SWEEP_PAUSE_SECONDS = 1.0
@@ -80,21 +81,28 @@ class Turns:
         return has_more
 
 
-def in_turns(tx: JobTransaction, heads: Sequence[Row], cursor: int, last: int, may_take: _Check) -> Iterator[Row]:
+def in_turns(
+    tx: JobTransaction, heads: Sequence[Row], cursor: int, last: int, may_take: _Check, capped: Sequence[int]
+) -> Iterator[Row]:
     """Yield one job of each group, and go round again. It reads jobs only when they are asked for, and locks none.
 
     `heads`: a row for each sub-queue, with its key. `last`: the highest turn that counts.
+    `capped`: the turns of the groups that are at their cap, in order.
     """
 
-    def read(head: Row, low: int, high: int, most: int) -> list[Row]:
+    def read(head: Row, low: int, high: int, most: int, skipped: Sequence[int] = ()) -> list[Row]:
         values = {**{name: head[name] for name in SUBQUEUE_KEY}, "low": low, "high": high, "most": most, "now": tx.now}
-        return [{**head, **row} for row in tx.all(_select_turns(tx.tables, low == high), values)]
+        found = tx.all(_select_turns(tx.tables, low == high, bool(skipped)), {**values, "skipped": skipped})
+        return [{**head, **row} for row in found]
 
     def firsts_in(head: Row) -> Iterator[Row]:
         for low, high in ((cursor + 1, last), (UNGROUPED, min(cursor, last))):
-            while low <= high and may_take(head) and (rows := read(head, low, high, 1)):
+            skipped: Sequence[int] = ()
+            while low <= high and may_take(head) and (rows := read(head, low, high, 1, skipped)):
                 yield rows[0]
                 low = rows[0]["turn"] + 1
+                at = bisect_left(capped, low)  # a long list takes time, so it is sent only after a capped group
+                skipped = capped[at : at + ROWS_PER_STATEMENT] if low - 1 in capped[at - 1 : at] else ()
 
     firsts = merge(*map(firsts_in, heads), key=lambda row: _distance(cursor, row["turn"]))
     return round_robin(
@@ -130,12 +138,21 @@ def _distance(cursor: int, turn: int) -> int:
     return (turn - cursor - 1) % TURNS
 
 
-@lru_cache(maxsize=8)
-def _select_turns(tables: JobTables, is_one_group: bool) -> sa.Executable:
+@lru_cache(maxsize=16)
+def _select_turns(tables: JobTables, is_one_group: bool, skips: bool) -> sa.Executable:
     """For a range of one turn, MariaDB would sort all jobs of the group."""
     c, key = tables.jobs.c, {name: sa.bindparam(name, type_=tables.jobs.c[name].type) for name in SUBQUEUE_KEY}
+    low: sa.ColumnElement[int] = sa.bindparam("low", type_=sa.BigInteger)
+    skipped = sa.bindparam("skipped", type_=sa.BigInteger, expanding=True)
     if is_one_group:
         key["turn"] = sa.bindparam("low")
     found = select_in(tables, "turns", key, *c["turn", "due_at", "created_at", "id"])
-    found = found if is_one_group else found.where(c.turn.between(sa.bindparam("low"), sa.bindparam("high")))
+    if skips and tables.dialect in MYSQL:
+        found = found.where(c.turn.not_in(skipped))
+    elif skips:  # they would read all jobs of the skipped groups, so it walks from one group to the next
+        first = select_in(tables, "turns", key, c.turn).limit(1).correlate_except(tables.jobs)
+        walk = sa.select(first.where(c.turn >= low).scalar_subquery().label("turn")).cte("walk", recursive=True)
+        step = sa.select(first.where(c.turn > walk.c.turn).scalar_subquery()).where(walk.c.turn.in_(skipped))
+        low = sa.select((walk := walk.union_all(step)).c.turn).where(walk.c.turn.not_in(skipped)).scalar_subquery()
+    found = found if is_one_group else found.where(c.turn.between(low, sa.bindparam("high")))
     return found.where(c.due_at <= sa.bindparam("now")).limit(sa.bindparam("most", type_=sa.Integer))

@@ -110,6 +110,27 @@ async def test_a_fetch_from_few_groups_reads_few_entries_for_each_job(url, opene
     assert entries < 5 * 80
 
 
+def statements_of(engine):
+    """Return a list that gets the parameters of each statement."""
+    seen = []
+    sa.event.listen(engine.sync_engine, "before_cursor_execute", lambda *details: seen.append(details[3]))
+    return seen
+
+
+async def test_groups_at_their_cap_cost_a_fetch_no_statement_each(url, opened):
+    engine = async_engine(url)
+    bench = await opened(engine)
+    await bench.store.insert([bench.job(**of(str(n % 100))) for n in range(200)])
+    await bench.store.cap_groups("q", 1, OPERATOR)
+    assert len(await bench.fetch(200)) == 100
+    await bench.insert(bench.job(**of("a")), bench.job(**of("b")), bench.job())
+    statements = statements_of(engine)
+    assert groups_of(await bench.fetch(5)) == {"a": 1, "b": 1, None: 1}
+    assert len(statements) < 40
+    await bench.store.close()
+    await engine.dispose()
+
+
 TENANT = "SET LOCAL search_path = tenant, public"
 
 
