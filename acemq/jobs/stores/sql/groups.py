@@ -25,6 +25,7 @@ UNGROUPED = 0
 TURNS = 2**62
 """Turns are below this number."""
 ALL_JOBS = 2**31 - 1
+_ADMITTED_AT_ONCE = 10_000
 
 
 @lru_cache(maxsize=4_096)
@@ -72,16 +73,16 @@ def admit(tx: JobTransaction, subqueue: Values, reach: int) -> bool:
     Only MySQL has an index of the jobs without a turn. Elsewhere it looks for them among the first `reach` due jobs.
     """
     j, values = tx.tables.jobs, {**subqueue, "now": tx.now, "reach": reach}
-    if not (ids := [row["id"] for row in tx.all(_select_outside(tx.tables, tuple(subqueue)), values)]):
-        return False
+    ids = sorted(set(tx.connection.scalars(_select_outside(tx.tables, tuple(subqueue)), values)))
     for chunk in chunks(ids):
         still = sa.select(*j.c["id", "turn", "headers"]).where(tx.by_id(j, chunk), j.c.state + 0 == PENDING)
         rows = tx.lock(tx.through_key(still.where(j.c.due_at <= tx.now)), skip=True)
-        turns = (turn_of(group_of(row)) if row["turn"] is None else row["turn"] for row in rows)
-        tx.update_each(
-            j, [{"id": row["id"], "turn": turn, "waiting": 0} for row, turn in zip(rows, turns, strict=True)]
-        )
-    return len(ids) >= ROWS_PER_STATEMENT
+        of_older_versions = (row for row in rows if row["turn"] is None and group_of(row) is not None)
+        tx.update_each(j, [{"id": row["id"], "turn": turn_of(group_of(row))} for row in of_older_versions])
+        admitted = sa.update(j).where(tx.by_id(j, (row["id"] for row in rows)))
+        if rows:
+            tx.change(admitted.values(turn=sa.func.coalesce(j.c.turn, UNGROUPED), waiting=0))
+    return len(ids) >= _ADMITTED_AT_ONCE
 
 
 @lru_cache(maxsize=8)
@@ -98,8 +99,10 @@ def _select_outside(tables: JobTables, names: tuple[str, ...]) -> sa.Executable:
     else:
         first = pending.order_by(c.due_at, c.created_at, c.id).limit(sa.bindparam("reach", type_=sa.Integer)).subquery()
         unturned = sa.select(first.c.id).where(first.c.turn.is_(None))
-    parts = (select_in(tables, "later", key, c.id).where(is_due), unturned)
-    return sa.union_all(*(sa.select(part.limit(ROWS_PER_STATEMENT).subquery()) for part in parts))
+    later = select_in(tables, "later", key, c.id).where(is_due)
+    newest = later.order_by(None).order_by(c.due_at.desc()).limit(ROWS_PER_STATEMENT)  # they may be behind a flood
+    parts = (later.limit(_ADMITTED_AT_ONCE), newest, unturned.limit(_ADMITTED_AT_ONCE))
+    return sa.union_all(*(sa.select(part.subquery()) for part in parts))
 
 
 def largest(tx: JobTransaction, queue: str, most: int) -> list[GroupView]:

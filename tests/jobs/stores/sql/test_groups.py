@@ -72,13 +72,26 @@ async def test_jobs_that_were_stored_without_a_turn_get_it_from_their_header(url
     assert groups_of(await bench.fetch(10)) == {"b": 1, None: 2}
 
 
-async def test_jobs_that_become_due_together_are_admitted_in_batches(url, opened):
+@pytest.mark.slow
+async def test_a_flood_of_jobs_that_become_due_hides_none_that_is_due_after_it(url, opened):
     bench = await opened(url)
-    await bench.store.insert([bench.job(delay=HOUR, **of("a")) for _ in range(1_100)])
+    for _ in range(12):
+        await bench.store.insert([bench.job(delay=HOUR, **of("a")) for _ in range(1_000)])
     await bench.add(delay=HOUR + SECOND, **of("b"))
-    await bench.store.cap_groups("q", 1, OPERATOR)
     await bench.forward(2 * HOUR)
-    assert groups_of(await bench.fetch(5) + await bench.fetch(5)) == {"a": 1, "b": 1}
+    assert groups_of(await bench.fetch(2)) == {"a": 1, "b": 1}
+    await bench.fetch(1)
+    with sync_engine(url, poolclass=sa.NullPool).begin() as connection:
+        assert connection.scalar(sa.text("SELECT max(waiting) FROM acemq_jobs")) == 0
+
+
+async def test_one_fetch_gives_turns_to_thousands_of_jobs_without_a_group(url, opened):
+    bench = await opened(url)
+    await bench.store.insert([bench.job() for _ in range(2_500)])
+    await bench.add(**of("a"))
+    assert groups_of(await bench.fetch(2)) == {"a": 1, None: 1}
+    with sync_engine(url, poolclass=sa.NullPool).begin() as connection:
+        assert connection.scalar(sa.text("SELECT count(turn) FROM acemq_jobs")) == 2_501
 
 
 async def test_tables_without_the_indexes_of_groups_run_other_jobs_until_they_are_upgraded(url, opened):
