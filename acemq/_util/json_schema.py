@@ -27,7 +27,12 @@ _FORMATS: dict[object, Callable[[str], object]] = {
     "date": datetime.fromisoformat,
     "date-time": datetime.fromisoformat,
 }
-_BOUNDS = {"minimum": ge, "maximum": le, "exclusiveMinimum": gt, "exclusiveMaximum": lt}
+_BOUNDS: dict[str, Callable[[Any, Any], object]] = {
+    "minimum": ge,
+    "maximum": le,
+    "exclusiveMinimum": gt,
+    "exclusiveMaximum": lt,
+}
 
 
 def find_misfit(value: Any, schema: Mapping[str, Any]) -> str | None:
