@@ -130,6 +130,7 @@ def statements_of(engine):
     return seen
 
 
+@pytest.mark.parametrize("url", ["postgresql", "mariadb"], indirect=True)
 async def test_groups_at_their_cap_cost_a_fetch_no_statement_each(url, opened):
     engine = async_engine(url)
     bench = await opened(engine)
@@ -139,7 +140,7 @@ async def test_groups_at_their_cap_cost_a_fetch_no_statement_each(url, opened):
     await bench.insert(bench.job(**of("a")), bench.job(**of("b")), bench.job())
     statements = statements_of(engine)
     assert groups_of(await bench.fetch(5)) == {"a": 1, "b": 1, None: 1}
-    assert len(statements) < 40
+    assert 0 < len(statements) < 40
     await bench.store.close()
     await engine.dispose()
 
