@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextvars import Context
 from datetime import datetime, timedelta
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Self, TypedDict, TypeVar, Unpack, cast, overload
+from typing import TYPE_CHECKING, Any, Self, TypedDict, TypeVar, Unpack, cast
 
 from msgspec import UNSET, UnsetType
 
@@ -81,7 +81,7 @@ from acemq.jobs.worker.options import WorkerOptions, WorkerSettings
 from acemq.jobs.worker.program_end import drain_at_program_end
 from acemq.jobs.worker.until_signal import check_kill_after, run_until_signal
 from acemq.jobs.worker.worker import Worker, WorkerDrainResult
-from acemq.patterns.saga import Saga, SagaStep
+from acemq.patterns.saga import Saga
 
 if TYPE_CHECKING:
     from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
@@ -89,7 +89,6 @@ if TYPE_CHECKING:
 log = logging.getLogger("acemq")
 
 S = TypeVar("S")
-R = TypeVar("R")
 
 _CLOSED_WHILE_OPENING = "these jobs were closed while the worker opened; open it again"
 
@@ -277,10 +276,6 @@ class Jobs:
 
         return cast("Register", register)
 
-    @overload
-    def saga(self, saga: SagaStep[S, R], **options: Unpack[SagaOptions]) -> Task[[S], Awaitable[R]]: ...
-    @overload
-    def saga(self, saga: Saga[S], **options: Unpack[SagaOptions]) -> Task[[S], Awaitable[Any]]: ...
     def saga(self, saga: Saga[S], **options: Unpack[SagaOptions]) -> Task[[S], Awaitable[Any]]:
         """Make a task `saga.{name}` that runs a saga for one subject, and continues it after a crash.
 

@@ -1,7 +1,7 @@
 """How type checkers see tasks: the parameters of `enqueue` are those of the function, without the context."""
 
 from datetime import timedelta
-from typing import assert_type
+from typing import Any, assert_type
 
 from acemq import Saga
 from acemq.jobs import (
@@ -59,10 +59,18 @@ async def check(store: JobStore) -> None:
 async def sagas(jobs: Jobs) -> None:
     place = Saga("place", Order).step("charge", charge)
     placing = jobs.saga(place.undo(refund), queue="orders", timeout=timedelta(hours=1))
-    assert_type(await placing.enqueue(Order("o")), JobHandle[None])
-    assert_type(await jobs.saga(place).options(lock="o").enqueue(Order("o")), JobHandle[None])
+    assert_type(await placing.enqueue(Order("o")), JobHandle[Any])
+    assert_type(await jobs.saga(place).options(lock="o").enqueue(Order("o")), JobHandle[Any])
     assert_type(await jobs.read.saga("id"), SagaProgress | None)
 
     await placing.enqueue("o")  # type: ignore[call-overload]  # pyright: ignore[reportCallIssue, reportArgumentType]
     jobs.saga(place, timeout="5")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
     jobs.saga(place, process=True)  # type: ignore[call-arg]  # pyright: ignore[reportCallIssue]
+
+
+async def waits(job: JobContext) -> None:
+    assert_type(await job.wait_for("order", Order, timeout=60), Order)
+    assert_type(job.wait_for_sync("order", Order), Order)
+    await job.wait_for("ping", None)
+
+    await job.sleep("nap", "1")  # type: ignore[arg-type]  # pyright: ignore[reportArgumentType]
