@@ -29,7 +29,7 @@ async def ids(operator):
     """One saga for each reason. The cancel is the store's alone, as after a crash within `jobs.cancel`."""
     shop, handles = Shop(), {}
     async with Jobs(operator.store) as jobs:
-        placing = jobs.saga(shop.saga("abc"), retry=IN_AN_HOUR)
+        placing = jobs.saga(shop.saga("abc", attempts=1), retry=IN_AN_HOUR)
         shop.troubles = {"c": [FatalError("no courier"), FatalError("no courier"), AWAY], "-b": [AWAY]}
         async with jobs.work("default", **times()):
             for reason in ("unresolved", "compensated"):

@@ -12,7 +12,7 @@ async def test_the_overview_leads_to_the_steps_of_an_unresolved_saga():
     shop = Shop()
     shop.troubles = {"c": [FatalError("no courier")], "-b": [ConnectionError("away")]}
     async with Jobs(MemoryJobStore()) as jobs:
-        handle = await jobs.saga(shop.saga()).enqueue(Order("o-1"))
+        handle = await jobs.saga(shop.saga(attempts=1)).enqueue(Order("o-1"))
         async with jobs.work("default"):
             await handle.wait(timedelta(minutes=1))
         amy = Visitor(Deck(jobs=jobs, authorize=by_header))

@@ -20,7 +20,7 @@ from acemq.errors import ConfigurationError, SchemaMissingError
 from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.sql import followups, inserting, reading, schema, settling, signals
 from acemq.jobs.stores.sql.errors import kind_of
-from acemq.jobs.stores.sql.layout import Layout
+from acemq.jobs.stores.sql.layout import TableLayout
 from acemq.jobs.stores.sql.notifications import channel_of
 from acemq.jobs.stores.sql.results import read_results
 from acemq.jobs.stores.sql.rows import PENDING, to_microseconds, to_time
@@ -51,7 +51,7 @@ class DjangoJobDatabase:
         """Replaces the clock of the database, in a test."""
         self._tables = shared_tables(self.vendor, prefix, schema)
         self._channel = channel_of(self._tables) if listen and self.vendor == "postgresql" else None
-        self._layout = Layout(self._tables)
+        self._layout = TableLayout(self._tables)
         self._single = cache(partial(SingleInsert, channel=self._channel))
 
     def insert(self, jobs: Sequence[NewJob], max_payload: int) -> list[Inserted]:
@@ -99,7 +99,7 @@ class DjangoJobDatabase:
         for step in [*upgrades, partial(schema.create)]:
             with transaction.atomic(self.alias), self._connection() as connection:
                 changes.append(step(connection, self._tables))
-        self._layout = Layout(self._tables)
+        self._layout = TableLayout(self._tables)
         return any(changes)
 
     def empty_tables(self) -> None:

@@ -19,7 +19,7 @@ FROM pg_class t JOIN pg_namespace n ON n.oid = relnamespace WHERE relname = :nam
 """Each schema with such a table, and whether a new connection would use that one."""
 
 
-class Layout:
+class TableLayout:
     def __init__(self, latest: JobTables, database: str | None = None) -> None:
         """`database`: the one in the store's URL."""
         self.latest, self.has_groups = latest, False

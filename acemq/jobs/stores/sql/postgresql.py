@@ -23,7 +23,7 @@ from acemq.jobs.stores.sql.ending import STRIPES
 from acemq.jobs.stores.sql.fetching import in_order, rotated
 from acemq.jobs.stores.sql.groups import turn_of
 from acemq.jobs.stores.sql.kept_connection import KeptConnection
-from acemq.jobs.stores.sql.layout import Layout
+from acemq.jobs.stores.sql.layout import TableLayout
 from acemq.jobs.stores.sql.postgresql_statements import (
     FETCH,
     FETCH_IN_TURNS,
@@ -76,7 +76,7 @@ class FastSteps:
     """The frequent steps. Each returns `None` if its case is not the frequent one."""
 
     def __init__(
-        self, database: JobDatabase, layout: Layout, turns: Turns, *, is_own: bool, channel: str | None
+        self, database: JobDatabase, layout: TableLayout, turns: Turns, *, is_own: bool, channel: str | None
     ) -> None:
         quote, tables = database.sync_engine.dialect.identifier_preparer.format_table, layout.latest
         names = {

@@ -28,7 +28,7 @@ from acemq.jobs.stores.sql import schema as versions
 from acemq.jobs.stores.sql.connecting import check_server
 from acemq.jobs.stores.sql.database import JobDatabase
 from acemq.jobs.stores.sql.errors import kind_of, passing_driver_errors, translate
-from acemq.jobs.stores.sql.layout import Layout
+from acemq.jobs.stores.sql.layout import TableLayout
 from acemq.jobs.stores.sql.notifications import Notifications
 from acemq.jobs.stores.sql.postgresql import FastSteps, can_use
 from acemq.jobs.stores.sql.rows import to_microseconds
@@ -60,7 +60,7 @@ class Runner:
         self.database = JobDatabase(engine, durability, is_own=is_own)
         self.dialect = self.database.dialect
         self.tables = shared_tables(self.dialect, prefix, schema)
-        self._layout = Layout(self.tables, engine.url.database)
+        self._layout = TableLayout(self.tables, engine.url.database)
         self.notifications = Notifications(self.database, self.tables, clock, listen=listen)
         self.turns = Turns(clock or SYSTEM)
         self.fast: FastSteps | None = None
@@ -253,7 +253,7 @@ class Runner:
 class CallerCheck:
     """Uses the caller's connection alone: a second one could wait for the caller's locks, or for room in the pool."""
 
-    def __init__(self, engine: sa.Engine, layout: Layout, *, creates: bool) -> None:
+    def __init__(self, engine: sa.Engine, layout: TableLayout, *, creates: bool) -> None:
         self._engine, self._layout, self._tables, self._creates = engine, layout, layout.latest, creates
         self._checked: WeakSet[sa.Pool] = WeakSet()
         """Pools that lead to the store's database."""
