@@ -11,7 +11,7 @@ from importlib import import_module
 from statistics import quantiles
 from typing import Any
 
-from acemq import DbJobStore, Saga
+from acemq import DbJobStore, RedisJobStore, Saga
 from acemq.jobs import JobContext, Jobs
 from acemq.jobs.values import JobFetchRequest, Start, Succeed
 from benches.order import Order, new_order, now
@@ -24,7 +24,9 @@ _BATCH = 1_000
 
 
 def _jobs(task: Task) -> Jobs:
-    return Jobs(task.url if task.url.startswith("redis") else DbJobStore(task.url, create_schema=True))
+    if task.url.startswith("redis"):
+        return Jobs(RedisJobStore(task.url, max_active=10_000_000))
+    return Jobs(DbJobStore(task.url, create_schema=True))
 
 
 def _define(jobs: Jobs, task: Task, hit: Callable[[int], None] = lambda _: None, name: str = "job") -> Any:
