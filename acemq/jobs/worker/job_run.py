@@ -202,7 +202,7 @@ class JobRun:
         """Wait for the work that outlasts the handler. Return its result, or the outcome of its waits."""
         if (steps := self._steps) is not None:
             await steps.close()
-        if self.cancelled is not None:
+        if self.cancelled not in (None, CancelReason.SHUTDOWN):  # after a stop, the end of the process ends them
             await self.wait_for_threads()
         if steps is None:
             return result
