@@ -103,6 +103,7 @@ class JobsOptions(TypedDict, total=False):
     limits: JobLimits
     retention: Retention
     context: HeaderSource | None
+    on_child_start: Callable[[], object] | None
 
 
 class Jobs:
@@ -119,6 +120,7 @@ class Jobs:
         limits: JobLimits = JobLimits(),  # noqa: B008 - frozen
         retention: Retention = Retention(),  # noqa: B008 - frozen
         context: HeaderSource | None = None,
+        on_child_start: Callable[[], object] | None = None,
         on_diagnostic: Callable[[Diagnostic], None] | None = None,
         clock: Clock = SYSTEM,
     ) -> None:
@@ -129,6 +131,8 @@ class Jobs:
         `node` is the stable name of this machine, for schedules that run on each. Default: the variable `ACEMQ_NODE`.
 
         `context` is called at each enqueue. It returns headers for the jobs, such as the tenant and the request id.
+
+        `on_child_start` is called in each child process of a worker, before its first job with `process=True`.
         """
         store = job_store_at(store) if isinstance(store, str) else store
         if not hasattr(store, "capabilities"):  # not shown: it may be a URL with a password
@@ -141,12 +145,16 @@ class Jobs:
         if context is not None:
             check_plain_function("context", context, "returns headers, such as lambda: {'tenant': tenant.get()}")
             check_function("context", context)
+        if on_child_start is not None:
+            check_plain_function("on_child_start", on_child_start, "takes no arguments")
+            check_function("on_child_start", on_child_start)
         given = read_variable("ACEMQ_NODE") if node is None else node
         self._node = check_job_name("node", given, NODE_LIMIT) if given else ""
         self._retry, self._timeout = _check_policy(retry), check_span("timeout", timeout)
         self.retention = retention
         codecs = Codecs.default() if codec is None else Codecs.of(codec)
         self._runtime = JobRuntime(store, codecs, limits, clock, Reporter(on_diagnostic))
+        self._runtime.on_child_start = on_child_start
         self._enqueuer = Enqueuer(self._runtime, context)
         self.dead: DeadJobs = DeadJobs(self._runtime)
         self.queues: Queues = Queues(self._runtime)
@@ -204,6 +212,7 @@ class Jobs:
         aliases: Sequence[str] = (),
         redact: Sequence[str] = (),
         process: bool = False,
+        soft_timeout: Duration | None = None,
     ) -> Register:
         """Decorate a function that jobs call by `name`. Stored jobs have this name, so keep it when you rename the
         function.
@@ -214,6 +223,7 @@ class Jobs:
 
         `rate` limits the starts of all workers together. `keep_result` keeps the return value for `JobHandle.result`.
         `process=True` runs a plain function in a child process, which a time limit, a cancel or a drain kills.
+        After `soft_timeout`, an exception in that function lets it clean up first.
         """
         if callable(name):
             raise TaskDefinitionError(f"a task needs a name: write @jobs.task({callable_name(name)!r})")
@@ -226,6 +236,7 @@ class Jobs:
             lambda: check_keep_result(keep_result, self.retention),
             lambda: max_age is None or max_age is UNSET or check_span("max_age", max_age),
             lambda: optional_span("timeout", timeout),
+            lambda: optional_span("soft_timeout", soft_timeout),
             lambda: check_kind("retry_after_crash", retry_after_crash, bool),
             lambda: check_kind("process", process, bool),
             lambda: None if breaker is None else check_breaker(breaker),
@@ -258,6 +269,7 @@ class Jobs:
             aliases=names[1:],
             redact=check_list("redact", redact),
             process=process,
+            soft_timeout=optional_span("soft_timeout", soft_timeout),
         )
 
         def register(function: Callable[..., Any]) -> Task[..., Any]:

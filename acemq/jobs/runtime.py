@@ -71,6 +71,7 @@ class JobRuntime:
         self.deaths = DeathReports(self.tasks, report, self.telemetry)
         self.rates: dict[str, RateLimit] = {}
         """Rate limits of tasks, by the same names."""
+        self.on_child_start: Callable[[], object] | None = None
         self.on_open: Callable[[], None] = lambda: None
         self.worker_contexts: WeakSet[Any] = WeakSet()
         """The contexts of its workers, also of ended ones."""

@@ -87,6 +87,8 @@ class TaskOptions(msgspec.Struct, frozen=True, kw_only=True):
     rate: RateLimit | None = None
     keep_result: timedelta | None = None
     process: bool = False
+    soft_timeout: timedelta | None = None
+    on_death: Task[..., Any] | None = None
     is_saga: bool = False
     """The handler itself acts on a cancel, on the expiry and on the time limit of a call."""
     longest_retry_after: timedelta = LONGEST_DELAY

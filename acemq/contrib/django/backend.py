@@ -44,6 +44,8 @@ class TaskBackend(BaseTaskBackend):
         result = new_result(self.alias, task, job.id, *arguments, enqueued_at=timezone.now())
         if job.was_new:
             task_enqueued.send(type(self), task_result=result)
+        if self._project.is_eager:
+            result.refresh()
         return result
 
     def get_result(self, result_id: str) -> TaskResult:

@@ -37,6 +37,7 @@ class DjangoTaskOptions(TypedDict, total=False):
     rate: Rate
     keep_result: Duration
     process: bool
+    soft_timeout: Duration
     atomic: bool
     """Run the function in `transaction.atomic()`, and commit the end of its job with its work. Default: `False`."""
     redact: Sequence[str]

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Awaitable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, cast, overload
 
@@ -32,8 +33,8 @@ _OF_TABLES = ("prefix", "schema", "listen")
 _OF_JOBS = (*(name for name in JobsOptions.__annotations__ if name != "codec"), "on_diagnostic")
 _OF_TASKS = ("retry", "retry_after_crash", "process")
 """Defaults for the tasks of `django.tasks`."""
-_OPTIONS = frozenset(("database", "url", "store", "imports", *_OF_TABLES, *_OF_JOBS, *_OF_TASKS))
-_FUNCTIONS = ("context", "on_diagnostic")
+_OPTIONS = frozenset(("database", "url", "store", "imports", "eager", *_OF_TABLES, *_OF_JOBS, *_OF_TASKS))
+_FUNCTIONS = ("context", "on_child_start", "on_diagnostic")
 """Options that a dotted path may name, as the settings cannot import the project."""
 
 
@@ -47,11 +48,15 @@ class Project:
         if "store" in options and "url" in options:
             raise ConfigurationError(f"TASKS[{alias!r}] has both 'store' and 'url' in its OPTIONS; leave one out")
         self.alias, self.options = alias, options
+        self.is_eager = options.get("eager", False)
+        check_kind("eager", self.is_eager, bool)
         self._imports = check_list("imports", options.get("imports", ()))
         database = options.get("database", DEFAULT_DB_ALIAS)
         self.store = DjangoJobStore(database, options.get("url"), options.get("store"), self._given(_OF_TABLES))
         of_jobs = self._given(_OF_JOBS)
-        of_jobs |= {name: _imported_later(path) for name in _FUNCTIONS if isinstance(path := of_jobs.get(name), str)}
+        of_jobs |= {
+            name: partial(_call_by_path, path) for name in _FUNCTIONS if isinstance(path := of_jobs.get(name), str)
+        }
         self.jobs = Jobs(cast("JobStore", self.store), **of_jobs)
         self._declared: DeclaredTasks | None = None
         self._blocking = BlockingJobs(self.jobs)
@@ -95,13 +100,30 @@ class Project:
 
     def enqueue(self, task: ConfiguredTask[..., Any], /, *args: object, **kwargs: object) -> JobHandle:
         if self._uses_django:
-            return task.enqueue_in_sync(cast("Any", self.store.database), *args, **kwargs)
-        return self._blocking.enqueue(task, *args, **kwargs)
+            job = task.enqueue_in_sync(cast("Any", self.store.database), *args, **kwargs)
+        else:
+            job = self._blocking.enqueue(task, *args, **kwargs)
+        self.wrote()
+        return job
 
     def signal(self, job_id: str, name: str, value: object) -> bool:
         if self._uses_django:
-            return self.jobs.signal_in_sync(cast("Any", self.store.database), job_id, name, value)
-        return self._blocking.signal(job_id, name, value)
+            is_first = self.jobs.signal_in_sync(cast("Any", self.store.database), job_id, name, value)
+        else:
+            is_first = self._blocking.signal(job_id, name, value)
+        self.wrote()
+        return is_first
+
+    def run(self, work: Callable[[Jobs], Awaitable[T]]) -> T:
+        """Make any calls of `Jobs` from a plain view. `work` must use the `Jobs` that it is given."""
+        return self._blocking.run(work)
+
+    def wrote(self) -> None:
+        """Note a change after which a job may be due."""
+        if self.is_eager:
+            from acemq.contrib.django.eager import run_at_commit  # which imports this module
+
+            run_at_commit(self)
 
     def history(self, job_id: str) -> History | None:
         if self._uses_django:
@@ -157,11 +179,8 @@ def _entries() -> Mapping[str, Mapping[str, Any]]:
     return getattr(settings, "TASKS", {})
 
 
-def _imported_later(path: str) -> Any:
-    def call(*args: object) -> object:
-        return import_string(path)(*args)
-
-    return call
+def _call_by_path(path: str, *args: object) -> object:
+    return import_string(path)(*args)
 
 
 def get_jobs(backend: str = DEFAULT_BACKEND) -> Jobs:
