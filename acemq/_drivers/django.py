@@ -10,7 +10,7 @@ import logging
 import os
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, TypeVar
 
@@ -76,13 +76,51 @@ def close_old_connections(*, only_broken: bool = False) -> list[Any]:
         if database.in_atomic_block:
             continue
         database.health_check_done = False  # with CONN_HEALTH_CHECKS, the next query finds out if it is broken
-        if database.errors_occurred or not only_broken:
-            database.queries_log.clear()
-            try:
+        try:
+            if only_broken and database.errors_occurred and database.connection is not None:
+                database.errors_occurred = not database.is_usable()  # Django would also close it for its age
+            if database.errors_occurred or not only_broken:
+                database.queries_log.clear()
                 database.close_if_unusable_or_obsolete()
-            except Exception as error:  # which is no failure of the run
-                log.warning("Django could not close its connection to database %r: %s", database.alias, error)
+        except Exception as error:  # which is no failure of the run
+            log.warning("Django could not close its connection to database %r: %s", database.alias, error)
     return databases
+
+
+def widen_pools() -> None:
+    """Let each of Django's pools that has no `max_size` grow with the threads of a worker. It would stay at 4."""
+    for alias, options in _pool_options().items():
+        if options.get("max_size") is None:
+            # The first query reports a pool that cannot be made.
+            with suppress(sys.modules["django.core.exceptions"].ImproperlyConfigured):
+                if (pool := getattr(sys.modules["django.db"].connections[alias], "pool", None)) is not None:
+                    pool.resize(pool.min_size, sys.maxsize)
+
+
+def check_pools(concurrency: int, *, has_async_tasks: bool) -> None:
+    """Refuse a pool that is too small for a worker: each run keeps its connection until it ends."""
+    needed = concurrency + has_async_tasks
+    for alias, options in _pool_options().items():
+        if isinstance(size := options.get("max_size"), int) and size < needed:
+            more = ", and one more for the async tasks" if has_async_tasks else ""
+            lower = f", or give --concurrency {size - has_async_tasks}" if size > has_async_tasks else ""
+            raise ConfigurationError(
+                f"the pool of database {alias!r} has max_size={size}, but a concurrency of {concurrency} needs as many "
+                f"connections{more}. Jobs would fail while they wait for one. Set max_size to {needed} in "
+                f"DATABASES[{alias!r}]['OPTIONS']['pool']{lower}"
+            )
+
+
+def _pool_options() -> dict[str, Mapping[str, object]]:
+    """Return the options of the pools of PostgreSQL, by the alias of their database."""
+    if not _is_set_up():
+        return {}
+    connections = sys.modules["django.db"].connections
+    return {
+        alias: {} if pool is True else pool
+        for alias, settings in connections.settings.items()
+        if (pool := settings["OPTIONS"].get("pool")) and connections[alias].vendor == "postgresql"
+    }
 
 
 def _is_set_up() -> bool:
@@ -130,12 +168,20 @@ class _AsyncRuns:
         if "django.db" in sys.modules:
             self._queue_check(most_runs=0)
 
+    def check_beside_others(self, *, is_async: bool) -> None:
+        """Close old connections of this thread for one call, and only broken ones if other runs may be using them."""
+        if is_async:  # the call counts as a run
+            is_shared = len(self._running) > 1
+        else:
+            is_shared = bool(self._running) and threading.current_thread() in getattr(_executor(), "_threads", ())
+        close_old_connections(only_broken=is_shared)
+
     def _queue_check(self, most_runs: int) -> None:
         # Closing a connection that works would end the cursors of other runs.
         only_broken = len(self._running) > most_runs
         if (only_broken and self._is_check_queued) or not _is_set_up():
             return
-        executor = sys.modules["asgiref.sync"].SyncToAsync.single_thread_executor
+        executor = _executor()
         if getattr(executor, "_threads", True):  # without its thread, no async function has made a query yet
             self._is_check_queued = True
             with suppress(RuntimeError):  # the program ends
@@ -146,6 +192,13 @@ class _AsyncRuns:
         close_old_connections(only_broken=only_broken)
 
 
+def _executor() -> Any:
+    return sys.modules["asgiref.sync"].SyncToAsync.single_thread_executor
+
+
+async_runs = _AsyncRuns()
+
+
 def install() -> None:
     """Apply these rules to all runs of this process."""
-    run_scope.in_thread, run_scope.on_loop = _call_as_request, _AsyncRuns()
+    run_scope.in_thread, run_scope.on_loop = _call_as_request, async_runs

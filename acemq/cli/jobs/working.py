@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from acemq._drivers import django
 from acemq.app import App, Run, program_of
 from acemq.app.no_broker import NO_BROKER_URL
 from acemq.cli.run import arguments
@@ -50,6 +51,8 @@ def work(
                 f"the job store {jobs.store.name} loses its jobs when this process ends, and no other process can "
                 "enqueue into it. Use a DbJobStore, or give --volatile"
             )
+        tasks = jobs._runtime.tasks.values()  # pyright: ignore[reportPrivateUsage]
+        django.check_pools(concurrency, has_async_tasks=any(task.is_async for task in tasks))
         limit = drain or WorkerSettings().drain
         grace = min(WorkerSettings().stop_grace, limit / 4)
         app = App(NO_BROKER_URL, close_timeout=limit)

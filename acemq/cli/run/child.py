@@ -13,7 +13,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import ClassVar
 
-from acemq.cli.run.parent import DUE, HEALTH, LEAVE, NOT_READY, READY, STOP, STOPPING, TURNED
+from acemq.cli.run.parent import DUE, HEALTH, LEAVE, MAKES_ROOM, NOT_READY, READY, STOP, STOPPING, TURNED
 from acemq.cli.run.probes import ANSWER_LIMIT, TURN_SECONDS, Answer, answer
 
 MAX_LINE_BYTES = 2**20
@@ -44,6 +44,8 @@ class Child:
         self.why_due = ""
         """The limit that it has reached."""
         self.leaves_since: float | None = None
+        self.made_room: asyncio.Future[int] = asyncio.get_running_loop().create_future()
+        """Gets its concurrency when its successor may start."""
         self._can_work = False
         self._process, self._writer = process, writer
         self._own.add(self.pid)
@@ -134,6 +136,8 @@ class Child:
                     self._can_work = text != NOT_READY
                 elif what == DUE:
                     self.why_due = text
+                elif what == MAKES_ROOM:
+                    self.made_room.set_result(int(text))
                 elif what == HEALTH:
                     is_well, facts = json.loads(text)
                     for answered in self._answers:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NoReturn, TypeVar
 import msgspec
 import typer
 
+from acemq._drivers import django
 from acemq.app import App, Run
 from acemq.cli.exit_codes import ExitCode, StandardError, exit_on_error
 from acemq.cli.logs import LogFormat, set_up_logging
@@ -58,6 +59,7 @@ class Launcher(msgspec.Struct, frozen=True):
                 if self.parent is None or self.reload:
                     self._serve_health(lifetime.probes)
                 start = prepare(self._load(program, kind))
+                django.widen_pools()
                 if is_for_jobs:  # modules with tasks may install handlers for other programs that import them
                     lifetime.signals.begin()
                 if self.metrics_port is not None:
@@ -65,7 +67,7 @@ class Launcher(msgspec.Struct, frozen=True):
 
                     port = self.metrics_port + (self.number if self.processes > 1 else 0)
                     with _using_port("--metrics-port", port):
-                        serve_metrics(port)
+                        lifetime.free_port = serve_metrics(port)
                 raise typer.Exit(asyncio.run(lifetime.run(start, self._watch_limits if self._has_limits else None)))
             except KeyboardInterrupt:  # by a signal before anything has started
                 if is_for_jobs:

@@ -17,7 +17,7 @@ from acemq._util.aio.signals import HURRIED_LIMIT, StopSignals
 from acemq.app import Run
 from acemq.cli.exit_codes import ExitCode, exit_code_of
 from acemq.cli.run.forced_end import ForcedEnd
-from acemq.cli.run.parent import FINISHED, NOT_READY, READY, STOPPING, TURNED, Parent
+from acemq.cli.run.parent import FINISHED, MAKES_ROOM, NOT_READY, READY, STOPPING, TURNED, Parent
 from acemq.cli.run.probes import RunProbes
 from acemq.core.message import CURRENT
 from acemq.errors import AcemqError, ConnectionFailedError, StoreUnavailableError
@@ -41,6 +41,8 @@ class Lifetime:
         self.signals.begin()
         atexit.register(self._ignore_repeated_signal)  # before the program's own, so it runs after them
         self.probes = RunProbes(self.signals, on_turn=self._turned)
+        self.free_port: Callable[[], None] = lambda: None
+        """Frees the metrics port for the successor."""
         self._leaving: asyncio.Task[None] | None = None
         self._parent = None if socket_of_parent is None else Parent(socket_of_parent, self.signals, self.probes)
 
@@ -81,8 +83,13 @@ class Lifetime:
 
     async def _leave(self, limits: LimitWatch, parent: Parent) -> None:
         """Stop as on a signal, once the process has reached a limit, has its turn, and has finished its work."""
+
+        def make_room(concurrency: int) -> None:
+            self.free_port()
+            parent.tell(MAKES_ROOM, str(concurrency))
+
         await parent.wait_for_turn(await limits.reached())
-        await limits.finish_work()
+        await limits.finish_work(make_room)
         if not self.signals.count:
             self.signals.pass_on(1)
 

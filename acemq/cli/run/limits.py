@@ -6,12 +6,16 @@ import asyncio
 import logging
 import time
 from collections.abc import Callable
+from datetime import timedelta
 
+from acemq._util.aio import TaskSet
 from acemq._util.aio.memory import resident_bytes, size_text
 from acemq.app import Run
 from acemq.core.consuming.consumer import Consumer
 from acemq.core.consuming.shutdown import Stage
+from acemq.core.consuming.subscriber import ConsumerState
 from acemq.jobs import Worker
+from acemq.patterns.streams.reader import StreamConsumer
 
 log = logging.getLogger("acemq")
 
@@ -31,6 +35,7 @@ class LimitWatch:
         self._runtime = run._runtime  # pyright: ignore[reportPrivateUsage]
         self._run, self._started_at = run, time.monotonic()
         self._max_jobs, self._max_memory = max_jobs, max_memory
+        self._drains = TaskSet()
         if max_memory is not None and max_memory < (least := int(resident_bytes() * LEAST_GROWTH)):
             text = "--max-memory is too low, as a new process has %s; it is replaced at %s instead"
             log.warning(text, size_text(resident_bytes()), size_text(least))
@@ -58,19 +63,28 @@ class LimitWatch:
                 return f"has reached --max-memory with {size_text(memory)}"
             await asyncio.sleep(CHECK_SECONDS)
 
-    async def finish_work(self) -> None:
-        """Take no more work, and wait for the running. The time limit of a stop would cut off each long job."""
+    async def finish_work(self, make_room: Callable[[int], None]) -> None:
+        """Take no more work, and wait for the running. The time limit of a stop would cut off each long job.
+
+        `make_room` gets the concurrency, as soon as the running work leaves some of it unused.
+        """
         workers = self._workers
         consumers = [each for each in self._consumers if each.stage is Stage.CONSUMERS]  # these may need responders
         for worker in workers:
             worker.limit(jobs=0)
+        for ordered in self._runtime.consumers.ordered_queues.values():
+            ordered.pause()  # with `sharing`, it would take further partitions
         for consumer in consumers:
             consumer.pause()
-        end = time.monotonic() + HANDLER_SECONDS
-        await _until(lambda: not any(each.in_flight for each in workers))
-        await _until(lambda: not any(each.in_flight for each in consumers) or time.monotonic() > end)
-
-
-async def _until(is_met: Callable[[], bool]) -> None:
-    while not is_met():
-        await asyncio.sleep(CHECK_SECONDS)
+            # A pause alone would withhold prefetched messages and exclusive queues from the successor.
+            self._drains.start(consumer.drain(timedelta.max), f"{consumer.name} leaves")
+        parts, end = (*workers, *consumers), time.monotonic() + HANDLER_SECONDS
+        # A reader may have no lock. Its successor would then begin before the offset is saved.
+        readers = [each for each in consumers if isinstance(each, StreamConsumer)]
+        has_made_room = False
+        while any(each.in_flight for each in (parts if time.monotonic() < end else workers)):
+            has_room = any(each.in_flight < each.concurrency for each in parts)
+            if has_room and not has_made_room and all(each.state is ConsumerState.CLOSED for each in readers):
+                make_room(sum(each.concurrency for each in parts))
+                has_made_room = True
+            await asyncio.sleep(CHECK_SECONDS)

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import logging
+import socket
+from collections.abc import Callable
+from contextlib import suppress
 from importlib import import_module
 from typing import Any
 
@@ -14,10 +17,11 @@ from acemq.errors import MissingExtraError
 log = logging.getLogger("acemq")
 
 
-def serve_metrics(port: int) -> None:
+def serve_metrics(port: int) -> Callable[[], None]:
     """Serve the metrics of this process, the program's own included. Call it after the import.
 
     A program may have set up OpenTelemetry by itself, with another exporter. Its metrics are left as they are.
+    Returns the function that frees the port.
     """
     try:
         # By name: type checkers need no extra.
@@ -26,9 +30,18 @@ def serve_metrics(port: int) -> None:
         start_http_server: Any = import_module("prometheus_client").start_http_server
     except ModuleNotFoundError as missing:
         raise MissingExtraError("--metrics-port", "metrics") from missing
-    start_http_server(port)
+    started = start_http_server(port)
     if is_sdk(metrics.get_meter_provider()):
         log.info("the program sets up OpenTelemetry by itself: --metrics-port has only what it exports to Prometheus")
     else:
         metrics.set_meter_provider(provider(metric_readers=[reader()]))
         use_fast_metrics()
+
+    def free_port() -> None:
+        server, _ = started
+        with suppress(OSError):
+            server.socket.shutdown(socket.SHUT_RDWR)  # also for processes that a job has forked
+        server.shutdown()
+        server.server_close()
+
+    return free_port

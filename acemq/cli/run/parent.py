@@ -18,6 +18,8 @@ NOT_READY = "not ready"
 """Follows `TURNED` while the child is not ready, as when its job store is away."""
 DUE, LEAVE = "due", "leave"
 """The child has reached a limit, and the parent answers when it is its turn to be replaced."""
+MAKES_ROOM = "room"
+"""The child only finishes its work, and its successor may start. Its concurrency follows."""
 
 
 class Parent:

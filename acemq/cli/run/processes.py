@@ -26,6 +26,8 @@ STAGGER_SECONDS = 60.0
 
 A successor has the same time to start, before the probes report it.
 """
+MAX_GENERATIONS = 10
+"""Most processes of one number that run at once: the newest, and those before it that finish their work."""
 
 ENDED_BY_SIGNAL = (128 + signal.SIGTERM, ExitCode.INTERRUPTED)
 
@@ -37,6 +39,9 @@ class ChildProcesses:
         """`files`: replace the process when one of them changes, and only then."""
         self._signals, self._files = signals, files
         self._children: list[Child | None] = [None] * count
+        self._old: list[dict[Child, asyncio.Task[None]]] = [{} for _ in range(count)]
+        """For each number, the replaced processes that finish their work, and the tasks that end with them."""
+        self._old_ended_at = 0.0
         self._in_replacement: set[int] = set()
         """Numbers of processes that have reached a limit, from their turn until their successor has started."""
         self._was_ready = False
@@ -57,6 +62,7 @@ class ChildProcesses:
             if self._files is not None:
                 helpers.append(tasks.create_task(self._files.watch(self._stop_children), name="reload"))
             await asyncio.wait([tasks.create_task(self._keep(number)) for number in range(len(self._children))])
+            await asyncio.gather(*(ending for old in self._old for ending in old.values()))
             for helper in helpers:
                 helper.cancel()
         return max(self._last_codes, default=ExitCode.DONE) if self._failure is None else self._failure
@@ -73,7 +79,7 @@ class ChildProcesses:
 
     @property
     def _running(self) -> list[Child]:
-        return [child for child in self._children if child is not None]
+        return [*filter(None, self._children), *(child for old in self._old for child in old)]
 
     async def _keep(self, number: int) -> None:
         """Run one process after the other, until the command stops."""
@@ -91,13 +97,21 @@ class ChildProcesses:
             child.on_word = self._replace_in_turn
             if self._told.is_set():
                 self._stop_children()
-            code = await child.ended()
+            ending = asyncio.create_task(child.ended())
+            if self._files is None and await self._makes_room(number, child, ending):
+                self._children[number], self._was_ready = None, True
+                self._old[number][child] = asyncio.create_task(self._follow_old(number, child, ending))
+                pauses.reset()
+                continue
+            code = await ending
             self._children[number], ready_at = None, child.said.get(READY)
             self._was_ready |= ready_at is not None
             if ready_at is None and code in ENDED_BY_SIGNAL:
                 code = ExitCode.DONE  # it came before the process could handle it, and nothing ran yet
             if self._is_stopping or (FINISHED in child.said and self._files is None):
                 self._last_codes.append(code)
+                if await self._has_old_work_ended(number, since=ready_at or child.started_at):
+                    continue  # the end of a job may have made others due
                 return
             if child.leaves_since is not None and STOPPING in child.said:
                 pauses.reset()
@@ -122,6 +136,38 @@ class ChildProcesses:
             log.error("process %d (%d) ended with code %d, and is replaced in %.0f s", number, child.pid, code, pause)
             await self._pause(pause)
 
+    async def _makes_room(self, number: int, child: Child, ending: asyncio.Task[int]) -> bool:
+        """Wait until the successor of a process may start beside it. `False`: the process has ended first.
+
+        Each old process runs a job or handler. So with as many as the concurrency, new work would wait in any case.
+        """
+        await asyncio.wait((ending, child.made_room), return_when="FIRST_COMPLETED")
+        old = self._old[number]
+        if not ending.done() and len(old) + 1 >= min(child.made_room.result(), MAX_GENERATIONS):
+            if old:
+                log.warning(
+                    "process %d (%d) is not replaced yet, as %d old processes still finish their work, and no more "
+                    "may run. Its successor starts when one of them ends; raise --max-jobs or --max-memory",
+                    number, child.pid, len(old) + 1,
+                )  # fmt: skip
+            await asyncio.wait((ending, *old.values()), return_when="FIRST_COMPLETED")
+        return not ending.done()
+
+    async def _follow_old(self, number: int, child: Child, ending: asyncio.Task[int]) -> None:
+        code = await ending
+        del self._old[number][child]
+        self._old_ended_at = time.monotonic()
+        if self._is_stopping:
+            self._last_codes.append(code)
+        elif STOPPING not in child.said and FINISHED not in child.said:
+            log.error("the old process %d (%d) ended with code %d before its work had ended", number, child.pid, code)
+
+    async def _has_old_work_ended(self, number: int, since: float) -> bool:
+        """Whether an old process has ended after this time. If one still runs, wait for it."""
+        if self._old_ended_at < since and (old := self._old[number]):
+            await asyncio.wait(old.values(), return_when="FIRST_COMPLETED")
+        return self._old_ended_at >= since
+
     def _replace_in_turn(self) -> None:
         """Let the next process leave that has reached a limit. While a successor fails to start, the others stay."""
         staying = {n: child for n, child in enumerate(self._children) if child and child.leaves_since is None}
@@ -129,11 +175,11 @@ class ChildProcesses:
         due = [number for number, child in staying.items() if DUE in child.said]
         if not due or self._is_stopping or not all(child and child.is_running for child in self._children):
             return
-        leaving = [child.leaves_since for child in self._running if child.leaves_since is not None]
+        leaving = [child.leaves_since for child in self._children if child and child.leaves_since is not None]
         if leaving and (len(staying) == 1 or time.monotonic() < max(leaving) + STAGGER_SECONDS):
             return
         child = staying[number := min(due, key=lambda each: staying[each].said[DUE])]
-        log.info("process %d (%d) %s, and is replaced when its work has ended", number, child.pid, child.why_due)
+        log.info("process %d (%d) %s, and is replaced; it finishes its work", number, child.pid, child.why_due)
         self._in_replacement.add(number)
         child.leave()
 

@@ -1,0 +1,139 @@
+"""At `--max-jobs`, the successor of a process works while that process finishes."""
+
+import os
+import re
+import signal
+from urllib.request import urlopen
+
+import pytest
+
+import acemq
+from acemq import Jobs, Topology
+from acemq.cli.exit_codes import ExitCode
+from tests.app.conftest import write
+from tests.app.test_health import asked
+from tests.app.test_limits import ends_of
+from tests.services import free_ports
+from tests.waiting import until
+
+SHOP = """
+import multiprocessing, os, time
+from acemq import App, Jobs
+
+jobs, app = Jobs("sqlite:///jobs.db"), App()
+
+def wait_for(name):
+    while name.startswith("long") and not os.path.exists(name):
+        time.sleep(0.02)
+
+@jobs.task("work")
+def work(name: str):
+    os.write(1, f"{name} began in {os.getpid()}\\n".encode())
+    if "forks" in name:
+        (forked := multiprocessing.get_context("fork").Process(target=wait_for, args=[name])).start()
+        forked.join()
+    wait_for(name)
+    os.write(1, f"{name} ended\\n".encode())
+
+@app.consume("orders", str, concurrency=1)
+def handle(message):
+    assert message.attempt == 1
+    work(message.payload)
+
+app.consume("ledger", str, exclusive=True)(handle)
+"""
+
+
+@pytest.fixture
+async def enqueue(start):
+    write(start.folder, SHOP)
+    async with Jobs(f"sqlite:///{start.folder}/jobs.db") as jobs:
+
+        @jobs.task("work")
+        def work(name: str): ...
+
+        yield work
+
+
+def work(start, *words):
+    return start("shop:jobs", "default", *words, name="jobs work")
+
+
+async def process_of(worker, name):
+    await worker.shows(f"{name} began", within=60)
+    return int(re.search(rf"{name} began in (\d+)", worker.output)[1])
+
+
+@pytest.mark.full
+async def test_a_successor_works_beside_a_long_job_and_takes_over_the_ports(start, enqueue):
+    health, metrics = free_ports(2)
+    handles = [await enqueue.enqueue(name) for name in ("long-forks", "first", "second")]
+    worker = work(start, "--max-jobs=2", f"--health-port={health}", f"--metrics-port={metrics}")
+    assert await process_of(worker, "long-forks") != await process_of(worker, "second")
+    await until(lambda: asked(health, "/health")[1]["status"] == "up")
+    with urlopen(f"http://127.0.0.1:{metrics}/metrics") as answer:
+        assert answer.status == 200
+
+    worker.send(signal.SIGTERM)
+    await worker.shows("has stopped")
+    await until(lambda: len(worker.children) == 1 and worker.output.count("stops, within") == 2)
+    (start.folder / "long-forks").touch()
+    assert await worker.ended() == ExitCode.DONE, worker.output
+    assert await ends_of(handles) == {("succeeded", 1)}
+    assert "cannot be used" not in worker.output
+
+
+@pytest.mark.slow
+async def test_each_of_several_processes_gets_a_successor_beside_its_long_job(start, enqueue):
+    worker, old = work(start, "--max-jobs=1", "--processes=2"), set()
+    for number in range(2):
+        await until(lambda n=number: worker.output.count("has started") == 2 + n, within=60)
+        await enqueue.enqueue(f"long-{number}")
+        old.add(await process_of(worker, f"long-{number}"))
+    await until(lambda: worker.output.count("has started") == 4, within=60)
+    await enqueue.enqueue("short")
+    assert await process_of(worker, "short") not in old
+
+    os.kill(killed := old.pop(), signal.SIGKILL)
+    await worker.shows(f"({killed}) ended with code 137 before its work had ended")
+
+
+@pytest.mark.slow
+async def test_old_processes_are_at_most_as_many_as_the_concurrency(start, enqueue):
+    handles = [await enqueue.enqueue(name) for name in ("long-1", "long-2", "short")]
+    worker = work(start, "--max-jobs=1", "--concurrency=2", "--until-idle")
+    await worker.shows("is not replaced yet, as 2 old processes still finish their work", within=60)
+    assert len(worker.children) == 2
+    (start.folder / "long-1").touch()
+    await worker.shows("short ended", within=60)
+    (start.folder / "long-2").touch()
+    assert await worker.ended(within=60) == ExitCode.DONE, worker.output
+    assert await ends_of(handles) == {("succeeded", 1)}
+
+
+@pytest.mark.slow
+async def test_until_idle_runs_a_job_that_waited_for_one_of_an_old_process(start, enqueue):
+    long = await enqueue.enqueue("long")
+    after = await enqueue.options(after=[long]).enqueue("after")
+    worker = work(start, "--max-jobs=1", "--until-idle")
+    await worker.shows("has stopped", within=60)
+    (start.folder / "long").touch()
+    assert await worker.ended(within=60) == ExitCode.DONE, worker.output
+    assert await ends_of([long, after]) == {("succeeded", 1)}
+
+
+@pytest.mark.slow
+async def test_a_successor_gets_prefetched_messages_and_an_exclusive_queue_beside_a_long_handler(start, enqueue):
+    url = f"sqlite:///{start.folder}/broker.db"
+    async with acemq.connect(url) as mq:
+        await mq.declare(Topology().queue("orders").queue("ledger"))
+        await mq.send_many("orders", ["long", "prefetched"])
+        worker = start("shop:app", "--max-jobs=3", url=url)
+        old = await process_of(worker, "long")
+        await mq.send_many("ledger", ["a", "b", "c"])
+        assert await process_of(worker, "prefetched") != old
+        await mq.send("ledger", "entry")
+        assert await process_of(worker, "entry") != old
+    (start.folder / "long").touch()
+    assert (await worker.ends_on())[0] == ExitCode.DONE, worker.output
+    assert worker.output.count("long began") == worker.output.count("long ended") == 1

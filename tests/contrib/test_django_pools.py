@@ -1,0 +1,97 @@
+"""Connections that the runs of a Django project share: those of a pool, and the one of `async` functions."""
+
+import json
+
+import django
+import pytest
+
+from acemq.cli.exit_codes import ExitCode
+from tests.app.conftest import start as start
+from tests.app.conftest import write
+from tests.contrib.test_django_tasks import manage
+
+needs_pools = pytest.mark.skipif(django.VERSION < (5, 1), reason="Django has pools since 5.1")
+
+SHOP = """
+import json, os, threading
+import django
+from asgiref.sync import sync_to_async
+from django.conf import settings
+from django.db import connections
+from sqlalchemy import make_url
+from acemq import App, BlockingJobs, Jobs, RetryPolicy, Topology
+
+url = make_url(os.environ["SERVER"])
+database = {"ENGINE": "django.db.backends.postgresql", "NAME": url.database, "USER": url.username,
+            "PASSWORD": url.password, "HOST": url.host, "PORT": url.port}
+pooled = {**database, "OPTIONS": {"pool": json.loads(os.environ["POOL"])}}
+settings.configure(DATABASES={"default": database, "reports": pooled})
+django.setup()
+
+def query():
+    connections["reports"].cursor().execute("SELECT 1")
+
+query()  # as the checks of Django do
+connections.close_all()
+
+jobs, app = Jobs("sqlite:///jobs.db", retry=RetryPolicy.none()), App()
+all_connected = threading.Barrier(10, action=lambda: print("ten are connected", flush=True), timeout=20)
+
+@jobs.task("export")
+def export(number: int):
+    query()
+    all_connected.wait()
+
+if "ASYNC" in os.environ:
+    @jobs.task("count")
+    async def count():
+        await sync_to_async(query)()
+
+app.declare(Topology().queue("exports"))
+app.consume("exports", int)(lambda message: export(message.payload))
+
+@app.on_start
+async def send(mq):
+    await mq.send_many("exports", range(10))
+
+BlockingJobs(jobs).enqueue_many([export.call(number) for number in range(10)])
+"""
+
+
+@needs_pools
+@pytest.mark.full
+@pytest.mark.parametrize(
+    ("command", "pool"),
+    [
+        ("jobs work", True),
+        ("run", {"min_size": 2}),
+        pytest.param("jobs work", {"max_size": 10}, marks=pytest.mark.slow),
+    ],
+)
+async def test_each_thread_gets_a_connection_of_a_pool(start, postgres_url, command, pool):
+    write(start.folder, SHOP)
+    words = ("shop:app",) if command == "run" else ("shop:jobs", "default")
+    worker = start(*words, name=command, url="memory://", SERVER=postgres_url, POOL=json.dumps(pool))
+    await worker.shows("ten are connected", within=30)
+    assert (await worker.ends_on())[0] == ExitCode.DONE, worker.output
+
+
+@needs_pools
+@pytest.mark.full
+@pytest.mark.parametrize(("size", "tasks", "needed"), [(9, {}, 10), (10, {"ASYNC": "1"}, 11)])
+async def test_a_pool_below_the_concurrency_is_refused_at_the_start(start, postgres_url, size, tasks, needed):
+    write(start.folder, SHOP)
+    pool = json.dumps({"max_size": size})
+    worker = start("shop:jobs", "default", name="jobs work", SERVER=postgres_url, POOL=pool, **tasks)
+    assert await worker.ended() == ExitCode.USAGE, worker.output
+    said = " ".join(worker.output.split())
+    assert f"the pool of database 'reports' has max_size={size}, but a concurrency of 10" in said
+    assert f"Set max_size to {needed} in DATABASES['reports']['OPTIONS']['pool'], or give --concurrency 9" in said
+
+
+@pytest.mark.full
+def test_an_async_function_keeps_its_connection_while_others_begin_fail_and_end(postgres_url):
+    output = manage(postgres_url, "shell", "-v0", "-c", "from depot.sharing import main; main()")
+    seen = json.loads(output.splitlines()[-1])
+    assert seen["rows"] == dict.fromkeys(seen["rows"], 40)
+    assert seen["closed"] == [True, True]
