@@ -62,6 +62,7 @@ AcemqError
 └── LeaseLostError                      another worker has taken the claim   .what .token
 
 JobStoppedError (BaseException)         the job is to stop: raised in it     .reason
+└── SoftTimeoutError                    its soft_timeout has passed
 
 A transport raises `TransportError`s (`acemq.transport`), which the library translates into these.
 """
@@ -124,6 +125,7 @@ __all__ = [
     "SchemaNotFoundError",
     "SchemaRegistryError",
     "SecurityError",
+    "SoftTimeoutError",
     "StaleRevisionError",
     "StoreError",
     "StoreFullError",
@@ -580,6 +582,14 @@ class JobStoppedError(BaseException):
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _revive, (type(self), self.args, self.__dict__)
+
+
+class SoftTimeoutError(JobStoppedError):
+    """Raised in the function of a task at its `soft_timeout`. The function may catch it, clean up and return."""
+
+    def __init__(self) -> None:
+        super().__init__("timeout")
+        self.args = ("the function has run longer than its soft_timeout",)
 
 
 class ThrottledError(JobError):

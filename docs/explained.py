@@ -72,12 +72,14 @@ ERRORS = {
     "NotWaitingError": "The job of a signal is unknown or has ended, or its wait has timed out. Unless the error "
     "has `is_repeat`, handle the event without the job, for example by a refund.",
     "WaitTimeoutError": "No signal came in time. Catch `TimeoutError` around `wait_for` to continue without it.",
-    "JobError": "A child process could not load the task, so its function has not run. "
+    "JobError": "A child process could not load the task or call `on_child_start`, so the function has not run. "
     "The job is retried by its policy.",
     "ChildDiedError": "The child process of a job has crashed or was killed. The text names the signal.",
     "UnreadableResultError": "A stored result does not fit the return annotation of its function. Correct the "
     "annotation, then requeue the job.",
     "JobStoppedError": "The job was told to stop while its function ran. The text has the reason.",
+    "SoftTimeoutError": "The function has not caught the exception of its `soft_timeout`. "
+    "The job is retried by its policy.",
     "StaleRevisionError": "The job or the queue has changed since the program read it. Read it again.",
     "ThrottledError": "Another service limits the rate of its calls. The job runs again after the time in the text.",
     "ScheduleError": "A CRON expression or time zone is wrong. The text has the position, and what was expected.",

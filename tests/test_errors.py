@@ -42,6 +42,7 @@ SAMPLES: dict[str, errors.AcemqError] = {
         errors.ScheduleBusyError("nightly", "j-1"),
         errors.StaleRevisionError("job j-1", seen=1, found=2),
         errors.JobStoppedError("timeout"),
+        errors.SoftTimeoutError(),
         errors.ChildDiedError(4711, -11),
         errors.UnreadableResultError("text"),
         errors.JobFailedError("j-1", "fatal", "no such account"),

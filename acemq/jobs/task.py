@@ -88,7 +88,6 @@ class TaskOptions(msgspec.Struct, frozen=True, kw_only=True):
     keep_result: timedelta | None = None
     process: bool = False
     soft_timeout: timedelta | None = None
-    on_death: Task[..., Any] | None = None
     is_saga: bool = False
     """The handler itself acts on a cancel, on the expiry and on the time limit of a call."""
     longest_retry_after: timedelta = LONGEST_DELAY
@@ -235,6 +234,8 @@ class ConfiguredTask(Generic[P, R_co]):
             timeout=old.timeout if timeout is None else check_span("timeout", timeout),
             headers=old.headers if headers is None else check_headers("headers=", headers),
         ).completed()
+        if changed._options.timeout is not None:
+            _check_timeout(self.name, changed._options.timeout, self.defaults.soft_timeout, ConfigurationError)
         return changed
 
     def call(self, /, *args: P.args, **kwargs: P.kwargs) -> Call:
@@ -309,6 +310,13 @@ class Task(ConfiguredTask[P, R_co]):
             raise TaskDefinitionError(f"task {name!r} is a generator, so a call would run none of it; remove `yield`")
         if defaults.process:
             _check_for_process(name, function)
+        elif defaults.soft_timeout is not None:
+            raise TaskDefinitionError(
+                f"task {name!r}: soft_timeout= needs process=True, as nothing can interrupt a thread; add that, or "
+                "call current_job().raise_if_cancelled() in the function, which raises after timeout=. "
+                "In an async function, use asyncio.timeout()"
+            )
+        _check_timeout(name, defaults.timeout, defaults.soft_timeout, TaskDefinitionError)
         for option, names in (("redact=", defaults.redact), ("the idempotency key", self.key_parameters)):
             if unknown := [each for each in names if each not in self.arguments.names]:
                 known = ", ".join(self.arguments.names) or "none"
@@ -398,6 +406,14 @@ def _check_for_process(task: str, function: Callable[..., Any]) -> None:
         raise TaskDefinitionError(
             f"task {task!r}: a child process cannot import {function.__qualname__}; "
             "for process=True, define the function at the top level of a module"
+        )
+
+
+def _check_timeout(task: str, timeout: timedelta, soft_timeout: timedelta | None, error: type[Exception]) -> None:
+    if soft_timeout is not None and soft_timeout >= timeout:
+        raise error(
+            f"task {task!r} would be killed after {timeout.total_seconds():g} s, and never reach its soft_timeout of "
+            f"{soft_timeout.total_seconds():g} s; give a timeout= that is longer than soft_timeout="
         )
 
 

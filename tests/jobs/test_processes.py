@@ -309,7 +309,7 @@ async def test_a_child_that_cannot_be_started_costs_no_attempt(jobs, caplog, mon
     [
         ("import no_such_module", "cannot import task 'work': ModuleNotFoundError: No module named 'no_such_module'"),
         pytest.param("os._exit(3)", "cannot import task 'work': child process", marks=pytest.mark.slow),
-        pytest.param("time.sleep(60)", "has not imported task 'work' within 3 s", marks=pytest.mark.slow),
+        pytest.param("time.sleep(60)", "cannot import task 'work' within 3 s", marks=pytest.mark.slow),
     ],
 )
 async def test_a_module_that_a_child_cannot_import_fails_the_job(jobs, tmp_path, monkeypatch, in_a_child, text):

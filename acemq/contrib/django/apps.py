@@ -5,14 +5,12 @@ from __future__ import annotations
 import sys
 from typing import TextIO
 
-import django
 from django.apps import AppConfig
-from django.conf import settings
 from django.db.models.signals import post_migrate, pre_migrate
 
+from acemq.contrib.django.children import set_up_in_children
 from acemq.contrib.django.project import projects
 from acemq.contrib.django.store import DjangoJobStore, is_testing
-from acemq.jobs.worker.children.hooks import prepare_children
 
 
 class AcemqConfig(AppConfig):
@@ -20,8 +18,7 @@ class AcemqConfig(AppConfig):
     label = verbose_name = "acemq"
 
     def ready(self) -> None:
-        if getattr(settings, "SETTINGS_MODULE", None):  # after `settings.configure()`, the program must do it
-            prepare_children(django.setup)
+        set_up_in_children()
         pre_migrate.connect(_create_tables, sender=self)
         post_migrate.connect(_empty_tables_after_test, sender=self)
 

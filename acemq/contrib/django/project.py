@@ -14,6 +14,7 @@ from django.db import DEFAULT_DB_ALIAS
 from django.utils.module_loading import autodiscover_modules, import_string
 
 from acemq._util.checks import check_kind
+from acemq.contrib.django.children import set_up_in_children
 from acemq.contrib.django.history import History, read_history
 from acemq.contrib.django.store import DjangoJobStore
 from acemq.errors import ConfigurationError
@@ -33,7 +34,8 @@ _OF_TABLES = ("prefix", "schema", "listen")
 _OF_JOBS = (*(name for name in JobsOptions.__annotations__ if name != "codec"), "on_diagnostic")
 _OF_TASKS = ("retry", "retry_after_crash", "process")
 """Defaults for the tasks of `django.tasks`."""
-_OPTIONS = frozenset(("database", "url", "store", "imports", "eager", *_OF_TABLES, *_OF_JOBS, *_OF_TASKS))
+_OF_EAGER = ("eager", "eager_propagates")
+_OPTIONS = frozenset(("database", "url", "store", "imports", *_OF_EAGER, *_OF_TABLES, *_OF_JOBS, *_OF_TASKS))
 _FUNCTIONS = ("context", "on_child_start", "on_diagnostic")
 """Options that a dotted path may name, as the settings cannot import the project."""
 
@@ -66,6 +68,7 @@ class Project:
 
     def import_tasks(self) -> None:
         """Import the module `tasks` of each installed app, and the modules of the option `imports`."""
+        set_up_in_children(self.alias)
         autodiscover_modules("tasks")
         for name in self._imports:
             import_module(name)

@@ -21,6 +21,7 @@ from acemq.errors import FatalError
 from acemq.jobs import JobContext
 from acemq.jobs import Task as JobTask
 from acemq.jobs.values import FencedId
+from acemq.jobs.worker.children.soft_timeouts import call_interruptibly
 from acemq.jobs.worker.failures import decide
 from acemq.jobs.worker.waits import is_suspension
 
@@ -73,7 +74,7 @@ class _Call:
 class TaskCall(_Call):
     def __call__(self, job: JobContext, args: list[Any], kwargs: dict[str, Any]) -> Any:
         self._started(result := running_result(self._alias, self._task, job, args, kwargs))
-        call = partial(self._task.func, *self._arguments(result, args), **kwargs)
+        call = partial(call_interruptibly, self._task.func, *self._arguments(result, args), **kwargs)
         try:
             value = self._checked(call()) if self._atomic_in is None else self._call_atomic(job, call)
         except BaseException as error:

@@ -16,7 +16,13 @@ from acemq.core.clock import Duration, convert_durations
 from acemq.core.reasons import contains_error, flatten_errors, reason_text, with_dependency
 from acemq.core.telemetry import own_traceback, text_of
 from acemq.core.telemetry.logs import is_foreign, traceback_text
-from acemq.errors import ChildDiedError, ConfigurationError, HandlerTimeoutError, UnreadableResultError
+from acemq.errors import (
+    ChildDiedError,
+    ConfigurationError,
+    HandlerTimeoutError,
+    SoftTimeoutError,
+    UnreadableResultError,
+)
 from acemq.jobs.context import CancelReason
 from acemq.jobs.limits import ERROR_LIMIT, LONGEST_DELAY, TRACEBACK_LIMIT, cut
 from acemq.jobs.task import Task
@@ -118,6 +124,8 @@ def decide(
         return Bury(job=job, reason=DeadReason.ZOMBIE, failure=describe(task, "zombie", error))
     if cancelled is CancelReason.TIMEOUT:
         reason, error = DeadReason.TIMEOUT, timeout_error(task, error)
+    elif isinstance(error, BaseException) and contains_error(error, SoftTimeoutError):
+        reason = DeadReason.TIMEOUT
     else:
         reason = DeadReason.THROTTLED if failure.kind == "throttled" else DeadReason.TRANSIENT
     asked = result.delay if isinstance(result, Ack) else _limited(failure.retry_after, task)

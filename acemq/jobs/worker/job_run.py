@@ -307,12 +307,12 @@ class JobRun:
         self._waits_for_child, asked_at = True, clock.monotonic()
         self._set_time_limit()
         try:
-            child = await children.take(self.task)
+            child = await children.take(self.task, self._worker.runtime.on_child_start)
         finally:
             self._waits_for_child = False
             self.began_at += clock.monotonic() - asked_at
             self._set_time_limit()
-        return await children.run(child, self.job, self, clock.now() + timedelta(seconds=self._time_left))
+        return await children.run(child, self.job, self, self._time_left)
 
     async def _call_in_thread(self, call: Callable[[], object]) -> object:
         self._thread = thread = self._worker.threads.start(call)

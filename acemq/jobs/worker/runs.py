@@ -14,7 +14,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from acemq.core.clock import sleep
-from acemq.errors import StoreError
+from acemq.errors import SoftTimeoutError, StoreError
 from acemq.jobs.context import CancelReason
 from acemq.jobs.headers import expiry_of, timeout_of
 from acemq.jobs.limits import LONGEST_DELAY
@@ -175,7 +175,7 @@ class Runs:
             run.cancelled = run.cancelled or CancelReason.SHUTDOWN
         elif isinstance(result, Abandoned):
             self._reporter.abandoned(run)
-        elif isinstance(result, Exception):
+        elif isinstance(result, Exception | SoftTimeoutError):
             run.error = result
         elif isinstance(result, BaseException) and run.cancelled is CancelReason.TIMEOUT:
             run.error = timeout_error(run.task, result)

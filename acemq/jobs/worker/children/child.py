@@ -19,8 +19,9 @@ from acemq.errors import ChildDiedError
 from acemq.jobs.context import RunControl
 from acemq.jobs.values import Progress
 from acemq.jobs.worker.children import logs
-from acemq.jobs.worker.children.messages import Channel, Load, LogLine, Message, Question, Reply, RunTask, Setup
+from acemq.jobs.worker.children.messages import Channel, LogLine, Message, Question, Reply, Setup
 from acemq.jobs.worker.children.pickling import MainModule, dumps
+from acemq.jobs.worker.children.soft_timeouts import interrupt
 from acemq.jobs.worker.children.spawning import kill, spawned
 
 log = logging.getLogger("acemq")
@@ -46,7 +47,7 @@ class TaskProcess:
         """The process starts with the first request. `on_end` is called on the event loop."""
         self._loop, self._on_end = asyncio.get_running_loop(), on_end
         self.pid = 0
-        self.is_usable = True
+        self.is_usable, self.is_interrupted = True, False
         self.ended: asyncio.Future[ChildDiedError | NotStartedError] = self._loop.create_future()
         self._request: _Request | None = None
         self._process: subprocess.Popen[bytes] | None = None
@@ -54,7 +55,7 @@ class TaskProcess:
         self._writer: SingleThreadExecutor | None = None
         self._is_killed = False
 
-    async def request(self, message: Load | RunTask, run: RunControl | None = None) -> Reply:
+    async def request(self, message: Message, run: RunControl | None = None) -> Reply:
         """Return the reply. Raises `ChildDiedError`. A cancellation kills the process, and waits for its end."""
         if self.ended.done():
             raise self.ended.result()
@@ -80,6 +81,13 @@ class TaskProcess:
         if self.is_usable:
             self.is_usable = False
             self._send(None)
+
+    def interrupt(self) -> None:
+        """Raise `SoftTimeoutError` in the function that runs."""
+        self.is_interrupted = True
+        if self._process is not None and self._process.returncode is None:
+            with suppress(ProcessLookupError):
+                interrupt(self.pid)
 
     def kill(self) -> None:
         self.is_usable, self._is_killed = False, True

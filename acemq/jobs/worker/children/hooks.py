@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-HOOKS: list[Callable[[], object]] = []
+HOOKS: list[tuple[Callable[..., object], tuple[object, ...]]] = []
 
 
-def prepare_children(prepare: Callable[[], object]) -> None:
-    """Call `prepare()` in each new child process before it imports a task.
+def prepare_children(prepare: Callable[..., object], *args: object) -> None:
+    """Call `prepare(*args)` in each new child process before it imports a task.
 
     It is pickled: give a function at the top level of a module, or a `partial` of one. Repeating a call adds nothing.
     """
-    if prepare not in HOOKS:
-        HOOKS.append(prepare)
+    if (prepare, args) not in HOOKS:
+        HOOKS.append((prepare, args))

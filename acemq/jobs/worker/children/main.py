@@ -29,9 +29,10 @@ from acemq.jobs.arguments import dependencies_of_task, has_succeeded
 from acemq.jobs.context import CURRENT_JOB
 from acemq.jobs.worker.children.context import ChildContext, ChildRun
 from acemq.jobs.worker.children.logs import Forwarder
-from acemq.jobs.worker.children.messages import Channel, Load, Reply, RunTask, Setup
+from acemq.jobs.worker.children.messages import CallHook, Channel, Load, Reply, RunTask, Setup
 from acemq.jobs.worker.children.pickling import dumps, load_when_needed, loads
 from acemq.jobs.worker.children.pool import ChildPool
+from acemq.jobs.worker.children.soft_timeouts import call_interruptibly, listen_for_interrupt
 from acemq.jobs.worker.children.spawning import STOP_SIGNALS, disconnect, inherited_pipe
 
 
@@ -51,6 +52,7 @@ class _Child:
         # Not `SIG_IGN`, which the programs that a task starts would inherit.
         self._signals = StopSignals(lambda: None)
         self._signals.begin()
+        listen_for_interrupt()
         if sys.platform != "win32":
             signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
             os.register_at_fork(after_in_child=self._forked)
@@ -63,6 +65,8 @@ class _Child:
                     load_when_needed(message.main)
                 case Load():
                     self._reply(message.task, partial(self._load, message))
+                case CallHook():
+                    self._reply("", partial(self._call_hook, message))
                 case RunTask():
                     self._reply(message.task, partial(_in_own_context, partial(self._call, message)))
                 case _:
@@ -81,15 +85,24 @@ class _Child:
         self._channel.send(Reply(value, is_raised, resident_bytes()))
 
     def _load(self, load: Load) -> None:
-        self._forwarder.take_over(load.log_levels)
+        self._take_over(load.log_levels)
         if not self._is_prepared:
             self._is_prepared = True
-            for prepare in loads(load.hooks):
-                prepare()
+            for prepare, args in loads(load.hooks):
+                prepare(*args)
+                self._take_over(load.log_levels)
         function = loads(load.function)
         self._functions[load.task] = function, dependencies_of_task(function)
-        self._forwarder.take_over(load.log_levels)
-        self._signals.begin()  # the module may have installed handlers for the worker
+        self._take_over(load.log_levels)
+
+    def _call_hook(self, hook: CallHook) -> None:
+        _call_to_end(loads(hook.function))
+        self._take_over(hook.log_levels)
+
+    def _take_over(self, log_levels: dict[str, int]) -> None:
+        """Replace the handlers of logs and signals that the program has installed for the worker."""
+        self._forwarder.take_over(log_levels)
+        self._signals.begin()
 
     def _call(self, call: RunTask) -> object:
         try:
@@ -105,14 +118,11 @@ class _Child:
         with closing(run):
             first = (context,) if call.takes_context else ()
             function, dependencies = self._functions[call.task]
+            bound = partial(call_interruptibly, function, **arguments)
             if dependencies is None:
-                work = partial(function, *first, **arguments)
+                value = _call_to_end(partial(bound, *first))
             else:
-                bound = partial(function, **arguments)
-                work = partial(dependencies.run_in_thread, bound, first, [context], has_succeeded, None)
-            value = run_scope.in_thread(work)
-            if inspect.isawaitable(value):  # a plain decorator around an `async def` has not done the work yet
-                value = asyncio.run(_awaited(value))
+                value = _call_to_end(partial(dependencies.run_in_thread, bound, first, [context], has_succeeded, None))
         return value if call.keeps_result or isinstance(value, Ack | BaseException) else None
 
     def _forked(self) -> None:
@@ -124,6 +134,13 @@ class _Child:
 
 def _in_own_context(call: Callable[[], object]) -> object:
     return copy_context().run(call)
+
+
+def _call_to_end(work: Callable[[], object]) -> object:
+    value = run_scope.in_thread(work)
+    if inspect.isawaitable(value):  # a plain decorator around an `async def` has not done the work yet
+        return call_interruptibly(asyncio.run, _awaited(value))
+    return value
 
 
 async def _awaited(value: Awaitable[Any]) -> object:

@@ -32,6 +32,13 @@ class Load(msgspec.Struct, frozen=True):
     log_levels: dict[str, int]
 
 
+class CallHook(msgspec.Struct, frozen=True):
+    """Call `on_child_start`. It follows the first `Load`."""
+
+    function: bytes
+    log_levels: dict[str, int]
+
+
 class RunTask(msgspec.Struct, frozen=True):
     """Run a job of a task that is loaded."""
 
@@ -53,7 +60,7 @@ class RunTask(msgspec.Struct, frozen=True):
 
 
 class Reply(msgspec.Struct, frozen=True):
-    """The end of a `Load` or `RunTask`. The worker answers a `Question` with one, too."""
+    """The end of a `Load`, `CallHook` or `RunTask`. The worker answers a `Question` with one, too."""
 
     value: bytes
     is_raised: bool
@@ -73,7 +80,7 @@ class LogLine(msgspec.Struct, frozen=True):
     is_of_job: bool
 
 
-Message: TypeAlias = Setup | Load | RunTask | Reply | Question | LogLine | Progress
+Message: TypeAlias = Setup | Load | CallHook | RunTask | Reply | Question | LogLine | Progress
 
 
 class Channel:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
-from datetime import datetime
+from collections.abc import Callable
+from datetime import timedelta
 from typing import Any, ClassVar
 
 from msgspec.structs import replace
@@ -23,13 +24,13 @@ from acemq.jobs.values import FetchedJob
 from acemq.jobs.worker.children.child import TaskProcess
 from acemq.jobs.worker.children.hooks import HOOKS
 from acemq.jobs.worker.children.logs import log_levels
-from acemq.jobs.worker.children.messages import Load, RunTask
+from acemq.jobs.worker.children.messages import CallHook, Load, RunTask
 from acemq.jobs.worker.children.pickling import dumps, loads
 
 log = logging.getLogger("acemq")
 
 IMPORT_SECONDS = 60.0
-"""Time for a child to start and to import a function."""
+"""Time for a child to start and to import a function. `on_child_start` has as much again."""
 IDLE_SECONDS = 300.0
 EXIT_SECONDS = 1.0
 """Time for an idle child to end by itself."""
@@ -64,18 +65,22 @@ class ChildPool:
         self._idle: list[PooledChild] = []
         self._starts = asyncio.Semaphore(os.cpu_count() or 1)
 
-    async def take(self, task: Task[..., Any]) -> PooledChild:
+    async def take(self, task: Task[..., Any], on_start: Callable[[], object] | None) -> PooledChild:
         """Return a child that has imported the task, for one `run`. Raises `NotStartedError`."""
         if (child := self._take_idle(task)) is None:
             async with self._starts:  # short jobs free a child sooner than many interpreters start at once
                 if (child := self._take_idle(task)) is None:
-                    return await self._load(None, task)
+                    return await self._load(None, task, on_start)
         return child if task.name in child.has_run else await self._load(child, task)
 
-    async def run(self, child: PooledChild, job: FetchedJob, run: RunControl, deadline: datetime) -> object:
+    async def run(self, child: PooledChild, job: FetchedJob, run: RunControl, seconds_left: float) -> object:
         """Return what the function returns, or raise what it raises. A cancellation kills the child."""
         task, job = run.task, replace(job, payload="", headers=dict(job.headers))
-        trace = headers_of(get_current_span())
+        trace, deadline = headers_of(get_current_span()), self._clock.now() + timedelta(seconds=seconds_left)
+        warning: Timer | None = None
+        if (soft_timeout := task.defaults.soft_timeout) is not None:
+            seconds_left -= (task.defaults.timeout - soft_timeout).total_seconds()
+            warning = self._clock.call_later(max(0, seconds_left), child.interrupt)
         try:
             call = RunTask(
                 task.name, job, run.worker, _pickled_arguments(run), task.arguments.takes_context,
@@ -84,6 +89,10 @@ class ChildPool:
             reply = await child.request(call, run)
             self._check_memory(child, task.name, reply.memory)
         finally:
+            if warning is not None:
+                warning.cancel()
+            if child.is_interrupted:  # the exception may have left a library in any state
+                self._stop(child)
             self._put_back(child)
         try:
             value = loads(reply.value)
@@ -112,7 +121,10 @@ class ChildPool:
             self._idle.append(child)
             child.timer = self._clock.call_later(IDLE_SECONDS, lambda: self._stop(child))
 
-    async def _load(self, child: PooledChild | None, task: Task[..., Any]) -> PooledChild:
+    async def _load(
+        self, child: PooledChild | None, task: Task[..., Any], on_start: Callable[[], object] | None = None
+    ) -> PooledChild:
+        hook = None if on_start is None else CallHook(_pickled_hook(on_start), log_levels())
         try:
             load = Load(task.name, dumps(task.function), dumps(HOOKS), log_levels())
         except Exception as error:
@@ -123,24 +135,29 @@ class ChildPool:
                 "define its function at the top level of a module"
             ) from None
         self._all.add(child := child or PooledChild(self))
+        await self._prepare(child, load, f"import task {task.name!r}", "make its module importable by itself")
+        if hook is not None:
+            await self._prepare(child, hook, "run on_child_start", "repair that function, or what it needs")
+        child.has_run[task.name] = False
+        return child
+
+    async def _prepare(self, child: PooledChild, step: Load | CallHook, what: str, advice: str) -> None:
         try:
             async with asyncio.timeout(IMPORT_SECONDS):
-                reply = await child.request(load)
+                reply = await child.request(step)
         except TimeoutError:
             raise JobError(
-                f"a child process has not imported task {task.name!r} within {IMPORT_SECONDS:g} s; "
-                "move slow work from the import into the function"
+                f"a child process cannot {what} within {IMPORT_SECONDS:g} s; move slow work into the task's function"
             ) from None
         except ChildDiedError as error:  # the function has not begun, so a retry does no harm
-            raise JobError(f"a child process cannot import task {task.name!r}: {error}") from error
+            raise JobError(f"a child process cannot {what}: {error}") from error
         if reply.is_raised:
-            self._stop(child)  # its modules are half imported
+            self._stop(child)  # it is half prepared
             cause: BaseException = loads(reply.value)
-            advice = "" if isinstance(cause, ConfigurationError) else "; make its module importable by itself"
+            advice = "" if isinstance(cause, ConfigurationError) else f"; {advice}"
             why = f"{type(cause).__name__}: {without_secrets(text_of(cause))}{advice}"
-            raise JobError(f"a child process cannot import task {task.name!r}: {why}") from cause
-        child.has_run[task.name], child.memory = False, reply.memory
-        return child
+            raise JobError(f"a child process cannot {what}: {why}") from cause
+        child.memory = reply.memory
 
     def _check_memory(self, child: PooledChild, task: str, memory: int) -> None:
         """Replace a child that leaks, before the system kills it during the job of another task."""
@@ -173,6 +190,16 @@ class ChildPool:
     def kill(self) -> None:
         for child in self._all:
             child.kill()
+
+
+def _pickled_hook(on_start: Callable[[], object]) -> bytes:
+    try:
+        return dumps(on_start)
+    except Exception as error:
+        raise FatalError(
+            f"on_child_start cannot be sent to a child process: {text_of(error)}; "
+            "define it at the top level of a module"
+        ) from None
 
 
 def _pickled_arguments(run: RunControl) -> bytes:

@@ -1,0 +1,141 @@
+"""Tasks of a Django project in child processes: they find what a task in a thread finds."""
+
+import json
+import os
+import subprocess
+import sys
+from importlib.util import find_spec
+from pathlib import Path
+
+import pytest
+
+from tests.jobs.databases import execute
+
+ROOT = Path(__file__).parents[2]
+API = "django.tasks" if find_spec("django.tasks") else "django_tasks"
+
+SETTINGS = """
+from tests.contrib.django_site.depot.settings import *
+
+INSTALLED_APPS, ROOT_URLCONF, TIME_ZONE = ["acemq.contrib.django", "shop"], "shop.views", "Asia/Tokyo"
+TASKS["default"]["OPTIONS"] = {"imports": ["shop.hooks"], "on_child_start": "shop.start.start"}
+LOGGING = {"version": 1, "disable_existing_loggers": True}
+"""
+MODELS = """
+from django.db import models
+
+class Note(models.Model):
+    id = models.CharField(primary_key=True, max_length=100)
+    text = models.TextField(default="")
+"""
+HOOKS = f"""
+from django.dispatch import receiver
+from {API}.signals import task_finished
+from shop.models import Note
+
+@receiver(task_finished)
+def record(task_result, **_):
+    Note.objects.create(id=f"{{task_result.task.name}} is {{task_result.status}}")
+"""
+START = """
+import sys
+from shop.models import Note
+
+def start():
+    Note.objects.get_or_create(id=f"start after the imports: {'shop.hooks' in sys.modules}")
+"""
+TASKS = f"""
+import json, logging, sys, time
+from django.db import connection, transaction
+from django.utils import timezone
+from {API} import task
+from acemq import SoftTimeoutError, current_job
+from acemq.contrib.django import enqueue, get_jobs, task_options
+from shop.models import Note
+
+def look(name):
+    current_job().progress(50)
+    logging.getLogger("acemq").warning("a line of %s", name)
+    facts = {{
+        "modules": [each for each in ("shop.hooks", "shop.views") if each in sys.modules],
+        "zone": [timezone.get_current_timezone_name(), time.strftime("%Z")],
+        "job": [current_job().attempt, current_job().queue],
+    }}
+    Note.objects.create(id=name, text=json.dumps(facts))
+    enqueue(follow, name)
+
+@get_jobs().task("follow")
+def follow(name: str):
+    Note.objects.create(id=f"after {{name}}")
+
+@task
+def in_thread():
+    look("thread")
+
+@task
+@task_options(process=True)
+def in_child():
+    look("child")
+
+@get_jobs().task("own", process=True)
+def own():
+    look("own")
+
+@task
+@task_options(process=True, soft_timeout=1)
+def sleeps():
+    time.sleep(600)
+
+@task
+@task_options(process=True, soft_timeout=1)
+def queries():
+    try:
+        connection.cursor().execute("SELECT pg_sleep(600)")
+    except SoftTimeoutError:
+        Note.objects.create(id="cleaned up")
+"""
+
+
+@pytest.fixture
+def work(tmp_path):
+    """Returns a function that runs a program and then a worker, and returns the notes and the log."""
+    (tmp_path / "shop").mkdir()
+    files = {"__init__": "", "settings": SETTINGS, "models": MODELS, "hooks": HOOKS, "start": START, "tasks": TASKS}
+    for name, text in {**files, "views": "urlpatterns = []"}.items():
+        (tmp_path / "shop" / f"{name}.py").write_text(text)
+
+    def work(url, program, *options):
+        environment = {**os.environ, "PYTHONPATH": str(ROOT), "DEPOT_URL": url}
+        program = f"from django.core.management import *; call_command('migrate', run_syncdb=True)\n{program}"
+        commands = ["shell", "-c", f"from shop.tasks import *\n{program}"], ["acemq_worker", "--until-idle", *options]
+        for words in commands:
+            done = subprocess.run(
+                [sys.executable, "-m", "django", *words, "--settings=shop.settings"], cwd=tmp_path, env=environment,
+                text=True, timeout=120, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+            )  # fmt: skip
+            assert done.returncode == 0, done.stdout
+        ids, texts = (execute(url, f"SELECT {column} FROM shop_note ORDER BY id") for column in ("id", "text"))
+        return dict(zip(ids, texts, strict=True)), done.stdout
+
+    return work
+
+
+def test_a_task_finds_the_same_in_a_child_as_in_a_thread(work, tmp_path):
+    program = "enqueue(own); in_thread.enqueue(); in_child.enqueue(); sleeps.enqueue()"
+    notes, log = work(f"sqlite:///{tmp_path}/shop.db", program, "--concurrency", "1", "-v", "0")
+    facts = {"modules": ["shop.hooks", "shop.views"], "zone": ["Asia/Tokyo", "JST"], "job": [1, "default"]}
+    for name in ("thread", "child", "own"):
+        assert json.loads(notes.pop(name)) == facts
+        assert notes.pop(f"after {name}") == ""
+        assert log.count(f"a line of {name}") == 1
+    assert sorted(notes) == [
+        "in_child is SUCCESSFUL", "in_thread is SUCCESSFUL", "sleeps is FAILED", "start after the imports: True"
+    ]  # fmt: skip
+    assert "state=SUCCESSFUL" not in log
+
+
+@pytest.mark.slow
+def test_a_task_can_use_the_database_after_its_soft_timeout_has_interrupted_a_query(work, postgres_url):
+    notes, _ = work(postgres_url, "queries.enqueue()")
+    assert {"cleaned up", "queries is SUCCESSFUL"} <= notes.keys()
+    assert execute(postgres_url, "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == []
