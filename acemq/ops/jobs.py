@@ -64,6 +64,10 @@ class JobDetails(NamedTuple):
     waits: Sequence[JobWait] = ()
 
 
+class _KeptValue(msgspec.Struct):
+    result: msgspec.Raw
+
+
 class EnqueuedJob(NamedTuple):
     id: str
     queue: str
@@ -111,6 +115,16 @@ def _next_step(job: JobRecord, saga: SagaProgress | None) -> str | None:
 
 async def attempts(jobs: Jobs, job_id: str) -> list[AttemptRecord]:
     return await jobs.read.attempts(await _whole_id(jobs, job_id))
+
+
+async def result_text(jobs: Jobs, job_id: str) -> str | None:
+    """Return what a job has returned, as JSON, or as it is stored if it is no JSON. `None`: no result is kept."""
+    if (kept := (await jobs.store.results([job_id])).get(job_id)) is None:
+        return None
+    try:
+        return msgspec.json.format(msgspec.json.decode(kept.value.payload, type=_KeptValue).result).decode()
+    except (msgspec.DecodeError, RecursionError):
+        return kept.value.payload
 
 
 async def cancel(jobs: Jobs, job_id: str, *, by: Actor, note: str) -> CancelResult:

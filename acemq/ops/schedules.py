@@ -10,7 +10,12 @@ from msgspec.structs import replace
 
 from acemq.errors import ConfigurationError, ScheduleError, UnknownScheduleError
 from acemq.jobs import Actor, JobHandle, Jobs, Occurrence, Page, ScheduleRecord, Scope
+from acemq.jobs.headers import QUEUE_OF_TASK_HEADER
+from acemq.jobs.jobs import opened_store
 from acemq.jobs.schedules.planning import cron_of, overdue_since
+from acemq.jobs.task import Call, EnqueueOptions
+from acemq.jobs.values import AuditRecord
+from acemq.jobs.values.schedules import ScheduledCall
 
 MAX_RECENT_OCCURRENCES = 20
 
@@ -82,6 +87,27 @@ async def set_enabled(jobs: Jobs, name: str, enabled: bool, *, by: Actor) -> boo
 async def set_times(jobs: Jobs, name: str, *, cron: str | None, zone: str | None, by: Actor) -> ScheduleRecord:
     revision = (await jobs.schedules.get(name)).revision
     return await jobs.schedules.edit(name, revision=revision, by=by, cron=cron, zone=zone)
+
+
+def with_stored_options(call: Call, stored: ScheduledCall) -> Call:
+    """Return a call with the options of a schedule's call of the same task, so that new arguments change only these."""
+    if stored.task not in (call.task, *call.defaults.aliases):
+        return call
+    options = EnqueueOptions(
+        queue=None if QUEUE_OF_TASK_HEADER in stored.headers else stored.queue,
+        priority=stored.priority,
+        tags=stored.tags,
+        created_by=stored.created_by,
+        lock=stored.lock,
+        stored_headers=stored.headers,
+    )
+    return replace(call, options=options)
+
+
+async def audit_of(jobs: Jobs, name: str, most: int) -> list[AuditRecord]:
+    """Return the newest acts of operators on a schedule. A queue may have the same name."""
+    acts = (await (await opened_store(jobs)).audit(None, most, name)).rows
+    return [act for act in acts if act.action in ("edit_schedule", "remove_schedule", "trigger")]
 
 
 async def report(jobs: Jobs, record: ScheduleRecord, now: datetime) -> ScheduleReport:

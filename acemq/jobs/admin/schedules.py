@@ -61,16 +61,24 @@ class Schedules:
         window: Duration = timedelta(days=1),
         tolerance: Duration = timedelta(seconds=60),
         overlap: Overlap = Overlap.SKIP,
+        enabled: bool = True,
+        revision: int | None = None,
     ) -> ScheduleRecord:
         """Store a schedule at run time, such as one for each customer, or replace and enable the one with this name.
 
         The options are those of `Jobs.schedule`. Every worker that knows the task runs it, until `remove()`.
         Refuses the name of a schedule that a program has declared.
+
+        With `revision`, it raises `StaleRevisionError` if the schedule has changed since. 0 refuses a name in use.
         """
         stored = self._declared.call_of(call)
         if call.options.queue is None:
             stored = replace(stored, headers={**stored.headers, QUEUE_OF_TASK_HEADER: "1"})
-        record = ScheduleRecord(name=name, cron=cron, zone=zone, call=stored, misfire=misfire, overlap=overlap)
+        record = ScheduleRecord(
+            name=name, cron=cron, zone=zone, call=stored, misfire=misfire, overlap=overlap, enabled=enabled
+        )
+        if revision is not None:
+            check_count("revision", revision, least=0)
         record, actor = check_schedule(record, window=window, tolerance=tolerance), actor_of(by)
         check_comes_due(record, self._runtime.clock.now())
         store = await self._runtime.opened()
@@ -79,6 +87,10 @@ class Schedules:
             old = await store.schedule(name)
             if name in self._declared.records or (old is not None and old.declared):
                 raise ConfigurationError(f"schedule {name!r} is declared in a program; edit it, or choose another name")
+            if revision == 0 and old is not None:
+                raise ConfigurationError(f"schedule {name!r} exists already; edit it, or choose another name")
+            if revision and (found := None if old is None else old.revision) != revision:
+                raise StaleRevisionError(f"schedule {name!r}", seen=revision, found=found)
             change = replace(change_of(old, record), actor=actor, detail=f"saved: {cron}, {zone}, {call.task}")
             if await store.save_schedule(change):
                 self._declared.changed()

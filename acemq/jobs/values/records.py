@@ -216,7 +216,7 @@ class Actor(msgspec.Struct, frozen=True, kw_only=True):
     """Who changes something, and through what."""
 
     by: str
-    via: Literal["cli", "deck", "api", "code"] = "code"
+    via: Literal["cli", "deck", "admin", "api", "code"] = "code"
     request: str | None = None
 
     def __post_init__(self) -> None:
