@@ -1,0 +1,20 @@
+"""Jobs and schedules in Django's admin. For another `AdminSite`: `site.register(Job, JobAdmin)`.
+
+jobs.py       the list and the page of jobs   schedules.py  those of schedules, with their form in schedule_form.py
+store_admin.py  what both share               lists.py      filters and paging
+"""
+
+from __future__ import annotations
+
+from django.contrib.admin import site
+
+from acemq.contrib.django.admin.jobs import JobAdmin
+from acemq.contrib.django.admin.schedules import ScheduleAdmin
+from acemq.contrib.django.models import Job, Schedule
+
+__all__ = ["Job", "JobAdmin", "Schedule", "ScheduleAdmin"]
+
+for _model, _admin in ((Job, JobAdmin), (Schedule, ScheduleAdmin)):
+    if site.is_registered(_model):  # by an earlier app that registers all models
+        site.unregister(_model)
+    site.register(_model, _admin)

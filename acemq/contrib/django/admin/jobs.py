@@ -1,0 +1,171 @@
+"""The list of jobs, the page of one, and the actions retry and cancel."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from functools import partial
+
+import msgspec
+from django.contrib import admin
+from django.contrib.admin.options import IncorrectLookupParameters
+from django.http import HttpRequest, HttpResponse
+
+from acemq._util.urls import without_secrets
+from acemq.contrib.django.admin.lists import PAGE_ROWS, BackendFilter, Listing, OneOfFilter, StoreFilter, listed_project
+from acemq.contrib.django.admin.store_admin import AdminAct, RecordTable, StoreAdmin, ask, shown
+from acemq.contrib.django.models import StoredModel
+from acemq.jobs import Actor, CancelResult, Cursor, JobFilter, JobRecord, Jobs, JobState, Place
+from acemq.jobs.deaths import error_line
+from acemq.jobs.jobs import tasks_of
+from acemq.jobs.stores.rules import needs_inspection
+from acemq.ops import jobs as ops
+from acemq.ops.facts import format_body, job_facts, state_of
+from acemq.ops.wording import counted, quoted
+
+_STATES = {
+    "active": ("Not ended", Place.ACTIVE, None),
+    "pending": ("Pending", Place.ACTIVE, JobState.PENDING),
+    "running": ("Running", Place.ACTIVE, JobState.RUNNING),
+    "succeeded": ("Succeeded", Place.ARCHIVE, None),
+    "dead": ("Dead", Place.DEAD, None),
+}
+"""A store pages each place by itself, so no choice has all jobs."""
+_CANCELLED = {
+    CancelResult.DONE: (True, "cancelled"),
+    CancelResult.REQUESTED: (True, "asked to stop"),
+    CancelResult.TOO_LATE: (False, "ended already"),
+    CancelResult.UNKNOWN: (False, "not in this store"),
+}
+_SKIPPED = {
+    **ops.SKIP_REASONS,
+    "needs_inspection": "the work may be half done; check its effects, then choose “Retry after inspection”",
+}
+
+
+class StateFilter(OneOfFilter):
+    title = parameter_name = "state"
+
+    def lookups(self, request: HttpRequest, model_admin: object) -> list[tuple[str, str]]:
+        return [(value, label) for value, (label, _, _) in _STATES.items()]
+
+
+class QueueFilter(StoreFilter):
+    title = parameter_name = "queue"
+
+    def lookups(self, request: HttpRequest, model_admin: object) -> list[tuple[str, str]]:
+        return [(name, name) for name in listed_project(request).queues()]
+
+
+class TaskFilter(StoreFilter):
+    title = parameter_name = "task"
+
+    def lookups(self, request: HttpRequest, model_admin: object) -> list[tuple[str, str]]:
+        return [
+            (name, name) for name in sorted(tasks_of(listed_project(request).jobs)) if not name.startswith("acemq.")
+        ]
+
+
+async def _retry(jobs: Jobs, job_id: str, by: Actor, *, inspected: bool = False) -> tuple[bool, str]:
+    acted = await jobs.dead.requeue(job_id, by=by, inspected=inspected)
+    return (True, "requeued") if acted.affected else (False, ", ".join(_SKIPPED[each] for each in acted.skipped))
+
+
+async def _cancel(jobs: Jobs, job_id: str, by: Actor) -> tuple[bool, str]:
+    return _CANCELLED[await jobs.cancel(job_id, by=by)]
+
+
+def _is_dead(job: JobRecord, *, in_doubt: bool = False) -> bool:
+    doubt = needs_inspection(job.reason, abandoned=job.abandoned, retry_after_crash=job.retry_after_crash)
+    return job.state is JobState.DEAD and doubt == in_doubt
+
+
+class JobAdmin(StoreAdmin):
+    """The admin of the model `Job`."""
+
+    acts = {  # noqa: RUF012 - never changed
+        "retry": AdminAct("Retry", "retry_job", _retry, _is_dead),
+        "retry_inspected": AdminAct(
+            "Retry after inspection", "retry_job", partial(_retry, inspected=True), partial(_is_dead, in_doubt=True)
+        ),
+        "cancel": AdminAct("Cancel", "cancel_job", _cancel, lambda job: job.finished_at is None),
+    }
+    list_display = ("task", "short_id", "state", "queue", "enqueued", "ended", "error")
+    list_filter = (BackendFilter, StateFilter, QueueFilter, TaskFilter)
+    search_help_text = "The whole id of a job, in any state."
+
+    def has_add_permission(self, request: HttpRequest, obj: object = None) -> bool:
+        return False
+
+    has_change_permission = has_delete_permission = has_add_permission
+
+    def listing(self, request: HttpRequest, search: str, after: str | None) -> Listing:
+        project, given = listed_project(request), request.GET
+        if search:
+            job = ask(project, lambda jobs: jobs.get(search))
+            return Listing([] if job is None else [self.row(project, job.id, job)])
+        try:
+            _, place, state = _STATES[given.get("state") or "active"]
+            cursor = None if after is None else _cursor(after)
+        except (KeyError, ValueError) as error:
+            raise IncorrectLookupParameters from error
+        match = JobFilter(queue=given.get("queue") or None, task=given.get("task") or None, state=state)
+        page = ask(project, lambda jobs: jobs.read.page(place, match, cursor, PAGE_ROWS))
+        count = ask(project, lambda jobs: jobs.read.count(place, match))
+        return Listing(
+            [self.row(project, job.id, job) for job in page.rows],
+            None if page.next is None else f"{page.next.at.isoformat()}~{page.next.id}",
+            f"{'' if count.exact else 'Over '}{counted(count.value, 'job')}",
+        )
+
+    async def read(self, jobs: Jobs, name: str) -> JobRecord | None:
+        return await jobs.get(name)
+
+    def page(self, request: HttpRequest, row: StoredModel) -> HttpResponse:
+        return self.render_page(request, row, None, ask(row.project, partial(_tables, row.record.id)))
+
+    def task(self, row: StoredModel) -> object:
+        return row.record.task
+
+    @admin.display(description="id")
+    def short_id(self, row: StoredModel) -> str:
+        return f"…{row.record.id[-8:]}"  # jobs of one minute share the beginning
+
+    def state(self, row: StoredModel) -> str:
+        job: JobRecord = row.record
+        has_progress = job.state is JobState.RUNNING and job.progress is not None
+        return state_of(job) + (f", {job.progress} %" if has_progress else "")
+
+    def queue(self, row: StoredModel) -> object:
+        return row.record.queue
+
+    def enqueued(self, row: StoredModel) -> object:
+        return shown(row.record.created_at)
+
+    def ended(self, row: StoredModel) -> object:
+        return shown(row.record.finished_at)
+
+    @admin.display(description="last error")
+    def error(self, row: StoredModel) -> str:
+        return quoted(error_line(row.record.error_type, row.record.last_error))
+
+
+def _cursor(text: str) -> Cursor:
+    at, _, job_id = text.partition("~")
+    time = datetime.fromisoformat(at)
+    if time.tzinfo is None or not 1970 <= time.year < 9999:
+        raise ValueError(text)
+    return Cursor(time, job_id)
+
+
+async def _tables(job_id: str, jobs: Jobs) -> list[RecordTable]:
+    details = await ops.details(jobs, job_id)
+    job, facts = details.job, job_facts(details)
+    arguments = job.payload.encode() if job.arguments is None else msgspec.json.encode(job.arguments)
+    history = [(each.at, each.kind, each.by, each.attempt, each.detail) for each in details.history]
+    return [
+        RecordTable("Job", [fact for fact in facts if fact[0] != "arguments"]),
+        RecordTable("Arguments", text=format_body(arguments)),
+        RecordTable("Result", text=await ops.result_text(jobs, job_id)),
+        RecordTable("Attempts and audit", history, ("Time", "Event", "By", "Attempt", "Detail")),
+        RecordTable("Traceback", text=without_secrets(job.traceback or "")),
+    ]

@@ -1,0 +1,2 @@
+SUCCESS: int
+WARNING: int
