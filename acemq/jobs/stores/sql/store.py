@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 from copy import deepcopy
-from datetime import datetime, timedelta
+from datetime import timedelta
 from functools import partial
 
 import sqlalchemy as sa
@@ -25,91 +25,62 @@ from acemq.core.security import CredentialsSource, Tls
 from acemq.errors import ConfigurationError
 from acemq.jobs.stores.changes import ANY_QUEUE
 from acemq.jobs.stores.deaths import Deaths
-from acemq.jobs.stores.rules import check_new_jobs, check_page, details_of
+from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.shared_calls import SharedCalls, SharedInserts
 from acemq.jobs.stores.signals import TIMED_OUT
 from acemq.jobs.stores.sql import (
     breakers,
-    controls,
-    dead,
     fetching,
     followups,
     frozen,
-    groups,
     inserting,
     leases,
-    listing,
-    reading,
     retaining,
-    schedules,
     settling,
     signals,
     start_permits,
     subqueues,
 )
 from acemq.jobs.stores.sql.ddl import job_tables_sql
+from acemq.jobs.stores.sql.operator_calls import SqlOperatorCalls
 from acemq.jobs.stores.sql.rates import UsedUpLimits
 from acemq.jobs.stores.sql.results import (
     MAX_SHARED_STEPS,
     NewStep,
-    read_results,
     read_steps,
     record_steps,
     steps_of_each,
 )
-from acemq.jobs.stores.sql.rows import to_time
 from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.step_runner import Runner
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import (
-    Acted,
-    Actor,
-    AttemptRecord,
-    AuditRecord,
     BreakerReport,
     BreakerState,
-    CancelResult,
-    Count,
-    Cursor,
     EncodedResult,
-    Fault,
     FencedId,
     Fetched,
     FetchedJob,
-    GroupView,
     Heartbeat,
     HeartbeatResult,
     Inserted,
     JobClaim,
-    JobEdit,
     JobFetchRequest,
-    JobFilter,
     JobOutcome,
-    JobRecord,
-    JobState,
     JobStoreCapabilities,
     NewJob,
-    Page,
-    Place,
-    Point,
     Purged,
-    QueueView,
-    Rate,
     Recovered,
-    Requeue,
     Retention,
     Signal,
     Start,
     Succeed,
-    TaskResult,
     Watched,
-    WorkerRecord,
 )
-from acemq.jobs.values.schedules import NewOccurrence, Occurrence, Overlap, ScheduleChange, ScheduleRecord, Tick
 from acemq.stores.sql.source import EngineSource
 
 
-class DbJobStore:
+class DbJobStore(SqlOperatorCalls[Runner]):
     """Keeps jobs in PostgreSQL, MariaDB, MySQL or a SQLite file.
 
         store = DbJobStore("sqlite:///jobs.db")
@@ -221,9 +192,6 @@ class DbJobStore:
         """Add the tables to your metadata, for Alembic."""
         return self._runner.tables.add_to(metadata)
 
-    async def now(self) -> datetime:
-        return to_time(await self._runner.read(lambda tx: tx.now))
-
     # Enqueueing
 
     async def insert(self, jobs: Sequence[NewJob], *, repeated: bool = False) -> list[Inserted]:
@@ -296,9 +264,6 @@ class DbJobStore:
 
     # Results and steps
 
-    async def results(self, ids: Sequence[str]) -> dict[str, TaskResult]:
-        return await self._runner.read(partial(read_results, ids=ids))
-
     async def record_step(self, job: FencedId, name: str, result: EncodedResult) -> bool:
         step = [NewStep(job, name, result)]
         # A caller's open transaction may lock the job. Only this step waits for that.
@@ -367,126 +332,7 @@ class DbJobStore:
     async def report(self, reports: Sequence[BreakerReport]) -> list[BreakerState]:
         return await self._runner.run(partial(breakers.report, reports=reports))
 
-    # Schedules
-
-    async def schedule(self, name: str, node: str = "") -> ScheduleRecord | None:
-        return await self._runner.read(partial(schedules.get, name=name, node=node))
-
-    async def schedules(self, after: str | None, most: int, node: str = "") -> list[ScheduleRecord]:
-        check_page(most)
-        return await self._runner.read(partial(schedules.page, after=after, most=most, node=node))
-
-    async def save_schedule(self, change: ScheduleChange) -> bool:
-        return await self._runner.run(partial(schedules.save, change=change))
-
-    async def remove_schedule(self, name: str, revision: int, actor: Actor) -> bool:
-        return await self._runner.run(partial(schedules.remove, name=name, revision=revision, actor=actor))
-
-    async def tick(self, tick: Tick) -> list[Occurrence] | None:
-        return await self._runner.run(partial(schedules.tick, tick=tick))
-
-    async def trigger(self, run: NewOccurrence, overlap: Overlap, actor: Actor) -> None:
-        await self._runner.run(partial(schedules.trigger, run=run, overlap=overlap, actor=actor))
-
-    async def occurrences(self, name: str, after: Cursor | None, most: int) -> Page[Occurrence]:
-        check_page(most)
-        return await self._runner.read(partial(schedules.occurrences, name=name, after=after, most=most))
-
-    # Readers
-
-    async def get(self, job_id: str) -> JobRecord | None:
-        return await self._runner.read(partial(reading.get, job_id=job_id))
-
-    async def state_of_job(self, job_id: str) -> JobState | None:
-        return await self._runner.read(partial(reading.state, job_id=job_id))
-
-    async def attempts(self, job_id: str) -> list[AttemptRecord]:
-        return await self._runner.read(partial(reading.attempts, job_id=job_id))
-
-    async def page(self, place: Place, match: JobFilter, after: Cursor | None, most: int) -> Page[JobRecord]:
-        return await self._runner.read(partial(listing.page, place=place, match=match, after=after, most=most))
-
-    async def count(self, place: Place, match: JobFilter, ceiling: int) -> Count:
-        return await self._runner.read(partial(listing.count, place=place, match=match, ceiling=ceiling))
-
-    async def queues(self) -> list[QueueView]:
-        return await self._runner.read(listing.queues)
-
-    async def groups(self, queue: str, most: int) -> list[GroupView]:
-        check_page(most)
-        return await self._runner.read(partial(groups.largest, queue=queue, most=most))
-
-    async def faults(self, match: JobFilter, newest: int) -> list[Fault]:
-        return await self._runner.read(partial(listing.faults, match=match, newest=newest))
-
-    async def series(self, since: datetime, step: timedelta, queue: str | None) -> list[Point]:
-        return await self._runner.read(partial(listing.series, since=since, step=step, queue=queue))
-
-    async def breakers(self) -> list[BreakerState]:
-        return await self._runner.read(breakers.breakers)
-
-    async def workers(self) -> list[WorkerRecord]:
-        return await self._runner.read(reading.workers)
-
-    async def live_workers(self) -> list[WorkerRecord]:
-        return await self._runner.read(reading.live_workers)
-
-    async def audit(self, after: Cursor | None, most: int, target: str | None = None) -> Page[AuditRecord]:
-        return await self._runner.read(partial(listing.audit, after=after, most=most, target=target))
-
-    # Operators
-
-    async def pause(self, queue: str, actor: Actor, note: str = "") -> bool:
-        is_new = await self._runner.run(partial(controls.pause, queue=queue, actor=actor, note=note))
-        if self._runner.dialect == "postgresql":  # where a fetch from before the pause may still start jobs
-            # One at a time: while this waits for one worker, it must not block the heartbeats of others.
-            for worker in await self._runner.read(partial(start_permits.holders, queue=queue)):
-                await self._runner.run(partial(start_permits.revoke, worker=worker))
-        await self._runner.run(partial(controls.release_fetched, queue=queue))
-        return is_new
-
-    async def resume(self, queue: str, actor: Actor) -> bool:
-        return await self._runner.run(partial(controls.resume, queue=queue, actor=actor))
-
-    async def cap(self, queue: str, most: int | None, revision: int, actor: Actor) -> int:
-        return await self._runner.run(partial(controls.cap, queue=queue, most=most, revision=revision, actor=actor))
-
-    async def cap_groups(self, queue: str, most: int | None, actor: Actor) -> bool:
-        return await self._runner.run(partial(controls.cap_groups, queue=queue, most=most, actor=actor))
-
-    async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
-        return await self._runner.run(partial(controls.limit, queue=queue, rate=rate, actor=actor))
-
-    async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult:
-        return await self._runner.run(partial(controls.cancel, job_id=job_id, actor=actor, note=note))
-
-    async def edit(self, edit: JobEdit, actor: Actor) -> JobRecord:
-        return await self._runner.run(partial(controls.edit, edit=edit, actor=actor))
-
-    async def force_breaker(self, task: str, open_: bool, actor: Actor) -> BreakerState:
-        return await self._runner.run(partial(breakers.force, task=task, open_=open_, actor=actor))
-
-    async def edit_dead(self, edit: JobEdit, actor: Actor) -> JobRecord:
-        return await self._runner.run(partial(dead.edit_dead, edit=edit, actor=actor))
-
-    async def requeue(self, ids: Sequence[str], how: Requeue, actor: Actor) -> Acted:
-        return await self._runner.run(partial(dead.requeue, ids=ids, how=how, actor=actor))
-
-    async def purge(self, place: Place, ids: Sequence[str], actor: Actor) -> Acted:
-        return await self._runner.run(partial(dead.purge, place=place, ids=ids, actor=actor))
-
-    async def reveal(self, job_id: str, actor: Actor) -> JobRecord | None:
-        if (record := await self.get(job_id)) is not None:
-            await self._runner.run(lambda tx: controls.write_audit(tx, actor, "reveal", job_id, affected=[job_id]))
-        return record
-
-    async def record_act(self, actor: Actor, action: str, target: str, acted: Acted, detail: str = "") -> None:
-        await self._runner.run(lambda tx: controls.write_audit(tx, actor, action, target, **details_of(acted, detail)))
-
     # Retention
-
-    async def keep(self, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
-        await self._runner.run(partial(retaining.keep, queue=queue, done=done, dead=dead, actor=actor))
 
     async def lease_retention(self, worker: str, lease: timedelta) -> timedelta:
         return await self._runner.run(partial(retaining.take_lease, worker=worker, lease=lease))
