@@ -21,7 +21,7 @@ class DeathReports:
 
     def __init__(self, tasks: Container[str], report: Reporter, telemetry: JobTelemetry) -> None:
         self.tasks, self._report, self._telemetry = tasks, report, telemetry
-        self._count = 0
+        self.count = 0
         self.summary = ""
         """Empty until a job has died."""
 
@@ -29,9 +29,9 @@ class DeathReports:
         """A cancellation is no failure. It counts in the metric only if a worker has ended a run for it."""
         job, reason = death.job, death.reason
         is_cancelled = reason is DeadReason.CANCELLED
-        self._count += 1
+        self.count += 1
         cause = reason if error is None else f"{reason}, {type(error).__name__}"
-        self.summary = f"{self._count:,} reported by this process; the last is {job.id} of {death.task} ({cause})"
+        self.summary = f"{self.count:,} reported by this process; the last is {job.id} of {death.task} ({cause})"
         if ends_run or not is_cancelled:
             self._telemetry.count("dead", queue=death.queue, task=death.task, reason=reason.value)
         text = (

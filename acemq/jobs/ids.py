@@ -5,6 +5,8 @@ from __future__ import annotations
 import os
 import threading
 import time
+from datetime import datetime
+from hashlib import sha256
 
 _lock = threading.Lock()
 _last = 0
@@ -16,6 +18,12 @@ if hasattr(os, "register_at_fork"):  # another thread may have the lock at the f
 
 def new_job_id() -> str:
     return new_job_ids(1)[0]
+
+
+def derived_job_id(key: str, at: datetime) -> str:
+    """Return the same id in each process, for a job that must be stored only once."""
+    when, rest = f"{max(int(at.timestamp() * 1_000), 0):012x}", sha256(key.encode()).hexdigest()
+    return f"{when[:8]}-{when[8:]}-7{rest[:3]}-8{rest[3:6]}-{rest[6:18]}"
 
 
 def new_job_ids(count: int) -> list[str]:

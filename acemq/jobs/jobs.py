@@ -25,7 +25,7 @@ from acemq.core.connection import Health, HealthPart, Runtime, add_worker_to_sco
 from acemq.core.message import callable_name
 from acemq.core.retry import RetryPolicy, check_retry
 from acemq.core.telemetry import Diagnostic, Reporter
-from acemq.errors import AcemqError, ClosedError, ConfigurationError, LoopError, TaskDefinitionError
+from acemq.errors import AcemqError, ClosedError, ConfigurationError, JobRefusedError, LoopError, TaskDefinitionError
 from acemq.jobs.admin.dead_jobs import DeadJobs
 from acemq.jobs.admin.queues import Breakers, Queues, with_arguments
 from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
@@ -33,6 +33,7 @@ from acemq.jobs.admin.schedules import Schedules
 from acemq.jobs.context import Middleware
 from acemq.jobs.enqueueing import Enqueuer, HeaderSource, JobHandle
 from acemq.jobs.health import as_one_part, health_of
+from acemq.jobs.ids import new_job_id
 from acemq.jobs.limits import (
     JOB_RETRY,
     LONGEST_DELAY,
@@ -63,7 +64,7 @@ from acemq.jobs.signals import new_signal, transactional
 from acemq.jobs.stores import JobStore, SignalReceiver
 from acemq.jobs.stores.half_done import SAGA_PREFIX
 from acemq.jobs.stores.registry import job_store_at
-from acemq.jobs.task import Call, JobIdempotency, Register, Task, TaskOptions
+from acemq.jobs.task import Call, ConfiguredTask, JobIdempotency, Register, Task, TaskOptions
 from acemq.jobs.values import (
     Actor,
     Breaker,
@@ -213,6 +214,7 @@ class Jobs:
         redact: Sequence[str] = (),
         process: bool = False,
         soft_timeout: Duration | None = None,
+        on_death: ConfiguredTask[[str], Any] | None = None,
     ) -> Register:
         """Decorate a function that jobs call by `name`. Stored jobs have this name, so keep it when you rename the
         function.
@@ -224,6 +226,8 @@ class Jobs:
         `rate` limits the starts of all workers together. `keep_result` keeps the return value for `JobHandle.result`.
         `process=True` runs a plain function in a child process, which a time limit, a cancel or a drain kills.
         After `soft_timeout`, an exception in that function lets it clean up first.
+
+        `on_death` is a task that workers enqueue with the id of each dead job of this one, whatever the cause.
         """
         if callable(name):
             raise TaskDefinitionError(f"a task needs a name: write @jobs.task({callable_name(name)!r})")
@@ -239,6 +243,7 @@ class Jobs:
             lambda: optional_span("soft_timeout", soft_timeout),
             lambda: check_kind("retry_after_crash", retry_after_crash, bool),
             lambda: check_kind("process", process, bool),
+            lambda: None if on_death is None else self._check_death_hook(on_death),
             lambda: None if breaker is None else check_breaker(breaker),
             lambda: None if classify is None else check_function("classify", classify, "error"),
             lambda: None if idempotency is None else check_kind("idempotency", idempotency, JobIdempotency),
@@ -284,9 +289,21 @@ class Jobs:
             self._tasks.update(dict.fromkeys(names, task))
             if options.rate is not None:
                 self._runtime.rates.update(dict.fromkeys(names, options.rate))
+            if on_death is not None:
+                self._runtime.death_hooks.update(dict.fromkeys(names, lambda job: on_death.call(job.id)))
             return task
 
         return cast("Register", register)
+
+    def _check_death_hook(self, hook: ConfiguredTask[[str], Any]) -> None:
+        if getattr(hook, "_enqueuer", None) is not self._enqueuer:
+            raise ConfigurationError(f"on_death={hook!r} must be a task of these Jobs; decorate it with @jobs.task(…)")
+        try:
+            call = hook.call(new_job_id())
+        except (TypeError, JobRefusedError) as error:
+            raise ConfigurationError(f"on_death={hook!r} must take the id of a job as a text: {error}") from None
+        if call.options.after or call.options.dedupe:
+            raise ConfigurationError("after= and dedupe= are for a single job; leave them out in on_death=")
 
     def saga(self, saga: Saga[S], **options: Unpack[SagaOptions]) -> Task[[S], Awaitable[Any]]:
         """Make a task `saga.{name}` that runs a saga for one subject, and continues it after a crash.
@@ -489,6 +506,14 @@ class Jobs:
     def store(self) -> JobStore:
         """The store itself. Unlike `Jobs`, it takes calls only in the event loop in which it is open."""
         return self._runtime.store_loop.store
+
+    def _on_store(self, store: JobStore, clock: Clock) -> Jobs:
+        """Return `Jobs` with the same tasks and declarations, whose calls go to another store."""
+        own = self._runtime
+        other = Jobs(store, node=self._node, codec=own.codecs, limits=own.limits, retention=self.retention, clock=clock)
+        other._runtime.report, other._declared.records = own.report, self._declared.records
+        other._tasks.update(self._tasks)
+        return other
 
     async def close(self) -> None:
         """Drain open workers, and close the store unless other open `Jobs` use it. The next call opens it again."""

@@ -23,7 +23,7 @@ from acemq.jobs.saga_log import has_begun, is_saga
 from acemq.jobs.store_loop import StoreLoop
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.deaths import deaths_of
-from acemq.jobs.task import Task
+from acemq.jobs.task import Call, Task
 from acemq.jobs.telemetry import JobTelemetry
 from acemq.jobs.values import Actor, CancelResult, JobRecord, JobStoreCapabilities, RateLimit, Requeue
 
@@ -69,6 +69,8 @@ class JobRuntime:
         self.tasks: dict[str, Task[..., Any]] = {}
         """Tasks by name and by alias."""
         self.deaths = DeathReports(self.tasks, report, self.telemetry)
+        self.death_hooks: dict[str, Callable[[JobRecord], Call]] = {}
+        """For the tasks with a hook, by the same names: the call that follows a dead job."""
         self.rates: dict[str, RateLimit] = {}
         """Rate limits of tasks, by the same names."""
         self.on_child_start: Callable[[], object] | None = None

@@ -17,6 +17,7 @@ from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.jobs.values import Fetched, JobRecord, WorkerRecord
 from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.death_hooks import DeathHooks
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.threads import HandlerThreads
 from acemq.jobs.worker.worker import worker_parts
@@ -69,7 +70,7 @@ class SteppedWorker:
         self._context = WorkerContext(runtime, middlewares, _SETTINGS, lambda: self._record, _interrupt_test)
         self._context.threads = threads or self._context.threads
         self._runs, self._heartbeats, self._fetcher, self._ticker = worker_parts(self._context, schedules)
-        self._runs.concurrency = concurrency
+        self._runs.concurrency, self._death_hooks = concurrency, DeathHooks(self._context)
         self._context.life = asyncio.create_task(self._runs.settler.run(), name="acemq harness records ends")
 
     @staticmethod
@@ -87,7 +88,8 @@ class SteppedWorker:
         store, started = self._context.store, 0
         while True:
             await self._tick()
-            if isinstance(store, HarnessStore) and store.is_idle:  # saves every second fetch of a schedule
+            # This saves every second fetch of a schedule.
+            if isinstance(store, HarnessStore) and store.is_idle and await self._death_hooks.are_fetched():
                 return self._ticker.next_due
             found = await self._fetch()
             if (started := started + len(found.jobs)) > MAX_RUNS_PER_INSTANT:
@@ -97,7 +99,8 @@ class SteppedWorker:
                 )
             if self._patience.exhausted:
                 await self._heartbeats.send()  # stores their progress, and brings cancel requests
-            if not (await self.wait_for_runs() or found.jobs or found.contended or await self._serve_new_queues()):
+            is_busy = await self.wait_for_runs() or found.jobs or found.contended or await self._serve_new_queues()
+            if not is_busy and await self._death_hooks.are_fetched():
                 return self._next_due(found)
 
     async def run_unasked(self) -> None:
@@ -108,7 +111,7 @@ class SteppedWorker:
             if self.of(self.runtime) is self:
                 await self._serve_new_queues()
                 await self._tick()
-                if (found := await self._fetch()).jobs:
+                if (found := await self._fetch()).jobs or not await self._death_hooks.are_fetched():
                     continue
                 seen, due = found.seen, self._next_due(found)
             longest = NEVER if due is None else due - self.clock.now()

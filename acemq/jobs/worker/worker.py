@@ -28,6 +28,7 @@ from acemq.jobs.telemetry import WorkerGauges
 from acemq.jobs.values import Retention, WorkerRecord
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
+from acemq.jobs.worker.death_hooks import DeathHooks
 from acemq.jobs.worker.fetcher import JobFetcher, OnIdle
 from acemq.jobs.worker.heartbeats import Heartbeats
 from acemq.jobs.worker.maintenance import Maintenance
@@ -100,7 +101,7 @@ class Worker(Closable):
         on_idle = self._stop_after_maintenance if settings.until_idle else None
         self._runs, self._heartbeats, self._fetcher, self._ticker = worker_parts(context, schedules, on_idle)
         self._maintenance = Maintenance(context, self._heartbeats, retention)
-        self._reporter = JobReporter(runtime)
+        self._death_hooks, self._reporter = DeathHooks(context, retention), JobReporter(runtime)
         self._loop_watch = LoopWatch(_LOOP_CHECK_SECONDS, _CHECKS_UNTIL_WARNINGS, self._loop_blocked)
         self.on_stuck: Callable[[str], object] = lambda problem: log.error("worker %s: %s", self.id, problem)
         """Called with the reason when so many threads hang that only a restart helps."""
@@ -152,6 +153,8 @@ class Worker(Closable):
         }
         if self._settings.on_heartbeat_lost == "cancel":
             loops["cancels jobs without a lease"] = self._heartbeats.cancel_expired
+        if self._runtime.death_hooks:
+            loops["enqueues the hooks of dead jobs"] = self._death_hooks.run
         if self._runtime.telemetry.metering:
             loops["reads the lag"] = self._maintenance.read_lag
             self._runtime.telemetry.workers[self.id] = self._gauges
@@ -286,7 +289,7 @@ class Worker(Closable):
             self._outages.try_now()
 
     async def _stop_after_maintenance(self) -> None:
-        if await self._maintenance.catch_up(self.id):
+        if await self._maintenance.catch_up(self.id) and await self._death_hooks.are_fetched():
             self.stop()
 
     def _check_loop(self) -> None:
