@@ -6,6 +6,7 @@ import asyncio
 import copy
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
+from datetime import datetime
 from graphlib import CycleError, TopologicalSorter
 from itertools import count
 from operator import attrgetter
@@ -55,10 +56,12 @@ MAX_DEPENDENCIES_PER_BATCH = 100_000
 class JobHandle(Generic[R_co]):
     """A stored job."""
 
-    __slots__ = ("_runtime", "id", "queue", "task", "was_new")
+    __slots__ = ("_created_at", "_runtime", "id", "queue", "task", "was_new")
 
-    def __init__(self, runtime: JobRuntime, id: str, task: str, queue: str, was_new: bool) -> None:
-        self._runtime = runtime
+    def __init__(
+        self, runtime: JobRuntime, id: str, task: str, queue: str, was_new: bool, created_at: datetime | None = None
+    ) -> None:
+        self._runtime, self._created_at = runtime, created_at
         self.id, self.task, self.queue = id, task, queue
         self.was_new = was_new
         """False if another job has the dedupe key. `id` is that job."""
@@ -220,7 +223,7 @@ class Enqueuer:
             for job, each in zip(jobs, stored, strict=True):
                 self._telemetry.enqueued(job.queue, job.task, is_new=each.was_new)
         return [
-            JobHandle(self.runtime, each.id, job.task, job.queue, each.was_new)
+            JobHandle(self.runtime, each.id, job.task, job.queue, each.was_new, each.created_at)
             for job, each in zip(jobs, stored, strict=True)
         ]
 

@@ -4,6 +4,7 @@ messages.py   publishes with a transaction       backend.py       `TaskBackend`,
 declaring.py  options and schedules of tasks     project.py       the `Jobs` of one entry in `TASKS`
 store.py      its store, made at the first use   job_database.py  statements on Django's own connection
 address.py    the URL of a database of Django    programs.py      the `Jobs` as the commands load them
+calls.py      the calls of a view                task_deaths.py   `on_death`, and `task_finished` after a kill
 deck.py       the Deck as URL patterns           testing.py       `TaskHarness`, for the tests of a project
 """
 
@@ -19,18 +20,33 @@ from acemq.contrib.django.old_connections import closing_old_connections
 
 if TYPE_CHECKING:
     from acemq.contrib.django.backend import TaskBackend as TaskBackend
+    from acemq.contrib.django.calls import (
+        asignal_job,
+        call_jobs,
+        cancel,
+        enqueue,
+        get_job,
+        remove_schedule,
+        save_schedule,
+        signal_job,
+    )
     from acemq.contrib.django.deck import deck_urls as deck_urls
     from acemq.contrib.django.declaring import schedule, task_options, with_options
-    from acemq.contrib.django.project import asignal_job, enqueue, get_jobs, signal_job
+    from acemq.contrib.django.project import get_jobs
 
 __all__ = [
     "add_to_outbox",
     "asignal_job",
+    "call_jobs",
+    "cancel",
     "closing_old_connections",
     "connection",
     "enqueue",
+    "get_job",
     "get_jobs",
     "publish_on_commit",
+    "remove_schedule",
+    "save_schedule",
     "schedule",
     "signal_job",
     "task_options",
@@ -41,7 +57,9 @@ _LAZY = {
     "TaskBackend": "backend",  # needs Django 6 or the package django-tasks
     "deck_urls": "deck",  # needs the extra `deck`
     **dict.fromkeys(("schedule", "task_options", "with_options"), "declaring"),  # an outbox needs no jobs
-    **dict.fromkeys(("asignal_job", "enqueue", "get_jobs", "signal_job"), "project"),
+    **dict.fromkeys(("asignal_job", "call_jobs", "cancel", "enqueue", "get_job", "signal_job"), "calls"),
+    **dict.fromkeys(("remove_schedule", "save_schedule"), "calls"),
+    "get_jobs": "project",
 }
 
 

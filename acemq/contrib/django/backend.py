@@ -5,17 +5,16 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
-from typing import Any
 
 from django.apps import apps
 from django.core import checks
 from django.utils import timezone
 
-from acemq.contrib.django.history import History
 from acemq.contrib.django.project import Project, project_for
-from acemq.contrib.django.task_results import new_result, stored_result
+from acemq.contrib.django.task_copies import BackendTask
+from acemq.contrib.django.task_results import new_result
 from acemq.contrib.django.tasks_api import BaseTaskBackend, Task, TaskResult, TaskResultDoesNotExist, task_enqueued
-from acemq.errors import AcemqError, DecodeError, JobRefusedError
+from acemq.errors import AcemqError, JobRefusedError
 from acemq.jobs.limits import check_id
 
 
@@ -28,6 +27,7 @@ class TaskBackend(BaseTaskBackend):
     """
 
     supports_defer = supports_async_task = supports_get_result = supports_priority = True
+    task_class = BackendTask
 
     @cached_property
     def _project(self) -> Project:
@@ -41,7 +41,8 @@ class TaskBackend(BaseTaskBackend):
         self.validate_task(task)
         configured, arguments = self._project.declared.call_of(task, args, kwargs)
         job = self._project.enqueue(configured, *arguments)
-        result = new_result(self.alias, task, job.id, *arguments, enqueued_at=timezone.now())
+        created_at = job._created_at  # pyright: ignore[reportPrivateUsage]
+        result = new_result(self.alias, task, job.id, *arguments, enqueued_at=created_at or timezone.now())
         if job.was_new:
             task_enqueued.send(type(self), task_result=result)
         if self._project.is_eager:
@@ -55,27 +56,7 @@ class TaskBackend(BaseTaskBackend):
             history = self._project.history(check_id(str(result_id)))
         if history is None:
             raise TaskResultDoesNotExist(f"there is no job {result_id!r}; ended jobs are deleted after a time")
-        return self._result_of(history)
-
-    def _result_of(self, history: History) -> TaskResult:
-        job, by_name = history.job, self._project.declared.by_name
-        if job.task not in by_name:
-            self._project.import_tasks()
-        if (declared := by_name.get(job.task)) is None:
-            raise TaskResultDoesNotExist(
-                f"job {job.id} names {job.task!r}, which is no task of django.tasks here; "
-                "define it in a module `tasks`, or list its module as 'imports' in OPTIONS of TASKS"
-            )
-        task, value, arguments = declared.job_task, None, dict[str, Any]()
-        assert task.result_codec is not None
-        assert task.defaults.keep_result is not None
-        if history.result is not None:
-            value = task.result_codec.decode(history.result.value, f"the result of job {job.id}")
-        elif job.outcome and job.finished_at and history.now - job.finished_at >= task.defaults.keep_result:
-            raise TaskResultDoesNotExist(f"the result of job {job.id} has expired; a longer keep_result= keeps it")
-        with suppress(DecodeError):  # the job is dead for that, and its errors say so
-            arguments = task.arguments.decode(job.payload, job.content_type)
-        return stored_result(self.alias, declared.task, history, arguments, value)
+        return self._project.declared.result_of(history)
 
     def check(self, **kwargs: object) -> list[checks.Error]:
         """Report wrong settings in Django's system check. It connects nowhere."""

@@ -5,7 +5,8 @@ from __future__ import annotations
 import inspect
 import sys
 import threading
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -13,15 +14,18 @@ from django.apps import apps
 from django.utils import timezone
 
 from acemq._util.checks import check_kind
-from acemq._util.inspection import is_async, signature_of
+from acemq._util.inspection import check_plain_function, is_async, signature_of
+from acemq.contrib.django.history import History
 from acemq.contrib.django.task_calls import AsyncTaskCall, TaskCall, as_json
 from acemq.contrib.django.task_copies import call_options_of
-from acemq.contrib.django.tasks_api import InvalidTask, Task
+from acemq.contrib.django.task_deaths import TaskDeaths
+from acemq.contrib.django.task_results import stored_result
+from acemq.contrib.django.tasks_api import InvalidTask, Task, TaskResult, TaskResultDoesNotExist
 from acemq.core.retry import RetryPolicy
-from acemq.errors import ConfigurationError, JobRefusedError
+from acemq.errors import ConfigurationError, DecodeError, JobRefusedError
 from acemq.jobs import ConfiguredTask
 from acemq.jobs import Task as JobTask
-from acemq.jobs.limits import LONGEST_DELAY
+from acemq.jobs.limits import LONGEST_DELAY, check_function
 
 if TYPE_CHECKING:
     from acemq.contrib.django.project import Project
@@ -34,6 +38,8 @@ class Declared(msgspec.Struct, frozen=True):
     job_task: JobTask[..., Any]
     signature: inspect.Signature
     is_atomic: bool
+    call: TaskCall | AsyncTaskCall
+    on_death: Callable[[TaskResult], object] | None
 
 
 class DeclaredTasks:
@@ -48,6 +54,7 @@ class DeclaredTasks:
         self.by_name: dict[str, Declared] = {}
         """By the names that jobs store."""
         self._lock = threading.Lock()
+        self.deaths = TaskDeaths(project)
 
     def add(self, task: Task) -> Declared:
         """Declare a task, unless it is known. Raises Django's `InvalidTask`."""
@@ -60,6 +67,7 @@ class DeclaredTasks:
         own, project = dict(getattr(task.func, "acemq_options", {})), self._project
         name, is_atomic = own.pop("name", task.module_path.lstrip("_")), own.pop("atomic", False)
         options = {**self._defaults, **own}
+        on_death = options.pop("on_death", None)
         if is_atomic or is_async(task.func):
             options["process"] = own.get("process", False)  # the backend's default is for tasks that can have it
         try:
@@ -68,13 +76,16 @@ class DeclaredTasks:
             check_kind("atomic", is_atomic, bool)
             if is_atomic and (is_async(task.func) or options["process"]):
                 raise ConfigurationError(f"atomic=True needs a plain function without process=True; {_OWN_ATOMIC}")
+            if on_death is not None:
+                check_plain_function("on_death", on_death, "takes a TaskResult, and may enqueue a task")
+                check_function("on_death", on_death, "result")
             kind = AsyncTaskCall if is_async(task.func) else TaskCall
             call = kind(project.alias, task, project.store.alias if is_atomic else None)
             job_task = project.jobs.task(name, queue=task.queue_name, priority=int(task.priority), **options)(call)
         except (ConfigurationError, JobRefusedError) as error:
             raise InvalidTask(f"{task.module_path}: {error}") from error
         call.job_task = job_task
-        declared = Declared(task, job_task, signature_of(task.func, follow_wrapped=False), is_atomic)
+        declared = Declared(task, job_task, signature_of(task.func, follow_wrapped=False), is_atomic, call, on_death)
         self.by_name.update(dict.fromkeys((name, *job_task.defaults.aliases), declared))
         self._by_path[task.module_path] = declared
         return declared
@@ -85,6 +96,26 @@ class DeclaredTasks:
             for value in list(getattr(sys.modules.get(name), "__dict__", {}).values()):
                 if issubclass(type(value), Task):  # `isinstance` would evaluate lazy objects
                     self.add(value)
+
+    def result_of(self, history: History) -> TaskResult:
+        """Return a stored job as Django's result. Raises `TaskResultDoesNotExist`."""
+        job = history.job
+        if job.task not in self.by_name:
+            self._project.import_tasks()
+        if (declared := self.by_name.get(job.task)) is None:
+            raise TaskResultDoesNotExist(
+                f"job {job.id} names {job.task!r}, which is no task of django.tasks here; "
+                "define it in a module `tasks`, or list its module as 'imports' in OPTIONS of TASKS"
+            )
+        task, value, arguments = declared.job_task, None, dict[str, Any]()
+        if task.result_codec is not None and (keep := task.defaults.keep_result) is not None:
+            if history.result is not None:
+                value = task.result_codec.decode(history.result.value, f"the result of job {job.id}")
+            elif job.outcome and job.finished_at and history.now - job.finished_at >= keep:
+                raise TaskResultDoesNotExist(f"the result of job {job.id} has expired; a longer keep_result= keeps it")
+        with suppress(DecodeError):  # the job is dead for that, and its errors say so
+            arguments = task.arguments.decode(job.payload, job.content_type)
+        return stored_result(self._project.alias, declared.task, history, arguments, value)
 
     def call_of(
         self, task: Task, args: Sequence[object], kwargs: Mapping[str, object]

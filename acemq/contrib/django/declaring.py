@@ -16,14 +16,14 @@ from acemq.errors import ConfigurationError
 from acemq.jobs import Breaker, Dedupe, Failure, Misfire, Overlap, Rate, Scope
 
 if TYPE_CHECKING:
-    from acemq.contrib.django.tasks_api import Task
+    from acemq.contrib.django.tasks_api import Task, TaskResult
 
 F = TypeVar("F", bound=Callable[..., Any])
 T = TypeVar("T")
 
 
 class DjangoTaskOptions(TypedDict, total=False):
-    """Options of `task_options`. Except for `atomic`, they are those of `Jobs.task`."""
+    """Options of `task_options`. Except for `atomic` and `on_death`, they are those of `Jobs.task`."""
 
     name: str
     """The name that its jobs store. Default: the module and the name of the function."""
@@ -35,7 +35,10 @@ class DjangoTaskOptions(TypedDict, total=False):
     classify: Callable[[Exception], Failure | None]
     breaker: Breaker
     rate: Rate
-    keep_result: Duration
+    keep_result: Duration | None
+    """`None` drops the return value, whatever it is. Default: as long as its job."""
+    on_death: Callable[[TaskResult], object] | None
+    """A plain function that a worker calls with the result of each dead job. It is retried, and may make queries."""
     process: bool
     soft_timeout: Duration
     atomic: bool
@@ -102,7 +105,7 @@ def with_options(task: T, **options: Unpack[CallOptions]) -> T:
     from acemq.contrib.django.task_copies import with_call_options  # which needs Django's task API
 
     check_option_names("with_options", options, CallOptions.__annotations__)
-    return cast("T", with_call_options(_checked(task, "task.options(…)"), options))
+    return cast("T", with_call_options(checked_task(task, "task.options(…)"), options))
 
 
 def schedule(
@@ -120,15 +123,19 @@ def schedule(
     Other backends ignore the schedule.
     """
     check_option_names("schedule", options, DjangoScheduleOptions.__annotations__)
-    checked = _checked(task, "get_jobs().schedule(…)")
+    checked = checked_task(task, "get_jobs().schedule(…)")
     if checked.backend in aliases():
         project = project_of(checked.backend)
         configured, arguments = project.declared.call_of(checked, args, kwargs or {})
-        options.setdefault("zone", getattr(settings, "TIME_ZONE", None) or "UTC")
+        options.setdefault("zone", default_zone())
         project.jobs.schedule(name, cron, configured.call(*arguments), **options)
 
 
-def _checked(task: object, for_own_tasks: str) -> Task:
+def default_zone() -> str:
+    return getattr(settings, "TIME_ZONE", None) or "UTC"
+
+
+def checked_task(task: object, for_own_tasks: str) -> Task:
     from acemq.contrib.django.tasks_api import Task
 
     if not isinstance(task, Task):

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Generator, Sequence
+from contextlib import contextmanager, nullcontext
 from functools import cache, partial
-from typing import Any
+from typing import Any, TypeVar
 
 import sqlalchemy as sa
 from django.db import DatabaseError, connections, transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
+from msgspec.structs import replace
 from sqlalchemy.exc import DBAPIError
 
 from acemq._drivers.sql.borrowed_connection import borrow, is_driver_connection
@@ -17,6 +18,7 @@ from acemq._drivers.sql.dialects import ErrorKind
 from acemq.contrib.django.history import History
 from acemq.core.clock import Clock
 from acemq.errors import ConfigurationError, SchemaMissingError
+from acemq.jobs.stores.deaths import Death
 from acemq.jobs.stores.rules import check_new_jobs
 from acemq.jobs.stores.sql import followups, inserting, reading, schema, settling, signals
 from acemq.jobs.stores.sql.errors import kind_of
@@ -25,9 +27,12 @@ from acemq.jobs.stores.sql.notifications import channel_of
 from acemq.jobs.stores.sql.results import read_results
 from acemq.jobs.stores.sql.rows import PENDING, to_microseconds, to_time
 from acemq.jobs.stores.sql.single_insert import SingleInsert
+from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.tables import JobTables, shared_tables
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import Inserted, JobState, NewJob, Signal, Succeed
+
+R = TypeVar("R")
 
 _VENDORS = ("postgresql", "mysql", "sqlite")
 
@@ -61,11 +66,27 @@ class DjangoJobDatabase:
         if is_single and (statement := self._single(self._found_tables()).of(jobs[0])):
             with self._errors(), transaction.mark_for_rollback_on_error(self.alias), self._database.cursor() as cursor:
                 cursor.execute(*statement)
-            return [Inserted(jobs[0].id)]
+                return [Inserted(jobs[0].id, created_at=to_time(cursor.fetchone()[0]))]
         may_lack_groups = not self._layout.has_groups and any(job.group is not None for job in jobs)
         # A dependency or a group may be refused here. Without a savepoint, Django would then undo the caller's work.
         with self._writing(savepoint=any(job.after for job in jobs) or may_lack_groups) as tx:
-            return inserting.insert_and_wake(tx, jobs)
+            inserted = inserting.insert_and_wake(tx, jobs)
+            return [replace(each, created_at=to_time(tx.now)) if each.was_new else each for each in inserted]
+
+    def write(self, work: Callable[[JobTransaction], R]) -> tuple[R, list[Death]]:
+        """Run a step in the open transaction, or commit it. A refusal does not undo the caller's work."""
+        with self._writing(savepoint=True, of_latest_rows=True) as tx:
+            return work(tx), tx.deaths
+
+    def read(self, work: Callable[[JobTransaction], R]) -> R:
+        if self.vendor != "postgresql":
+            with self._borrowed() as tx:
+                return work(tx)
+        with transaction.atomic(self.alias):
+            with self._borrowed() as tx:
+                result = work(tx)
+            transaction.set_rollback(True, self.alias)  # a step may change settings of the planner
+        return result
 
     def finish(self, done: Succeed) -> bool:
         """Record a success in the open transaction. `False`: the run has lost its job."""
@@ -131,8 +152,12 @@ class DjangoJobDatabase:
         return connections[self.alias]
 
     @contextmanager
-    def _writing(self, *, savepoint: bool = False) -> Generator[JobTransaction]:
-        with transaction.atomic(self.alias, savepoint=savepoint), self._borrowed(writes=True) as tx:
+    def _writing(self, *, savepoint: bool = False, of_latest_rows: bool = False) -> Generator[JobTransaction]:
+        with (
+            transaction.atomic(self.alias, savepoint=savepoint),
+            self._borrowed(writes=True) as tx,
+            latest_rows(tx.connection) if of_latest_rows else nullcontext(),
+        ):
             yield tx
             if tx.followups:
                 followups.conclude(tx)

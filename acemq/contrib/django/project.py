@@ -6,9 +6,9 @@ import threading
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from asgiref.sync import sync_to_async
+from asgiref.sync import async_to_sync
 from django.conf import settings
 from django.db import DEFAULT_DB_ALIAS
 from django.utils.module_loading import autodiscover_modules, import_string
@@ -26,17 +26,16 @@ if TYPE_CHECKING:
     from acemq.contrib.django.declared_tasks import DeclaredTasks
     from acemq.jobs.stores import JobStore
 
-P = ParamSpec("P")
 T = TypeVar("T")
 
 DEFAULT_BACKEND = "default"
 _OF_TABLES = ("prefix", "schema", "listen")
 _OF_JOBS = (*(name for name in JobsOptions.__annotations__ if name != "codec"), "on_diagnostic")
-_OF_TASKS = ("retry", "retry_after_crash", "process")
+_OF_TASKS = ("retry", "retry_after_crash", "process", "keep_result", "on_death")
 """Defaults for the tasks of `django.tasks`."""
 _OF_EAGER = ("eager", "eager_propagates")
 _OPTIONS = frozenset(("database", "url", "store", "imports", *_OF_EAGER, *_OF_TABLES, *_OF_JOBS, *_OF_TASKS))
-_FUNCTIONS = ("context", "on_child_start", "on_diagnostic")
+_FUNCTIONS = ("context", "on_child_start", "on_death", "on_diagnostic")
 """Options that a dotted path may name, as the settings cannot import the project."""
 
 
@@ -55,16 +54,14 @@ class Project:
         self._imports = check_list("imports", options.get("imports", ()))
         database = options.get("database", DEFAULT_DB_ALIAS)
         self.store = DjangoJobStore(database, options.get("url"), options.get("store"), self._given(_OF_TABLES))
-        of_jobs = self._given(_OF_JOBS)
-        of_jobs |= {
-            name: partial(_call_by_path, path) for name in _FUNCTIONS if isinstance(path := of_jobs.get(name), str)
-        }
-        self.jobs = Jobs(cast("JobStore", self.store), **of_jobs)
+        self.jobs = Jobs(cast("JobStore", self.store), **self._given(_OF_JOBS))
         self._declared: DeclaredTasks | None = None
         self._blocking = BlockingJobs(self.jobs)
 
     def _given(self, names: tuple[str, ...]) -> dict[str, Any]:
-        return {name: self.options[name] for name in names if name in self.options}
+        given = {name: self.options[name] for name in names if name in self.options}
+        paths = {name: path for name in _FUNCTIONS if isinstance(path := given.get(name), str)}
+        return given | {name: partial(_call_by_path, path) for name, path in paths.items()}
 
     def import_tasks(self) -> None:
         """Import the module `tasks` of each installed app, and the modules of the option `imports`."""
@@ -74,6 +71,7 @@ class Project:
             import_module(name)
         if self.alias in aliases():
             self.declared.add_imported(self._imports)
+            self.declared.deaths.watch()
 
     def queues(self) -> list[str]:
         """Return the queues of the setting, and those of the tasks."""
@@ -119,7 +117,22 @@ class Project:
 
     def run(self, work: Callable[[Jobs], Awaitable[T]]) -> T:
         """Make any calls of `Jobs` from a plain view. `work` must use the `Jobs` that it is given."""
-        return self._blocking.run(work)
+        if not self._uses_django:
+            return self._blocking.run(work)
+        database, runtime = self.store.database, self.jobs._runtime  # pyright: ignore[reportPrivateUsage]
+        from acemq.contrib.django.request_store import RequestStore  # after `database`, which needs SQLAlchemy too
+
+        store = RequestStore(database, self.store.capabilities, runtime.deaths)
+        jobs = self.jobs._on_store(cast("JobStore", store), database.clock or runtime.clock)  # pyright: ignore[reportPrivateUsage]
+
+        async def run() -> T:
+            async with jobs:
+                return await work(jobs)
+
+        result = async_to_sync(run)()
+        if store.has_written:
+            self.wrote()
+        return result
 
     def wrote(self) -> None:
         """Note a change after which a job may be due."""
@@ -194,34 +207,12 @@ def get_jobs(backend: str = DEFAULT_BACKEND) -> Jobs:
     return project_of(backend).jobs
 
 
-@overload
-def enqueue(task: ConfiguredTask[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
-@overload
-def enqueue(task: ConfiguredTask[P, T], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
-def enqueue(task: ConfiguredTask[P, object], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
-    """Store a call of a task of `get_jobs()`, on Django's connection.
-
-    Within `transaction.atomic()`, the job exists once that commits. Otherwise it is committed on return.
-    """
-    check_kind("task", task, ConfiguredTask)
+def project_of_task(task: ConfiguredTask[..., Any]) -> Project:
     runtime = task._enqueuer.runtime  # pyright: ignore[reportPrivateUsage]
     for project in _projects:
         if project.jobs._runtime is runtime:  # pyright: ignore[reportPrivateUsage]
-            return project.enqueue(task, *args, **kwargs)
+            return project
     raise ConfigurationError(
         f"task {task.name!r} belongs to other Jobs; declare it with @get_jobs().task(…), "
         "or call its enqueue_in_sync(connection.connection, …)"
     )
-
-
-def signal_job(job_id: str, name: str, value: object = None, *, backend: str = DEFAULT_BACKEND) -> bool:
-    """Send a value to a wait of a job, as `Jobs.signal` does, on Django's connection.
-
-    Within `transaction.atomic()`, the signal counts once that commits. A refusal leaves the transaction usable.
-    """
-    return project_of(backend).signal(job_id, name, value)
-
-
-async def asignal_job(job_id: str, name: str, value: object = None, *, backend: str = DEFAULT_BACKEND) -> bool:
-    """`signal_job` for an async view."""
-    return await sync_to_async(signal_job)(job_id, name, value, backend=backend)

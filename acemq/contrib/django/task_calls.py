@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 from collections.abc import Callable
 from functools import partial
 from importlib import import_module
@@ -12,11 +13,12 @@ from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.db import transaction
 from django.utils.module_loading import import_string
+from msgspec import UNSET
 
 from acemq.contrib.django.store import JobAtomic
 from acemq.contrib.django.task_results import ended, running_result
 from acemq.contrib.django.tasks_api import Task, TaskContext, TaskResult, normalize_json, task_finished, task_started
-from acemq.core.ack import Ack
+from acemq.core.ack import Ack, Verdict
 from acemq.errors import FatalError
 from acemq.jobs import JobContext
 from acemq.jobs import Task as JobTask
@@ -24,6 +26,8 @@ from acemq.jobs.values import FencedId
 from acemq.jobs.worker.children.soft_timeouts import call_interruptibly
 from acemq.jobs.worker.failures import decide
 from acemq.jobs.worker.waits import is_suspension
+
+log = logging.getLogger("acemq")
 
 _NO_RESULT = Ack.accept()
 """Stands for `None`, which needs no row: a job without a result ends in one statement."""
@@ -40,7 +44,7 @@ class _Call:
     def __init__(self, alias: str, task: Task, atomic_in: str | None) -> None:
         """`atomic_in`: the database in whose transaction the function runs and its job ends."""
         self._alias, self._task, self._atomic_in = alias, task, atomic_in
-        self._sender = import_string(getattr(settings, "TASKS")[alias]["BACKEND"])  # noqa: B009
+        self.sender = import_string(getattr(settings, "TASKS")[alias]["BACKEND"])  # noqa: B009
         self.__module__, self.__qualname__ = task.func.__module__, task.func.__qualname__  # for logs and faults
 
     def __reduce__(self) -> tuple[Callable[..., object], tuple[str, ...]]:
@@ -50,47 +54,57 @@ class _Call:
         return [TaskContext(task_result=result), *args] if self._task.takes_context else args
 
     def _checked(self, value: object) -> object:
-        if value is None or isinstance(value, Ack):
-            return _NO_RESULT if value is None else value
+        if isinstance(value, Ack):
+            if value.verdict is Verdict.RETRY and self.job_task.defaults.retry.max_attempts == 1:
+                text = "%s has returned Ack.retry, but has only one attempt; give it @task_options(retry=…)"
+                log.warning(text, self._task.module_path)
+            return value
+        if value is None or self.job_task.result_codec is None:
+            return _NO_RESULT
         try:
             value = as_json(value)
         except (TypeError, ValueError) as error:  # a retry would repeat the work, and fail in the same way
             raise FatalError(
-                f"the result of {self._task.module_path} cannot be stored: {error}; return a value that JSON can hold"
+                f"the result of {self._task.module_path} cannot be stored: {error}; "
+                "return a value that JSON can hold, or drop it with @task_options(keep_result=None)"
             ) from error
         self.job_task.kept(value)  # raises before the signal reports a success
         return value
 
     def _started(self, result: TaskResult) -> None:
-        task_started.send_robust(self._sender, task_result=result)
+        task_started.send_robust(self.sender, task_result=result)
 
     def _finished(self, job: JobContext, result: TaskResult, value: object) -> None:
         """`value`: what the function has returned or raised. An error of a receiver is logged, and changes nothing."""
         run = FencedId(job.id, job.fence)
         outcome = None if is_suspension(value) else decide(run, value, self.job_task, job.attempt, job.cancelled)
-        task_finished.send_robust(self._sender, task_result=ended(result, outcome, value))
+        task_finished.send_robust(self.sender, task_result=ended(result, outcome, value))
 
 
 class TaskCall(_Call):
     def __call__(self, job: JobContext, args: list[Any], kwargs: dict[str, Any]) -> Any:
         self._started(result := running_result(self._alias, self._task, job, args, kwargs))
         call = partial(call_interruptibly, self._task.func, *self._arguments(result, args), **kwargs)
+        committed: list[object] = []
         try:
-            value = self._checked(call()) if self._atomic_in is None else self._call_atomic(job, call)
+            value = self._checked(call()) if self._atomic_in is None else self._call_atomic(job, call, committed)
         except BaseException as error:
-            self._finished(job, result, error)  # here, as receivers read `sys.exc_info()`
+            self._finished(job, result, committed[0] if committed else error)  # here: receivers read `sys.exc_info()`
             raise
         self._finished(job, result, value)
         return value
 
-    def _call_atomic(self, job: JobContext, call: Callable[[], object]) -> object:
-        block = JobAtomic()
+    def _call_atomic(self, job: JobContext, call: Callable[[], object], committed: list[object]) -> object:
+        """`committed` gets the value at the commit. After that, a failing `on_commit` function changes nothing."""
+        block, keeps = JobAtomic(), self.job_task.result_codec is not None
         try:
             with transaction.atomic(self._atomic_in):
+                transaction.on_commit(lambda: committed.append(value), self._atomic_in)
                 value = self._checked(call())
                 # The last statement: it raises if an error that the function has caught has ended the transaction.
-                if not isinstance(value, Ack) or value.verdict is _NO_RESULT.verdict:
-                    job.finish_in_sync(cast("Any", block), result=None if isinstance(value, Ack) else value)
+                if not isinstance(value, Ack) or value.verdict is Verdict.ACCEPT:
+                    kept = None if isinstance(value, Ack) else value
+                    job.finish_in_sync(cast("Any", block), result=kept if keeps else UNSET)
                 else:
                     transaction.set_rollback(True, self._atomic_in)
             return value

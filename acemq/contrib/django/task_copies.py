@@ -1,25 +1,52 @@
-"""Copies of Django's tasks, which cannot be changed."""
+"""The class of the backend's tasks, and copies of tasks, which cannot be changed."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Generator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field, fields
+from datetime import UTC, datetime
 from typing import Any
 
+from acemq.contrib.django.project import aliases, project_of
 from acemq.contrib.django.tasks_api import Task
+from acemq.jobs.context import CURRENT_JOB, DirectCall
 
 
 @dataclass(frozen=True, kw_only=True)
-class _TaskWithOptions(Task):
-    call_options: Mapping[str, Any] = field(compare=False)
+class BackendTask(Task):
+    """A task of acemq's backend. In a direct call, `current_job()` returns a job that reports to no store."""
+
+    call_options: Mapping[str, Any] = field(compare=False, repr=False, default_factory=dict[str, Any])
+
+    def call(self, /, *args: Any, **kwargs: Any) -> Any:
+        with self._as_job(args, kwargs):
+            return super().call(*args, **kwargs)
+
+    async def acall(self, /, *args: Any, **kwargs: Any) -> Any:
+        with self._as_job(args, kwargs):
+            return await super().acall(*args, **kwargs)
+
+    @contextmanager
+    def _as_job(self, args: Sequence[object], kwargs: Mapping[str, object]) -> Generator[None]:
+        """A task that another one calls belongs to the job of that one."""
+        job = CURRENT_JOB.get()
+        if job is None and self.backend in aliases():
+            task = project_of(self.backend).declared.add(self).job_task
+            job = DirectCall(task, {"args": args, "kwargs": kwargs}).context(datetime.now(UTC))
+        token = CURRENT_JOB.set(job)
+        try:
+            yield
+        finally:
+            CURRENT_JOB.reset(token)
 
 
 def with_call_options(task: Task, options: Mapping[str, Any]) -> Task:
-    return _copy(task, _TaskWithOptions, call_options={**call_options_of(task), **options})
+    return _copy(task, BackendTask, call_options={**call_options_of(task), **options})
 
 
 def call_options_of(task: Task) -> Mapping[str, Any]:
-    return task.call_options if isinstance(task, _TaskWithOptions) else {}
+    return task.call_options if isinstance(task, BackendTask) else {}
 
 
 def as_stored(task: Task, **stored: object) -> Task:

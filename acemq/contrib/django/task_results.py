@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import builtins
 import re
+import sys
 from collections.abc import Sequence
 from datetime import datetime
+from pkgutil import resolve_name
 from textwrap import dedent
 from traceback import format_exception
 from typing import Any
@@ -54,7 +56,7 @@ def ended(result: TaskResult, outcome: JobOutcome | None, value: object) -> Task
     if isinstance(outcome, Retry | Bury) and (failure := outcome.failure) is not None:
         if isinstance(value, BaseException):
             path = f"{type(value).__module__}.{type(value).__qualname__}"
-            result.errors.append(TaskError(exception_class_path=path, traceback="".join(format_exception(value))))
+            result.errors.append(_task_error(path, "".join(format_exception(value))))
         else:
             result.errors.append(_error(outcome.reason, failure.error_type, failure.text, failure.traceback))
     if isinstance(outcome, Succeed):
@@ -99,10 +101,24 @@ def _padded(workers: Sequence[str], attempts: int) -> list[str]:
 
 def _error(reason: str | None, kind: str | None, text: str | None, traceback: str | None) -> TaskError:
     summary = ": ".join(filter(None, (kind or reason, text)))
-    return TaskError(
-        exception_class_path=_class_path(kind, traceback or "") if kind else _NOT_RAISED,
-        traceback=f"{dedent(traceback) if traceback else summary}\n",
-    )
+    path = _class_path(kind, traceback or "") if kind else _NOT_RAISED
+    return _task_error(path, f"{dedent(traceback) if traceback else summary}\n")
+
+
+class _NestedTaskError(TaskError):
+    """Django imports only a class at the top of a module, and so not `Order.DoesNotExist`."""
+
+    @property
+    def exception_class(self) -> type[BaseException]:
+        found = resolve_name(self.exception_class_path)
+        if not (isinstance(found, type) and issubclass(found, BaseException)):
+            raise ValueError(f"{self.exception_class_path!r} names no exception")  # noqa: TRY004 - as in Django
+        return found
+
+
+def _task_error(path: str, traceback: str) -> TaskError:
+    kind = TaskError if path.rpartition(".")[0] in sys.modules else _NestedTaskError
+    return kind(exception_class_path=path, traceback=traceback)
 
 
 def _class_path(kind: str, traceback: str) -> str:

@@ -96,6 +96,8 @@ class Inserted(msgspec.Struct, frozen=True, gc=False):
     id: str
     was_new: bool = True
     """False: `id` is the job that has the dedupe key."""
+    created_at: datetime | None = None
+    """By the store's clock. A store need not say it."""
 
 
 class JobState(StrEnum):

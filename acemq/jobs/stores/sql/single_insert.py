@@ -28,7 +28,7 @@ WITH new_subqueue AS (
     WHERE queue = %(queue)s AND task = %(task)s AND node = %(node)s AND rank_key = %(rank_key)s AND nonce >= 0))
 INSERT INTO {jobs} ({columns}) SELECT {values}
 FROM (SELECT now, greatest(now + %(delay)s::bigint, %(run_at)s::bigint) AS due FROM (SELECT {now} AS now) clock) times
-{notify}"""
+RETURNING created_at{notify}"""
 
 
 class SingleInsert:
@@ -41,7 +41,7 @@ class SingleInsert:
             "jobs": quote(tables.jobs),
             "subqueues": quote(tables.subqueue_rows),
             "now": POSTGRESQL.statement_now,
-            "notify": f"RETURNING pg_notify('{channel}', queue)" if channel else "",
+            "notify": f", pg_notify('{channel}', queue)" if channel else "",
         }
         self._by_server = dict(_BY_SERVER)
         if tables.has_groups:

@@ -1,0 +1,128 @@
+"""The calls of a view. Each uses Django's connection, so within `transaction.atomic()` it commits with the data."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from typing import ParamSpec, TypedDict, TypeVar, Unpack, cast, overload
+from uuid import UUID
+
+from asgiref.sync import sync_to_async
+
+from acemq._util.checks import check_kind, check_option_names
+from acemq.contrib.django.declaring import checked_task, default_zone
+from acemq.contrib.django.project import DEFAULT_BACKEND, Project, project_of, project_of_task
+from acemq.core.clock import Duration
+from acemq.errors import UnknownScheduleError
+from acemq.jobs import CancelResult, ConfiguredTask, JobHandle, JobRecord, Jobs, Misfire, Overlap, ScheduleRecord
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+_PROGRAM = "code"
+"""In the audit, unless the caller names a person."""
+
+
+class SavedScheduleOptions(TypedDict, total=False):
+    """Options of `save_schedule`. They are those of `Jobs.schedule`."""
+
+    zone: str
+    """Default: the setting `TIME_ZONE`."""
+    misfire: Misfire
+    window: Duration
+    tolerance: Duration
+    overlap: Overlap
+
+
+@overload
+def enqueue(task: ConfiguredTask[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
+@overload
+def enqueue(task: ConfiguredTask[P, T], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[T]: ...
+def enqueue(task: ConfiguredTask[P, object], /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
+    """Store a call of a task of `get_jobs()`, on Django's connection.
+
+    Within `transaction.atomic()`, the job exists once that commits. Otherwise it is committed on return.
+    """
+    check_kind("task", task, ConfiguredTask)
+    return project_of_task(task).enqueue(task, *args, **kwargs)
+
+
+def cancel(job: object, *, by: str = _PROGRAM, note: str = "", backend: str = DEFAULT_BACKEND) -> CancelResult:
+    """Cancel a job, as `Jobs.cancel` does. `job` is what `enqueue` has returned, or its id.
+
+    Within `transaction.atomic()`, the cancel counts once that commits. No worker starts the job meanwhile.
+    """
+    project, job_id = _find(job, backend)
+    return project.run(lambda jobs: jobs.cancel(job_id, by=by, note=note))
+
+
+def get_job(job: object, *, backend: str = DEFAULT_BACKEND) -> JobRecord | None:
+    """Return a job as the store has it, with its `progress`. `job` is what `enqueue` has returned, or its id."""
+    project, job_id = _find(job, backend)
+    return project.run(lambda jobs: jobs.get(job_id))
+
+
+def signal_job(job_id: str, name: str, value: object = None, *, backend: str = DEFAULT_BACKEND) -> bool:
+    """Send a value to a wait of a job, as `Jobs.signal` does, on Django's connection.
+
+    Within `transaction.atomic()`, the signal counts once that commits. A refusal leaves the transaction usable.
+    """
+    project, job_id = _find(job_id, backend)
+    return project.signal(job_id, name, value)
+
+
+async def asignal_job(job_id: str, name: str, value: object = None, *, backend: str = DEFAULT_BACKEND) -> bool:
+    """`signal_job` for an async view."""
+    return await sync_to_async(signal_job)(job_id, name, value, backend=backend)
+
+
+def save_schedule(
+    name: str,
+    cron: str,
+    task: object,
+    *,
+    args: Sequence[object] = (),
+    kwargs: Mapping[str, object] | None = None,
+    by: str = _PROGRAM,
+    **options: Unpack[SavedScheduleOptions],
+) -> ScheduleRecord:
+    """Store a schedule at run time, or replace and enable the one with this name, as `Jobs.schedules.save` does.
+
+    `task` is one of `django.tasks` or of `get_jobs()`. Raises `ScheduleError` for a wrong expression or zone.
+    """
+    check_option_names("save_schedule", options, SavedScheduleOptions.__annotations__)
+    if isinstance(task, ConfiguredTask):
+        own = cast("ConfiguredTask[..., object]", task)
+        project, call = project_of_task(own), own.call(*args, **kwargs or {})
+    else:
+        project = project_of((checked := checked_task(task, "@get_jobs().task(…)")).backend)
+        configured, arguments = project.declared.call_of(checked, args, kwargs or {})
+        call = configured.call(*arguments)
+    options.setdefault("zone", default_zone())
+    return project.run(lambda jobs: jobs.schedules.save(name, cron, call, by=by, **options))
+
+
+def remove_schedule(name: str, *, by: str = _PROGRAM, backend: str = DEFAULT_BACKEND) -> bool:
+    """Delete a schedule. Its jobs stay. Returns `False` if there is none of this name."""
+
+    async def remove(jobs: Jobs) -> bool:
+        try:
+            await jobs.schedules.remove(name, revision=(await jobs.schedules.get(name)).revision, by=by)
+        except UnknownScheduleError:
+            return False
+        return True
+
+    return project_of(backend).run(remove)
+
+
+def call_jobs(work: Callable[[Jobs], Awaitable[T]], *, backend: str = DEFAULT_BACKEND) -> T:
+    """Make any other call on Django's connection: `call_jobs(lambda jobs: jobs.queues.pause("mail", by="amy"))`.
+
+    `work` must use the `Jobs` that it is given.
+    """
+    return project_of(backend).run(work)
+
+
+def _find(job: object, backend: str) -> tuple[Project, str]:
+    """A result of Django names its backend. A `UUIDField` holds an id as a `UUID`."""
+    job_id = str(job) if isinstance(job, UUID) else getattr(job, "id", job)
+    return project_of(getattr(job, "backend", backend)), cast("str", job_id)

@@ -1,0 +1,75 @@
+"""A job store for the calls of one view: each runs on Django's connection, in the transaction of the view."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import TypeVar
+
+from asgiref.sync import sync_to_async
+from django.db import transaction
+
+from acemq.contrib.django.job_database import DjangoJobDatabase
+from acemq.errors import ConfigurationError
+from acemq.jobs.deaths import DeathReports
+from acemq.jobs.stores import JobStore
+from acemq.jobs.stores.rules import check_new_jobs
+from acemq.jobs.stores.sql import inserting, signals
+from acemq.jobs.stores.sql.operator_calls import SqlOperatorCalls
+from acemq.jobs.stores.sql.results import read_steps, steps_of_each
+from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.values import EncodedResult, Inserted, JobStoreCapabilities, NewJob, Signal
+
+R = TypeVar("R")
+
+
+class _RequestSteps:
+    """Runs each step in the thread that waits in `async_to_sync`."""
+
+    def __init__(self, database: DjangoJobDatabase, deaths: DeathReports) -> None:
+        self._database, self._deaths, self.dialect = database, deaths, database.vendor
+        self.has_written = False
+
+    async def run(self, work: Callable[[JobTransaction], R]) -> R:
+        return await sync_to_async(self._write)(work)
+
+    async def read(self, work: Callable[[JobTransaction], R]) -> R:
+        return await sync_to_async(self._database.read)(work)
+
+    def _write(self, work: Callable[[JobTransaction], R]) -> R:
+        result, deaths = self._database.write(work)
+        self.has_written = True
+        for death in deaths:
+            transaction.on_commit(partial(self._deaths.report, death), self._database.alias)
+        return result
+
+
+class RequestStore(SqlOperatorCalls[_RequestSteps]):
+    """It has all calls but those of a worker, and raises Django's errors as a query would."""
+
+    def __init__(self, database: DjangoJobDatabase, capabilities: JobStoreCapabilities, deaths: DeathReports) -> None:
+        self._runner = _RequestSteps(database, deaths)
+        self.name, self.capabilities = database.vendor, capabilities
+        self.display_address = f"DATABASES[{database.alias!r}]"
+
+    @property
+    def has_written(self) -> bool:
+        return self._runner.has_written
+
+    async def open(self) -> None: ...
+    async def close(self) -> None: ...
+
+    async def insert(self, jobs: Sequence[NewJob], *, repeated: bool = False) -> list[Inserted]:
+        check_new_jobs(jobs, self.capabilities.max_payload)
+        return await self._runner.run(partial(inserting.insert_and_wake, jobs=jobs, repeated=repeated))
+
+    async def signal(self, signal: Signal) -> bool:
+        return await self._runner.run(partial(signals.send, signal=signal))
+
+    async def steps(self, job_id: str) -> dict[str, EncodedResult]:
+        return steps_of_each([job_id], await self._runner.read(partial(read_steps, ids=[job_id])))[0]
+
+    def __getattr__(self, name: str) -> object:
+        if name.startswith("_") or not hasattr(JobStore, name):
+            raise AttributeError(name)
+        raise ConfigurationError("a worker cannot run on the connection of a view; start `manage.py acemq_worker`")

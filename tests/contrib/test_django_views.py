@@ -1,0 +1,36 @@
+"""What a project that comes from Celery needs: the calls of its views, and a hook at each death."""
+
+import re
+import signal
+
+import pytest
+
+from tests.contrib.test_django_tasks import SERVERS, SITE, labels, manage, shell
+from tests.jobs.databases import execute, new_database
+
+OPTIONS = {"imports": ["depot.moved"]}
+MOVED = "from depot.moved import *\nfrom acemq.contrib.django import *\n"
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("database", ["sqlite", *(pytest.param(each, marks=pytest.mark.slow) for each in SERVERS)])
+def test_the_calls_of_views_pass_the_tests_of_the_project(database, request):
+    output = manage(new_database(request, database), "test", "depot.view_tests", "--noinput")
+    assert f"Ran {len(re.findall(r'def test_', (SITE / 'depot' / 'view_tests.py').read_text()))} tests" in output
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("database", ["sqlite", pytest.param("postgresql", marks=pytest.mark.slow)])
+def test_hook_and_receiver_see_each_death_once_also_after_a_kill(database, request):
+    url = new_database(request, database)
+    manage(url, "migrate", "--run-syncdb")
+    shell(url, MOVED + "in_thread.enqueue('crashes its worker')")
+    manage(url, "acemq_worker", "--until-idle", code=-signal.SIGKILL, **OPTIONS)
+    execute(url, "UPDATE acemq_jobs SET lease_until = 0")
+    execute(url, "DELETE FROM acemq_job_workers")
+    program = "[in_child.enqueue(how) for how in ('raises apart', 'hangs', 'crashes', 'succeeds')]\n"
+    shell(url, MOVED + program + "in_thread.enqueue('raises'); cancel(in_thread.enqueue('cancelled'))")
+    for _ in range(2):
+        manage(url, "acemq_worker", "--until-idle", **OPTIONS)
+    deaths = ("crashes its worker", "raises apart", "hangs", "crashes", "raises", "cancelled")
+    assert labels(url) == sorted(f"{hook}: {how}" for hook in ("died", "failed") for how in deaths)
