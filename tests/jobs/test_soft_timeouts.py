@@ -19,7 +19,8 @@ SOON = timedelta(milliseconds=300)
 async def test_a_function_cleans_up_and_returns_and_its_child_gets_no_other_job(jobs, how):
     clean_up, pid = in_child(jobs, soft_tasks.clean_up, soft_timeout=SOON), in_child(jobs, soft_tasks.pid)
     async with jobs.work("default"):
-        assert (child := await result_of(clean_up, how))
+        child = await result_of(clean_up, how)
+        assert child
         if how == "sleep":
             assert await result_of(pid) != child
         await all_gone([child])
