@@ -119,13 +119,15 @@ def check_no_worker(jobs: Jobs, harness: str) -> None:
 
 
 @asynccontextmanager
-async def worker_on(jobs: Jobs, patience: timedelta, **options: Any) -> AsyncGenerator[SteppedWorker]:
+async def worker_on(
+    jobs: Jobs, patience: timedelta, kind: type[SteppedWorker] = SteppedWorker, **options: Any
+) -> AsyncGenerator[SteppedWorker]:
     """Open a `SteppedWorker` with these `options`. The store of the jobs must be replaced."""
     runtime, middlewares, schedules = jobs._runtime, jobs._middlewares, jobs._declared  # pyright: ignore[reportPrivateUsage]
     async with AsyncExitStack() as stack:
         stack.callback(setattr, schedules, "node", schedules.node)
         schedules.node = schedules.node or "harness"
-        worker = SteppedWorker(runtime, middlewares, schedules, patience, **options)
+        worker = kind(runtime, middlewares, schedules, patience, **options)
         stack.push_async_callback(worker.close)
         await worker.open()
         yield worker

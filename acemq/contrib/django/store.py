@@ -61,6 +61,10 @@ class DjangoJobStore:
     def is_in_database(self) -> bool:
         return self.other is None or self._of_test is not None or is_testing()
 
+    @property
+    def is_on_connection_of_test(self) -> bool:
+        return self._of_test is not None
+
     @cached_property
     def database(self) -> DjangoJobDatabase:
         with needing_sql():

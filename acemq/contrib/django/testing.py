@@ -2,43 +2,41 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Awaitable, Callable
-from contextlib import ExitStack
-from datetime import UTC, datetime, timedelta
+from contextlib import ExitStack, nullcontext
+from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, Self, TypeVar, cast, overload
-from unittest.mock import patch
+from typing import TYPE_CHECKING, Any, Self, overload
 
-from asgiref.sync import async_to_sync, sync_to_async
+from asgiref.sync import async_to_sync
 from django.conf import settings
 from django.utils import timezone
 
-from acemq._util.aio.threads import call_for_future
+from acemq.contrib.django.inline_worker import InlineWorker, OffsetClock, call_inline, make_due, read_all
 from acemq.contrib.django.project import DEFAULT_BACKEND, aliases, project_of
+from acemq.contrib.django.redirects import redirect
 from acemq.core.clock import Duration, MovableClock
 from acemq.errors import ClosedError, ConfigurationError
-from acemq.jobs import ConfiguredTask, JobFilter, JobRecord, Place
-from acemq.jobs.stores.rules import PAGE_LIMIT
-from acemq.jobs.worker.threads import HandlerThreads
+from acemq.jobs import ConfiguredTask, JobFilter, JobRecord, JobState, Place
+from acemq.jobs.runtime import JobRuntime
 from acemq.testing.jobs_harness import jobs_to_finish, worker_on
 from acemq.testing.stepped_worker import NEVER
 from acemq.testing.timeline import Timeline
 
 if TYPE_CHECKING:
     from acemq.contrib.django.tasks_api import Task, TaskResult
-    from acemq.jobs.stores import JobStore
 
-T = TypeVar("T")
+_TIMEZONE_NOW = timezone.now
+"""Kept, as a test may have put a mock in its place."""
 
 
 class TaskHarness:
     """Runs waiting jobs in the thread and the transaction of a test, one at a time: `with TaskHarness() as harness:`.
 
-    Jobs run only during `run`, `advance` and `run_until_idle`, also those enqueued before the block. Within the block,
-    `django.utils.timezone.now()` stands still until one of these moves it. Time limits end no task.
+    Jobs run only during `run`, `advance` and `run_until_idle`, also those enqueued before the block. Time limits
+    end no task. `django.utils.timezone.now()` is the real time, plus all that these calls have added.
 
-    `backend` is an entry of `TASKS`. The clock begins `at` the given time. Default: now.
+    `backend` is an entry of `TASKS`. With `at`, the clock begins at that time, and only these calls move it.
     """
 
     def __init__(self, backend: str = DEFAULT_BACKEND, *, at: datetime | None = None) -> None:
@@ -48,10 +46,10 @@ class TaskHarness:
 
     def __enter__(self) -> Self:
         self._project.import_tasks()
-        clock = MovableClock(self._at or datetime.now(UTC))
+        clock = OffsetClock() if self._at is None else MovableClock(self._at)
         with ExitStack() as stack:
             stack.enter_context(self._project.store.on_connection_of_test(clock))
-            stack.enter_context(patch.object(timezone, "now", partial(_now, clock)))
+            stack.callback(redirect(_TIMEZONE_NOW, lambda _: _now(clock)))
             stack.callback(async_to_sync(self._project.jobs.close))
             self._clock, self._exit = clock, stack.pop_all()
         return self
@@ -61,7 +59,7 @@ class TaskHarness:
         self._exit.close()
 
     def run(self) -> None:
-        """Run the jobs that are due, and those that they enqueue. The clock stands still."""
+        """Run the jobs that are due, and those that they enqueue. It adds nothing to the clock."""
         self.advance(timedelta())
 
     def advance(self, by: Duration) -> None:
@@ -96,49 +94,44 @@ class TaskHarness:
         return self._read((Place.DEAD,), JobFilter())
 
     def _read(self, places: tuple[Place, ...], match: JobFilter) -> list[JobRecord]:
-        async def read(_: MovableClock) -> list[JobRecord]:
-            reader, found = self._project.jobs.read, list[JobRecord]()
-            for place in places:
-                page = await reader.page(place, match, most=PAGE_LIMIT)
-                found += page.rows
-                while page.next is not None:
-                    page = await reader.page(place, match, after=page.next, most=PAGE_LIMIT)
-                    found += page.rows
+        async def read(runtime: JobRuntime) -> list[JobRecord]:
+            found = [job for place in places for job in await read_all(runtime, place, match)]
             return sorted(found, key=lambda job: job.id)
 
-        return self._call(read)
+        return call_inline(self._project, self._open_clock(), read)
 
     def _with_worker(self, work: Callable[[Timeline], Awaitable[None]]) -> None:
-        """The store has all state, so that each call can have an event loop and a worker of its own."""
+        clock = self._open_clock()
+        held = clock.held if isinstance(clock, OffsetClock) else nullcontext
 
-        async def run(clock: MovableClock) -> None:
-            # One job at a time: the store and the tasks share a connection.
-            async with worker_on(self._project.jobs, NEVER, concurrency=1, threads=_ThreadOfTest()) as worker:
-                await work(Timeline(clock, [worker]))
+        async def run(runtime: JobRuntime) -> None:
+            await _bring_from_future(runtime)
+            async with worker_on(self._project.jobs, NEVER, InlineWorker) as worker:
+                timeline, progress = Timeline(clock, [worker]), 0
+                with held():
+                    await work(timeline)
+                # Real time has passed, and a task may have enqueued a job for `timezone.now()`.
+                while progress < (progress := worker.progress) and timeline.has_job_until(clock.now()):
+                    with held():
+                        await timeline.settle()
 
-        self._call(run)
+        self._project.import_tasks()
+        call_inline(self._project, clock, run)
 
-    def _call(self, work: Callable[[MovableClock], Awaitable[T]]) -> T:
-        if (clock := self._clock) is None:
+    def _open_clock(self) -> MovableClock:
+        if self._clock is None:
             raise ClosedError("this harness is not open; use it within `with TaskHarness() as harness:`")
-        store = self._project.store
-        store.database.driver_connection()  # raises Django's own error in a broken transaction
-
-        async def run() -> T:
-            runtime = self._project.jobs._runtime  # pyright: ignore[reportPrivateUsage]
-            async with runtime.replaced(cast("JobStore", store), clock):
-                return await work(clock)
-
-        return async_to_sync(run)()
+        self._project.store.database.driver_connection()  # raises Django's own error in a broken transaction
+        return self._clock
 
 
-class _ThreadOfTest(HandlerThreads):
-    """Calls plain functions in the thread that waits in `async_to_sync`."""
-
-    def start(self, call: Callable[[], object]) -> asyncio.Future[object]:
-        return asyncio.ensure_future(sync_to_async(call_for_future)(call))
+async def _bring_from_future(runtime: JobRuntime) -> None:
+    """A job without a delay is due, also if its enqueue has seen a later clock than the test has now."""
+    now = runtime.clock.now()
+    jobs = await read_all(runtime, Place.ACTIVE, JobFilter(state=JobState.PENDING, since=now))
+    await make_due(runtime, [job for job in jobs if now < job.due_at <= job.created_at])
 
 
 def _now(clock: MovableClock) -> datetime:
-    now = clock.now()
+    now = clock.running() if isinstance(clock, OffsetClock) else clock.now()
     return now if getattr(settings, "USE_TZ", True) else timezone.make_naive(now, timezone.get_default_timezone())

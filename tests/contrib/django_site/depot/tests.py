@@ -319,12 +319,11 @@ class Harness(TestCase):
     def test_jobs_run_in_the_thread_and_the_transaction_of_the_test(self):
         Parcel.objects.create(label="not committed")
         result = look_around.enqueue()
-        with TaskHarness() as harness:
-            began = timezone.now()
+        with TaskHarness(at=JUNE) as harness:
             harness.run()
             result.refresh()
-        assert result.return_value == [threading.get_ident(), 1, began.isoformat()]
-        assert timezone.now() > began
+        assert result.return_value == [threading.get_ident(), 1, JUNE.isoformat()]
+        assert timezone.now() != JUNE
 
     def test_a_savepoint_that_is_rolled_back_takes_its_jobs_along(self):
         with TaskHarness() as harness:

@@ -1,0 +1,179 @@
+"""The option `eager`: jobs run without a worker, in the thread that commits them."""
+
+from __future__ import annotations
+
+import itertools
+import logging
+import threading
+from collections.abc import Awaitable, Callable, Generator, Sequence
+from contextlib import ExitStack, contextmanager, nullcontext
+from contextvars import Context
+from datetime import timedelta
+from functools import cache, partial
+from typing import TYPE_CHECKING, Any, cast
+from unittest.mock import patch
+
+from django.db import DEFAULT_DB_ALIAS, connections, transaction
+from msgspec.structs import replace
+
+from acemq.contrib.django.inline_worker import InlineWorker, OffsetClock, call_inline, make_due, read_all
+from acemq.contrib.django.redirects import redirect
+from acemq.contrib.django.store import is_testing
+from acemq.jobs import JobContext, JobFilter, JobView, Place
+from acemq.jobs.context import Middleware
+from acemq.jobs.runtime import JobRuntime
+from acemq.jobs.schedules.declaring import DeclaredSchedules
+from acemq.jobs.values.schedules import ScheduleRecord
+from acemq.testing.jobs_harness import worker_on
+from acemq.testing.stepped_worker import NEVER, SteppedWorker
+from acemq.testing.timeline import describe
+
+if TYPE_CHECKING:
+    from acemq.contrib.django.project import Project
+
+log = logging.getLogger("acemq")
+
+MAX_SKIPPED_DELAYS = 100
+"""In a row. A task may retry without a limit, or enqueue itself again."""
+
+_WAITING = "acemq_eager_projects"
+"""Attribute of a connection: the projects that its transaction has written to."""
+
+_lock = threading.Lock()
+_threads: dict[Project, int] = {}
+"""The projects whose jobs run now, each with its thread."""
+_run_again: set[Project] = set()
+"""Those of them in which another thread has committed, perhaps after their last fetch."""
+
+
+def run_at_commit(project: Project) -> None:
+    """Run the jobs at the end of the program's outermost `atomic()`. Without one, run them at once."""
+    database = connections[project.store.alias]
+    vars(database).setdefault(_WAITING, set()).add(project)
+    if not any(map(_is_of_test, database.atomic_blocks)):
+        transaction.on_commit(partial(_run_waiting, database), project.store.alias)
+    elif _is_of_test(database.atomic_blocks[-1]):
+        _run_waiting(database)
+    else:
+        _watch_atomic_blocks()
+
+
+def _is_of_test(block: object) -> bool:
+    """Django's own mark, by which it allows a durable block within a `TestCase`."""
+    return getattr(block, "_from_testcase", False)
+
+
+@cache
+def _watch_atomic_blocks() -> None:
+    """Django has no hook for the end of an inner block, and the `with` that is under way has its `__exit__` already."""
+
+    def leave(original: Callable[..., None], block: Any, *error: object) -> None:
+        original(block, *error)
+        database = connections[block.using or DEFAULT_DB_ALIAS]
+        if not _is_of_test(block) and database.atomic_blocks and _is_of_test(database.atomic_blocks[-1]):
+            if error[0] is not None or database.needs_rollback:
+                vars(database).pop(_WAITING, None)
+            _run_waiting(database)
+
+    redirect(transaction.Atomic.__exit__, leave)
+
+
+def _run_waiting(database: object) -> None:
+    """One run serves all jobs of a transaction."""
+    for project in vars(database).pop(_WAITING, ()):
+        _run(project)
+
+
+def _run(project: Project) -> None:
+    errors: dict[str, Exception] = {}
+    while _take(project):
+        try:
+            # A worker has none of the caller's context variables, such as the active language.
+            Context().run(_run_once, project, errors)
+        finally:
+            with _lock:
+                del _threads[project]
+                is_done = project not in _run_again
+                _run_again.discard(project)
+        if is_done:
+            break
+    if errors and project.options.get("eager_propagates"):
+        raise next(iter(errors.values()))
+
+
+def _take(project: Project) -> bool:
+    """Return whether this thread is to run the jobs. It waits for no other run, whose task may be waiting for it."""
+    jobs, store, thread = project.jobs, project.store, threading.get_ident()
+    with _lock:
+        if project in _threads:
+            if _threads[project] != thread:
+                _run_again.add(project)
+            return False
+        has_harness = store.is_on_connection_of_test or jobs.store is not cast("object", store)
+        if has_harness or jobs._workers:  # pyright: ignore[reportPrivateUsage]
+            return False
+        _threads[project] = thread
+        return True
+
+
+def _run_once(project: Project, errors: dict[str, Exception]) -> None:
+    async def run(runtime: JobRuntime) -> None:
+        with _without_rates(runtime):
+            async with worker_on(project.jobs, NEVER, _EagerWorker, errors=errors) as worker:
+                await _run_without_delays(worker, clock)
+
+    project.import_tasks()
+    clock = OffsetClock()
+    with project.store.on_connection_of_test(clock) if is_testing() else nullcontext(), clock.held():
+        call_inline(project, clock, run)
+
+
+@contextmanager
+def _without_rates(runtime: JobRuntime) -> Generator[None]:
+    with ExitStack() as stack:
+        for task in (runtime.tasks[name] for name in runtime.rates):
+            stack.enter_context(patch.object(task, "defaults", replace(task.defaults, rate=None)))
+        stack.enter_context(patch.dict(runtime.rates, clear=True))
+        yield
+
+
+async def _run_without_delays(worker: SteppedWorker, clock: OffsetClock) -> None:
+    for skipped in itertools.count():
+        due = await worker.run_due()
+        while worker.has_runs and await clock.advance_to_next():  # a pause within a run, as between tries of a step
+            due = await worker.run_due()
+        waiting = await read_all(worker.runtime, Place.ACTIVE, JobFilter()) if due else []
+        if not (delayed := [job for job in waiting if job.view in (JobView.DELAYED, JobView.RETRYING)]):
+            return
+        if skipped == MAX_SKIPPED_DELAYS:
+            text = "eager tasks have skipped %d delays in a row, and %s; test a task that repeats with a TaskHarness"
+            log.warning(text, skipped, describe(delayed[0]))
+            return
+        await make_due(worker.runtime, delayed)
+
+
+class _EagerWorker(InlineWorker):
+    """Has no schedules, and notes in `errors` the exception of each job's last attempt."""
+
+    def __init__(
+        self,
+        runtime: JobRuntime,
+        middlewares: Sequence[Middleware],
+        schedules: DeclaredSchedules,
+        patience: timedelta,
+        errors: dict[str, Exception],
+    ) -> None:
+        async def note_error(job: JobContext, proceed: Callable[[], Awaitable[object]], /) -> object:
+            errors.pop(job.id, None)
+            try:
+                return await proceed()
+            except Exception as error:
+                errors[job.id] = error
+                raise
+
+        super().__init__(runtime, [note_error, *middlewares], _NoSchedules(runtime, schedules.node), patience)
+
+
+class _NoSchedules(DeclaredSchedules):
+    async def read_all(self) -> list[ScheduleRecord]:
+        return []

@@ -1,0 +1,241 @@
+"""Jobs that run in the thread of a test: under `TaskHarness`, and with the option `eager`, which the caller sets."""
+
+import threading
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from django.conf import settings
+from django.db import IntegrityError, connection, transaction
+from django.test import TestCase, TransactionTestCase, override_settings
+from django.utils import timezone, translation
+from django.utils.timezone import now as now_of_a_field
+
+from acemq import RetryPolicy
+from acemq.contrib.django import enqueue, signal_job, task_options, with_options
+from acemq.contrib.django.testing import TaskHarness
+from acemq.errors import StoreError
+from acemq.jobs import Rate, current_job
+from depot.api import task
+from depot.models import Parcel, labels
+from depot.tasks import MINUTE, Damaged, book, count, echo, fail, flaky, pack, pack_async, release
+
+DAY = timedelta(days=1)
+
+
+@task
+def pack_twice(catches):
+    parcel = Parcel.objects.create(label="before")
+    with suppress(IntegrityError if catches else ()):
+        Parcel.objects.create(id=parcel.id)
+    Parcel.objects.create(label="after")
+
+
+@task
+def pack_at_commits():
+    transaction.on_commit(lambda: pack.func("at once"))
+    for label in ("undone", "committed"):
+        with transaction.atomic(durable=True):
+            transaction.on_commit(lambda label=label: pack.func(f"after {label}"))
+            pack.func(label)
+            transaction.set_rollback(label == "undone")
+    connection.close()
+    pack.func("last")
+
+
+@task
+def break_store():
+    with connection.cursor() as cursor:
+        cursor.execute("ALTER TABLE acemq_jobs RENAME TO acemq_gone")
+
+
+@task
+def pack_next():
+    pack.using(run_after=timezone.now()).enqueue("inner")
+    pack.func("outer")
+
+
+@task
+def pack_in_thread():
+    def enqueue_apart():
+        pack.enqueue("apart")
+        connection.close()
+
+    (thread := threading.Thread(target=enqueue_apart)).start()
+    thread.join()
+
+
+@task
+def repeat():
+    pack.func("again")
+    with_options(repeat, delay=MINUTE).enqueue()
+
+
+@task
+@task_options(rate=Rate(1, DAY))
+def introduce():
+    return [translation.get_language(), current_job().headers.get("tenant")]
+
+
+@task
+@task_options(retry=RetryPolicy.fixed(2, MINUTE))
+def fail_once():
+    if current_job().attempt == 1:
+        raise Damaged
+
+
+def with_option(**options):
+    return override_settings(TASKS={"default": {**settings.TASKS["default"], "OPTIONS": options}})
+
+
+class LikeAWorker(TestCase):
+    def setUp(self):
+        self.harness = self.enterContext(TaskHarness())
+
+    def test_a_failed_statement_ends_only_its_task_and_earlier_writes_stay(self):
+        pack_twice.enqueue(False)
+        pack.enqueue("next")
+        self.harness.run()
+        assert [job.error_type for job in self.harness.dead()] == ["IntegrityError"]
+        assert labels() == ["before", "next"]
+
+    def test_a_task_that_catches_a_database_error_goes_on(self):
+        pack_twice.enqueue(True)
+        self.harness.run()
+        assert labels() == ["before", "after"]
+
+    def test_only_the_commit_functions_of_the_task_run(self):
+        with self.captureOnCommitCallbacks() as of_test:
+            transaction.on_commit(lambda: pack.func("of the test"))
+            pack_at_commits.enqueue()
+            self.harness.run()
+        assert (labels(), len(of_test)) == (["at once", "committed", "after committed", "last"], 1)
+
+    def test_an_error_of_the_store_reaches_the_test(self):
+        if connection.vendor != "mysql":  # which would commit the change of the table
+            break_store.enqueue()
+            with pytest.raises(StoreError, match="acemq_jobs"), transaction.atomic():
+                self.harness.run()
+
+    def test_the_clock_runs_and_each_reference_has_its_offset(self):
+        self.harness.advance(DAY)
+        before, seen, after = datetime.now(UTC), now_of_a_field(), datetime.now(UTC)
+        assert before <= seen - DAY <= after
+
+    def test_a_job_for_the_present_runs_in_the_same_call(self):
+        pack_next.enqueue()
+        self.harness.run()
+        assert labels() == ["outer", "inner"]
+
+    def test_advance_reaches_a_retry_that_is_exactly_that_far(self):
+        result = flaky.enqueue(2)
+        self.harness.advance(2 * MINUTE)
+        assert flaky.get_result(result.id).attempts == 3
+
+
+class EarlierClock(TestCase):
+    def test_a_job_without_a_delay_is_due_whatever_clock_has_enqueued_it(self):
+        with with_option():
+            pack.enqueue("due")
+            with_options(pack, delay=DAY).enqueue("delayed")
+            with TaskHarness(at=datetime(2020, 1, 1, tzinfo=UTC)) as harness:
+                harness.run()
+        assert labels() == ["due"]
+
+
+class AtCommit:
+    def test_without_a_transaction_a_task_runs_at_once(self):
+        assert echo.enqueue((1, 2)).return_value == [[[1, 2]], {}]
+        enqueue(count, "own")
+        assert labels() == ["own at attempt 1"]
+
+    def test_a_task_runs_at_the_end_of_the_outermost_block(self):
+        for savepoint in (True, False):
+            with transaction.atomic(savepoint=savepoint):
+                with transaction.atomic():
+                    assert pack.enqueue("task").status == "READY"
+                pack.func("view")
+            assert labels() == ["view", "task"]
+            Parcel.objects.all().delete()
+
+    def test_a_task_never_runs_after_a_rollback(self):
+        with suppress(Damaged), transaction.atomic():
+            pack.enqueue("raised")
+            raise Damaged
+        with transaction.atomic():
+            with transaction.atomic():
+                pack.enqueue("undone")
+                transaction.set_rollback(True)
+            pack.enqueue("kept")
+        assert labels() == ["kept"]
+
+    def test_the_tasks_of_a_task_run_after_it(self):
+        pack_next.enqueue()
+        book.enqueue("atomic")
+        assert labels() == ["outer", "inner", "atomic", "after atomic"]
+
+
+class Eager(AtCommit, TestCase):
+    def test_an_exception_ends_only_its_job(self):
+        assert fail.enqueue("own").errors[0].exception_class is Damaged
+        assert pack_twice.enqueue(False).status == "FAILED"
+        assert labels() == ["before"]
+
+    def test_the_exception_of_a_last_attempt_can_reach_the_caller(self):
+        with with_option(eager=True, eager_propagates=True):
+            assert fail_once.enqueue().attempts == 2
+            with pytest.raises(Damaged, match="attempt 3"):
+                flaky.enqueue(3)
+            with pytest.raises(Damaged), transaction.atomic():
+                fail.enqueue("own"), pack.enqueue("committed")
+        assert labels() == ["committed"]
+
+    def test_delays_and_retries_do_not_wait_and_dependants_follow(self):
+        assert flaky.enqueue(2).attempts == 3
+        with transaction.atomic():
+            first = with_options(pack, delay=DAY).enqueue("first")
+            with_options(pack, after=[first]).enqueue("second")
+        assert labels() == ["first", "second"]
+
+    def test_a_task_that_repeats_itself_comes_to_an_end(self):
+        with self.assertLogs("acemq", "WARNING") as logs:
+            repeat.enqueue()
+        assert len(labels()) == 101
+        assert "inline_tests.repeat' is delayed" in logs.output[0]
+
+    def test_a_task_has_the_context_of_a_worker_and_no_rate_limit(self):
+        with translation.override("fr"):
+            results = [with_options(introduce, headers={"tenant": "a"}).enqueue() for _ in range(2)]
+        assert [each.return_value for each in results] == [[settings.LANGUAGE_CODE, "a"]] * 2
+
+    def test_a_signal_continues_its_task(self):
+        result = release.enqueue("p-1")
+        assert result.status == "READY"
+        signal_job(result.id, "customs", "amy")
+        assert release.get_result(result.id).return_value == "p-1 released by amy"
+
+    def test_a_harness_decides_while_it_is_open_and_only_it_runs_schedules(self):
+        with TaskHarness(at=datetime(2020, 12, 31, tzinfo=UTC)) as harness:
+            assert pack.enqueue("held").status == "READY"
+            harness.run()  # stores a schedule, which is overdue after the block
+        pack.enqueue("eager")
+        assert labels() == ["held", "eager"]
+        with connection.cursor() as cursor:
+            cursor.execute("SELECT count(*) FROM acemq_job_occurrences")
+            assert cursor.fetchone() == (0,)
+
+    def test_it_adds_no_commit_function_to_those_of_the_test(self):
+        with self.captureOnCommitCallbacks(execute=True) as found, transaction.atomic():
+            transaction.on_commit(lambda: pack.enqueue("later"))
+            pack.enqueue("first")
+        assert (labels(), len(found)) == (["first", "later"], 1)
+
+    async def test_an_async_test_runs_both_kinds_of_task(self):
+        assert (await pack_async.aenqueue("async")).return_value == "async"
+        assert (await pack.aenqueue("plain")).status == "SUCCESSFUL"
+
+
+class EagerWithCommits(AtCommit, TransactionTestCase):
+    def test_a_run_takes_the_job_of_another_thread(self):
+        pack_in_thread.enqueue()
+        assert labels() == ["apart"]
