@@ -46,7 +46,7 @@ def start():
 """
 TASKS = f"""
 import json, logging, sys, time
-from django.db import connection, transaction
+from django.db import connection
 from django.utils import timezone
 from {API} import task
 from acemq import SoftTimeoutError, current_job
