@@ -37,6 +37,7 @@ def test_eager_tasks_run_in_a_server_with_threads_and_without_a_worker(database,
     assert "3" in shell(url, f"exec({THREADS!r}, dict(locals()))", eager=True).splitlines()
     assert labels(url) == [f"{name}{number}" for name in "abc" for number in range(5)]
     assert execute(url, "SELECT name FROM acemq_job_schedules") == []
+    assert execute(url, "SELECT id FROM acemq_job_workers") == []
 
 
 @pytest.mark.slow

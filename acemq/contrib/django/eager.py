@@ -48,6 +48,8 @@ _run_again: set[Project] = set()
 
 def run_at_commit(project: Project) -> None:
     """Run the jobs at the end of the program's outermost `atomic()`. Without one, run them at once."""
+    if project.jobs.store is not cast("object", project.store):  # a `JobsHarness` needs no database
+        return
     database = connections[project.store.alias]
     vars(database).setdefault(_WAITING, set()).add(project)
     if not any(map(_is_of_test, database.atomic_blocks)):
@@ -103,14 +105,14 @@ def _run(project: Project) -> None:
 
 def _take(project: Project) -> bool:
     """Return whether this thread is to run the jobs. It waits for no other run, whose task may be waiting for it."""
-    jobs, store, thread = project.jobs, project.store, threading.get_ident()
+    thread = threading.get_ident()
     with _lock:
         if project in _threads:
             if _threads[project] != thread:
                 _run_again.add(project)
             return False
-        has_harness = store.is_on_connection_of_test or jobs.store is not cast("object", store)
-        if has_harness or jobs._workers:  # pyright: ignore[reportPrivateUsage]
+        # A harness decides when its jobs run, and a worker in this process takes them itself.
+        if project.store.is_on_connection_of_test or project.jobs._workers:  # pyright: ignore[reportPrivateUsage]
             return False
         _threads[project] = thread
         return True
@@ -172,6 +174,11 @@ class _EagerWorker(InlineWorker):
                 raise
 
         super().__init__(runtime, [note_error, *middlewares], _NoSchedules(runtime, schedules.node), patience)
+
+    async def close(self) -> None:
+        await super().close()
+        if not is_testing():  # or the store would list this worker as alive
+            await self.runtime.store.unregister(self._record.id)
 
 
 class _NoSchedules(DeclaredSchedules):

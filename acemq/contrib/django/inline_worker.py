@@ -91,12 +91,17 @@ class InlineWorker(SteppedWorker):
         self._context.outages.failed = _raise  # type: ignore[method-assign]
         self._context.life.add_done_callback(lambda _: self._runs.changed.set())
 
+    async def _serve_new_queues(self) -> bool:
+        if queue_names := getattr(self.runtime.own_store, "queue_names", None):
+            self.queues = [*await queue_names(), *(task.defaults.queue for task in self.runtime.tasks.values())]
+        return await super()._serve_new_queues()
+
     async def _wait_for_store(self) -> bool:
         self._check_settler()
         return await super()._wait_for_store()
 
 
-def _raise(step: str, error: StoreError) -> None:  # noqa: ARG001
+def _raise(step: str, error: StoreError) -> None:
     raise error  # a pause would not end, as the clock stands meanwhile
 
 

@@ -136,12 +136,12 @@ class DjangoJobStore:
     def on_connection_of_test(self, clock: Clock) -> Generator[None]:
         """Within the block, make all calls on this thread's connection, and by this clock."""
         from acemq._drivers.sql.borrowed_connection import engine_on
-        from acemq.jobs.stores.sql import DbJobStore
+        from acemq.contrib.django.store_of_test import StoreOfTest
 
         if self._of_test is not None:
             raise ConfigurationError("a TaskHarness is open already; use one at a time")
         engine = engine_on(self.database.driver_connection())
-        self._of_test = DbJobStore(engine, clock=clock, create_schema=False, **self._table_options)
+        self._of_test = StoreOfTest(engine, clock=clock, create_schema=False, **self._table_options)
         self.database.clock = clock
         try:
             yield

@@ -49,7 +49,7 @@ class TaskHarness:
         clock = OffsetClock() if self._at is None else MovableClock(self._at)
         with ExitStack() as stack:
             stack.enter_context(self._project.store.on_connection_of_test(clock))
-            stack.callback(redirect(_TIMEZONE_NOW, lambda _: _now(clock)))
+            stack.callback(redirect(_TIMEZONE_NOW, partial(_now, clock)))
             stack.callback(async_to_sync(self._project.jobs.close))
             self._clock, self._exit = clock, stack.pop_all()
         return self
@@ -132,6 +132,6 @@ async def _bring_from_future(runtime: JobRuntime) -> None:
     await make_due(runtime, [job for job in jobs if now < job.due_at <= job.created_at])
 
 
-def _now(clock: MovableClock) -> datetime:
+def _now(clock: MovableClock, _original: object) -> datetime:
     now = clock.running() if isinstance(clock, OffsetClock) else clock.now()
     return now if getattr(settings, "USE_TZ", True) else timezone.make_naive(now, timezone.get_default_timezone())

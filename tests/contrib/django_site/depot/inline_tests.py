@@ -7,15 +7,16 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from django.conf import settings
 from django.db import IntegrityError, connection, transaction
-from django.test import TestCase, TransactionTestCase, override_settings
+from django.test import SimpleTestCase, TestCase, TransactionTestCase, override_settings
 from django.utils import timezone, translation
 from django.utils.timezone import now as now_of_a_field
 
 from acemq import RetryPolicy
-from acemq.contrib.django import enqueue, signal_job, task_options, with_options
+from acemq.contrib.django import enqueue, get_jobs, signal_job, task_options, with_options
 from acemq.contrib.django.testing import TaskHarness
 from acemq.errors import StoreError
 from acemq.jobs import Rate, current_job
+from acemq.testing import JobsHarness
 from depot.api import task
 from depot.models import Parcel, labels
 from depot.tasks import MINUTE, Damaged, book, count, echo, fail, flaky, pack, pack_async, release
@@ -121,6 +122,11 @@ class LikeAWorker(TestCase):
         self.harness.advance(DAY)
         before, seen, after = datetime.now(UTC), now_of_a_field(), datetime.now(UTC)
         assert before <= seen - DAY <= after
+
+    def test_a_job_runs_in_a_queue_that_no_task_names(self):
+        enqueue(count.options(queue="other"), "other")
+        self.harness.run()
+        assert labels() == ["other at attempt 1"]
 
     def test_a_job_for_the_present_runs_in_the_same_call(self):
         pack_next.enqueue()
@@ -233,6 +239,15 @@ class Eager(AtCommit, TestCase):
     async def test_an_async_test_runs_both_kinds_of_task(self):
         assert (await pack_async.aenqueue("async")).return_value == "async"
         assert (await pack.aenqueue("plain")).status == "SUCCESSFUL"
+
+
+class EagerWithoutDatabase(SimpleTestCase):
+    async def test_a_harness_in_memory_decides_too(self):
+        async with JobsHarness(get_jobs()) as harness:
+            result = await echo.aenqueue()
+            assert result.status == "READY"
+            await harness.run_until_idle()
+            assert (await echo.aget_result(result.id)).status == "SUCCESSFUL"
 
 
 class EagerWithCommits(AtCommit, TransactionTestCase):

@@ -13,6 +13,8 @@ class Cursor:
 class BaseDatabaseWrapper:
     vendor: str
     in_atomic_block: bool
+    atomic_blocks: list[object]
+    needs_rollback: bool
     connection: object
     settings_dict: Mapping[str, Any]
     wrap_database_errors: AbstractContextManager[None, None]
