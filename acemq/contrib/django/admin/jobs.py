@@ -79,6 +79,10 @@ def _is_dead(job: JobRecord, *, in_doubt: bool = False) -> bool:
     return job.state is JobState.DEAD and doubt == in_doubt
 
 
+def _has_not_ended(job: JobRecord) -> bool:
+    return job.finished_at is None
+
+
 class JobAdmin(StoreAdmin):
     """The admin of the model `Job`."""
 
@@ -87,7 +91,7 @@ class JobAdmin(StoreAdmin):
         "retry_inspected": AdminAct(
             "Retry after inspection", "retry_job", partial(_retry, inspected=True), partial(_is_dead, in_doubt=True)
         ),
-        "cancel": AdminAct("Cancel", "cancel_job", _cancel, lambda job: job.finished_at is None),
+        "cancel": AdminAct("Cancel", "cancel_job", _cancel, _has_not_ended),
     }
     list_display = ("task", "short_id", "state", "queue", "enqueued", "ended", "error")
     list_filter = (BackendFilter, StateFilter, QueueFilter, TaskFilter)
@@ -128,7 +132,7 @@ class JobAdmin(StoreAdmin):
 
     @admin.display(description="id")
     def short_id(self, row: StoredModel) -> str:
-        return f"…{row.record.id[-8:]}"  # jobs of one minute share the beginning
+        return f"…\N{WORD JOINER}{row.record.id[-8:]}"  # jobs of one minute share the beginning
 
     def state(self, row: StoredModel) -> str:
         job: JobRecord = row.record

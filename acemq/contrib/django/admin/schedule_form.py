@@ -69,7 +69,7 @@ class ScheduleForm(forms.Form):
 
     def __init__(self, data: object, project: Project | None = None, stored: ScheduleRecord | None = None) -> None:
         """Without `stored`, it adds a schedule to the entry of `TASKS` that has the chosen task."""
-        initial: dict[str, object] = {"zone": getattr(settings, "TIME_ZONE", None) or "UTC"}
+        initial: dict[str, Any] = {"zone": getattr(settings, "TIME_ZONE", None) or "UTC"}
         tasks = [key for each in ([project] if project else projects()) for key in _offered_tasks(each)]
         absent: tuple[str, ...] = ("revision",)
         if project is not None and stored is not None:

@@ -33,13 +33,17 @@ async def _set_enabled(enabled: bool, jobs: Jobs, name: str, by: Actor) -> tuple
     return False, "not paused" if enabled else "paused already"
 
 
+def _is_enabled(enabled: bool, report: ScheduleReport) -> bool:
+    return report.record.enabled == enabled
+
+
 class ScheduleAdmin(StoreAdmin):
     """The admin of the model `Schedule`."""
 
     acts = {  # noqa: RUF012 - never changed
-        "run": AdminAct("Run now", "run_schedule", _run_now, lambda _: True),
-        "pause": AdminAct("Pause", "change_schedule", partial(_set_enabled, False), lambda of: of.record.enabled),
-        "resume": AdminAct("Resume", "change_schedule", partial(_set_enabled, True), lambda of: not of.record.enabled),
+        "run": AdminAct("Run now", "run_schedule", _run_now),
+        "pause": AdminAct("Pause", "change_schedule", partial(_set_enabled, False), partial(_is_enabled, True)),
+        "resume": AdminAct("Resume", "change_schedule", partial(_set_enabled, True), partial(_is_enabled, False)),
     }
     list_display = ("name", "task", "expression", "zone", "enabled", "next_run")
     list_filter = (BackendFilter,)
@@ -61,7 +65,7 @@ class ScheduleAdmin(StoreAdmin):
         if (saved := form.save(actor_for(request))) is None:
             return self.render_page(request, None, AdminForm(form, form.fieldsets, {}))
         project, record = saved
-        self.log_addition(request, row := self.row(project, record.name, None), [{"added": {}}])
+        self.log_addition(request, row := self.row(project, record.name, None), "Added.")
         return self.response_add(request, row)
 
     def page(self, request: HttpRequest, row: StoredModel) -> HttpResponse:

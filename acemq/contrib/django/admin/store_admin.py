@@ -52,8 +52,8 @@ class AdminAct(NamedTuple):
     permission: str
     run: Callable[[Jobs, str, Actor], Awaitable[tuple[bool, str]]]
     """Returns whether it has changed something, and the outcome in a few words."""
-    fits: Callable[[Any], bool]
-    """Whether the page of this record has the button."""
+    fits: Callable[[Any], bool] | None = None
+    """Whether the page of this record has the button. `None`: each page has it."""
 
 
 class RecordTable(NamedTuple):
@@ -153,7 +153,7 @@ class StoreAdmin(admin.ModelAdmin):
             "buttons": [
                 (name, act.label)
                 for name, act in self.acts.items()
-                if row is not None and self.allows(request, name) and act.fits(row.record)
+                if row is not None and self.allows(request, name) and (act.fits is None or act.fits(row.record))
             ],
             "tables": [
                 table._replace(rows=[[shown(cell) for cell in cells] for cells in table.rows])

@@ -7,6 +7,7 @@ from django.apps import apps
 from django.contrib import admin
 from django.contrib.auth.models import Permission, User
 from django.core.management import call_command
+from django.db import connection
 from django.test import Client, TestCase
 
 from acemq.contrib.django import enqueue
@@ -121,6 +122,12 @@ class JobTests(AdminCase):
         assert MARKUP in self.read(JOBS, state="dead")
         assert "Waits for signal 'payment'" in self.read(f"{JOBS}{waiting.id}/change/")
 
+    def test_the_page_has_the_progress(self):
+        job = echo.enqueue("a")
+        with connection.cursor() as cursor:
+            cursor.execute("UPDATE acemq_jobs SET progress = 40, progress_note = %s", [MARKUP])
+        assert f"Progress 40 % {MARKUP}" in self.read(f"{JOBS}{job.id}/change/")
+
     def test_redacted_arguments_are_hidden(self):
         page = self.client.get(f"{JOBS}{log_in.enqueue('bob', password='hunter2').id}/change/")
         self.assertContains(page, "bob")
@@ -137,6 +144,16 @@ class JobTests(AdminCase):
         assert re.search("1 job cancelled.* requeue amy .* cancel amy", said)
         assert [state(each) for each in (*dead, pending)] == ["dead", "pending", "pending"]
         assert {(act.by, act.via) for act in run(lambda jobs: jobs.audit.page()).rows} == {("amy", "admin")}
+
+    def test_a_job_whose_worker_was_lost_is_retried_only_after_inspection(self):
+        lost = fail.enqueue("a")
+        work()
+        with connection.cursor() as cursor:
+            cursor.execute("UPDATE acemq_jobs_dead SET reason = 'zombie'")
+        assert "skipped: the work may be half done" in self.act(JOBS, "retry", lost.id)
+        page = self.client.get(address := f"{JOBS}{lost.id}/change/")
+        assert page.context["buttons"] == [("retry_inspected", "Retry after inspection")]
+        assert "1 job requeued" in self.act(address, "retry_inspected")
 
     def test_each_backend_has_its_own_jobs(self):
         key, own = f"night:{sweep.enqueue().id}", enqueue(report, date(2027, 1, 1))
@@ -226,8 +243,11 @@ class ScheduleTests(AdminCase):
         assert (stored("new-year").cron, "happy" in stored("new-year").call.payload) == ("@hourly", True)
 
     def test_schedules_have_pages_a_search_and_a_delete(self):
-        for number in range(51):
-            self.add(name=f"s{number:02}")
+        async def save(jobs):
+            for number in range(51):
+                await jobs.schedules.save(f"s{number:02}", "@daily", report.call(date(2027, 1, 1)), by="code")
+
+        run(save)
         assert self.listed(SCHEDULES + self.client.get(SCHEDULES).context["cl"].next_page) == ["s50"]
         assert "Are you sure" in self.read(f"{SCHEDULES}s41/delete/")
         self.client.post(f"{SCHEDULES}s41/delete/", {"post": "yes"})
