@@ -44,8 +44,8 @@ def shell(url, program, **options):
     return manage(url, "shell", "-v0", "-c", program, **options)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("database", ["sqlite", "postgresql"])
+@pytest.mark.full
+@pytest.mark.parametrize("database", ["sqlite", pytest.param("postgresql", marks=pytest.mark.slow)])
 def test_the_admin_passes_the_tests_of_the_project(database, request):
     written = (SITE / "office" / "tests.py").read_text().count("def test_")
     assert f"Ran {written} tests" in manage(new_database(request, database), "test", "--noinput")

@@ -79,6 +79,7 @@ NEWEST = VersionSet(
         # RabbitMQ 4 counts deliveries in its own way.
         "tests/core/consuming/test_delivery_limit.py",
         # Django 6 needs Python 3.12.
+        "tests/contrib/test_django_admin.py",
         "tests/contrib/test_django_tasks.py",
     ),
     tests_without_server=("tests/core/", "tests/jobs/", "tests/patterns/", "tests/util/"),
