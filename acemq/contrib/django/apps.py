@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import sys
-from typing import TextIO
+from collections.abc import Iterator
+from typing import Any, TextIO
 
 from django.apps import AppConfig
 from django.db.models.signals import post_migrate, pre_migrate
 
 from acemq.contrib.django.children import set_up_in_children
+from acemq.contrib.django.permissions import create_permissions_last
 from acemq.contrib.django.project import projects
 from acemq.contrib.django.store import DjangoJobStore, is_testing
 
@@ -21,6 +23,11 @@ class AcemqConfig(AppConfig):
         set_up_in_children()
         pre_migrate.connect(_create_tables, sender=self)
         post_migrate.connect(_empty_tables_after_test, sender=self)
+        post_migrate.connect(create_permissions_last)
+
+    def get_models(self, *_: object, **__: object) -> Iterator[Any]:
+        """The models of the admin have no tables, so `migrate`, `dumpdata` and their like must not see them."""
+        return iter(())
 
 
 def _create_tables(using: str, verbosity: int, stdout: TextIO | None = None, **_: object) -> None:

@@ -1,7 +1,4 @@
-"""Models without tables: they give the admin its entries, and `migrate` makes their permissions.
-
-They need no migration, as the app has no folder for them.
-"""
+"""Models without tables: they give the admin its entries and permissions. The app lists none of them to other tools."""
 
 from __future__ import annotations
 
@@ -14,7 +11,7 @@ if TYPE_CHECKING:
 
 
 class _NoRows(models.Manager):
-    """Answers each query without the database, for `dumpdata` and other tools that read all models."""
+    """Answers each query without the database, for tools that follow a content type to its model."""
 
     def get_queryset(self) -> models.QuerySet:
         return super().get_queryset().none()
@@ -40,10 +37,9 @@ class StoredModel(models.Model):
 
 class Job(StoredModel):
     class Meta(StoredModel.Meta):
-        default_permissions = ("view",)
-        permissions = (("retry_job", "Can retry job"), ("cancel_job", "Can cancel job"))
+        default_permissions = ("view", "retry", "cancel")
 
 
 class Schedule(StoredModel):
     class Meta(StoredModel.Meta):
-        permissions = (("run_schedule", "Can run schedule"),)
+        default_permissions = ("view", "add", "change", "run", "delete")

@@ -1,4 +1,5 @@
 from collections.abc import Iterator
+from typing import Any
 
 from . import transaction as transaction
 from .backends.base.base import BaseDatabaseWrapper
@@ -15,3 +16,4 @@ class Connections:
 
 connections: Connections
 DEFAULT_DB_ALIAS: str
+router: Any

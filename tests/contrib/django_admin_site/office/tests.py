@@ -303,7 +303,10 @@ class ProjectTests(AdminCase):
 
     def test_the_models_have_permissions_but_no_rows_and_no_migration(self):
         assert {each.codename for each in Permission.objects.filter(content_type__app_label="acemq")} == PERMISSIONS
-        for model in apps.get_app_config("acemq").get_models():
+        newest = Permission.objects.order_by("-id")[: len(PERMISSIONS)]
+        assert {each.codename for each in newest} == PERMISSIONS  # so they shift no id of a fixture
+        assert not [model for model in apps.get_models() if model._meta.app_label == "acemq"]
+        for model in {each.content_type.model_class() for each in newest}:
             assert (model._default_manager.count(), list(model._base_manager.all())) == (0, [])
         call_command("dumpdata", "--all", stdout=StringIO())
         call_command("makemigrations", "--check", stdout=StringIO())
