@@ -41,6 +41,9 @@ def handle(message):
     work(message.payload)
 
 app.consume("ledger", str, exclusive=True)(handle)
+
+accounts = App()
+accounts.ordered("accounts", str).partitions(2).consume()(handle)
 """
 
 
@@ -71,7 +74,7 @@ async def test_a_successor_works_beside_a_long_job_and_takes_over_the_ports(star
     worker = work(start, "--max-jobs=2", f"--health-port={health}", f"--metrics-port={metrics}")
     assert await process_of(worker, "long-forks") != await process_of(worker, "second")
     await until(lambda: asked(health, "/health")[1]["status"] == "up")
-    with urlopen(f"http://127.0.0.1:{metrics}/metrics") as answer:
+    with urlopen(f"http://127.0.0.1:{metrics}/metrics") as answer:  # noqa: ASYNC210
         assert answer.status == 200
 
     worker.send(signal.SIGTERM)
@@ -137,3 +140,24 @@ async def test_a_successor_gets_prefetched_messages_and_an_exclusive_queue_besid
     (start.folder / "long").touch()
     assert (await worker.ends_on())[0] == ExitCode.DONE, worker.output
     assert worker.output.count("long began") == worker.output.count("long ended") == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("url", ["sqlite", "rabbitmq"], indirect=True)
+async def test_a_partition_keeps_its_order_while_the_others_pass_to_the_successor(start, enqueue, mq, url):
+    worker = start("shop:accounts", "--max-jobs=1", url=url)
+    await worker.shows("has started", within=60)
+    accounts = await mq.ordered("accounts", str).partitions(2).declare()
+    busy, free = ({accounts.partition_of(key): key for key in "abcdefgh"}).values()
+    for name in ("long", "behind"):
+        await accounts.send(name, key=busy)
+    old = await process_of(worker, "long")
+    for name in ("first", "second"):
+        await accounts.send(name, key=free)
+        await until(lambda: worker.output.count("has started") >= 2, within=60)
+    assert await process_of(worker, "second") != old
+    assert "behind began" not in worker.output
+    (start.folder / "long").touch()
+    assert await process_of(worker, "behind") != old
+    assert (await worker.ends_on())[0] == ExitCode.DONE, worker.output
+    assert worker.output.count("long began") == 1

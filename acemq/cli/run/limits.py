@@ -78,7 +78,8 @@ class LimitWatch:
             consumer.pause()
             # A pause alone would withhold prefetched messages and exclusive queues from the successor.
             self._drains.start(consumer.drain(timedelta.max), f"{consumer.name} leaves")
-        parts, end = (*workers, *consumers), time.monotonic() + HANDLER_SECONDS
+        parts: list[Worker | Consumer] = [*workers, *consumers]
+        end = time.monotonic() + HANDLER_SECONDS
         # A reader may have no lock. Its successor would then begin before the offset is saved.
         readers = [each for each in consumers if isinstance(each, StreamConsumer)]
         has_made_room = False
