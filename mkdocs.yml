@@ -30,6 +30,8 @@ nav:
       - Application: guide/app.md
       - Web applications: guide/web.md
       - Django: guide/django.md
+      - Tests in Django: guide/django-tests.md
+      - Django's admin: guide/django-admin.md
       - Beside aio-pika: guide/aio-pika.md
       - Moving from FastStream: guide/faststream.md
       - Testing: guide/testing.md

@@ -34,3 +34,13 @@ def test_hook_and_receiver_see_each_death_once_also_after_a_kill(database, reque
         manage(url, "acemq_worker", "--until-idle", **OPTIONS)
     deaths = ("crashes its worker", "raises apart", "hangs", "crashes", "raises", "cancelled")
     assert labels(url) == sorted(f"{hook}: {how}" for hook in ("died", "failed") for how in deaths)
+
+
+@pytest.mark.slow
+def test_flush_deletes_the_jobs_and_another_sender_of_its_signal_does_not(postgres_url):
+    manage(postgres_url, "migrate", "--run-syncdb")
+    emit = "from django.core.management.sql import emit_post_migrate_signal as emit; emit(0, False, 'default')"
+    shell(postgres_url, f"pack.enqueue('kept'); {emit}")
+    assert execute(postgres_url, "SELECT count(*) FROM acemq_jobs") == [1]
+    manage(postgres_url, "flush", "--noinput")
+    assert execute(postgres_url, "SELECT count(*) FROM acemq_jobs") == [0]

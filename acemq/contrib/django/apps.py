@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
+from contextlib import suppress
+from traceback import walk_stack
 from typing import Any, TextIO
 
 from django.apps import AppConfig
@@ -12,7 +14,10 @@ from django.db.models.signals import post_migrate, pre_migrate
 from acemq.contrib.django.children import set_up_in_children
 from acemq.contrib.django.permissions import create_permissions_last
 from acemq.contrib.django.project import projects
-from acemq.contrib.django.store import DjangoJobStore, is_testing
+from acemq.contrib.django.store import DjangoJobStore
+from acemq.errors import SchemaMissingError
+
+_FLUSH = "django.core.management.commands.flush"
 
 
 class AcemqConfig(AppConfig):
@@ -22,7 +27,7 @@ class AcemqConfig(AppConfig):
     def ready(self) -> None:
         set_up_in_children()
         pre_migrate.connect(_create_tables, sender=self)
-        post_migrate.connect(_empty_tables_after_test, sender=self)
+        post_migrate.connect(_empty_tables_at_flush, sender=self)
         post_migrate.connect(create_permissions_last)
 
     def get_models(self, *_: object, **__: object) -> Iterator[Any]:
@@ -37,11 +42,15 @@ def _create_tables(using: str, verbosity: int, stdout: TextIO | None = None, **_
             (stdout or sys.stdout).write("  Created the tables for the jobs of acemq.\n")
 
 
-def _empty_tables_after_test(using: str, plan: object = None, **_: object) -> None:
-    """A `TransactionTestCase` ends with `flush`, which empties only the tables of models, and has no plan."""
-    if plan is None and is_testing():
+def _empty_tables_at_flush(using: str, **_: object) -> None:
+    """`flush` empties only the tables of models, and resets their ids. A job that stayed would then name another row.
+
+    Only the stack tells `flush` from a migration that sends the signal by itself.
+    """
+    if any(frame.f_globals.get("__name__") == _FLUSH for frame, _line in walk_stack(None)):
         for store in _stores_in(using):
-            store.database.empty_tables()
+            with suppress(SchemaMissingError):
+                store.database.empty_tables()
 
 
 def _stores_in(alias: str) -> list[DjangoJobStore]:

@@ -11,6 +11,7 @@ TASKS = {
     "default": {
         "BACKEND": "acemq.contrib.django.TaskBackend",
         "QUEUES": ["default", "mail"],
+        "OPTIONS": {"imports": ["shop.invoices"]},
     }
 }
 

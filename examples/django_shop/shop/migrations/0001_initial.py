@@ -14,6 +14,7 @@ class Migration(migrations.Migration):
                     ),
                 ),
                 ("shipped_at", models.DateTimeField(null=True)),
+                ("invoice", models.CharField(default="none", max_length=10)),
             ],
         ),
     )
