@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, TypeVar, cast
 
-from asgiref.sync import async_to_sync, sync_to_async
+from asgiref.sync import AsyncToSync, async_to_sync, sync_to_async
 
 from acemq._util.aio.threads import call_for_future
 from acemq.contrib.django.autocommit import as_in_autocommit
@@ -64,7 +64,8 @@ def call_inline(project: Project, clock: MovableClock, work: Callable[[JobRuntim
             return await work(runtime)
 
     with as_in_autocommit():
-        return async_to_sync(call)()
+        # In the loop of an async caller, asgiref before 3.8 would hand a task to the outer call, which waits for this.
+        return async_to_sync(call, force_new_loop=hasattr(AsyncToSync, "launch_map"))()
 
 
 async def read_all(runtime: JobRuntime, place: Place, match: JobFilter) -> list[JobRecord]:
