@@ -40,12 +40,13 @@ class TaskBackend(BaseTaskBackend):
     def enqueue(self, task: Task, args: Sequence[object], kwargs: Mapping[str, object]) -> TaskResult:
         self.validate_task(task)
         configured, arguments = self._project.declared.call_of(task, args, kwargs)
-        job = self._project.enqueue(configured, *arguments)
+        job = self._project.insert(configured, *arguments)
         created_at = job._created_at  # pyright: ignore[reportPrivateUsage]
         result = new_result(self.alias, task, job.id, *arguments, enqueued_at=created_at or timezone.now())
         if job.was_new:
             task_enqueued.send(type(self), task_result=result)
-        if self._project.is_eager:
+        if self._project.is_on("eager"):
+            self._project.wrote()  # after the signal, which would otherwise follow those of the run
             result.refresh()
         return result
 

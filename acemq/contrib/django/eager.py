@@ -99,7 +99,7 @@ def _run(project: Project) -> None:
                 _run_again.discard(project)
         if is_done:
             break
-    if errors and project.options.get("eager_propagates"):
+    if errors and project.is_on("eager_propagates"):
         raise next(iter(errors.values()))
 
 

@@ -16,7 +16,8 @@ from sqlalchemy.exc import DBAPIError
 from acemq._drivers.sql.borrowed_connection import borrow, is_driver_connection
 from acemq._drivers.sql.dialects import ErrorKind
 from acemq.contrib.django.history import History
-from acemq.core.clock import Clock
+from acemq.contrib.django.store import is_testing
+from acemq.core.clock import SYSTEM, Clock
 from acemq.errors import ConfigurationError, SchemaMissingError
 from acemq.jobs.stores.deaths import Death
 from acemq.jobs.stores.rules import check_new_jobs
@@ -166,7 +167,8 @@ class DjangoJobDatabase:
 
     @contextmanager
     def _borrowed(self, *, writes: bool = False) -> Generator[JobTransaction]:
-        now = None if self.clock is None else to_microseconds(self.clock.now())
+        clock = self.clock or (SYSTEM if is_testing() else None)  # time_machine does not move that of a database
+        now = None if clock is None else to_microseconds(clock.now())
         with self._connection() as connection:
             if writes and self.vendor == "sqlite":
                 # A write that changes nothing. After a read, SQLite would refuse at once instead of waiting.

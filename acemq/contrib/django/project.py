@@ -49,8 +49,6 @@ class Project:
         if "store" in options and "url" in options:
             raise ConfigurationError(f"TASKS[{alias!r}] has both 'store' and 'url' in its OPTIONS; leave one out")
         self.alias, self.options = alias, options
-        self.is_eager = options.get("eager", False)
-        check_kind("eager", self.is_eager, bool)
         self._imports = check_list("imports", options.get("imports", ()))
         database = options.get("database", DEFAULT_DB_ALIAS)
         self.store = DjangoJobStore(database, options.get("url"), options.get("store"), self._given(_OF_TABLES))
@@ -62,6 +60,12 @@ class Project:
         given = {name: self.options[name] for name in names if name in self.options}
         paths = {name: path for name in _FUNCTIONS if isinstance(path := given.get(name), str)}
         return given | {name: partial(_call_by_path, path) for name, path in paths.items()}
+
+    def is_on(self, option: str) -> bool:
+        """Read a switch of eager runs from the present settings, so that a test can override it for all tasks."""
+        value: bool = _entries().get(self.alias, {}).get("OPTIONS", {}).get(option, False)
+        check_kind(option, value, bool)
+        return value
 
     def import_tasks(self) -> None:
         """Import the module `tasks` of each installed app, and the modules of the option `imports`."""
@@ -100,12 +104,15 @@ class Project:
         return self.jobs.store is cast("JobStore", self.store) and self.store.is_in_database
 
     def enqueue(self, task: ConfiguredTask[..., Any], /, *args: object, **kwargs: object) -> JobHandle:
-        if self._uses_django:
-            job = task.enqueue_in_sync(cast("Any", self.store.database), *args, **kwargs)
-        else:
-            job = self._blocking.enqueue(task, *args, **kwargs)
+        job = self.insert(task, *args, **kwargs)
         self.wrote()
         return job
+
+    def insert(self, task: ConfiguredTask[..., Any], /, *args: object, **kwargs: object) -> JobHandle:
+        """Store a job. The caller then calls `wrote`."""
+        if self._uses_django:
+            return task.enqueue_in_sync(cast("Any", self.store.database), *args, **kwargs)
+        return self._blocking.enqueue(task, *args, **kwargs)
 
     def signal(self, job_id: str, name: str, value: object) -> bool:
         if self._uses_django:
@@ -136,7 +143,7 @@ class Project:
 
     def wrote(self) -> None:
         """Note a change after which a job may be due."""
-        if self.is_eager:
+        if self.is_on("eager"):
             from acemq.contrib.django.eager import run_at_commit  # which imports this module
 
             run_at_commit(self)
@@ -157,6 +164,7 @@ _lock = threading.RLock()
 
 
 def project_for(alias: str, options: Mapping[str, Any]) -> Project:
+    options = {name: value for name, value in options.items() if name not in _OF_EAGER}
     with _lock:
         for project in _projects:
             if project.alias == alias and project.options == options:

@@ -17,7 +17,7 @@ from acemq.contrib.django.testing import TaskHarness
 from acemq.errors import StoreError
 from acemq.jobs import Rate, current_job
 from acemq.testing import JobsHarness
-from depot.api import task
+from depot.api import signals, task
 from depot.models import Parcel, labels
 from depot.tasks import MINUTE, Damaged, book, count, echo, fail, flaky, pack, pack_async, release
 
@@ -235,6 +235,26 @@ class Eager(AtCommit, TestCase):
             transaction.on_commit(lambda: pack.enqueue("later"))
             pack.enqueue("first")
         assert (labels(), len(found)) == (["first", "later"], 1)
+
+    def test_the_signals_of_a_task_come_in_their_order(self):
+        sent = []
+
+        def note(signal, **_):
+            sent.append(signal)
+
+        expected = [signals.task_enqueued, signals.task_started, signals.task_finished]
+        for each in expected:
+            each.connect(note)
+            self.addCleanup(each.disconnect, note)
+        pack.enqueue("signals")
+        assert sent == expected
+
+    def test_overridden_settings_reach_the_own_tasks_of_acemq(self):
+        with with_option(eager=False):
+            enqueue(count, "own")
+            assert labels() == []
+        pack.enqueue("next")
+        assert labels() == ["own at attempt 1", "next"]
 
     async def test_an_async_test_runs_both_kinds_of_task(self):
         assert (await pack_async.aenqueue("async")).return_value == "async"
