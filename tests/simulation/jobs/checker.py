@@ -9,7 +9,7 @@ from itertools import combinations, groupby, pairwise, permutations
 from math import inf
 
 from tests.simulation.checker import Violation
-from tests.simulation.jobs import groups, waits, workers
+from tests.simulation.jobs import groups, hooks, waits, workers
 from tests.simulation.jobs import scenario as times
 from tests.simulation.jobs.history import ACTIVE, DEATHS, DELAYS, ENDED, SILENCES, STOPS
 from tests.simulation.jobs.sagas import violations_of_saga
@@ -632,4 +632,5 @@ RULES = {
     13: workers.due_jobs_start_in_order,
     14: waits.waits_end_once_and_on_time,
     15: groups.groups_take_turns,
+    16: hooks.each_death_gets_one_hook,
 }

@@ -52,8 +52,24 @@ def draw(seed):
     scenario = _with_sagas(_with_options_of_calls(scenario, random), random)
     scenario = _with_broken_chain(scenario, random)
     scenario = replace(scenario, events=(*scenario.events, *_aimed_events(scenario, random)))
-    scenario = _with_waits(_with_groups(scenario, random), random)
+    scenario = _with_hooks(_with_waits(_with_groups(scenario, random), random), random)
     return replace(scenario, events=tuple(sorted(scenario.events, key=lambda event: event.at)))
+
+
+def _with_hooks(scenario, random):
+    """Give tasks a hook, cancel a job, and hit the processes between a death and its hook."""
+    if random.random() < 0.75:
+        return scenario
+    tasks = tuple(replace(task, has_hook=not task.saga_steps and random.random() < 0.85) for task in scenario.tasks)
+    job, events = random.choice(scenario.jobs), list(scenario.events)
+    events.append(Event("cancel", at=job.at + random.choice((0.5, 1)), job=job.label))
+    for kind in random.sample(("kill", "stop", "store_away", "requeue", "lost_answer", "kill_at_answer"), 2):
+        event = replace(_event(random, kind, (job,), ()), at=job.at, call=random.choice(("insert", "page", "settle")))
+        events.append(replace(event, job=job.label, awaits="dead", lag=random.choice((0, 0, 2, 10))))
+    if random.random() < 0.3:  # the store goes away between the reading of a death and the insert of its hook
+        slow = Event("slow_call", at=job.at, seconds=8, call="insert", times=3, job=job.label, awaits="dead")
+        events += [slow, replace(slow, kind="store_away", lag=6)]
+    return replace(scenario, tasks=tasks, events=tuple(events))
 
 
 def _with_groups(scenario, random):

@@ -156,6 +156,16 @@ class Turn:
 
 
 @dataclass
+class Hook:
+    """A job of the task in `on_death=`, when it was stored."""
+
+    label: str
+    """The job whose id it has as its argument."""
+    at: float
+    process: str
+
+
+@dataclass
 class Occurrence:
     schedule: str
     scope: str
@@ -178,6 +188,7 @@ class History:
     waits: list[Wait] = field(default_factory=list)
     signals: list[Signalled] = field(default_factory=list)
     turns: list[Turn] = field(default_factory=list)
+    hooks: list[Hook] = field(default_factory=list)
     incidents: list[Incident] = field(default_factory=list)
 
     # The state at the end
@@ -234,7 +245,7 @@ class History:
     def timeline(self):
         """Return one line for each thing that happened, in order, and then the occurrences."""
         timed = [(each.at, each) for each in (*self.changes, *self.calls, *self.steps, *self.saga_calls)]
-        timed += [(each.at, each) for each in (*self.waits, *self.signals, *self.turns)]
+        timed += [(each.at, each) for each in (*self.waits, *self.signals, *self.turns, *self.hooks)]
         timed += [(each.began, each) for each in (*self.enqueued, *self.runs, *self.incidents)]
         lines = [f"{at:9.3f}  {_described(each)}" for at, each in sorted(timed, key=lambda pair: pair[0])]
         return lines + [f"{'':9}  {each}" for each in self.occurrences]
@@ -263,5 +274,7 @@ def _described(entry):
             return f"signal {entry.value} for {entry.name} of {entry.label}: {entry.result}"
         case Turn():
             return f"{entry.line[0]} fetches {entry.label} of the group {entry.group!r}, and leaves {entry.waiting}"
+        case Hook():
+            return f"{entry.process} stores a hook for {entry.label}"
         case Incident():
             return str(entry)

@@ -31,6 +31,7 @@ class Program:
         self._world, self._history, self._clock = world, world.history, world.clock
         self._process, self._is_new, self._crash = process, is_new, crash
         self.jobs = Jobs(link, node=node, clock=world.clock)
+        self._hook = self.jobs.task(times.HOOK, queue=times.HOOK)(_mourn)
         self.tasks = {task.name: self._declare(task) for task in world.scenario.tasks}
 
     def _declare(self, task):
@@ -55,6 +56,7 @@ class Program:
             retry_after_crash=task.retry_after_crash,
             idempotency=JobIdempotency(key=lambda key: key, retention=DAY) if task.is_idempotent else None,
             keep_result=DAY if task.keeps_result else None,
+            on_death=self._hook if task.has_hook else None,
         )(self._handle)
 
     def _configured(self, source, delay=0):
@@ -189,6 +191,9 @@ class Program:
             case "snooze":
                 return JobSnooze(delay)
         return None if self._world.scenario.task_of(run.label).returns_none else run.label
+
+
+async def _mourn(job_id: str) -> None: ...
 
 
 def _policy(task):

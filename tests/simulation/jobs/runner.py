@@ -11,6 +11,7 @@ from unittest.mock import patch
 from tests.simulation.history import snapshot
 from tests.simulation.jobs.events import OPERATOR, Events
 from tests.simulation.jobs.history import History, Occurrence
+from tests.simulation.jobs.hooks import NOTICE_SECONDS, missing_hooks
 from tests.simulation.jobs.links import FaultyLink, Link
 from tests.simulation.jobs.processes import Supervisor
 from tests.simulation.jobs.program import Program
@@ -100,9 +101,25 @@ async def _calm_down(world, supervisors, operator):
         record = await operator.schedules.get(schedule.name)
         await operator.schedules.edit(schedule.name, revision=record.revision, by=OPERATOR, enabled=False)
         world.history.schedules_ended = seconds_of(world.store_clock.now())
+    await _end_jobs(world, operator)
+    while any(task.has_hook for task in world.scenario.tasks):
+        await _await_hooks(world)
+        if not world.has_active_jobs:  # meanwhile, a worker can requeue a cancelled saga to undo it
+            break
+        await _end_jobs(world, operator)
+
+
+async def _end_jobs(world, operator):
     while world.has_active_jobs:
         await _help_jobs(world, operator)
         await asyncio.sleep(POLL_SECONDS)
+
+
+async def _await_hooks(world):
+    # After the store's clock has stepped back, it may be only a rare round of the workers that finds a death.
+    patience = CALM_SECONDS if world.history.happened({"clock_back"}) else SETTLING_SECONDS
+    await _until(lambda: not any(missing_hooks(world.scenario, world.history)), at_most=patience)
+    await asyncio.sleep(NOTICE_SECONDS)  # each other worker meets the last death too
 
 
 async def _help_jobs(world, operator):

@@ -51,6 +51,8 @@ EventKind = Literal[
 ]
 
 QUEUES = ("default", "other")
+HOOK = "hook"
+"""The task of `on_death=`, and its queue."""
 
 # All times are shorter than the defaults, because each virtual second of a worker takes real time.
 HEARTBEAT_SECONDS = 3
@@ -108,6 +110,7 @@ class Task(Brief):
     """That step does not catch the timeout of a wait."""
     undo_has_attempts: bool = False
     """Each undo function has `attempts=` of its own, instead of the saga's `retry=`."""
+    has_hook: bool = False
 
     @property
     def named_waits(self):
@@ -170,7 +173,7 @@ class Event(Brief):
     process: int = 0
     seconds: float = 1
     """How long it lasts, how long the process stays down, or how far the clock steps."""
-    call: StoreCall = "settle"
+    call: StoreCall | Literal["page"] = "settle"
     times: int = 1
     """How many calls it hits."""
     job: str | None = None

@@ -11,8 +11,9 @@ from msgspec import structs
 
 from acemq import MemoryJobStore
 from acemq.jobs import CancelReason, Overlap, Worker
+from acemq.jobs.ids import new_job_id
 from acemq.jobs.values import Bury, JobClaim, Retry, Snooze, Succeed
-from acemq.jobs.worker import saga_run
+from acemq.jobs.worker import death_hooks, saga_run
 from acemq.jobs.worker.job_run import JobRun
 from tests.simulation.jobs import checker
 from tests.simulation.jobs.scenario import Event, Job, Scenario, Task
@@ -161,6 +162,18 @@ def take_timeouts_for_failures(patch):
     patch.setattr(saga_run, "_is_timeout", lambda error: False)
 
 
+def look_back_only_a_second(patch):
+    patch.setattr(death_hooks, "FIRST_LOOK_BACK", timedelta(seconds=1))
+
+
+def give_each_hook_a_new_id(patch):
+    patch.setattr(death_hooks, "derived_job_id", lambda key, at: new_job_id())
+
+
+def has_hook(scenario):
+    return any(task.has_hook for task in scenario.tasks)
+
+
 def has_event(scenario, *kinds):
     return any(event.kind in kinds for event in scenario.events)
 
@@ -188,6 +201,8 @@ FAULTS = [
     (15, forget_turns, lambda scenario: any(job.group for job in scenario.jobs)),
     (15, ignore_group_caps, lambda scenario: has_event(scenario, "cap_groups")),
     (11, take_timeouts_for_failures, lambda scenario: has_trouble(scenario, "hang")),
+    (16, look_back_only_a_second, has_hook),
+    (16, give_each_hook_a_new_id, has_hook),
 ]
 """The rule that must find it, a fault, and the scenarios that can show it. The others are left out to save time."""
 

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 from datetime import timedelta
 
 from acemq import MemoryJobStore
 from acemq.jobs import JobFilter, JobState, Place
-from tests.simulation.jobs.history import Change, StoredCall
+from tests.simulation.jobs.history import Change, Hook, StoredCall
+from tests.simulation.jobs.scenario import HOOK
 from tests.simulation.memory.loops import EPOCH
 from tests.simulation.memory.world import Outage, Recorder
 
@@ -52,6 +54,7 @@ class World(Recorder):
         self._seen = {}
         """The last state, by id, of each job that has not succeeded."""
         self._revisions = {}
+        self._hook_ids = set()
 
     def id_of(self, label):
         return next((job_id for job_id, each in self.labels.items() if each == label), None)
@@ -67,7 +70,7 @@ class World(Recorder):
     async def observe(self, call, process):
         """Record what a call has changed. Nothing else runs meanwhile, as the memory store never suspends."""
         pages = [await self.store.page(place, JobFilter(), None, MAX_JOBS) for place in (Place.ACTIVE, Place.DEAD)]
-        records = {record.id: record for page in pages for record in reversed(page.rows)}
+        records = {record.id: record for page in pages for record in reversed(page.rows) if record.task != HOOK}
         succeeded = [await self.store.get(job_id) for job_id in self._seen if job_id not in records]
         at, store_time = self.clock.stamp(), seconds_of(self.store_clock.now())
         for record in (*succeeded, *records.values()):
@@ -84,6 +87,10 @@ class World(Recorder):
                 self.history.changes.append(Change(label, at, store_time, call, process, *seen, *run))
         for record in succeeded:
             del self._seen[record.id]
+        for hook in [each for each in pages[0].rows if each.task == HOOK and each.id not in self._hook_ids]:
+            self._hook_ids.add(hook.id)
+            job_id = json.loads(hook.payload)["job_id"]
+            self.history.hooks.append(Hook(self.labels.get(job_id, job_id), at, process))
 
     def _label(self, record):
         label = label_of(record)
