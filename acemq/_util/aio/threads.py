@@ -110,11 +110,15 @@ class SingleThreadExecutor(Executor):
         threading.Thread(target=_work, args=(self._calls,), name=name, daemon=True).start()
 
     def submit(self, fn: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> Future[R]:
+        outcome: Future[R] = Future()
+        self.post(partial(_complete, outcome, partial(fn, *args, **kwargs)))
+        return outcome
+
+    def post(self, call: Callable[[], None]) -> None:
+        """Make a call that reports its own outcome, and raises nothing."""
         if self._is_shut:
             raise RuntimeError("this thread takes no more calls")
-        outcome: Future[R] = Future()
-        self._calls.put(partial(_complete, outcome, partial(fn, *args, **kwargs)))
-        return outcome
+        self._calls.put(call)
 
     def shutdown(self, wait: bool = False, *, cancel_futures: bool = False) -> None:
         """Take no more calls. Accepted ones are still made; this method does not wait for them."""

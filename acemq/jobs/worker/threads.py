@@ -3,13 +3,19 @@
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from collections.abc import Callable
+from contextlib import suppress
 from contextvars import copy_context
+from functools import partial
+from typing import TypeAlias
 
 from acemq._util.aio import SingleThreadExecutor
 from acemq._util.aio.threads import call_handler
 
 MAX_ABANDONED_THREADS = 10
+
+_Caller: TypeAlias = "tuple[SingleThreadExecutor, asyncio.Future[object]]"
 
 
 class HandlerThreads:
@@ -21,25 +27,45 @@ class HandlerThreads:
     def __init__(self) -> None:
         self._idle: list[SingleThreadExecutor] = []
         self._abandoned: dict[asyncio.Future[object], str] = {}
-        self._is_closed = False
+        self._ends: deque[tuple[_Caller, object, BaseException | None]] = deque()
+        self._is_loop_told = self._is_closed = False
         self.on_limit: Callable[[str], None] = lambda problem: None
 
     def start(self, call: Callable[[], object]) -> asyncio.Future[object]:
         """Make the call in the context of the caller."""
         thread = self._idle.pop() if self._idle else SingleThreadExecutor("acemq job")
+        result: asyncio.Future[object] = asyncio.get_running_loop().create_future()
         context = copy_context()
-        result = asyncio.wrap_future(thread.submit(lambda: context.run(call_handler, call)))
-        if result.done():  # possible since Python 3.14: the caller goes on before a callback would run
-            self._ended(thread, result)
-        else:
-            result.add_done_callback(lambda _: self._ended(thread, result))
+        thread.post(partial(self._call, lambda: context.run(call_handler, call), [(thread, result)]))
         return result
 
-    def _ended(self, thread: SingleThreadExecutor, result: asyncio.Future[object]) -> None:
-        if self._abandoned.pop(result, None) or self._is_closed:
-            thread.shutdown()
-        else:
-            self._idle.append(thread)
+    def _call(self, call: Callable[[], object], ends_to: list[_Caller]) -> None:
+        """Runs in the thread. It keeps no reference to the future, as the traceback of an error has this frame."""
+        loop = ends_to[0][1].get_loop()
+        try:
+            value = call()
+            self._ends.append((ends_to.pop(), value, None))
+        except BaseException as error:
+            self._ends.append((ends_to.pop(), None, error))
+        if not self._is_loop_told:  # one wake-up serves all calls that end before the loop gets its turn
+            self._is_loop_told = True
+            with suppress(RuntimeError):  # the event loop has ended
+                loop.call_soon_threadsafe(self._pass_ends_on)
+
+    def _pass_ends_on(self) -> None:
+        self._is_loop_told = False
+        while self._ends:
+            (thread, result), value, error = self._ends.popleft()
+            if self._abandoned.pop(result, None) or self._is_closed:
+                thread.shutdown()
+            else:
+                self._idle.append(thread)
+            if result.cancelled():
+                continue
+            if error is None:
+                result.set_result(value)
+            else:
+                result.set_exception(error)
 
     def abandon(self, result: asyncio.Future[object], task: str) -> None:
         """Count a call whose run is over, until it returns."""
