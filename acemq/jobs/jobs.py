@@ -8,6 +8,7 @@ import logging
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextvars import Context
 from datetime import datetime, timedelta
+from functools import partial
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Self, TypedDict, TypeVar, Unpack, cast
 
@@ -290,7 +291,7 @@ class Jobs:
             if options.rate is not None:
                 self._runtime.rates.update(dict.fromkeys(names, options.rate))
             if on_death is not None:
-                self._runtime.death_hooks.update(dict.fromkeys(names, lambda job: on_death.call(job.id)))
+                self._runtime.death_hooks.update(dict.fromkeys(names, partial(_call_after_death, on_death)))
             return task
 
         return cast("Register", register)
@@ -560,6 +561,10 @@ def tasks_of(jobs: Jobs) -> Mapping[str, Task[..., Any]]:
 async def opened_store(jobs: Jobs) -> JobStore:
     """Return the store of these jobs, open and for calls from any event loop."""
     return await jobs._runtime.opened()  # pyright: ignore[reportPrivateUsage]
+
+
+def _call_after_death(hook: ConfiguredTask[[str], Any], job: JobRecord) -> Call:
+    return hook.call(job.id)
 
 
 def _check_policy(policy: RetryPolicy) -> RetryPolicy:

@@ -67,7 +67,8 @@ class DjangoJobDatabase:
         if is_single and (statement := self._single(self._found_tables()).of(jobs[0])):
             with self._errors(), transaction.mark_for_rollback_on_error(self.alias), self._database.cursor() as cursor:
                 cursor.execute(*statement)
-                return [Inserted(jobs[0].id, created_at=to_time(cursor.fetchone()[0]))]
+                stored = cursor.fetchone()
+            return [Inserted(jobs[0].id, created_at=to_time(stored[0]) if stored else None)]
         may_lack_groups = not self._layout.has_groups and any(job.group is not None for job in jobs)
         # A dependency or a group may be refused here. Without a savepoint, Django would then undo the caller's work.
         with self._writing(savepoint=any(job.after for job in jobs) or may_lack_groups) as tx:

@@ -16,7 +16,7 @@ def each_death_gets_one_hook(scenario, history):
 
     jobs/recipes.md: "Workers enqueue that task once for each job that is dead, whatever the cause"
     jobs/recipes.md: "and whichever process has decided it."
-    jobs/recipes.md: "A job that an operator requeues or deletes within seconds can miss its hook."
+    jobs/recipes.md: "A job that an operator requeues or deletes before a worker has read its death can miss its hook."
     """
     for label in dict.fromkeys([*history.labels(), *(hook.label for hook in history.hooks)]):
         deaths = _deaths(scenario, history, label)

@@ -32,6 +32,7 @@ class TaskError:
 
 class TaskResult:
     errors: list[TaskError]
+    def refresh(self) -> None: ...
     def __init__(self, *, task: Task, id: str, backend: str, **fields: Any) -> None: ...
 
 class TaskContext:
