@@ -509,10 +509,11 @@ class Jobs:
         return self._runtime.store_loop.store
 
     def _on_store(self, store: JobStore, clock: Clock) -> Jobs:
-        """Return `Jobs` with the same tasks and declarations, whose calls go to another store."""
+        """Return `Jobs` with the same tasks and declarations, whose calls go to a store that never waits."""
         own = self._runtime
         other = Jobs(store, node=self._node, codec=own.codecs, limits=own.limits, retention=self.retention, clock=clock)
         other._runtime.report, other._declared.records = own.report, self._declared.records
+        other._runtime.use_directly(store)
         other._tasks.update(self._tasks)
         return other
 

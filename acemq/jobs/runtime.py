@@ -79,6 +79,7 @@ class JobRuntime:
         """The contexts of its workers, also of ended ones."""
         self._uses = [StoreUse(StoreLoop.of(store), clock)]
         """Its own store, then the replacements. The last one is in use."""
+        self._is_direct = False
         self._use_last()
         after_fork(self, JobRuntime._forget_parent)
         _runtimes.add(self)
@@ -103,10 +104,14 @@ class JobRuntime:
     async def opened(self, *, hold: bool = False) -> JobStore:
         """Return the store, open. `hold`: keep it in the caller's event loop, unless another one holds it."""
         stay = self.store_loop.stay
-        if hold or not self._use.is_open or stay is None or stay.ready is None:
+        if not self._is_direct and (hold or not self._use.is_open or stay is None or stay.ready is None):
             self._join()
             await self.store_loop.call(_nothing, can_repeat=True, hold=hold)
         return self.store
+
+    def use_directly(self, store: JobStore) -> None:
+        """Call a store that never waits and needs no opening, so that the calls need no event loop."""
+        self.store, self._is_direct = store, True
 
     def store_for_worker(self) -> JobStore:
         """Return the store itself if the caller's loop holds it, as it then stays there until workers have drained.

@@ -44,3 +44,11 @@ def test_flush_deletes_the_jobs_and_another_sender_of_its_signal_does_not(postgr
     assert execute(postgres_url, "SELECT count(*) FROM acemq_jobs") == [1]
     manage(postgres_url, "flush", "--noinput")
     assert execute(postgres_url, "SELECT count(*) FROM acemq_jobs") == [0]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("database", SERVERS)
+def test_an_open_transaction_with_a_cancel_and_a_schedule_holds_up_no_worker(database, request):
+    manage(url := new_database(request, database), "migrate", "--run-syncdb")
+    lines = shell(url, "from depot.open_views import main; main()").splitlines()
+    assert [line for line in lines if not line.startswith("acemq")] == ["succeeded", "at the commit", "by a worker"]

@@ -10,10 +10,11 @@ from asgiref.sync import sync_to_async
 
 from acemq._util.checks import check_kind, check_option_names
 from acemq.contrib.django.declaring import checked_task, default_zone
-from acemq.contrib.django.project import DEFAULT_BACKEND, Project, project_of, project_of_task
+from acemq.contrib.django.project import DEFAULT_BACKEND, Project, project_of, project_of_task, project_with
 from acemq.core.clock import Duration
-from acemq.errors import UnknownScheduleError
+from acemq.errors import JobRefusedError, UnknownScheduleError
 from acemq.jobs import CancelResult, ConfiguredTask, JobHandle, JobRecord, Jobs, Misfire, Overlap, ScheduleRecord
+from acemq.jobs.limits import check_id
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -49,16 +50,16 @@ def enqueue(task: ConfiguredTask[P, object], /, *args: P.args, **kwargs: P.kwarg
 def cancel(job: object, *, by: str = _PROGRAM, note: str = "", backend: str = DEFAULT_BACKEND) -> CancelResult:
     """Cancel a job, as `Jobs.cancel` does. `job` is what `enqueue` has returned, or its id.
 
-    Within `transaction.atomic()`, the cancel counts once that commits. No worker starts the job meanwhile.
+    Within `transaction.atomic()`, the cancel counts once that commits. No worker starts a waiting job meanwhile.
     """
     project, job_id = _find(job, backend)
-    return project.run(lambda jobs: jobs.cancel(job_id, by=by, note=note))
+    return project.run(lambda jobs: jobs.cancel(job_id, by=by, note=note)) if _is_id(job_id) else CancelResult.UNKNOWN
 
 
 def get_job(job: object, *, backend: str = DEFAULT_BACKEND) -> JobRecord | None:
     """Return a job as the store has it, with its `progress`. `job` is what `enqueue` has returned, or its id."""
     project, job_id = _find(job, backend)
-    return project.run(lambda jobs: jobs.get(job_id))
+    return project.run(lambda jobs: jobs.get(job_id)) if _is_id(job_id) else None
 
 
 def signal_job(job_id: str, name: str, value: object = None, *, backend: str = DEFAULT_BACKEND) -> bool:
@@ -117,12 +118,23 @@ def remove_schedule(name: str, *, by: str = _PROGRAM, backend: str = DEFAULT_BAC
 def call_jobs(work: Callable[[Jobs], Awaitable[T]], *, backend: str = DEFAULT_BACKEND) -> T:
     """Make any other call on Django's connection: `call_jobs(lambda jobs: jobs.queues.pause("mail", by="amy"))`.
 
-    `work` must use the `Jobs` that it is given.
+    `work` must use the `Jobs` that it is given. It runs without an event loop, so it cannot sleep or wait for a job.
     """
     return project_of(backend).run(work)
 
 
+def _is_id(job_id: object) -> bool:
+    """A text that no job can have, such as a blank field of a model, names an unknown job. Other types are refused."""
+    try:
+        return bool(check_id(job_id))
+    except JobRefusedError:
+        if isinstance(job_id, str):
+            return False
+        raise
+
+
 def _find(job: object, backend: str) -> tuple[Project, str]:
-    """A result of Django names its backend. A `UUIDField` holds an id as a `UUID`."""
+    """A handle or a result names its backend. A `UUIDField` holds an id as a `UUID`."""
     job_id = str(job) if isinstance(job, UUID) else getattr(job, "id", job)
-    return project_of(getattr(job, "backend", backend)), cast("str", job_id)
+    project = project_with(getattr(job, "_runtime", None)) or project_of(getattr(job, "backend", backend))
+    return project, cast("str", job_id)

@@ -8,7 +8,6 @@ from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from asgiref.sync import async_to_sync
 from django.conf import settings
 from django.db import DEFAULT_DB_ALIAS
 from django.utils.module_loading import autodiscover_modules, import_string
@@ -75,7 +74,8 @@ class Project:
             import_module(name)
         if self.alias in aliases():
             self.declared.add_imported(self._imports)
-            self.declared.deaths.watch()
+            with _lock:
+                self.declared.deaths.watch()
 
     def queues(self) -> list[str]:
         """Return the queues of the setting, and those of the tasks."""
@@ -127,16 +127,12 @@ class Project:
         if not self._uses_django:
             return self._blocking.run(work)
         database, runtime = self.store.database, self.jobs._runtime  # pyright: ignore[reportPrivateUsage]
-        from acemq.contrib.django.request_store import RequestStore  # after `database`, which needs SQLAlchemy too
+        from acemq.contrib.django.request_store import RequestStore, without_loop  # `database` has found SQLAlchemy
 
         store = RequestStore(database, self.store.capabilities, runtime.deaths)
         jobs = self.jobs._on_store(cast("JobStore", store), database.clock or runtime.clock)  # pyright: ignore[reportPrivateUsage]
 
-        async def run() -> T:
-            async with jobs:
-                return await work(jobs)
-
-        result = async_to_sync(run)()
+        result = without_loop(work, jobs)
         if store.has_written:
             self.wrote()
         return result
@@ -215,11 +211,13 @@ def get_jobs(backend: str = DEFAULT_BACKEND) -> Jobs:
     return project_of(backend).jobs
 
 
+def project_with(runtime: object) -> Project | None:
+    return next((each for each in _projects if each.jobs._runtime is runtime), None)  # pyright: ignore[reportPrivateUsage]
+
+
 def project_of_task(task: ConfiguredTask[..., Any]) -> Project:
-    runtime = task._enqueuer.runtime  # pyright: ignore[reportPrivateUsage]
-    for project in _projects:
-        if project.jobs._runtime is runtime:  # pyright: ignore[reportPrivateUsage]
-            return project
+    if project := project_with(task._enqueuer.runtime):  # pyright: ignore[reportPrivateUsage]
+        return project
     raise ConfigurationError(
         f"task {task.name!r} belongs to other Jobs; declare it with @get_jobs().task(…), "
         "or call its enqueue_in_sync(connection.connection, …)"

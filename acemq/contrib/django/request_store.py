@@ -2,46 +2,72 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import closing
 from functools import partial
-from typing import TypeVar
+from typing import TypeVar, cast
 
-from asgiref.sync import sync_to_async
 from django.db import transaction
 
 from acemq.contrib.django.job_database import DjangoJobDatabase
 from acemq.errors import ConfigurationError
+from acemq.jobs import Jobs
 from acemq.jobs.deaths import DeathReports
 from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import check_new_jobs
-from acemq.jobs.stores.sql import inserting, signals
+from acemq.jobs.stores.sql import cancels, inserting, signals
 from acemq.jobs.stores.sql.operator_calls import SqlOperatorCalls
 from acemq.jobs.stores.sql.results import read_steps, steps_of_each
 from acemq.jobs.stores.sql.transaction import JobTransaction
-from acemq.jobs.values import EncodedResult, Inserted, JobStoreCapabilities, NewJob, Signal
+from acemq.jobs.values import Actor, CancelResult, EncodedResult, Inserted, JobStoreCapabilities, NewJob, Signal
 
 R = TypeVar("R")
 
 
+def without_loop(work: Callable[[Jobs], Awaitable[R]], jobs: Jobs) -> R:
+    """Run `work` to its end in this thread. An event loop would fail under gevent, and ASGI could cancel it."""
+
+    async def run() -> R:
+        return await work(jobs)
+
+    with closing(run()) as running:
+        try:
+            running.send(None)
+        except StopIteration as end:
+            return cast("R", end.value)
+        except RuntimeError as error:
+            if "no running event loop" not in str(error):
+                raise
+    raise ConfigurationError("this call waits, which the connection of a view cannot; use BlockingJobs(get_jobs())")
+
+
 class _RequestSteps:
-    """Runs each step in the thread that waits in `async_to_sync`."""
+    """Runs each step at once, in the thread of the view."""
 
     def __init__(self, database: DjangoJobDatabase, deaths: DeathReports) -> None:
         self._database, self._deaths, self.dialect = database, deaths, database.vendor
         self.has_written = False
 
     async def run(self, work: Callable[[JobTransaction], R]) -> R:
-        return await sync_to_async(self._write)(work)
+        return self.write(work)
 
     async def read(self, work: Callable[[JobTransaction], R]) -> R:
-        return await sync_to_async(self._database.read)(work)
+        return self._database.read(work)
 
-    def _write(self, work: Callable[[JobTransaction], R]) -> R:
+    def write(self, work: Callable[[JobTransaction], R]) -> R:
         result, deaths = self._database.write(work)
         self.has_written = True
         for death in deaths:
             transaction.on_commit(partial(self._deaths.report, death), self._database.alias)
         return result
+
+    def after_commit(self, work: Callable[[JobTransaction], None]) -> None:
+        """A failure is only logged, as the work of the view is committed."""
+
+        def follow_up() -> None:
+            self.write(work)
+
+        transaction.on_commit(follow_up, self._database.alias, robust=True)
 
 
 class RequestStore(SqlOperatorCalls[_RequestSteps]):
@@ -56,12 +82,14 @@ class RequestStore(SqlOperatorCalls[_RequestSteps]):
     def has_written(self) -> bool:
         return self._runner.has_written
 
-    async def open(self) -> None: ...
-    async def close(self) -> None: ...
-
     async def insert(self, jobs: Sequence[NewJob], *, repeated: bool = False) -> list[Inserted]:
         check_new_jobs(jobs, self.capabilities.max_payload)
         return await self._runner.run(partial(inserting.insert_and_wake, jobs=jobs, repeated=repeated))
+
+    async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult:
+        if (result := await super().cancel(job_id, actor, note)) is CancelResult.REQUESTED:
+            self._runner.after_commit(partial(cancels.follow_up_now, job_id=job_id))
+        return result
 
     async def signal(self, signal: Signal) -> bool:
         return await self._runner.run(partial(signals.send, signal=signal))

@@ -83,6 +83,7 @@ class Schedules:
         check_comes_due(record, self._runtime.clock.now())
         store = await self._runtime.opened()
         record = replace(record, edited_by=actor.by, edited_at=await store.now())
+        refused = 0
         while True:
             old = await store.schedule(name)
             if name in self._declared.records or (old is not None and old.declared):
@@ -92,9 +93,12 @@ class Schedules:
             if revision and (found := None if old is None else old.revision) != revision:
                 raise StaleRevisionError(f"schedule {name!r}", seen=revision, found=found)
             change = replace(change_of(old, record), actor=actor, detail=f"saved: {cron}, {zone}, {call.task}")
+            if change.record.revision == refused:  # the snapshot of a caller's transaction lacks the newer one
+                raise StaleRevisionError(f"schedule {name!r}", seen=refused - 1, found=refused)
             if await store.save_schedule(change):
                 self._declared.changed()
                 return self._redacted(change.record)
+            refused = change.record.revision
 
     async def edit(
         self,

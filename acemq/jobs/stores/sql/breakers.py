@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import sqlalchemy as sa
 
 from acemq.jobs.stores.changes import ANY_QUEUE
-from acemq.jobs.stores.sql.controls import write_audit
+from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.fetching import CLOSED, OPEN
 from acemq.jobs.stores.sql.reading import BREAKER_COLUMNS, to_breaker
 from acemq.jobs.stores.sql.rows import Values, maybe_microseconds, to_time

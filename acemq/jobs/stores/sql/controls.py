@@ -2,25 +2,18 @@
 
 from __future__ import annotations
 
-import time
-from secrets import token_hex
-from typing import Unpack
-
 import sqlalchemy as sa
-from msgspec.structs import asdict
 
 from acemq.errors import StaleRevisionError, UnknownQueueError
 from acemq.jobs.stores.rules import (
-    AuditDetails,
-    audit_record,
     check_cap,
     check_revision,
     describe_edit,
     storable,
 )
-from acemq.jobs.stores.sql.ending import DECIDING, Ends
+from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.fetching import to_pending
-from acemq.jobs.stores.sql.inserting import ensure_subqueues, stored_ids
+from acemq.jobs.stores.sql.inserting import ensure_subqueues
 from acemq.jobs.stores.sql.layout import require_groups
 from acemq.jobs.stores.sql.rates import limit_changed, queue_rate
 from acemq.jobs.stores.sql.reading import records
@@ -28,16 +21,13 @@ from acemq.jobs.stores.sql.rows import (
     DELAYED,
     FETCHED,
     PENDING,
-    RUNNING,
     SUSPENDED,
     Row,
     Values,
     to_microseconds,
-    to_text,
-    to_time,
 )
 from acemq.jobs.stores.sql.transaction import JobTransaction
-from acemq.jobs.values import Actor, CancelResult, DeadReason, JobEdit, JobRecord, Place, Rate
+from acemq.jobs.values import Actor, JobEdit, JobRecord, Place, Rate
 
 # Queues
 
@@ -120,24 +110,6 @@ def _change_queue(tx: JobTransaction, name: str, changes: Values) -> None:
 # Jobs that have not ended
 
 
-def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelResult:
-    j = tx.tables.jobs
-    rows = tx.lock(sa.select(*(j.c[name] for name in DECIDING)).where(j.c.id == job_id))
-    if not rows:
-        return CancelResult.TOO_LATE if stored_ids(tx, [job_id]) else CancelResult.UNKNOWN
-    row = rows[0]
-    if row["cancel_at"] is None:
-        request = {"cancel_at": tx.now, "cancel_by": actor.by, "cancel_note": storable(note) or None}
-        tx.change(sa.update(j).where(j.c.id == job_id).values(request))
-        write_audit(tx, actor, "cancel", job_id, affected=[job_id], detail=note)
-    if row["state"] == RUNNING:
-        return CancelResult.REQUESTED
-    ends = Ends(tx)
-    ends.bury(row, DeadReason.CANCELLED)
-    ends.write()
-    return CancelResult.DONE
-
-
 def edit(tx: JobTransaction, edit: JobEdit, actor: Actor) -> JobRecord:
     j = tx.tables.jobs
     rows = tx.lock(sa.select(j).where(j.c.id == edit.id))
@@ -169,12 +141,3 @@ def edit_row(tx: JobTransaction, row: Row, edit: JobEdit, actor: Actor, action: 
     detail = describe_edit(before, before if edit.payload is None else edit.payload, edit.note)
     write_audit(tx, actor, action, edit.id, affected=[edit.id], detail=detail)
     return {**changes, "revision": row["revision"] + 1}
-
-
-# Audit
-
-
-def write_audit(tx: JobTransaction, actor: Actor, action: str, target: str, **details: Unpack[AuditDetails]) -> None:
-    id = f"{time.time_ns():020}-{token_hex(7)}"  # in order, as several may have one time
-    record = audit_record(id, to_time(tx.now), actor, action, target, **details)
-    tx.insert(tx.tables.audit, [{**asdict(record), "at": tx.now, "sample": to_text(record.sample)}])

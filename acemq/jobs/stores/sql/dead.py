@@ -17,7 +17,8 @@ from acemq.jobs.stores.rules import (
     needs_inspection,
 )
 from acemq.jobs.stores.sql import waits
-from acemq.jobs.stores.sql.controls import edit_row, write_audit
+from acemq.jobs.stores.sql.audit import write_audit
+from acemq.jobs.stores.sql.controls import edit_row
 from acemq.jobs.stores.sql.groups import restore_turns
 from acemq.jobs.stores.sql.inserting import ensure_subqueues, retake_keys
 from acemq.jobs.stores.sql.leases import free_keys

@@ -1,4 +1,4 @@
-"""Applies what an enqueue, an end or a requeue means for locks and dependants, and a signal for its job.
+"""Applies what an enqueue, an end or a requeue means for locks and dependants, and a signal or cancel for its job.
 
 A step notes the locks and jobs that it has touched in `tx.followups`. Most are handled at the end of its transaction.
 Three kinds are stored instead, in the same transaction, and the next fetch of any worker handles them:
@@ -18,7 +18,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from acemq.jobs.stores.changes import ANY_QUEUE
-from acemq.jobs.stores.sql import dependants, locks, waking
+from acemq.jobs.stores.sql import cancels, dependants, locks, waking
 from acemq.jobs.stores.sql.transaction import ROWS_PER_STATEMENT, Followup, JobTransaction
 
 MAX_LEVELS_PER_TRANSACTION = 10
@@ -61,6 +61,8 @@ def _handle(tx: JobTransaction) -> bool:
     """Leave in `tx.followups` what has to wait. Returns whether a limit has ended the work."""
     todo, decided = tx.followups, 0
     busy: dict[Followup, set[str]] = {"parent": set(), "dependant": set()}
+    if todo["cancel"]:
+        busy["cancel"] = cancels.follow_up(tx, todo.pop("cancel"))
     if todo["signal"]:
         busy["signal"] = waking.wake(tx, todo.pop("signal"))
     for _ in range(MAX_LEVELS_PER_TRANSACTION):

@@ -10,6 +10,7 @@ from typing import Generic, Protocol, TypeVar
 from acemq.jobs.stores.rules import check_page, details_of
 from acemq.jobs.stores.sql import (
     breakers,
+    cancels,
     controls,
     dead,
     groups,
@@ -19,6 +20,7 @@ from acemq.jobs.stores.sql import (
     schedules,
     start_permits,
 )
+from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.results import (
     read_results,
 )
@@ -165,7 +167,7 @@ class SqlOperatorCalls(Generic[AnyRunner]):
         return await self._runner.run(partial(controls.limit, queue=queue, rate=rate, actor=actor))
 
     async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult:
-        return await self._runner.run(partial(controls.cancel, job_id=job_id, actor=actor, note=note))
+        return await self._runner.run(partial(cancels.cancel, job_id=job_id, actor=actor, note=note))
 
     async def edit(self, edit: JobEdit, actor: Actor) -> JobRecord:
         return await self._runner.run(partial(controls.edit, edit=edit, actor=actor))
@@ -184,11 +186,11 @@ class SqlOperatorCalls(Generic[AnyRunner]):
 
     async def reveal(self, job_id: str, actor: Actor) -> JobRecord | None:
         if (record := await self.get(job_id)) is not None:
-            await self._runner.run(lambda tx: controls.write_audit(tx, actor, "reveal", job_id, affected=[job_id]))
+            await self._runner.run(lambda tx: write_audit(tx, actor, "reveal", job_id, affected=[job_id]))
         return record
 
     async def record_act(self, actor: Actor, action: str, target: str, acted: Acted, detail: str = "") -> None:
-        await self._runner.run(lambda tx: controls.write_audit(tx, actor, action, target, **details_of(acted, detail)))
+        await self._runner.run(lambda tx: write_audit(tx, actor, action, target, **details_of(acted, detail)))
 
     async def keep(self, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
         await self._runner.run(partial(retaining.keep, queue=queue, done=done, dead=dead, actor=actor))

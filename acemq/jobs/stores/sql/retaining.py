@@ -10,7 +10,8 @@ import sqlalchemy as sa
 
 from acemq.jobs.stores.half_done import HALF_DONE_FAULT
 from acemq.jobs.stores.rules import WORKER_KEPT, describe_keep
-from acemq.jobs.stores.sql.controls import lock_queue, write_audit
+from acemq.jobs.stores.sql.audit import write_audit
+from acemq.jobs.stores.sql.controls import lock_queue
 from acemq.jobs.stores.sql.dead import delete_ended
 from acemq.jobs.stores.sql.ending import MINUTE
 from acemq.jobs.stores.sql.rows import maybe_microseconds, to_microseconds

@@ -11,7 +11,7 @@ import sqlalchemy as sa
 from acemq.errors import ScheduleBusyError, UnknownScheduleError
 from acemq.jobs.stores.rules import decide_overlap, unreadable_schedule
 from acemq.jobs.stores.sql import inserting
-from acemq.jobs.stores.sql.controls import write_audit
+from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.rows import Row, Values, maybe_microseconds, maybe_time, to_microseconds, to_text, to_time
 from acemq.jobs.stores.sql.tables import MYSQL
 from acemq.jobs.stores.sql.transaction import JobTransaction
@@ -107,7 +107,8 @@ def _decode(row: Row) -> ScheduleRecord:
 
 
 def tick(tx: JobTransaction, tick: Tick) -> list[Occurrence] | None:
-    t, stored, until = tx.tables.ticks, _lock(tx, tick.name), to_microseconds(tick.until)
+    # A caller's open transaction may have saved this schedule. The worker then ticks the others, and comes back.
+    t, stored, until = tx.tables.ticks, _lock(tx, tick.name, skip=True), to_microseconds(tick.until)
     if stored is None or not stored["enabled"] or stored["revision"] != tick.revision:
         return None
     checked = tx.connection.scalar(sa.select(t.c.checked_until).where(t.c.name == tick.name, t.c.scope == tick.scope))
@@ -132,9 +133,9 @@ def trigger(tx: JobTransaction, run: NewOccurrence, overlap: Overlap, actor: Act
     write_audit(tx, actor, "trigger", name, affected=[run.job.id] if run.job else [])
 
 
-def _lock(tx: JobTransaction, name: str) -> Row | None:
+def _lock(tx: JobTransaction, name: str, *, skip: bool = False) -> Row | None:
     s = tx.tables.schedules
-    return next(iter(tx.lock(sa.select(s.c.revision, s.c.enabled).where(s.c.name == name))), None)
+    return next(iter(tx.lock(sa.select(s.c.revision, s.c.enabled).where(s.c.name == name), skip=skip)), None)
 
 
 def _known(tx: JobTransaction, due: Sequence[NewOccurrence]) -> set[str]:

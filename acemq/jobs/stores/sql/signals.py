@@ -12,7 +12,7 @@ from sqlalchemy.exc import IntegrityError
 
 from acemq.jobs.stores.signals import BEGAN, PREFIX, entry_for, is_first, signal_entry
 from acemq.jobs.stores.sql import reading
-from acemq.jobs.stores.sql.controls import write_audit
+from acemq.jobs.stores.sql.audit import write_audit
 from acemq.jobs.stores.sql.results import to_encoded
 from acemq.jobs.stores.sql.rows import Values
 from acemq.jobs.stores.sql.snapshots import latest_rows

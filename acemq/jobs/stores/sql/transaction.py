@@ -19,8 +19,8 @@ from acemq.jobs.stores.sql.rows import Row, Values, to_text
 from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 
 T = TypeVar("T")
-Followup: TypeAlias = Literal["lock", "parent", "dependant", "signal"]
-"""What has to be looked at: a lock, the waits for a job, the waits of a job, or a signal for it."""
+Followup: TypeAlias = Literal["lock", "parent", "dependant", "signal", "cancel"]
+"""What has to be looked at: a lock, the waits for a job, the waits of a job, or a signal or cancel for it."""
 
 ROWS_PER_STATEMENT = 999
 """Databases limit the parameters of a statement. MariaDB turns a list of 1,000 into a join."""

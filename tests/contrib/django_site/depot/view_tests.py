@@ -1,5 +1,6 @@
 """The calls of a view, and what follows a death. `manage.py test depot.view_tests` runs them on each database."""
 
+import asyncio
 import uuid
 from datetime import UTC, datetime, timedelta
 
@@ -55,7 +56,9 @@ class WithoutHarness(TestCase):
 
     def test_a_refusal_leaves_the_transaction_usable(self):
         assert cancel(str(uuid.uuid4())) is CancelResult.UNKNOWN
-        assert get_job(str(uuid.uuid4())) is None
+        assert (get_job(str(uuid.uuid4())), get_job(""), cancel("")) == (None, None, CancelResult.UNKNOWN)
+        with pytest.raises(ConfigurationError, match="this call waits"):
+            call_jobs(lambda jobs: asyncio.sleep(1))
         with pytest.raises(JobRefusedError):
             cancel(None)
         with pytest.raises(ScheduleError):

@@ -1,0 +1,20 @@
+"""Writes the audit record of an act, in the transaction of that act."""
+
+from __future__ import annotations
+
+import time
+from secrets import token_hex
+from typing import Unpack
+
+from msgspec.structs import asdict
+
+from acemq.jobs.stores.rules import AuditDetails, audit_record
+from acemq.jobs.stores.sql.rows import to_text, to_time
+from acemq.jobs.stores.sql.transaction import JobTransaction
+from acemq.jobs.values import Actor
+
+
+def write_audit(tx: JobTransaction, actor: Actor, action: str, target: str, **details: Unpack[AuditDetails]) -> None:
+    id = f"{time.time_ns():020}-{token_hex(7)}"  # in order, as several may have one time
+    record = audit_record(id, to_time(tx.now), actor, action, target, **details)
+    tx.insert(tx.tables.audit, [{**asdict(record), "at": tx.now, "sample": to_text(record.sample)}])
