@@ -65,11 +65,14 @@ async def test_more_deaths_than_a_page_are_followed_in_a_harness():
 
 
 @pytest.mark.parametrize("bench", ["memory"], indirect=True)
-async def test_a_hook_does_not_run_again_after_its_job_is_deleted(bench):
-    retention = Retention(done=timedelta(minutes=5))
+@pytest.mark.parametrize("of_queue", [False, True])
+async def test_a_hook_does_not_run_again_after_its_job_is_deleted(bench, of_queue):
+    retention = Retention() if of_queue else Retention(done=timedelta(minutes=5))
     jobs, fail, seen = program(bench.store, clock=bench.clock, retention=retention)
     async with jobs:
         await fail.enqueue()
+        if of_queue:
+            await jobs.queues.keep("q", done=timedelta(minutes=5), dead=None, by="amy")
         await jobs.run("q", until_idle=True)
         await bench.forward(HOUR)
         assert (await bench.store.purge_expired(retention, 10)).total >= 1

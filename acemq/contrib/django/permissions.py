@@ -16,7 +16,7 @@ from django.db import router
 def create_permissions_last(app_config: AppConfig, using: str, apps: Any = installed, **options: Any) -> None:
     """Receives `post_migrate`, which Django sends for each app that has models."""
     last = [each for each in installed.get_app_configs() if each.models_module][-1]
-    if app_config is not last or not installed.is_installed("django.contrib.admin"):
+    if app_config is not last or not all(map(installed.is_installed, ("django.contrib.admin", "acemq.contrib.django"))):
         return
     try:
         content_types, permissions = apps.get_model("contenttypes.ContentType"), apps.get_model("auth.Permission")

@@ -22,6 +22,7 @@ from acemq.core.ack import Ack, Verdict
 from acemq.errors import FatalError
 from acemq.jobs import JobContext
 from acemq.jobs import Task as JobTask
+from acemq.jobs.context import run_of
 from acemq.jobs.values import FencedId
 from acemq.jobs.worker.children.soft_timeouts import call_interruptibly
 from acemq.jobs.worker.failures import decide
@@ -76,6 +77,8 @@ class _Call:
 
     def _finished(self, job: JobContext, result: TaskResult, value: object) -> None:
         """`value`: what the function has returned or raised. An error of a receiver is logged, and changes nothing."""
+        if getattr(run_of(job), "is_over", False):  # the worker has given up this thread, and reported the job's end
+            return
         run = FencedId(job.id, job.fence)
         outcome = None if is_suspension(value) else decide(run, value, self.job_task, job.attempt, job.cancelled)
         task_finished.send_robust(self.sender, task_result=ended(result, outcome, value))

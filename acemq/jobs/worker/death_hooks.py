@@ -62,10 +62,15 @@ class DeathHooks:
     async def _catch_up(self, overlap: timedelta) -> None:
         now, last = await self._store.now(), self._read_at.get(overlap)
         since = now - self._look_back if last is None else last - min(overlap, self._look_back)
+        # A queue may delete its jobs sooner than `Retention.done` says.
+        queues = await self._store.queues() if last is None else ()
+        oldest = {queue.name: now - queue.keep_done for queue in queues if queue.keep_done is not None}
         after: Cursor | None = None
         while True:
             page = await self._store.page(Place.DEAD, JobFilter(since=since), after, PAGE_LIMIT)
-            await self._store_hooks([job for job in page.rows if job.task in self._runtime.death_hooks])
+            hooks = [self._hook_of(job) for job in page.rows if job.task in self._runtime.death_hooks]
+            self._stored |= {hook.id: at for hook, at in hooks if at < oldest.get(hook.queue, at)}
+            await self._store_new(hooks)
             if (after := page.next) is None:
                 break
         overlaps = (_OVERLAP_OF_OWN_DEATHS, *(each for _, each in _ROUNDS))
@@ -73,8 +78,8 @@ class DeathHooks:
         if overlap == max(overlaps):
             self._stored = {id: at for id, at in self._stored.items() if at >= now - overlap}
 
-    async def _store_hooks(self, dead: list[JobRecord]) -> None:
-        hooks = {hook.id: (hook, at) for hook, at in map(self._hook_of, dead) if hook.id not in self._stored}
+    async def _store_new(self, found: list[tuple[NewJob, datetime]]) -> None:
+        hooks = {hook.id: (hook, at) for hook, at in found if hook.id not in self._stored}
         if hooks:
             await self._store.insert([hooks[id][0] for id in sorted(hooks)], repeated=True)
             self._stored |= {id: at for id, (_, at) in hooks.items()}

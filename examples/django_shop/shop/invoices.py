@@ -24,7 +24,8 @@ def render(number: str) -> int:
 
 @task
 def count_pages() -> int:
-    return sum(current_job().results.values())
+    job = current_job()
+    return sum(job.results[each] for each in job.after)
 
 
 @transaction.atomic
