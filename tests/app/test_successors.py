@@ -1,5 +1,6 @@
 """At `--max-jobs`, the successor of a process works while that process finishes."""
 
+import asyncio
 import os
 import re
 import signal
@@ -10,6 +11,7 @@ import pytest
 import acemq
 from acemq import Jobs, Topology
 from acemq.cli.exit_codes import ExitCode
+from acemq.cli.run.limits import CHECK_SECONDS
 from tests.app.conftest import write
 from tests.app.test_health import asked
 from tests.app.test_limits import ends_of
@@ -35,12 +37,17 @@ def work(name: str):
     wait_for(name)
     os.write(1, f"{name} ended\\n".encode())
 
-@app.consume("orders", str, concurrency=1)
+@app.consume("orders", str, concurrency=2)
 def handle(message):
     assert message.attempt == 1
     work(message.payload)
 
 app.consume("ledger", str, exclusive=True)(handle)
+
+serial = App()
+serial.consume("orders", str, concurrency=1)(handle)
+serial.consume("ledger", str)(handle)
+serial.work(jobs, "default", concurrency=1)
 
 accounts = App()
 accounts.ordered("accounts", str).partitions(2).consume()(handle)
@@ -130,16 +137,48 @@ async def test_a_successor_gets_prefetched_messages_and_an_exclusive_queue_besid
     url = f"sqlite:///{start.folder}/broker.db"
     async with acemq.connect(url) as mq:
         await mq.declare(Topology().queue("orders").queue("ledger"))
-        await mq.send_many("orders", ["long", "prefetched"])
+        await mq.send_many("orders", ["long", "long-too", "prefetched"])
         worker = start("shop:app", "--max-jobs=3", url=url)
         old = await process_of(worker, "long")
+        await worker.shows("long-too began")
         await mq.send_many("ledger", ["a", "b", "c"])
         assert await process_of(worker, "prefetched") != old
         await mq.send("ledger", "entry")
         assert await process_of(worker, "entry") != old
-    (start.folder / "long").touch()
+    for name in ("long", "long-too"):
+        (start.folder / name).touch()
     assert (await worker.ends_on())[0] == ExitCode.DONE, worker.output
     assert worker.output.count("long began") == worker.output.count("long ended") == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", ["messages", "jobs"])
+async def test_a_concurrency_of_1_keeps_its_order_beside_an_idle_consumer(start, enqueue, kind):
+    url = f"sqlite:///{start.folder}/broker.db"
+    async with acemq.connect(url) as mq:
+        await mq.declare(Topology().queue("orders").queue("ledger"))
+        for name in ("long", "behind"):
+            await (enqueue.enqueue(name) if kind == "jobs" else mq.send("orders", name))
+        worker = start("shop:serial", "--max-jobs=3", url=url)
+        await process_of(worker, "long")
+        await mq.send_many("ledger", ["a", "b", "c"])
+    await worker.shows("and is replaced")
+    await asyncio.sleep(10 * CHECK_SECONDS)  # in which a successor would be started
+    assert len(worker.children) == 1
+    (start.folder / "long").touch()
+    await process_of(worker, "behind")
+    assert worker.output.index("long ended") < worker.output.index("behind began")
+
+
+@pytest.mark.slow
+async def test_a_successor_that_is_stopped_during_its_import_does_not_say_that_nothing_was_done(start, enqueue):
+    waits = 'if os.path.exists("imported"):\n    print("it waits", flush=True)\n    time.sleep(600)\n'
+    write(start.folder, f'{SHOP}{waits}open("imported", "w").close()\n')
+    await enqueue.enqueue("first")
+    worker = work(start, "--max-jobs=1")
+    await worker.shows("it waits", within=60)
+    assert (await worker.ends_on())[0] == ExitCode.DONE, worker.output
+    assert "nothing was done" not in worker.output
 
 
 @pytest.mark.slow

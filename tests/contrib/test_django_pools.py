@@ -89,6 +89,16 @@ async def test_a_pool_below_the_concurrency_is_refused_at_the_start(start, postg
     assert f"Set max_size to {needed} in DATABASES['reports']['OPTIONS']['pool'], or give --concurrency 9" in said
 
 
+@needs_pools
+@pytest.mark.slow
+async def test_tasks_without_a_thread_need_no_pool_as_large_as_the_concurrency(start, postgres_url):
+    program = SHOP.replace('@jobs.task("export")', '@jobs.task("export", process=True)')
+    write(start.folder, program[: program.index("app.declare")])
+    pool = json.dumps({"min_size": 1, "max_size": 2})
+    worker = start("shop:jobs", "default", "--until-idle", name="jobs work", SERVER=postgres_url, POOL=pool, ASYNC="1")
+    assert await worker.ended(within=60) == ExitCode.DONE, worker.output
+
+
 @pytest.mark.full
 def test_an_async_function_keeps_its_connection_while_others_begin_fail_and_end(postgres_url):
     output = manage(postgres_url, "shell", "-v0", "-c", "from depot.sharing import main; main()")

@@ -52,7 +52,8 @@ def work(
                 "enqueue into it. Use a DbJobStore, or give --volatile"
             )
         tasks = jobs._runtime.tasks.values()  # pyright: ignore[reportPrivateUsage]
-        django.check_pools(concurrency, has_async_tasks=any(task.is_async for task in tasks))
+        has_threads = any(not (task.is_async or task.defaults.process) for task in tasks)
+        django.check_pools(concurrency if has_threads else 0, has_async_tasks=any(task.is_async for task in tasks))
         limit = drain or WorkerSettings().drain
         grace = min(WorkerSettings().stop_grace, limit / 4)
         app = App(NO_BROKER_URL, close_timeout=limit)

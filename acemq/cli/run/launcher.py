@@ -70,7 +70,7 @@ class Launcher(msgspec.Struct, frozen=True):
                         lifetime.free_port = serve_metrics(port)
                 raise typer.Exit(asyncio.run(lifetime.run(start, self._watch_limits if self._has_limits else None)))
             except KeyboardInterrupt:  # by a signal before anything has started
-                if is_for_jobs:
+                if is_for_jobs and self.parent is None:  # other children may have done work
                     raise
                 raise typer.Exit(ExitCode.DONE) from None
 

@@ -66,7 +66,8 @@ class LimitWatch:
     async def finish_work(self, make_room: Callable[[int], None]) -> None:
         """Take no more work, and wait for the running. The time limit of a stop would cut off each long job.
 
-        `make_room` gets the concurrency, as soon as the running work leaves some of it unused.
+        `make_room` gets the concurrency, as soon as the running work leaves some of it unused, and none of it must
+        end before the next begins.
         """
         workers = self._workers
         consumers = [each for each in self._consumers if each.stage is Stage.CONSUMERS]  # these may need responders
@@ -84,8 +85,14 @@ class LimitWatch:
         readers = [each for each in consumers if isinstance(each, StreamConsumer)]
         has_made_room = False
         while any(each.in_flight for each in (parts if time.monotonic() < end else workers)):
-            has_room = any(each.in_flight < each.concurrency for each in parts)
+            has_room = any(each.in_flight < each.concurrency for each in parts) and not any(map(_runs_alone, parts))
             if has_room and not has_made_room and all(each.state is ConsumerState.CLOSED for each in readers):
                 make_room(sum(each.concurrency for each in parts))
                 has_made_room = True
             await asyncio.sleep(CHECK_SECONDS)
+
+
+def _runs_alone(part: Worker | Consumer) -> bool:
+    """A concurrency of 1 keeps an order, which a successor would break. The broker guards an exclusive queue itself."""
+    is_exclusive = isinstance(part, Consumer) and part._subscriber._exclusive  # pyright: ignore[reportPrivateUsage]
+    return part.concurrency == 1 and part.in_flight > 0 and not is_exclusive
