@@ -50,7 +50,7 @@ from django.db import connection
 from django.utils import timezone
 from {API} import task
 from acemq import SoftTimeoutError, current_job
-from acemq.contrib.django import enqueue, get_jobs, task_options
+from acemq.contrib.django import enqueue, get_jobs, task_options, with_options
 from shop.models import Note
 
 def look(name):
@@ -93,6 +93,27 @@ def queries():
         connection.cursor().execute("SELECT pg_sleep(600)")
     except SoftTimeoutError:
         Note.objects.create(id="cleaned up")
+
+@task
+@task_options(process=True, soft_timeout=1, timeout=10)
+def calls():
+    try:
+        sleeps.call()
+    except SoftTimeoutError:
+        Note.objects.create(id="cleaned up")
+
+@task
+def tomorrow():
+    Note.objects.create(id="too early")
+
+@task
+@task_options(process=True)
+def enqueues():
+    from django.conf import settings
+    from django.test import override_settings
+
+    with override_settings(TASKS=dict(default=dict(settings.TASKS["default"], OPTIONS=dict(eager=True)))):
+        with_options(tomorrow, delay=86_400).enqueue()
 """
 
 
@@ -139,3 +160,16 @@ def test_a_task_can_use_the_database_after_its_soft_timeout_has_interrupted_a_qu
     notes, _ = work(postgres_url, "queries.enqueue()")
     assert {"cleaned up", "queries is SUCCESSFUL"} <= notes.keys()
     assert execute(postgres_url, "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == []
+
+
+@pytest.mark.slow
+def test_a_soft_timeout_interrupts_the_direct_call_of_another_task(work, tmp_path):
+    notes, _ = work(f"sqlite:///{tmp_path}/shop.db", "calls.enqueue()")
+    assert {"cleaned up", "calls is SUCCESSFUL"} <= notes.keys()
+
+
+@pytest.mark.slow
+def test_a_child_leaves_eager_tasks_to_its_worker(work, tmp_path):
+    notes, _ = work(f"sqlite:///{tmp_path}/shop.db", "enqueues.enqueue()")
+    assert "enqueues is SUCCESSFUL" in notes
+    assert "too early" not in notes

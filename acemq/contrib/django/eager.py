@@ -6,9 +6,8 @@ import itertools
 import logging
 import threading
 from collections.abc import Awaitable, Callable, Generator, Sequence
-from contextlib import ExitStack, contextmanager, nullcontext
-from contextvars import Context
-from datetime import timedelta
+from contextlib import ExitStack, contextmanager, nullcontext, suppress
+from datetime import datetime, timedelta
 from functools import cache, partial
 from typing import TYPE_CHECKING, Any, cast
 from unittest.mock import patch
@@ -19,11 +18,13 @@ from msgspec.structs import replace
 from acemq.contrib.django.inline_worker import InlineWorker, OffsetClock, call_inline, make_due, read_all
 from acemq.contrib.django.redirects import redirect
 from acemq.contrib.django.store import is_testing
+from acemq.errors import SoftTimeoutError, StaleRevisionError
 from acemq.jobs import JobContext, JobFilter, JobView, Place
 from acemq.jobs.context import Middleware
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.values.schedules import ScheduleRecord
+from acemq.jobs.worker.children.pool import ChildPool
 from acemq.testing.jobs_harness import worker_on
 from acemq.testing.stepped_worker import NEVER, SteppedWorker
 from acemq.testing.timeline import describe
@@ -44,6 +45,8 @@ _threads: dict[Project, int] = {}
 """The projects whose jobs run now, each with its thread."""
 _run_again: set[Project] = set()
 """Those of them in which another thread has committed, perhaps after their last fetch."""
+_left_waiting: set[tuple[str, datetime]] = set()
+"""Id and due time of the jobs that have reached `MAX_SKIPPED_DELAYS`. Later runs do not skip their delays."""
 
 
 def run_at_commit(project: Project) -> None:
@@ -83,15 +86,15 @@ def _watch_atomic_blocks() -> None:
 def _run_waiting(database: object) -> None:
     """One run serves all jobs of a transaction."""
     for project in vars(database).pop(_WAITING, ()):
-        _run(project)
+        if project.is_on("eager"):  # a rollback leaves its projects here, perhaps until another test
+            _run(project)
 
 
 def _run(project: Project) -> None:
-    errors: dict[str, Exception] = {}
+    errors: dict[str, BaseException] = {}
     while _take(project):
         try:
-            # A worker has none of the caller's context variables, such as the active language.
-            Context().run(_run_once, project, errors)
+            _run_once(project, errors)
         finally:
             with _lock:
                 del _threads[project]
@@ -111,14 +114,15 @@ def _take(project: Project) -> bool:
             if _threads[project] != thread:
                 _run_again.add(project)
             return False
-        # A harness decides when its jobs run, and a worker in this process takes them itself.
-        if project.store.is_on_connection_of_test or project.jobs._workers:  # pyright: ignore[reportPrivateUsage]
+        # A harness decides when its jobs run, and a worker in this process or its parent takes them itself.
+        has_worker = project.jobs._workers or ChildPool.is_in_child  # pyright: ignore[reportPrivateUsage]
+        if project.store.is_on_connection_of_test or has_worker:
             return False
         _threads[project] = thread
         return True
 
 
-def _run_once(project: Project, errors: dict[str, Exception]) -> None:
+def _run_once(project: Project, errors: dict[str, BaseException]) -> None:
     async def run(runtime: JobRuntime) -> None:
         with _without_rates(runtime):
             async with worker_on(project.jobs, NEVER, _EagerWorker, errors=errors) as worker:
@@ -140,18 +144,28 @@ def _without_rates(runtime: JobRuntime) -> Generator[None]:
 
 
 async def _run_without_delays(worker: SteppedWorker, clock: OffsetClock) -> None:
+    due = await _run_due(worker, clock)
     for skipped in itertools.count():
-        due = await worker.run_due()
-        while worker.has_runs and await clock.advance_to_next():  # a pause within a run, as between tries of a step
-            due = await worker.run_due()
         waiting = await read_all(worker.runtime, Place.ACTIVE, JobFilter()) if due else []
+        waiting = [job for job in waiting if (job.id, job.due_at) not in _left_waiting]
         if not (delayed := [job for job in waiting if job.view in (JobView.DELAYED, JobView.RETRYING)]):
             return
         if skipped == MAX_SKIPPED_DELAYS:
             text = "eager tasks have skipped %d delays in a row, and %s; test a task that repeats with a TaskHarness"
             log.warning(text, skipped, describe(delayed[0]))
+            _left_waiting.update((job.id, job.due_at) for job in delayed)
             return
-        await make_due(worker.runtime, delayed)
+        for job in sorted(delayed, key=lambda job: (job.due_at, job.id)):
+            with suppress(StaleRevisionError):  # a job before it has cancelled or changed it
+                await make_due(worker.runtime, [job])
+            due = await _run_due(worker, clock)
+
+
+async def _run_due(worker: SteppedWorker, clock: OffsetClock) -> datetime | None:
+    due = await worker.run_due()
+    while worker.has_runs and await clock.advance_to_next():  # a pause within a run, as between tries of a step
+        due = await worker.run_due()
+    return due
 
 
 class _EagerWorker(InlineWorker):
@@ -163,13 +177,13 @@ class _EagerWorker(InlineWorker):
         middlewares: Sequence[Middleware],
         schedules: DeclaredSchedules,
         patience: timedelta,
-        errors: dict[str, Exception],
+        errors: dict[str, BaseException],
     ) -> None:
         async def note_error(job: JobContext, proceed: Callable[[], Awaitable[object]], /) -> object:
             errors.pop(job.id, None)
             try:
                 return await proceed()
-            except Exception as error:
+            except (Exception, SoftTimeoutError) as error:
                 errors[job.id] = error
                 raise
 

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Generator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
+from contextvars import Context
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, TypeVar, cast
+from unittest.mock import patch
 
 from asgiref.sync import AsyncToSync, async_to_sync, sync_to_async
+from django.db import connections
 
 from acemq._util.aio.threads import call_for_future
 from acemq.contrib.django.autocommit import as_in_autocommit
@@ -63,9 +66,13 @@ def call_inline(project: Project, clock: MovableClock, work: Callable[[JobRuntim
         async with runtime.replaced(cast("JobStore", project.store), clock):
             return await work(runtime)
 
-    with as_in_autocommit():
+    # A task must not close the connection that the store has borrowed.
+    kept_open = patch.object(connections[project.store.alias], "close", lambda: None)
+    with as_in_autocommit(), kept_open if project.store.is_on_connection_of_test else nullcontext():
         # In the loop of an async caller, asgiref before 3.8 would hand a task to the outer call, which waits for this.
-        return async_to_sync(call, force_new_loop=hasattr(AsyncToSync, "launch_map"))()
+        has_own_loop = hasattr(AsyncToSync, "launch_map")
+        # A worker has none of the caller's context variables, such as the active language.
+        return Context().run(lambda: async_to_sync(call, force_new_loop=has_own_loop)())
 
 
 async def read_all(runtime: JobRuntime, place: Place, match: JobFilter) -> list[JobRecord]:

@@ -21,7 +21,12 @@ _SIGNAL: int | None = getattr(signal, "SIGVTALRM", None)
 """Programs have their own uses for SIGALRM and SIGUSR1. Windows has none of the three."""
 _PROTECTED_PACKAGES = ("acemq", "logging")
 """An exception in their code could leave half a message in the pipe, or a lock held."""
-_WRAPPING_MODULES = ("acemq.jobs.task", "acemq.contrib.django.children", "acemq.contrib.django.old_connections")
+_WRAPPING_MODULES = (
+    "acemq.jobs.task",
+    "acemq.contrib.django.children",
+    "acemq.contrib.django.old_connections",
+    "acemq.contrib.django.task_copies",
+)
 """Their frames only pass on a call of the program, such as a query or the direct call of another task."""
 
 

@@ -6,13 +6,13 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 from django.conf import settings
-from django.db import IntegrityError, connection, transaction
+from django.db import IntegrityError, close_old_connections, connection, transaction
 from django.test import SimpleTestCase, TestCase, TransactionTestCase, override_settings
 from django.utils import timezone, translation
 from django.utils.timezone import now as now_of_a_field
 
-from acemq import RetryPolicy
-from acemq.contrib.django import enqueue, get_jobs, signal_job, task_options, with_options
+from acemq import RetryPolicy, SoftTimeoutError
+from acemq.contrib.django import cancel, enqueue, get_jobs, signal_job, task_options, with_options
 from acemq.contrib.django.testing import TaskHarness
 from acemq.errors import StoreError
 from acemq.jobs import Rate, current_job
@@ -85,6 +85,23 @@ def fail_once():
         raise Damaged
 
 
+@task
+def run_out_of_time():
+    raise SoftTimeoutError
+
+
+@task
+def pack_after_closing():
+    connection.close()
+    close_old_connections()
+    pack.func("closed")
+
+
+@task
+def call_off(job):
+    cancel(job)
+
+
 def with_option(**options):
     return override_settings(TASKS={"default": {**settings.TASKS["default"], "OPTIONS": options}})
 
@@ -122,6 +139,12 @@ class LikeAWorker(TestCase):
         self.harness.advance(DAY)
         before, seen, after = datetime.now(UTC), now_of_a_field(), datetime.now(UTC)
         assert before <= seen - DAY <= after
+
+    def test_a_task_does_not_see_the_language_of_the_test(self):
+        result = introduce.enqueue()
+        with translation.override("fr"):
+            self.harness.run()
+        assert introduce.get_result(result.id).return_value == [settings.LANGUAGE_CODE, None]
 
     def test_a_job_runs_in_a_queue_that_no_task_names(self):
         enqueue(count.options(queue="other"), "other")
@@ -196,6 +219,17 @@ class Eager(AtCommit, TestCase):
                 fail.enqueue("own"), pack.enqueue("committed")
         assert labels() == ["committed"]
 
+    def test_a_soft_timeout_reaches_the_caller_too(self):
+        with with_option(eager=True, eager_propagates=True), pytest.raises(SoftTimeoutError):
+            run_out_of_time.enqueue()
+
+    def test_delayed_jobs_run_in_the_order_of_their_due_times(self):
+        with transaction.atomic():
+            with_options(pack, delay=DAY).enqueue("late")
+            with_options(pack, delay=MINUTE).enqueue("soon")
+            with_options(call_off, delay=MINUTE).enqueue(with_options(pack, delay=DAY).enqueue("cancelled").id)
+        assert labels() == ["soon", "late"]
+
     def test_delays_and_retries_do_not_wait_and_dependants_follow(self):
         assert flaky.enqueue(2).attempts == 3
         with transaction.atomic():
@@ -208,6 +242,8 @@ class Eager(AtCommit, TestCase):
             repeat.enqueue()
         assert len(labels()) == 101
         assert "inline_tests.repeat' is delayed" in logs.output[0]
+        with_options(pack, delay=DAY).enqueue("other")
+        assert labels()[101:] == ["other"]
 
     def test_a_task_has_the_context_of_a_worker_and_no_rate_limit(self):
         with translation.override("fr"):
@@ -274,3 +310,19 @@ class EagerWithCommits(AtCommit, TransactionTestCase):
     def test_a_run_takes_the_job_of_another_thread(self):
         pack_in_thread.enqueue()
         assert labels() == ["apart"]
+
+    def test_a_task_may_close_its_connection(self):
+        pack_after_closing.enqueue()
+        with TaskHarness() as harness:
+            pack_after_closing.enqueue()
+            harness.run()
+        assert labels() == ["closed", "closed"]
+
+    def test_a_rollback_causes_no_run_in_a_later_test_without_the_option(self):
+        with suppress(Damaged), transaction.atomic():
+            pack.enqueue("undone")
+            raise Damaged
+        self.addCleanup(Eager._rollback_atomics, Eager._enter_atomics())  # as a `TestCase` begins
+        with with_option(), transaction.atomic():
+            pack.enqueue("waits")
+        assert labels() == []
