@@ -5,6 +5,7 @@ declaring.py  options and schedules of tasks     project.py       the `Jobs` of 
 store.py      its store, made at the first use   job_database.py  statements on Django's own connection
 address.py    the URL of a database of Django    programs.py      the `Jobs` as the commands load them
 calls.py      the calls of a view                task_deaths.py   `on_death`, and `task_finished` after a kill
+admin/        jobs and schedules in the admin    eager.py         the option `eager`, with inline_worker.py
 deck.py       the Deck as URL patterns           testing.py       `TaskHarness`, for the tests of a project
 """
 
