@@ -68,7 +68,7 @@ async def test_a_killed_worker_keeps_neither_dedupe_key_nor_idempotency_claim(cl
         tasks.wait_again.options(dedupe=key).call(),
         tasks.wait_keyed.call(),
     ]
-    await cluster.jobs.enqueue_many(calls)
+    *_, keyed = await cluster.jobs.enqueue_many(calls)
     worker = cluster.spawn()
     await cluster.noted("began", 3)
     worker.kill()
@@ -77,11 +77,13 @@ async def test_a_killed_worker_keeps_neither_dedupe_key_nor_idempotency_claim(cl
 
     assert [each.was_new for each in await cluster.jobs.enqueue_many(calls)] == [True, False, True]
     await tasks.wait_keyed.enqueue()
+    assert await state_of(keyed) == ("zombie", 1)
+    await cluster.jobs.dead.purge([keyed.id], by="amy")  # its work may be half done, so its twins wait for a person
     cluster.skip(minutes=1)
     cluster.recorder.note("go")
     async with cluster.jobs.work("default", concurrency=1, **times()):
         ends = await cluster.worked_off()
-    assert ends == {("zombie", 1): 2, ("succeeded", 1): 2, ("succeeded", 2): 1, ("duplicate", 1): 1}
+    assert ends == {("zombie", 1): 1, ("succeeded", 1): 2, ("succeeded", 2): 1, ("duplicate", 1): 1}
 
 
 @pytest.mark.slow
