@@ -31,7 +31,7 @@ from acemq.errors import (
     EncodeError,
     JobError,
     JobRefusedError,
-    StoreError,
+    StoreUnavailableError,
     UnknownScheduleError,
 )
 from acemq.jobs import Actor, Jobs
@@ -206,7 +206,7 @@ def ask(project: Project, work: Callable[[Jobs], Awaitable[T]]) -> T:
         with transaction.atomic(alias) if connections[alias].in_atomic_block else nullcontext():
             return project.run(work)
     except Error as error:
-        raise StoreError(f"database {alias!r} has failed: {error}") from error
+        raise StoreUnavailableError(f"database {alias!r} has failed: {error}", transient=False) from error
 
 
 def _run(act: AdminAct, name: str, actor: Actor, jobs: Jobs) -> Awaitable[tuple[bool, str]]:

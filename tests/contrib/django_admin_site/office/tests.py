@@ -2,12 +2,14 @@ import html
 import re
 from datetime import date, timedelta
 from io import StringIO
+from unittest.mock import patch
 
 from django.apps import apps
 from django.contrib import admin
 from django.contrib.auth.models import Permission, User
 from django.core.management import call_command
-from django.db import connection
+from django.core.management.sql import emit_post_migrate_signal
+from django.db import OperationalError, connection
 from django.test import Client, TestCase
 
 from acemq.contrib.django import enqueue
@@ -300,6 +302,18 @@ class ProjectTests(AdminCase):
         assert self.client.post("/other/acemq/schedule/add/", NEW).url == "/other/acemq/schedule/"
         self.act(DAILY, "run")
         self.assertNotContains(self.client.get(DAILY.replace("admin", "other")), 'href="/admin/')
+
+    def test_an_error_of_the_database_gives_a_page_with_the_reason(self):
+        with patch.object(project_of("default"), "run", side_effect=OperationalError("disk full")):
+            response = self.client.get(JOBS)
+        assert (response.status_code, "has failed: disk full" in text_of(response)) == (503, True)
+
+    def test_a_test_may_leave_acemq_out_of_its_available_apps(self):
+        Permission.objects.filter(content_type__app_label="acemq").delete()
+        apps.set_available_apps([f"django.contrib.{app}" for app in ("admin", "auth", "contenttypes")])
+        self.addCleanup(apps.unset_available_apps)
+        emit_post_migrate_signal(0, False, "default")
+        assert not Permission.objects.filter(content_type__app_label="acemq").exists()
 
     def test_the_models_have_permissions_but_no_rows_and_no_migration(self):
         assert {each.codename for each in Permission.objects.filter(content_type__app_label="acemq")} == PERMISSIONS
