@@ -228,7 +228,7 @@ class Jobs:
         `process=True` runs a plain function in a child process, which a time limit, a cancel or a drain kills.
         After `soft_timeout`, an exception in that function lets it clean up first.
 
-        `on_death` is a task that workers enqueue with the id of each dead job of this one, whatever the cause.
+        `on_death` is a task that workers enqueue with the id of each dead job of this one, for all causes.
         """
         if callable(name):
             raise TaskDefinitionError(f"a task needs a name: write @jobs.task({callable_name(name)!r})")

@@ -1,4 +1,4 @@
-"""`on_death=`: a job follows each death, whatever process has decided it."""
+"""`on_death=`: a job follows each death, also one that another process has recorded."""
 
 from datetime import timedelta
 

@@ -36,7 +36,7 @@ class DjangoTaskOptions(TypedDict, total=False):
     breaker: Breaker
     rate: Rate
     keep_result: Duration | None
-    """`None` drops the return value, whatever it is. Default: as long as its job."""
+    """`None` drops the return value unchecked. Default: as long as its job."""
     on_death: Callable[[TaskResult], object] | None
     """A plain function that a worker calls with the result of each dead job. It is retried, and may make queries."""
     process: bool

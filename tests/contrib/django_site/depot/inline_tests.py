@@ -163,7 +163,7 @@ class LikeAWorker(TestCase):
 
 
 class EarlierClock(TestCase):
-    def test_a_job_without_a_delay_is_due_whatever_clock_has_enqueued_it(self):
+    def test_a_job_without_a_delay_is_due_although_another_clock_has_enqueued_it(self):
         with with_option():
             pack.enqueue("due")
             with_options(pack, delay=DAY).enqueue("delayed")
