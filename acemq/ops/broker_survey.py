@@ -27,6 +27,10 @@ class BrokerQueue(msgspec.Struct, frozen=True):
     dead: int | None
     parked: int | None
     consumers: int | None
+    held: int | None = None
+    """Unacknowledged messages."""
+    drains_in: timedelta | None = None
+    """When the ready messages will be gone, at the pace between two counts. `None`: not counted twice, or never."""
 
 
 class BrokerSurvey(msgspec.Struct, frozen=True):
@@ -35,6 +39,8 @@ class BrokerSurvey(msgspec.Struct, frozen=True):
     queues: tuple[BrokerQueue, ...]
     notes: tuple[str, ...]
     """What the survey has left out."""
+    unread: tuple[str, ...] = ()
+    """Queues that were not counted: the time was over, the broker refused, or they were too many."""
 
 
 async def survey_broker(mq: Connection, sources: Sources, *, wait: timedelta) -> BrokerSurvey:

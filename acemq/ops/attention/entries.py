@@ -17,6 +17,7 @@ What: TypeAlias = Literal[
     "retired",
     "half done",
     "dead jobs",
+    "failing",
     "late",
     "unserved",
     "schedule unserved",
@@ -24,6 +25,7 @@ What: TypeAlias = Literal[
     "paused",
     "breaker open",
     "unhealthy",
+    "unknown",
 ]
 """In the order of the list."""
 STOPPED: frozenset[What] = frozenset({"no answer", "halted", "dead letters", "retired", "half done"})

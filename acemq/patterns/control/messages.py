@@ -97,6 +97,11 @@ class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):
     held: int
     counters: Mapping[str, int]
     """The fields of `ConsumerCounters`."""
+    lag: float | None = None
+    """Seconds for which the oldest message has waited. `None`: on standby, or a version that does not measure it."""
+    runs: tuple[int, ...] = ()
+    """Runs of the handler in each of the last 30 minutes, the current one first."""
+    failed: tuple[int, ...] = ()
 
 
 class HaltStatus(msgspec.Struct, frozen=True, kw_only=True):

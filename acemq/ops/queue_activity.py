@@ -1,0 +1,41 @@
+"""What the consumers of a queue report about it, summed over all processes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import timedelta
+
+import msgspec
+
+from acemq.core.topology import lane_queues_of
+from acemq.ops.control import Processes
+from acemq.ops.trend import Trend
+from acemq.patterns.control.messages import ConsumerStatus
+
+
+class QueueActivity(msgspec.Struct, frozen=True, kw_only=True):
+    """The work on one queue, or on all partitions of an ordered queue."""
+
+    lag: timedelta | None
+    """For how long the oldest message has waited. `None`: no active consumer reports that."""
+    running: int
+    trend: Trend
+
+
+def consumers_by_queue(processes: Processes) -> dict[str, list[ConsumerStatus]]:
+    """A consumer is also listed under the priority lanes that its queue may have."""
+    found: dict[str, list[ConsumerStatus]] = {}
+    for consumer in (each for answer in processes.answers for each in answer.consumers):
+        for queue in {consumer.queue, *lane_queues_of(consumer.queue)}:
+            found.setdefault(queue, []).append(consumer)
+    return found
+
+
+def activity_of(consumers: Iterable[ConsumerStatus]) -> QueueActivity:
+    consumers = list(consumers)
+    lags = [timedelta(seconds=each.lag) for each in consumers if each.lag is not None]
+    return QueueActivity(
+        lag=max(lags, default=None),
+        running=sum(each.in_flight for each in consumers),
+        trend=Trend.sum_of(Trend(each.runs, each.failed) for each in consumers),
+    )
