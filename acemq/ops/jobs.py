@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -37,6 +37,8 @@ from acemq.jobs.limits import check_span
 from acemq.jobs.stores import AddressedJobStore, JobStore
 from acemq.jobs.stores.signals import PREFIX
 from acemq.ops.audit import audit_act
+from acemq.ops.job_runs import recent_runs, trends_by_queue
+from acemq.ops.trend import Trend
 from acemq.ops.wording import counted
 
 MAX_SEARCHED_JOBS = 1_000
@@ -73,11 +75,17 @@ class EnqueuedJob(NamedTuple):
     queue: str
 
 
-class QueueReport(NamedTuple):
+class QueueReport(msgspec.Struct, frozen=True):
     queue: QueueView
     lag: Lag
     dead: Count
     """Jobs that have died in the last 24 hours."""
+    trend: Trend = Trend()
+    """Its runs of the last 30 minutes."""
+
+    def __iter__(self) -> Iterator[Any]:
+        """`acemq jobs queues` unpacks a report."""
+        return iter((self.queue, self.lag, self.dead))
 
 
 def address_of(store: JobStore) -> str | None:
@@ -201,16 +209,18 @@ async def edit(
 
 async def list_queues(jobs: Jobs) -> list[QueueReport]:
     queues, now = await jobs.queues.all(), await jobs.store.now()
-    return [await _report(jobs, queue, now) for queue in queues]
+    trends = trends_by_queue(await recent_runs(jobs.store, now), now)
+    return [await _report(jobs, queue, trends, now) for queue in queues]
 
 
 async def queue_report(jobs: Jobs, name: str) -> QueueReport:
-    return await _report(jobs, await find_queue(jobs, name), await jobs.store.now())
+    queue, now = await find_queue(jobs, name), await jobs.store.now()
+    return await _report(jobs, queue, trends_by_queue(await recent_runs(jobs.store, now, name), now), now)
 
 
-async def _report(jobs: Jobs, queue: QueueView, now: datetime) -> QueueReport:
+async def _report(jobs: Jobs, queue: QueueView, trends: Mapping[str, Trend], now: datetime) -> QueueReport:
     dead = await jobs.read.count(Place.DEAD, JobFilter(queue=queue.name, since=now - timedelta(days=1)))
-    return QueueReport(queue, lag_of(queue, now), dead)
+    return QueueReport(queue, lag_of(queue, now), dead, trends.get(queue.name, Trend()))
 
 
 async def cap_queue(jobs: Jobs, name: str, most: int | None, *, by: Actor) -> int:
