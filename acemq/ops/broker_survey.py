@@ -3,24 +3,31 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Coroutine, Iterable
+from contextlib import suppress
 from datetime import datetime, timedelta
+from typing import Any
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq.core.connection import Connection, runtime_of
-from acemq.core.transport import TransportError
-from acemq.errors import AcemqError, AuthenticationError, ConfigurationError, ConnectionFailedError
+from acemq.core.transport import QueueUnavailable, TimedOut, TransportError
+from acemq.errors import AcemqError, AuthenticationError, ClosedError, ConnectionFailedError
 from acemq.ops.control import ANSWER_WAIT, Processes, read_processes
+from acemq.ops.depths import DepthReader
+from acemq.ops.queue_activity import consumers_by_queue
 from acemq.ops.queues import MAX_QUEUES, consumed_queues
-from acemq.ops.sources import Sources, reason_of
+from acemq.ops.sources import Sources, extra_seconds_of, reason_of
 
+RECOUNT_SECONDS = 0.3
+"""Shortest time between the two counts of a queue."""
 _LOCKED = 405
 """RabbitMQ's code for a queue that is private to another connection."""
 
 
 class BrokerQueue(msgspec.Struct, frozen=True):
-    """Numbers of one queue, at most 5 s old. `None`: the broker does not count, or the queue does not exist."""
+    """Numbers of one queue. `None`: the broker does not count, or the queue does not exist."""
 
     queue: str
     ready: int | None
@@ -43,53 +50,126 @@ class BrokerSurvey(msgspec.Struct, frozen=True):
     """Queues that were not counted: the time was over, the broker refused, or they were too many."""
 
 
-async def survey_broker(mq: Connection, sources: Sources, *, wait: timedelta) -> BrokerSurvey:
-    """`wait`: the time that processes have to answer, if that is less than 2 s."""
-    notes: list[str] = []
-    longest = sources.answer_wait or ANSWER_WAIT
+async def survey_broker(
+    mq: Connection, sources: Sources, *, wait: timedelta, within: timedelta | None = None
+) -> BrokerSurvey:
+    """`wait`: the time that processes have to answer, if that is less than 2 s.
 
-    async def ask_processes() -> Processes:
-        try:
-            processes = await read_processes(mq, wait=min(max(wait, timedelta.resolution), longest))
-        except AcemqError as error:  # for example a user who may declare no queue
-            if isinstance(error, ConnectionFailedError) and not isinstance(error, AuthenticationError):
-                raise
-            notes.append(f"Processes cannot be asked, so halts and pauses are unknown: {reason_of(error)}")
-            return Processes()
-        if not processes.answers:
-            notes.append("No process has answered, so halts and pauses are unknown; see control=.")
-        return processes
-
-    named = list(dict.fromkeys((*consumed_queues(sources.topology), *sources.queues)))
-    asking = asyncio.create_task(ask_processes())
+    After `within`, and 7 s more on SQS, it returns what it has read. `TimeoutError`: that is nothing.
+    """
+    survey = _Survey(mq, sources)
     try:
-        queues = await _count(mq, named[:MAX_QUEUES])
-        processes = await asking
-    finally:
-        asking.cancel()
-        await asyncio.gather(asking, return_exceptions=True)
-    if missing := [name for name in named[:MAX_QUEUES] if name not in queues]:
-        notes.append(f"These queues are missing, or closed to this user: {', '.join(missing)}.")
-    names = list(dict.fromkeys((*named, *processes.queues)))
-    queues |= await _count(mq, names[len(named) : MAX_QUEUES])
-    if len(names) > MAX_QUEUES:
-        notes.append(f"Only the first {MAX_QUEUES} of {len(names):,} queues are checked.")
-    if not names:
-        notes.append("No queue of the broker is known, as no app, topology or process names one.")
-    return BrokerSurvey(runtime_of(mq).clock.now(), processes, tuple(queues.values()), tuple(notes))
+        async with asyncio.timeout(None if within is None else within.total_seconds() + extra_seconds_of(mq)):
+            await survey.read(min(max(wait, timedelta.resolution), sources.answer_wait or ANSWER_WAIT))
+    except TimeoutError:
+        if not survey.has_answer:
+            raise
+    return survey.result()
 
 
-async def _count(mq: Connection, names: Iterable[str]) -> dict[str, BrokerQueue]:
-    found: dict[str, BrokerQueue] = {}
-    for name in names:
+class _Survey:
+    def __init__(self, mq: Connection, sources: Sources) -> None:
+        self._mq, self._depths, self._loop = mq, DepthReader(mq), asyncio.get_running_loop()
+        self._named = list(dict.fromkeys((*consumed_queues(sources.topology), *sources.queues)))
+        self._processes = Processes()
+        self._note: str | None = "The time was over before all processes could answer, so a halt may be missing."
+        self._names: dict[str, None] = {}
+        self._queues: dict[str, BrokerQueue] = {}
+        self._counted_at: dict[str, float] = {}
+        self._missing: set[str] = set()
+        self._unread: set[str] = set()
+        self._tasks: list[asyncio.Task[None]] = []
+        self.has_answer = False
+
+    async def read(self, wait: timedelta) -> None:
         try:
-            stats = await mq.stats(name)
-        except (ConfigurationError, AuthenticationError):  # it is missing, or private to another connection
-            continue
-        except TransportError as error:
-            if error.code != _LOCKED:
+            self._start(self._ask_processes(wait))
+            self._add(self._named)
+            await self._finish()
+            consumed = consumers_by_queue(self._processes)
+            for each in self._queues.values():
+                if each.ready and each.queue not in consumed:
+                    self._start(self._count_again(each))
+            await self._finish()
+        finally:
+            for task in self._tasks:
+                task.cancel()
+            await asyncio.gather(*self._tasks, return_exceptions=True)
+
+    def result(self) -> BrokerSurvey:
+        notes = [self._note] if self._note else []
+        if missing := [name for name in self._named if name in self._missing]:
+            notes.append(f"These queues are missing, or closed to this user: {', '.join(missing)}.")
+        if not self._names:
+            notes.append("No queue of the broker is known, as no app, topology or process names one.")
+        queues = tuple(self._queues[name] for name in self._names if name in self._queues)
+        unread = tuple(name for name in self._names if name in self._unread)
+        return BrokerSurvey(runtime_of(self._mq).clock.now(), self._processes, queues, tuple(notes), unread)
+
+    def _start(self, work: Coroutine[Any, Any, None]) -> None:
+        self._tasks.append(asyncio.create_task(work))
+
+    async def _finish(self) -> None:
+        """Wait for all tasks, also for those that start meanwhile."""
+        while not all(task.done() for task in self._tasks):
+            await asyncio.gather(*self._tasks)
+
+    async def _ask_processes(self, wait: timedelta) -> None:
+        try:
+            self._take(await read_processes(self._mq, wait=wait, until=self._take))
+        except AcemqError as error:  # for example a user who may declare no queue
+            if _is_lost(error):
                 raise
-            continue
-        ready, dead, parked = (None if each is None else each.ready for each in (stats.depth, stats.dead, stats.parked))
-        found[name] = BrokerQueue(name, ready, dead, parked, None if stats.depth is None else stats.depth.consumers)
-    return found
+            self._note = f"Processes cannot be asked, so halts and pauses are unknown: {reason_of(error)}"
+        else:
+            silence = "No process has answered, so halts and pauses are unknown; see control=."
+            self._note = None if self._processes.answers else silence
+
+    def _take(self, processes: Processes) -> None:
+        self._processes, self.has_answer = processes, True
+        self._add(processes.queues)
+
+    def _add(self, names: Iterable[str]) -> None:
+        for name in names:
+            if name not in self._names:
+                self._names[name] = None
+                self._unread.add(name)
+                if len(self._names) <= MAX_QUEUES:
+                    self._start(self._count(name))
+
+    async def _count(self, name: str) -> None:
+        """A queue stays unread until its `.dlq` and `.parked` are counted, too."""
+        try:
+            if self._mq.capabilities.depth == "none":
+                self._queues[name] = BrokerQueue(name, None, None, None, None)
+            elif (depth := await self._depths.of(name)) is None:
+                self._missing.add(name)
+            else:
+                self._counted_at[name], self.has_answer = self._loop.time(), True
+                found = self._queues[name] = BrokerQueue(name, depth.ready, None, None, depth.consumers, depth.held)
+                dead, parked = await self._depths.beside(name, depth)
+                self._queues[name] = replace(found, dead=dead, parked=parked)
+        except AcemqError as error:
+            if _is_lost(error) and not isinstance(error.__cause__, QueueUnavailable | TimedOut):
+                raise
+            if not (isinstance(error, TransportError) and error.code == _LOCKED):
+                return
+            self._missing.add(name)
+        self._unread.remove(name)
+
+    async def _count_again(self, first: BrokerQueue) -> None:
+        """Tells a queue that nothing serves from one whose consumers do not answer."""
+        name, at = first.queue, self._counted_at[first.queue]
+        await asyncio.sleep(at + RECOUNT_SECONDS - self._loop.time())
+        with suppress(AcemqError):  # the first count stands
+            if (depth := await self._depths.of(name)) is not None:
+                fallen, seconds = (first.ready or 0) - depth.ready, self._loop.time() - at
+                drains_in = timedelta(seconds=depth.ready * seconds / fallen) if fallen > 0 else None
+                self._queues[name] = replace(
+                    first, ready=depth.ready, consumers=depth.consumers, held=depth.held, drains_in=drains_in
+                )
+
+
+def _is_lost(error: AcemqError) -> bool:
+    """Whether it concerns the whole broker."""
+    return isinstance(error, ConnectionFailedError | ClosedError) and not isinstance(error, AuthenticationError)

@@ -37,6 +37,7 @@ MAX_ID_CHARACTERS = 1_000
 NO_RECORD_TEXT = "A message that waits in a queue, is being handled or was handled leaves no record."
 _SHARE_FOR_PROCESSES = 0.4
 """Of the broker's time. The rest is for the dead-letter queues."""
+_SHARE_FOR_SURVEY = 0.7
 _SHARE_FOR_JOB = 0.6
 """Of the same time. After it, those queues are searched although the id may be that of a job."""
 
@@ -98,7 +99,7 @@ async def explain(sources: Sources, id: str, *, within: Duration = SOURCE_LIMIT)
     async def in_broker(connect: Callable[[], Awaitable[Connection]]) -> Trace:
         mq = await connect()
         left = within - timedelta(seconds=time.monotonic() - began)
-        survey = await survey_broker(mq, sources, wait=left * _SHARE_FOR_PROCESSES)
+        survey = await survey_broker(mq, sources, wait=left * _SHARE_FOR_PROCESSES, within=left * _SHARE_FOR_SURVEY)
         # The broker may count each fetch as a delivery, so none is made in vain.
         if sources.jobs is not None:
             with suppress(TimeoutError):
@@ -224,6 +225,8 @@ def _events_of_record(
 
 async def _trace_in_broker(mq: Connection, survey: BrokerSurvey, id: str) -> Trace:
     events, steps, gaps = list[Event](), list[NextStep](), list(survey.notes)
+    if survey.unread:
+        gaps.append(f"The dead letters of these queues were not read: {', '.join(survey.unread)}.")
     for halt in survey.processes.halts:
         if halt.message_id == plain(id):
             where = f"{halt.name}, partition {halt.partition}"

@@ -15,7 +15,7 @@ from acemq.patterns.ordered.builder import count_partitions
 from acemq.patterns.ordered.keys import queues_of
 from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, sources_of_partitions
 
-MAX_QUEUES = 200
+MAX_QUEUES = 1_000
 """Largest number of queues in one call."""
 
 

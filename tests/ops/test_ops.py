@@ -109,5 +109,5 @@ async def test_the_topology_says_which_queues_are_ours(mq: AceMQ, dead: str) -> 
         await queues.list_dead_letter_queues(mq, ["nothing"])
     with pytest.raises(ConfigurationError, match="no queue is named"):
         await queues.list_queues(mq, ())
-    with pytest.raises(ConfigurationError, match="201 queues"):
-        await queues.list_queues(mq, [f"q{number}" for number in range(201)])
+    with pytest.raises(ConfigurationError, match="1001 queues"):
+        await queues.list_queues(mq, [f"q{number}" for number in range(1001)])

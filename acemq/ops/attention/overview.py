@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from functools import partial
-from typing import cast, get_args
+from typing import get_args
 
 import msgspec
 
 from acemq.core.clock import Duration, check_duration
-from acemq.core.connection import Connection
 from acemq.ops.attention.broker import broker_findings
 from acemq.ops.attention.entries import Entry, Findings, NextStep, What
 from acemq.ops.attention.health import unhealthy_entries
@@ -19,11 +19,22 @@ from acemq.ops.attention.jobs import job_findings
 from acemq.ops.attention.outbox import outbox_findings
 from acemq.ops.attention.schedules import ScheduleCheck, schedule_findings
 from acemq.ops.broker_survey import BrokerSurvey, survey_broker
-from acemq.ops.sources import SOURCE_LIMIT, SourceName, Sources, SourceStatus, read_each
+from acemq.ops.sources import (
+    SOURCE_LIMIT,
+    Reading,
+    SourceName,
+    Sources,
+    SourceStatus,
+    extra_seconds_of,
+    read_each,
+    reason_of,
+)
 
 _CHECKS: dict[SourceName, str] = {"broker": "doctor", "job store": "jobs check", "outbox": "outbox status"}
 _SHARE_FOR_PROCESSES = 0.7
-"""Of the broker's time. The rest is for the queues that they report."""
+"""Of the broker's time. The rest is for asking them, and for the second counts."""
+_LEAST_SHARE = 0.3
+"""Of the limit, for a broker that was connected only just in time."""
 
 
 class Overview(msgspec.Struct, frozen=True):
@@ -46,30 +57,38 @@ async def read_overview(
     `check_schedules` lets a caller that reads often keep this part, which takes the most calls.
     """
     within = check_duration("within", within)
-    began = time.monotonic()
-    survey = cast("BrokerSurvey | None", None)
-
-    async def read_broker(connect: Callable[[], Awaitable[Connection]]) -> Findings:
-        nonlocal survey
-        mq = await connect()
-        left = within - timedelta(seconds=time.monotonic() - began)
-        survey = await survey_broker(mq, sources, wait=left * _SHARE_FOR_PROCESSES)
-        return broker_findings(survey, sources.topology)
-
     readers: dict[SourceName, Callable[[], Awaitable[Findings]]] = {}
-    if sources.broker is not None:
-        readers["broker"] = partial(read_broker, sources.broker)
     if sources.jobs is not None:
         readers["job store"] = partial(job_findings, sources.jobs, check_schedules)
     if sources.outbox is not None:
         readers["outbox"] = partial(outbox_findings, sources.outbox)
-    readings = await read_each(sources, readers, within)
+    broker, readings = await asyncio.gather(_read_broker(sources, within), read_each(sources, readers, within))
+    survey = None if broker is None else broker.value
+    if broker is not None:
+        readings.insert(0, Reading(broker.status, survey and broker_findings(survey, sources.topology)))
     found = [each.value or _without_findings(each.status) for each in readings]
     entries = sorted((entry for each in found for entry in each.entries), key=lambda e: get_args(What).index(e.what))
     if survey is not None:
         entries += list(unhealthy_entries(survey.processes.answers, entries))
     notes = tuple(note for each in found for note in each.notes)
     return Overview(tuple(entries), tuple(each.status for each in readings), notes, survey)
+
+
+async def _read_broker(sources: Sources, within: timedelta) -> Reading[BrokerSurvey] | None:
+    """The survey keeps the limit by itself, so that what it has read is not lost."""
+    if sources.broker is None:
+        return None
+    began = time.monotonic()
+    (connected,) = await read_each(sources, {"broker": sources.broker}, within)
+    if (mq := connected.value) is None:
+        return Reading(connected.status)
+    left = max(within - timedelta(seconds=time.monotonic() - began), within * _LEAST_SHARE)
+    try:
+        survey = await survey_broker(mq, sources, wait=left * _SHARE_FOR_PROCESSES, within=left)
+    except Exception as error:  # as for the other sources
+        reason = reason_of(error, within.total_seconds() + extra_seconds_of(mq))
+        return Reading(SourceStatus("broker", "no answer", reason))
+    return Reading(connected.status, survey)
 
 
 def _without_findings(status: SourceStatus) -> Findings:

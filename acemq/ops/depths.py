@@ -1,0 +1,56 @@
+"""Counts many queues at the same time, each with its dead-letter queue and its parked messages."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from weakref import WeakKeyDictionary
+
+from acemq.core.connection import Connection, runtime_of
+from acemq.core.topology import dead_letter_queue_of, parked_queue_of
+from acemq.core.transport import Depth, QueueMissing
+
+MAX_CALLS = 64
+"""Counts at one time. A transport ends those that have begun, also if their caller has left."""
+MISSING_KEPT_SECONDS = 60.0
+
+_missing: WeakKeyDictionary[object, dict[tuple[str, int], float]] = WeakKeyDictionary()
+"""For each connection: when a `.dlq` or `.parked` was missing, by its name and the consumers of its queue."""
+
+
+class DepthReader:
+    """One reading of a broker. It leaves the cache of `mq.stats()` alone."""
+
+    def __init__(self, mq: Connection) -> None:
+        self._runtime, self._turn = runtime_of(mq), asyncio.Semaphore(MAX_CALLS)
+        since, known = time.monotonic() - MISSING_KEPT_SECONDS, _missing.get(self._runtime, {})
+        self._missing = _missing[self._runtime] = {key: at for key, at in known.items() if at > since}
+
+    async def of(self, queue: str) -> Depth | None:
+        """`None`: the queue does not exist. Raises as `mq.depth()` does."""
+
+        async def count() -> Depth | None:
+            try:
+                return await self._runtime.transport.depth(queue)
+            except QueueMissing:
+                return None
+
+        await self._runtime.until_declared()
+        async with self._turn:
+            return await self._runtime.ask(count())
+
+    async def beside(self, queue: str, depth: Depth) -> tuple[int | None, int | None]:
+        """Return the ready messages of the queue's `.dlq` and `.parked`.
+
+        RabbitMQ logs an error for each question about a missing queue. So that is repeated only after a minute, or when
+        the number of consumers has changed, as a consumer creates the two.
+        """
+
+        async def ready(name: str) -> int | None:
+            key = (name, depth.consumers or 0)
+            found = None if key in self._missing else await self.of(name)
+            if found is None and depth.consumers is not None:
+                self._missing.setdefault(key, time.monotonic())
+            return None if found is None else found.ready
+
+        return await ready(dead_letter_queue_of(queue)), await ready(parked_queue_of(queue))
