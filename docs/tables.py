@@ -345,6 +345,7 @@ METRICS = {
     "acemq.consume.in.flight": "running handlers",
     "acemq.messages.retried.total": "retries",
     "acemq.messages.dead.lettered.total": "dead-lettered and parked messages, without those that a handler rejected",
+    "acemq.dead.letters.total": "dead letters",
     "acemq.messages.set.aside.failed": "copies for retries and dead letters that were not confirmed",
     "acemq.retry.rung.missing": "retries whose delay has no retry queue and is spent in the consumer",
     "acemq.pipeline.run.duration": "age of a message at the end of its run through a pipeline",

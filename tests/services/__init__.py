@@ -13,6 +13,7 @@ which it was started here. All calls block; in a coroutine use `asyncio.to_threa
 from __future__ import annotations
 
 from tests.services.databases import Database, LocalDatabase, MariaDB, PostgreSQL
+from tests.services.prometheus import Prometheus, promtool
 from tests.services.rabbitmq import RIPE, LocalRabbitMQ, RabbitMQ, RabbitMQCluster, Setting
 from tests.services.redis import RedisCluster, RedisSentinels, RedisServer
 from tests.services.server import CannotBeHad, LocalServer, Server, free_ports, install, nearest
@@ -26,6 +27,7 @@ __all__ = [
     "LocalServer",
     "MariaDB",
     "PostgreSQL",
+    "Prometheus",
     "RabbitMQ",
     "RabbitMQCluster",
     "RedisCluster",
@@ -36,4 +38,5 @@ __all__ = [
     "free_ports",
     "install",
     "nearest",
+    "promtool",
 ]

@@ -94,6 +94,7 @@ class Telemetry:
         self._in_flight = meter.create_up_down_counter("acemq.consume.in.flight").series({})
         self._retried = meter.create_counter("acemq.messages.retried.total")
         self._dead_lettered = meter.create_counter("acemq.messages.dead.lettered.total")
+        self._dead_letters = meter.create_counter("acemq.dead.letters.total")
         self._set_aside_failed = meter.create_counter("acemq.messages.set.aside.failed")
         self._rung_missing = meter.create_counter("acemq.retry.rung.missing")
         self._run_duration = meter.create_histogram("acemq.pipeline.run.duration", "s", buckets=LONG_DURATION_BUCKETS)
@@ -110,6 +111,15 @@ class Telemetry:
         self._restores = meter.create_counter("acemq.topology.restored.total")
         self._outbox_lag = meter.create_histogram("acemq.outbox.lag", "s", buckets=LONG_DURATION_BUCKETS)
         self._outbox_total = meter.create_counter("acemq.outbox.total")
+        self._restores.add(0, {"transport": self._transport})
+
+    def consumer_started(self, queue: str) -> None:
+        """Begin the series that alerts read at 0: a monitor sees no growth in a series that begins at 1."""
+        if self.metering:
+            self._dead_letters.add(0, {"queue": queue})
+            self._messages_lost.add(0, {"queue": queue, "reason": "deleted", "transport": self._transport})
+            for outcome in ("acked", "retried"):
+                self._consume_total.add(0, {"queue": queue, "message.type": "", "outcome": outcome})
 
     def transport_changed(self, before: TransportState, state: TransportState) -> None:
         """Count what the broker has lost between two states."""
@@ -225,7 +235,9 @@ class Telemetry:
         self._retried.add(1, {"queue": queue, "message.type": self._type(queue, type)})
 
     def dead_lettered(self, queue: str, type: str, outcome: str) -> None:
-        self._dead_lettered.add(1, {"queue": queue, "message.type": self._type(queue, type), "outcome": outcome})
+        self._dead_letters.add(1, {"queue": queue})
+        if outcome != "rejected":
+            self._dead_lettered.add(1, {"queue": queue, "message.type": self._type(queue, type), "outcome": outcome})
 
     def set_aside_failed(self, queue: str, target: str) -> None:
         self._set_aside_failed.add(1, {"queue": queue, "target": target})
