@@ -127,6 +127,10 @@ class Program:
             raise ClosedError("this App is still connecting; use it when it has started")
         return run.mq
 
+    def answers_on(self, transport: str) -> bool:
+        """Whether its consumers answer operators."""
+        return control_of(self.options, transport, consumes=True) != "off"
+
     def check_open(self, what: str) -> None:
         """Refuse what is defined too late to be started."""
         if self.current is not None and not self.current.task.done() and self.current.has_handlers:

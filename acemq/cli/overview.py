@@ -30,7 +30,7 @@ def show_overview(access: SourcesAccess) -> None:
     items = [{"level": entry.level, **to_json(entry), "next_step": step} for entry, step in steps]
     output.json_items("overview", items, sources=found.sources, notes=notes)
     if not steps:
-        output.line("Nothing needs attention.")
+        output.line("Nothing found, but not all is known." if notes else "Nothing needs attention.")
     elif output.wraps:  # a table would break the commands, which could then not be pasted
         for entry, step in steps:
             output.line(f"{entry.level}, {entry.what}: {_detail(entry)}")

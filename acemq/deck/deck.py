@@ -145,6 +145,7 @@ def _of_program(program: Program, given: Sources) -> Sources:
         broker=connection if program.needs_broker or url != NO_BROKER_URL else None,
         topology=given.topology or program.topology,
         queues=tuple(each.source for each in program.handlers if not (each.is_private or each.partitions)),
+        program=program,
         jobs=given.jobs or next(iter(program.jobs), None),
         outbox=next(outboxes, None) if given.outbox is None else given.outbox,
     )

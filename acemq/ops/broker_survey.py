@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Coroutine, Iterable
 from contextlib import suppress
 from datetime import datetime, timedelta
+from math import inf
 from typing import Any
 
 import msgspec
@@ -48,16 +49,24 @@ class BrokerSurvey(msgspec.Struct, frozen=True):
     """What the survey has left out."""
     unread: tuple[str, ...] = ()
     """Queues that were not counted: the time was over, the broker refused, or they were too many."""
+    transport: str = ""
 
 
 async def survey_broker(
-    mq: Connection, sources: Sources, *, wait: timedelta, within: timedelta | None = None
+    mq: Connection,
+    sources: Sources,
+    *,
+    wait: timedelta,
+    least_wait: timedelta | None = None,
+    within: timedelta | None = None,
 ) -> BrokerSurvey:
     """`wait`: the time that processes have to answer, if that is less than 2 s.
 
+    RabbitMQ does not tell how many processes listen. There, the wait ends after `least_wait` if no consumer is missing.
+
     After `within`, and 7 s more on SQS, it returns what it has read. `TimeoutError`: that is nothing.
     """
-    survey = _Survey(mq, sources)
+    survey = _Survey(mq, sources, least_wait)
     try:
         async with asyncio.timeout(None if within is None else within.total_seconds() + extra_seconds_of(mq)):
             await survey.read(min(max(wait, timedelta.resolution), sources.answer_wait or ANSWER_WAIT))
@@ -68,7 +77,8 @@ async def survey_broker(
 
 
 class _Survey:
-    def __init__(self, mq: Connection, sources: Sources) -> None:
+    def __init__(self, mq: Connection, sources: Sources, least_wait: timedelta | None) -> None:
+        self._least_wait = least_wait
         self._mq, self._depths, self._loop = mq, DepthReader(mq), asyncio.get_running_loop()
         self._named = list(dict.fromkeys((*consumed_queues(sources.topology), *sources.queues)))
         self._processes = Processes()
@@ -104,7 +114,8 @@ class _Survey:
             notes.append("No queue of the broker is known, as no app, topology or process names one.")
         queues = tuple(self._queues[name] for name in self._names if name in self._queues)
         unread = tuple(name for name in self._names if name in self._unread)
-        return BrokerSurvey(runtime_of(self._mq).clock.now(), self._processes, queues, tuple(notes), unread)
+        now, transport = runtime_of(self._mq).clock.now(), self._mq.capabilities.transport
+        return BrokerSurvey(now, self._processes, queues, tuple(notes), unread, transport)
 
     def _start(self, work: Coroutine[Any, Any, None]) -> None:
         self._tasks.append(asyncio.create_task(work))
@@ -115,19 +126,47 @@ class _Survey:
             await asyncio.gather(*self._tasks)
 
     async def _ask_processes(self, wait: timedelta) -> None:
+        least, asked_at, note = self._least_wait, inf, None
+
+        def is_enough(processes: Processes) -> bool:
+            nonlocal asked_at, note
+            self._take(processes)
+            asked_at = min(asked_at, self._loop.time())
+            if least and least < wait and self._loop.time() - asked_at >= least.total_seconds() and self._has_all():
+                note = (
+                    f"Processes had {least.total_seconds():.2g} s to answer, as no consumer of a known queue was "
+                    "missing; a longer --timeout waits for slower ones."
+                )
+            return note is not None
+
         try:
-            self._take(await read_processes(self._mq, wait=wait, until=self._take))
+            self._take(await read_processes(self._mq, wait=wait, until=is_enough))
         except AcemqError as error:  # for example a user who may declare no queue
             if _is_lost(error):
                 raise
             self._note = f"Processes cannot be asked, so halts and pauses are unknown: {reason_of(error)}"
         else:
             silence = "No process has answered, so halts and pauses are unknown; see control=."
-            self._note = None if self._processes.answers else silence
+            self._note = note if self._processes.answers else silence
 
     def _take(self, processes: Processes) -> None:
         self._processes, self.has_answer = processes, True
         self._add(processes.queues)
+
+    def _has_all(self) -> bool:
+        """Whether each consumer that the broker counts has answered, and nothing waits for another."""
+        processes, consumers = self._processes, consumers_by_queue(self._processes)
+
+        def is_explained(queue: BrokerQueue) -> bool:
+            answering = sum(each.state != "paused" for each in consumers.get(queue.queue, ()))
+            return queue.consumers is not None and answering >= max(queue.consumers, bool(queue.ready))
+
+        return (
+            bool(processes.answers and self._queues and not self._unread)
+            and all(each.health is not None for each in processes.answers)
+            and all(each.process is not None for each in processes.partitions)
+            and all(map(is_explained, self._queues.values()))
+        )
 
     def _add(self, names: Iterable[str]) -> None:
         for name in names:

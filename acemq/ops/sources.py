@@ -16,6 +16,7 @@ from acemq.core.telemetry import text_of
 from acemq.errors import SchemaMissingError, TopologyError
 
 if TYPE_CHECKING:
+    from acemq.app.program import Program
     from acemq.core.topology import Topology
     from acemq.jobs import Jobs
     from acemq.mq import AceMQ
@@ -38,10 +39,14 @@ class Sources(msgspec.Struct, frozen=True, kw_only=True):
     topology: Topology | None = None
     queues: tuple[str, ...] = ()
     """Further queues of the broker, such as those of an `App`'s handlers."""
+    program: Program | None = None
+    """Tells which queues and streams must have a consumer."""
     jobs: Jobs | None = None
     outbox: OutboxKeeper | None = None
     if_present: frozenset[SourceName] = frozenset()
     """Stores that count only if the database has their tables."""
+    unread: tuple[tuple[SourceName, str], ...] = ()
+    """Further stores of an `App`, each with a sentence that says how to read it."""
     answer_wait: timedelta | None = None
     """The time that processes have to answer. Default: 2 s, or less if the limit of the broker is short."""
 

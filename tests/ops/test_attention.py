@@ -145,10 +145,7 @@ async def test_a_broker_shows_paused_and_missing_consumers_and_sick_processes(re
     assert (paused.what, paused.subject, sick.what) == ("paused", held, "unhealthy")
     assert sick.detail.endswith("disk is degraded: is full")
     assert found.notes[0] == "These queues are missing, or closed to this user: gone."
-    if broker == "memory":  # which does not count consumers
-        assert (unserved, found.notes[1].endswith(f": {lonely}.")) == ([], True)
-    else:
-        assert [(each.what, each.subject) for each in unserved] == [("unserved", lonely)]
+    assert [(each.what, each.subject, each.next_step.command) for each in unserved] == [("unserved", lonely, "run")]
 
 
 @pytest.mark.parametrize("kind", ["sqlite", *(pytest.param(each, marks=pytest.mark.slow) for each in DATABASES[1:])])

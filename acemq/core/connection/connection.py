@@ -275,6 +275,7 @@ class Connection(ReleasedMembers, Closable):
                 ended=runtime.consumers.remove,
                 lanes=PriorityLanes(queue, check_lane_prefetch(queue, prefetch)) if has_lanes else None,
             )
+            runtime.blocked_loop.begin()
             return await runtime.consumers.start(stream) if runtime.may_consume(queue) else stream
 
         return Opening(f"receiving from {queue!r}", open_stream, lambda stream: stream.close())

@@ -130,9 +130,14 @@ class Runtime:
 
         self.statistics = Statistics(self.transport, self.producer, self.consumers, self.telemetry, self.clock)
         progress = StallDetector(self.consumers, self.transport, self.report)
-        self._blocked_loop = BlockedLoop(self.report, progress.check)
+
+        def each_second() -> None:
+            progress.check()
+            self.statistics.sample(self.run_background)
+
+        self.blocked_loop = BlockedLoop(self.report, each_second)
         self.checks = Checks(
-            self.transport, self.statistics.depths, self.clock, self.consumers, progress, self._blocked_loop
+            self.transport, self.statistics.depths, self.clock, self.consumers, progress, self.blocked_loop
         )
 
         self._connect_timeout = timeouts.connect
@@ -402,7 +407,7 @@ class Runtime:
                 if not call.is_async:
                     drain_at_program_end(consumer)
                 await begin()
-                self._blocked_loop.begin()
+                self.blocked_loop.begin()
 
             if not (is_private or self.may_consume(queue)):
                 if may_postpone and self.is_postponing:
@@ -514,7 +519,7 @@ class Runtime:
             for each in closing:
                 each.cancel()
             Gauges.unregister(self)
-            self._blocked_loop.end()
+            self.blocked_loop.end()
             self.statistics.depths.close()
             for task in self._background:
                 if not task.cancelling():  # started while the connection closed

@@ -3,14 +3,21 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+import time
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping
+from contextlib import suppress
 from datetime import timedelta
+from math import inf
+from typing import Any
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq._util.aio import mark_as_read, shielded
 from acemq.core.clock import Clock
 from acemq.core.connection.topology import TransportCall
+from acemq.core.consuming.any_consumer import AnyConsumer
+from acemq.core.consuming.internal import InternalConsumer
 from acemq.core.consuming.outcomes import ConsumerCounters
 from acemq.core.consuming.registry import ConsumerRegistry
 from acemq.core.publishing.missing_queues import GENERAL_ADVICE
@@ -30,6 +37,7 @@ DEPTH_CACHE_SIZE = 1_000
 GAUGE_MAX_AGE = timedelta(seconds=60)
 """Greatest age of a depth that a gauge shows."""
 GAUGE_REFRESH = timedelta(seconds=15)
+MAX_SAMPLE_AGE_SECONDS = 5.0
 
 
 class QueueStats(msgspec.Struct, frozen=True, kw_only=True):
@@ -123,6 +131,7 @@ class Statistics:
     ) -> None:
         self._transport, self._producer, self._consumers, self._telemetry = transport, producer, consumers, telemetry
         self.depths = DepthCache(transport.depth, clock)
+        self._sampled_at = inf
 
     async def of(self, queue: str, ask: TransportCall) -> QueueStats:
         with translate_errors():
@@ -148,16 +157,41 @@ class Statistics:
 
     def reading(self) -> GaugeSnapshot:
         """Return the values for the gauges. No I/O."""
-        state = self._transport.state
+        state, depths = self._transport.state, self.depths.known(GAUGE_MAX_AGE)
+        lags, halted = dict[str, float](), dict[str, bool]()
+        # A blocked event loop takes no samples and handles no messages, while the exporter's thread goes on.
+        blocked = max(time.monotonic() - self._sampled_at - MAX_SAMPLE_AGE_SECONDS, 0.0)
+        for each in self._consumers:
+            if not isinstance(each, InternalConsumer):
+                lags[each.queue] = max(lags.get(each.queue, 0.0), each.lag.seconds + blocked)
+            if each.halts:
+                halted[each.queue] = halted.get(each.queue, False) or each.halted is not None
+            if each.is_reader and (depth := depths.get(each.queue)) is not None:
+                depths[each.queue] = replace(depth, ready=max(depth.ready, each.lag.backlog))
         return GaugeSnapshot(
             self._transport.capabilities.transport,
             state.phase is Phase.CONNECTED,
             state.blocked is not None or state.partly_blocked is not None,
             state.outstanding,
-            self.depths.known(GAUGE_MAX_AGE),
-            {each.queue: each.halted is not None for each in self._consumers if each.halts},
+            depths,
+            halted,
             max(self._telemetry.outbox_oldest.values(), default=None),
+            lags,
         )
+
+    def sample(self, run_background: Callable[[Coroutine[Any, Any, None], str], object]) -> None:
+        """Update the history and the lag of each consumer, once a second."""
+        self._sampled_at = time.monotonic()
+        for consumer in self._consumers:
+            if not isinstance(consumer, InternalConsumer) and consumer.sample():
+                run_background(self._count_ready(consumer), f"counts the backlog of {consumer.queue}")
+
+    async def _count_ready(self, consumer: AnyConsumer) -> None:
+        ready = None
+        with suppress(Exception):  # the health of the connection reports it
+            async with asyncio.timeout(GAUGE_REFRESH.total_seconds()):
+                ready = await consumer.count_ready(self.depths.of)
+        consumer.lag.note_ready(ready)
 
     async def refresh(self) -> None:
         """Keep the depths of consumed queues fresh enough for the gauges. Runs only if an SDK reads them."""

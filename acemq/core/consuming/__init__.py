@@ -26,6 +26,7 @@ from acemq.core.consuming.outcomes import Case, ConsumerCounters, Decision, deci
 from acemq.core.consuming.poison import unexplained_deliveries
 from acemq.core.consuming.processor import MessageProcessor
 from acemq.core.consuming.registry import ConsumerRegistry, Pausable
+from acemq.core.consuming.run_history import LastRun
 from acemq.core.consuming.settler import Settler, is_transient
 from acemq.core.consuming.shutdown import CLOSING, DrainResult, ShutdownOnce, Stage
 from acemq.core.consuming.subscriber import ConsumerState
@@ -51,6 +52,7 @@ __all__ = [
     "HandlerCall",
     "HandlerTimeLimit",
     "InternalConsumer",
+    "LastRun",
     "LeaseStandby",
     "MessageProcessor",
     "MessageStream",

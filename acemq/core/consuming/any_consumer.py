@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 from abc import abstractmethod
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable, Iterable
 from datetime import timedelta
 from operator import attrgetter
 from typing import TYPE_CHECKING, Self
 
 from acemq._util.aio import Closable
 from acemq.core.clock import Duration
+from acemq.core.consuming.lag import LagMeter
 from acemq.core.consuming.settler import Settler
 from acemq.core.consuming.shutdown import DrainResult, ShutdownOnce, Stage
 from acemq.core.consuming.subscriber import ConsumerState, Subscriber
-from acemq.core.transport import SubscriptionState
+from acemq.core.transport import Delivery, Depth, SubscriptionPhase, SubscriptionState
 
 
 class AnyConsumer(Closable):
@@ -22,6 +23,8 @@ class AnyConsumer(Closable):
     halts = False
     """Whether it can halt until an operator decides about a failed message."""
     takes_max_deliveries = True
+    is_reader = False
+    """Whether it reads a stream, whose depth says nothing about the work that is left."""
     stage = Stage.CONSUMERS
 
     def __init__(
@@ -31,6 +34,7 @@ class AnyConsumer(Closable):
         self.queue, self.name = subscriber.queue, subscriber.name
         self.settler = settler
         self.counters = settler.counters
+        self.lag = LagMeter(settler.clock)
         self._subscriber, self._stop, self._drain_timeout = subscriber, stop, drain_timeout
 
     @property
@@ -75,6 +79,28 @@ class AnyConsumer(Closable):
     @property
     @abstractmethod
     def held(self) -> int: ...
+
+    def sample(self) -> bool:
+        """Update the history and the lag, once a second. Return whether the lag needs `count_ready`."""
+        subscriber, subscription, runs = self._subscriber, self.subscription, self.settler.history.sample()
+        newest, subscriber.newest = subscriber.newest, None
+        is_busy = newest is not None or self.in_flight or self.held or self.halted is not None
+        if subscription is None or subscription.phase is SubscriptionPhase.WAITING:
+            self.lag.note_standby()
+        elif self.state is ConsumerState.RUNNING and not is_busy:
+            self.lag.note_idle()
+        else:
+            return self.lag.sample(newest, subscriber.buffer.ready, self._without_time_limit(), runs)
+        return False
+
+    def _without_time_limit(self) -> Iterable[Delivery]:
+        """Return the deliveries whose handlers run, and might never end."""
+        return ()
+
+    async def count_ready(self, depth_of: Callable[[str], Awaitable[Depth | None]]) -> int:
+        """Return the number of messages that wait for it in the broker."""
+        depths = [await depth_of(queue) for queue in self.queues]
+        return sum(each.ready for each in depths if each is not None)
 
     @abstractmethod
     async def start(self) -> Self: ...

@@ -139,6 +139,7 @@ class Consumer(AnyConsumer):
         self._processor: Processor = messages if processor is None else processor(messages)
         self._others_ended = asyncio.Event()
         self._settled_before = 0
+        self._has_time_limit = options.get("handler_timeout") is not None
         self.set_lanes(lanes)
 
     def set_lanes(self, lanes: PriorityLanes | None) -> None:
@@ -196,6 +197,9 @@ class Consumer(AnyConsumer):
         """Return the tasks that handle messages: the busy workers, and the tasks of their handlers."""
         handlers = (task for task in asyncio.all_tasks() if task.get_name() == self.handler_task_name)
         return (*self._workers.running, *handlers)
+
+    def _without_time_limit(self) -> Iterable[Delivery]:
+        return () if self._has_time_limit else self._workers.deliveries()
 
     async def start(self) -> Self:
         """Return when the broker has accepted the subscription. Raises `ClosedError` after `close` or `drain`."""

@@ -24,6 +24,7 @@ from acemq.core.consuming.leases import LeaseKeeper
 from acemq.core.consuming.outcomes import Case, ConsumerCounters, Decision, give_up
 from acemq.core.consuming.poison import Trials, counts_to_keep, message_key, sets_back_in_place, unexplained_deliveries
 from acemq.core.consuming.retry_log import RetryLog
+from acemq.core.consuming.run_history import RunHistory
 from acemq.core.copies import copy_to, expiry_of
 from acemq.core.delivery_limit import equal_copy, has_high_count, is_at_limit
 from acemq.core.envelope import Envelope, to_millis
@@ -165,6 +166,7 @@ class Settler:
         self.trials = trials
         """Shared by all consumers of the connection."""
         self.counters = ConsumerCounters()
+        self.history = RunHistory(self.counters, clock)
         self.in_place, self._may_keep = in_place, may_keep
         self.extra_prefetch: ExtraPrefetch | None = None
         """Fetches more while deliveries wait for a retry."""
@@ -538,6 +540,8 @@ class Settler:
             self.counters.count(outcome.second_counter)
         if outcome.case is not Case.RELEASED:
             self.counters.count(outcome.counter)
+        if outcome.case is Case.RETRY or outcome.failed_as:
+            self.history.note_failure(decision)
         if not handled.landed:
             return
         if outcome.case is Case.RETRY:

@@ -82,6 +82,8 @@ class Subscriber:
         self.last_error: str | None = None
         self.fetched_at = settler.clock.monotonic()
         """When deliveries last arrived, by the connection's clock."""
+        self.newest: Delivery | None = None
+        """The last delivery since the lag was sampled."""
         self.subscription: Subscription | None = None
         """`None`: the consumer has not started."""
         self.buffer = PrefetchBuffer(
@@ -195,6 +197,8 @@ class Subscriber:
             batch = self._early_deliveries.requeue_early(batch)
         if self._settler.leases is not None:
             self._settler.leases.track(batch, self.lost)
+        if batch:
+            self.newest = batch[-1]
         self.count_resets.add(batch)
 
     def lost(self, batch: Sequence[Delivery], by: LostBy, /) -> None:

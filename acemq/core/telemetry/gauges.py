@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import partial
 from typing import TypeAlias
 
 import msgspec
@@ -11,6 +12,16 @@ from opentelemetry.metrics import MeterProvider, Observation
 from acemq.core.telemetry.per_provider import PerProvider
 from acemq.core.telemetry.spans import SCOPE
 from acemq.core.transport import Depth
+
+GAUGE_HELP_TEXTS = {
+    "acemq.transport.connected": "1 while connected; the worst of several connections to one kind of broker",
+    "acemq.transport.blocked": "1 while the broker takes no publishes",
+    "acemq.publish.outstanding": "publishes that wait for their confirm",
+    "acemq.queue.depth": "messages in each consumed queue, or entries that a reader is behind; at most 60 s old",
+    "acemq.queue.lag": "time that the oldest message has waited, or that a handler without a time limit has run",
+    "acemq.ordered.halted": "1 while a partition is halted, or the reader of a stream has stopped",
+    "acemq.outbox.oldest": "age of the oldest record that is still tried",
+}
 
 
 class GaugeSnapshot(msgspec.Struct, frozen=True):
@@ -22,9 +33,11 @@ class GaugeSnapshot(msgspec.Struct, frozen=True):
     outstanding: int
     depths: Mapping[str, Depth]
     halted: Mapping[str, bool]
-    """Whether each partition queue is halted that this connection consumes."""
+    """Whether each partition or reader of a stream is halted, by its queue."""
     oldest: float | None = None
     """Seconds that the oldest record of an outbox has waited; `None` without a relay."""
+    lags: Mapping[str, float] = {}
+    """Seconds that the oldest message of each consumed queue has waited."""
 
 
 Source: TypeAlias = Callable[[], GaugeSnapshot]
@@ -40,12 +53,17 @@ class Gauges:
     def __init__(self, provider: MeterProvider) -> None:
         self._sources: dict[object, Source] = {}
         meter = provider.get_meter(SCOPE)
-        meter.create_observable_gauge("acemq.transport.connected", [lambda _: self._each(min, "connected")])
-        meter.create_observable_gauge("acemq.transport.blocked", [lambda _: self._each(max, "blocked")])
-        meter.create_observable_gauge("acemq.publish.outstanding", [lambda _: self._each(sum, "outstanding")])
-        meter.create_observable_gauge("acemq.queue.depth", [lambda _: self._depths()])
-        meter.create_observable_gauge("acemq.ordered.halted", [lambda _: self._halted()])
-        meter.create_observable_gauge("acemq.outbox.oldest", [lambda _: self._oldest()], "s")
+
+        def gauge(name: str, read: Callable[[], Iterable[Observation]], unit: str = "") -> None:
+            meter.create_observable_gauge(name, [lambda _: read()], unit, GAUGE_HELP_TEXTS[name])
+
+        gauge("acemq.transport.connected", partial(self._each, min, "connected"))
+        gauge("acemq.transport.blocked", partial(self._each, max, "blocked"))
+        gauge("acemq.publish.outstanding", partial(self._each, sum, "outstanding"))
+        gauge("acemq.queue.depth", self._depths)
+        gauge("acemq.queue.lag", partial(self._worst_by_queue, "lags"), "s")
+        gauge("acemq.ordered.halted", partial(self._worst_by_queue, "halted"))
+        gauge("acemq.outbox.oldest", self._oldest, "s")
 
     @staticmethod
     def register(provider: MeterProvider, key: object, source: Source) -> None:
@@ -86,13 +104,13 @@ class Gauges:
                     if count is not None:
                         yield Observation(count, {"queue": queue, "state": state, "transport": transport})
 
-    def _halted(self) -> Iterator[Observation]:
-        halted: dict[str, bool] = {}
-        for reading in (each for readings in self._read().values() for each in readings):
-            for queue, is_halted in reading.halted.items():
-                halted[queue] = halted.get(queue, False) or is_halted
-        for queue, is_halted in halted.items():
-            yield Observation(int(is_halted), {"queue": queue})
+    def _worst_by_queue(self, what: str) -> Iterator[Observation]:
+        worst: dict[str, float] = {}
+        for source in tuple(self._sources.values()):
+            for queue, value in getattr(source(), what).items():
+                worst[queue] = max(worst.get(queue, 0), value)
+        for queue, value in worst.items():
+            yield Observation(value, {"queue": queue})
 
 
 _gauges = PerProvider(Gauges)

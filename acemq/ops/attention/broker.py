@@ -2,30 +2,42 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from datetime import timedelta
+from collections.abc import Iterator, Sequence
+from datetime import datetime, timedelta
+from operator import attrgetter
 
-from acemq.core.topology import Topology, dead_letter_queue_of, parked_queue_of
 from acemq.ops.attention.entries import Entry, Findings, NextStep
+from acemq.ops.attention.progress import Expected, listed, progress_findings
 from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
+from acemq.ops.queue_activity import consumers_by_queue
+from acemq.ops.sources import Sources
 from acemq.ops.wording import counted, quoted
-from acemq.patterns.control.messages import HaltStatus
+from acemq.patterns.control.messages import ConsumerStatus, HaltStatus
 
 
-def broker_findings(survey: BrokerSurvey, topology: Topology | None) -> Findings:
-    # The broker does not count a paused consumer, which has an entry of its own.
-    explained = {*survey.processes.queues, *_needing_no_consumer(topology)}
-    waiting = [each for each in survey.queues if each.ready and each.queue not in explained]
-    entries = (
+def broker_findings(survey: BrokerSurvey, sources: Sources) -> Findings:
+    progress, by_queue = (
+        progress_findings(survey, Expected.of(sources, survey.transport)),
+        consumers_by_queue(survey.processes),
+    )
+    entries = [
         *_halts(survey),
         *_stopped_readers(survey),
-        *(entry for queue in survey.queues for entry in _dead_letters(queue)),
-        *(_unserved(each) for each in waiting if each.consumers == 0),
+        *(entry for each in survey.queues for entry in _dead_letters(each, by_queue.get(each.queue, ()), survey.at)),
+        *progress.entries,
         *_pauses(survey),
-    )
-    unknown = ", ".join(each.queue for each in waiting if each.consumers is None)
-    note = f"This broker does not count consumers, and none has answered for the ready messages of: {unknown}."
-    return Findings(entries, (*survey.notes, note) if unknown else survey.notes)
+    ]
+    notes = [*survey.notes, *progress.notes]
+    if survey.unread:
+        detail = f"{counted(len(survey.unread), 'queue')} could not be counted: {listed(survey.unread)}"
+        entries.append(Entry("broker", "unknown", "", detail, NextStep("queues", survey.unread[:1])))
+    if sources.topology is None and not sources.queues:
+        if survey.processes.answers:
+            notes.append("The queues of a stopped service are unknown; name them by --app or --topology.")
+        else:
+            detail = "no queue is known, as no process answers; name the queues by --app or --topology"
+            entries.append(Entry("broker", "unknown", "", detail, NextStep("consumers ls")))
+    return Findings(tuple(entries), tuple(notes))
 
 
 def _halts(survey: BrokerSurvey) -> Iterator[Entry]:
@@ -49,28 +61,16 @@ def _stopped_readers(survey: BrokerSurvey) -> Iterator[Entry]:
             yield Entry("broker", "halted", stop.stream, detail, step, max(survey.at - stop.since, timedelta()))
 
 
-def _dead_letters(queue: BrokerQueue) -> Iterator[Entry]:
-    # A handler parks a message so that a person reads it. A replay would only park it again.
-    for source, count, command in (
-        (dead_letter_queue_of(queue.queue), queue.dead, "replay"),
-        (parked_queue_of(queue.queue), queue.parked, "dlq show"),
-    ):
+def _dead_letters(queue: BrokerQueue, consumers: Sequence[ConsumerStatus], now: datetime) -> Iterator[Entry]:
+    """The error is the one that a consumer remembers. Fetching a message for it could change the queue's order."""
+    for suffix, count in ((".dlq", queue.dead), (".parked", queue.parked)):
         if count:
-            detail = f"{source} has {counted(count, 'message')}"
-            yield Entry("broker", "dead letters", source, detail, NextStep(command, (source,)))
-
-
-def _unserved(queue: BrokerQueue) -> Entry:
-    detail = f"{queue.queue} has {counted(queue.ready or 0, 'ready message')} and no consumer"
-    return Entry("broker", "unserved", queue.queue, detail, NextStep("consumers ls"))
-
-
-def _needing_no_consumer(topology: Topology | None) -> Iterator[str]:
-    """A stream keeps the messages that were read. Messages in a delay queue wait until the broker moves them."""
-    for queue in () if topology is None else topology.queues:
-        is_delay = not queue.dead_letter and {"x-message-ttl", "x-dead-letter-exchange"} <= queue.arguments().keys()
-        if queue.type == "stream" or is_delay:
-            yield queue.name
+            source = queue.queue + suffix
+            known = (each.last_runs[suffix] for each in consumers if suffix in each.last_runs)
+            last = max(known, key=attrgetter("at"), default=None)
+            detail = f"{source} has {counted(count, 'message')}{f'; the last: {quoted(last.error)}' if last else ''}"
+            age = None if last is None else max(now - last.at, timedelta())
+            yield Entry("broker", "dead letters", source, detail, NextStep("dlq show", (source,)), age)
 
 
 def _pauses(survey: BrokerSurvey) -> Iterator[Entry]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from functools import partial
@@ -33,8 +32,8 @@ from acemq.ops.sources import (
 _CHECKS: dict[SourceName, str] = {"broker": "doctor", "job store": "jobs check", "outbox": "outbox status"}
 _SHARE_FOR_PROCESSES = 0.7
 """Of the broker's time. The rest is for asking them, and for the second counts."""
-_LEAST_SHARE = 0.3
-"""Of the limit, for a broker that was connected only just in time."""
+_LEAST_SHARE = 1 / 3
+"""What they have even if no consumer is missing."""
 
 
 class Overview(msgspec.Struct, frozen=True):
@@ -50,11 +49,16 @@ class Overview(msgspec.Struct, frozen=True):
 
 
 async def read_overview(
-    sources: Sources, *, within: Duration = SOURCE_LIMIT, check_schedules: ScheduleCheck = schedule_findings
+    sources: Sources,
+    *,
+    within: Duration = SOURCE_LIMIT,
+    check_schedules: ScheduleCheck = schedule_findings,
+    waits_in_full: bool = False,
 ) -> Overview:
     """Read each source for at most `within`. One that fails becomes an entry. No message is fetched.
 
-    `check_schedules` lets a caller that reads often keep this part, which takes the most calls.
+    `check_schedules` lets a caller that reads often keep this part, which takes the most calls. `waits_in_full`: for
+    processes, also when no consumer is missing. The broker has `within` for connecting, and again for being read.
     """
     within = check_duration("within", within)
     readers: dict[SourceName, Callable[[], Awaitable[Findings]]] = {}
@@ -62,29 +66,32 @@ async def read_overview(
         readers["job store"] = partial(job_findings, sources.jobs, check_schedules)
     if sources.outbox is not None:
         readers["outbox"] = partial(outbox_findings, sources.outbox)
-    broker, readings = await asyncio.gather(_read_broker(sources, within), read_each(sources, readers, within))
+    broker, readings = await asyncio.gather(
+        _read_broker(sources, within, waits_in_full), read_each(sources, readers, within)
+    )
     survey = None if broker is None else broker.value
     if broker is not None:
-        readings.insert(0, Reading(broker.status, survey and broker_findings(survey, sources.topology)))
+        readings.insert(0, Reading(broker.status, survey and broker_findings(survey, sources)))
     found = [each.value or _without_findings(each.status) for each in readings]
-    entries = sorted((entry for each in found for entry in each.entries), key=lambda e: get_args(What).index(e.what))
+    entries = [entry for each in found for entry in each.entries]
+    entries += [Entry(name, "unknown", "", text, NextStep(_CHECKS[name])) for name, text in sources.unread]
     if survey is not None:
         entries += list(unhealthy_entries(survey.processes.answers, entries))
+    entries.sort(key=lambda entry: get_args(What).index(entry.what))
     notes = tuple(note for each in found for note in each.notes)
     return Overview(tuple(entries), tuple(each.status for each in readings), notes, survey)
 
 
-async def _read_broker(sources: Sources, within: timedelta) -> Reading[BrokerSurvey] | None:
+async def _read_broker(sources: Sources, within: timedelta, waits_in_full: bool) -> Reading[BrokerSurvey] | None:
     """The survey keeps the limit by itself, so that what it has read is not lost."""
     if sources.broker is None:
         return None
-    began = time.monotonic()
     (connected,) = await read_each(sources, {"broker": sources.broker}, within)
     if (mq := connected.value) is None:
         return Reading(connected.status)
-    left = max(within - timedelta(seconds=time.monotonic() - began), within * _LEAST_SHARE)
+    least = None if waits_in_full else within * _LEAST_SHARE
     try:
-        survey = await survey_broker(mq, sources, wait=left * _SHARE_FOR_PROCESSES, within=left)
+        survey = await survey_broker(mq, sources, wait=within * _SHARE_FOR_PROCESSES, least_wait=least, within=within)
     except Exception as error:  # as for the other sources
         reason = reason_of(error, within.total_seconds() + extra_seconds_of(mq))
         return Reading(SourceStatus("broker", "no answer", reason))

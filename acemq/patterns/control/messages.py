@@ -13,6 +13,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq.core.connection import HealthPart
+from acemq.core.consuming import LastRun
 from acemq.core.envelope import new_id
 from acemq.core.telemetry import one_line
 from acemq.core.topology import Topology
@@ -102,6 +103,10 @@ class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):
     runs: tuple[int, ...] = ()
     """Runs of the handler in each of the last 30 minutes, the current one first."""
     failed: tuple[int, ...] = ()
+    longest_run: float = 0.0
+    """Seconds for which its oldest handler without a time limit has run. `lag` includes them."""
+    last_runs: Mapping[str, LastRun] = {}
+    """See `RunHistory.last`."""
 
 
 class HaltStatus(msgspec.Struct, frozen=True, kw_only=True):

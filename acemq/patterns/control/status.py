@@ -15,6 +15,9 @@ from acemq.patterns.ordered.consumer import PartitionConsumer
 from acemq.patterns.ordered.partition import Halt
 from acemq.patterns.streams.reader import StreamConsumer
 
+MAX_ERROR_CHARS = 240
+"""Of a consumer's last errors. One answer has those of all consumers of a process."""
+
 
 def status_of(process: Process, consumers: ConsumerRegistry, health: Health | None) -> ProcessStatus:
     return ProcessStatus(
@@ -63,6 +66,8 @@ def _consumer_status(consumer: AnyConsumer) -> ConsumerStatus:
         state = "halted"
     elif state is ConsumerState.RUNNING and subscription and subscription.phase is SubscriptionPhase.WAITING:
         state = "standby"
+    history = consumer.settler.history
+    runs, failed = history.by_minute()
     return ConsumerStatus(
         queue=consumer.queue,
         name=plain(consumer.name),
@@ -70,6 +75,14 @@ def _consumer_status(consumer: AnyConsumer) -> ConsumerStatus:
         in_flight=consumer.in_flight,
         held=consumer.held,
         counters=asdict(consumer.counters),
+        lag=None if state == "standby" or subscription is None else round(consumer.lag.seconds, 1),
+        runs=runs,
+        failed=failed,
+        longest_run=round(consumer.lag.ran, 1),
+        last_runs={
+            to: replace(run, error=plain(without_secrets(run.error))[:MAX_ERROR_CHARS])
+            for to, run in history.last.items()
+        },
     )
 
 

@@ -256,6 +256,11 @@ class EntryProcessor(Processor):
             if self._stop is not None and self._stop.offset != self._next:
                 self._stop = None
 
+    async def count_unread(self) -> int:
+        """Return the number of offsets between this reader and the end of the stream."""
+        end = await offset_at(self._runtime.transport, self._stream, "next")
+        return 0 if self._next is None else max(end - self._next, 0)
+
     def _is_passed(self, offset: int) -> bool:
         """Whether the entry is done. Another reader may have done it while its handler ran here."""
         return self._next is not None and offset < self._next

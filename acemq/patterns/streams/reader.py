@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
 
 from acemq._util.aio import Closable
 from acemq._util.checks import check_switch
 from acemq.core.clock import Duration
 from acemq.core.consuming import Admission, Consumer, ConsumerState, Decision, DrainResult, MessageProcessor
-from acemq.core.transport import Delivery, Sink, Subscription
+from acemq.core.transport import Delivery, Depth, Sink, Subscription
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.patterns.streams.processor import EntryProcessor
 from acemq.patterns.streams.state import StreamCounters
@@ -25,7 +25,9 @@ class _EveryEntry(Admission):
 class StreamConsumer(Consumer):
     """The consumer of one reader, as its connection, health checks and operators know it."""
 
+    halts = True
     takes_max_deliveries = False
+    is_reader = True
     entries: EntryProcessor
 
     def __init__(self, queue: str, *, entries: Callable[[MessageProcessor], EntryProcessor], **made: Any) -> None:
@@ -45,6 +47,9 @@ class StreamConsumer(Consumer):
     @property
     def degraded_by(self) -> str | None:
         return None if self.entries.saver is None else self.entries.saver.failure
+
+    async def count_ready(self, depth_of: Callable[[str], Awaitable[Depth | None]]) -> int:
+        return max(await self.entries.count_unread() - self.in_flight - self.held, 0)
 
 
 class StreamReader(Closable):

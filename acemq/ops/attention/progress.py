@@ -1,0 +1,121 @@
+"""Entries about work in a broker that does not advance: it is late, most of its runs fail, or nothing serves it.
+
+The consumers measure lag and failures. A queue for which none answers is judged by the broker's counts alone.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from datetime import timedelta
+
+import msgspec
+
+from acemq.core.topology import Topology
+from acemq.jobs.lag import LATE_AFTER
+from acemq.ops.attention.entries import Entry, Findings, NextStep
+from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
+from acemq.ops.queue_activity import activity_of, consumers_by_queue
+from acemq.ops.sources import Sources
+from acemq.ops.wording import counted, quoted
+from acemq.patterns.control.messages import ConsumerStatus
+from acemq.patterns.ordered.keys import queues_of
+
+_LISTED_ELSEWHERE = ("halted", "paused")
+_CONSUMERS = NextStep("consumers ls")
+
+
+class Expected(msgspec.Struct, frozen=True):
+    """What the `App` and the topology say about the consumers of the queues."""
+
+    answering: frozenset[str]
+    """Queues whose consumers answer while they live."""
+    read: frozenset[str]
+    """Streams that have a reader."""
+    unconsumed: frozenset[str]
+    """Queues whose messages wait for no consumer."""
+
+    @staticmethod
+    def of(sources: Sources, transport: str) -> Expected:
+        program = sources.program
+        inputs = () if program is None else [each for each in program.handlers if not each.is_private]
+        queues = (queues_of(each.source, each.partitions) if each.partitions else [each.source] for each in inputs)
+        has_control = program is not None and program.answers_on(transport)
+        read = frozenset(each.source for each in inputs if each.is_stream)
+        answering = frozenset(name for names in queues for name in names if has_control)
+        return Expected(answering, read, read.union(_needing_no_consumer(sources.topology)))
+
+
+def _needing_no_consumer(topology: Topology | None) -> Iterator[str]:
+    """A stream keeps the messages that were read. Messages in a delay queue wait until the broker moves them."""
+    for queue in () if topology is None else topology.queues:
+        is_delay = not queue.dead_letter and {"x-message-ttl", "x-dead-letter-exchange"} <= queue.arguments().keys()
+        if queue.type == "stream" or is_delay:
+            yield queue.name
+
+
+def progress_findings(survey: BrokerSurvey, expected: Expected) -> Findings:
+    by_queue, counts = consumers_by_queue(survey.processes), {each.queue: each for each in survey.queues}
+    ordered = {queue: each.name for one in survey.processes.answers for each in one.ordered for queue in each.queues}
+    entries, unmeasured = list[Entry](), list[str]()
+    for name in survey.processes.queues:
+        consumers = [each for each in by_queue[name] if each.queue == name]
+        entries += _as_reported(name, ordered.get(name, name), consumers, counts.get(name))
+    for name, queue in counts.items():
+        consumers = by_queue.get(name, [])
+        if any(each.lag is not None or each.state in _LISTED_ELSEWHERE for each in consumers):
+            continue
+        is_consumed = bool(queue.consumers or queue.held) or any(each.state != "standby" for each in consumers)
+        # RabbitMQ counts the readers of a stream for minutes after their end.
+        if name in expected.read and not consumers and (queue.consumers == 0 or name in expected.answering):
+            detail = f"stream {name} has no reader{'' if queue.consumers == 0 else ' that answers'}"
+            entries.append(Entry("broker", "unserved", name, detail, NextStep("run", (name,))))
+        elif entry := _as_counted(queue, ordered.get(name, name), expected, is_consumed=is_consumed):
+            entries.append(entry)
+        elif is_consumed or (queue.ready is None and name not in expected.unconsumed):
+            unmeasured.append(name)
+    note = f"No process reports the lag and the failures of {listed(unmeasured)}; see control=."
+    return Findings(tuple(entries), (note,) if unmeasured and survey.processes.answers else ())
+
+
+def _as_reported(
+    name: str, subject: str, consumers: Sequence[ConsumerStatus], counts: BrokerQueue | None
+) -> Iterator[Entry]:
+    working = [each for each in consumers if each.state not in _LISTED_ELSEWHERE]
+    activity = activity_of(working)
+    runs = sorted(((run, to) for each in working for to, run in each.last_runs.items()), key=lambda pair: pair[0].at)
+    if failing := activity.trend.failing(is_retrying=bool(runs) and runs[-1][1] == "own queue"):
+        error = next((f"; the last: {quoted(run.error)}" for run, _ in reversed(runs) if run.error), "")
+        detail = f"{name}: {failing[0]:,} of the last {failing[1]:,} attempts have failed{error}"
+        yield Entry("broker", "failing", subject, detail, _CONSUMERS)
+    if activity.lag is None or activity.lag <= LATE_AFTER:
+        return
+    if timedelta(seconds=max(each.longest_run for each in working)) > LATE_AFTER:
+        detail = f"{name} has a handler that does not end; if it needs that long, give it a handler_timeout"
+    else:
+        # The lanes of a queue, and the entries of a stream, have no count here.
+        waiting = sum(each.held for each in working) + (counts.ready or 0 if counts else 0)
+        detail = f"{name} has at least {counted(waiting, 'waiting message')}, and {activity.running:,} running"
+    yield Entry("broker", "late", subject, detail, _CONSUMERS, activity.lag)
+
+
+def _as_counted(queue: BrokerQueue, subject: str, expected: Expected, *, is_consumed: bool) -> Entry | None:
+    name, start = queue.queue, NextStep("run", (queue.queue,))
+    is_draining = queue.drains_in is not None and queue.drains_in <= LATE_AFTER
+    if queue.ready and not is_draining and name not in expected.unconsumed:
+        has = f"{name} has {counted(queue.ready, 'ready message')}"
+        if is_consumed or queue.drains_in is not None:
+            detail = f"{has}, and no consumer reports for how long: its process hangs, or has no control="
+            return Entry("broker", "unknown", subject, detail, _CONSUMERS)
+        if queue.consumers == 0:
+            return Entry("broker", "unserved", subject, f"{has} and no consumer", start)
+        detail = f"{has}, and no process answers for it: its service is down, or has no control="
+        return Entry("broker", "unserved", subject, detail, start)
+    if is_consumed and name in expected.answering:
+        detail = f"{name} has a consumer that reports no lag: its process hangs, has just died, or is an older acemq"
+        return Entry("broker", "unknown", subject, detail, _CONSUMERS)
+    return None
+
+
+def listed(names: Sequence[str], most: int = 5) -> str:
+    """`a, b and 3 more`."""
+    return ", ".join(names[:most]) + (f" and {len(names) - most:,} more" if len(names) > most else "")
