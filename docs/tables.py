@@ -38,6 +38,7 @@ from docs.api import SUBJECTS, api, docstring_below, packages, paragraph_of
 from docs.explained import DIAGNOSTICS, ERRORS
 from docs.job_tables import job_numbers, job_reasons
 from docs.messages import LOG, Said, said
+from docs.metric_tables import job_metrics, metrics
 from docs.versions import versions_table
 from tests.soak.results import stored_table
 
@@ -322,55 +323,6 @@ def _plain(text: str) -> str:
     return re.sub(r"(`[^`]+`)|([*<\[`]|\b_|_\b)", lambda found: found[1] or f"\\{found[2]}", words)
 
 
-def metrics() -> str:
-    source = inspect.getsource(telemetry.Telemetry) + inspect.getsource(telemetry.Gauges)
-    made = re.findall(r"meter\.create_(\w+)\(\s*\"([\w.]+)\"(?:, \"(\w+)\")?[,)]", source)
-    rows = (
-        (
-            f"`{name}`",
-            f"{kind.removeprefix('observable_').replace('_', '-')}{f', {unit}' if unit else ''}",
-            METRICS[name],
-        )
-        for kind, name, unit in made
-    )
-    return table(("metric", "kind", "value"), rows)
-
-
-METRICS = {
-    "acemq.publish.duration": "time from the call to the confirm",
-    "acemq.publish.total": "publishes, by outcome",
-    "acemq.consume.duration": "running time of handlers",
-    "acemq.consume.total": "handled messages, by outcome",
-    "acemq.consume.attempts": "attempt number of handled messages",
-    "acemq.consume.in.flight": "running handlers",
-    "acemq.messages.retried.total": "retries",
-    "acemq.messages.dead.lettered.total": "dead-lettered and parked messages, without those that a handler rejected",
-    "acemq.dead.letters.total": "dead letters",
-    "acemq.messages.set.aside.failed": "copies for retries and dead letters that were not confirmed",
-    "acemq.retry.rung.missing": "retries whose delay has no retry queue and is spent in the consumer",
-    "acemq.pipeline.run.duration": "age of a message at the end of its run through a pipeline",
-    "acemq.pipeline.run.total": "finished runs, by outcome",
-    "acemq.replay.total": "messages of replays: replayed, put back, failed",
-    "acemq.request.duration": "time from a request to its reply or failure",
-    "acemq.request.total": "requests, by outcome: answered, timed out, failed",
-    "acemq.schedule.total": "messages scheduled by this process, and those that its scheduler forwarded",
-    "acemq.idempotency.total": "idempotency claims, by result: claimed, duplicate, in_progress, failed, confirm_failed",
-    "acemq.lease.renewals.total": "renewals of leases of deliveries, by outcome: renewed, lost, failed",
-    "acemq.lease.lost.total": "leases that ended while the handler ran; `of` is delivery or claim",
-    "acemq.messages.lost.total": "unacknowledged messages that another client has deleted from Redis, by queue",
-    "acemq.topology.restored.total": "times that the broker had lost the topology, and acemq declared it again",
-    "acemq.outbox.lag": "time from the writing of a record to its publish",
-    "acemq.outbox.total": "publishes of a relay: published or failed",
-    "acemq.outbox.oldest": "age of the oldest record that is still tried",
-    "acemq.settle.total": "settlements by kind, and whether the broker still held the delivery",
-    "acemq.transport.connected": "1 while connected; the worst of several connections to one kind of broker",
-    "acemq.transport.blocked": "1 while the broker takes no publishes",
-    "acemq.publish.outstanding": "publishes that wait for their confirm",
-    "acemq.ordered.halted": "1 while a partition that this process consumes is halted",
-    "acemq.queue.depth": "messages in each consumed queue; left out when the value is older than 60 s",
-}
-
-
 # The command line
 
 
@@ -482,6 +434,7 @@ TABLES: dict[str, Callable[[], str]] = {
     "log-texts": log_texts,
     "other-log-texts": other_log_texts,
     "metrics": metrics,
+    "job-metrics": job_metrics,
     "worker-options": worker_options,
     "job-reasons": job_reasons,
     "job-numbers": job_numbers,

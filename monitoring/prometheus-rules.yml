@@ -9,9 +9,8 @@
 groups:
   - name: acemq-messages
     rules:
-      # Queues for replies and commands end with their process.
       - record: queue:acemq_queue_lag_seconds:max
-        expr: max by (queue) (acemq_queue_lag_seconds{queue!~"acemq\\.(reply|control)\\..*"})
+        expr: max by (queue) (acemq_queue_lag_seconds)
 
       - record: queue_outcome:acemq_consume:increase2m
         expr: |
@@ -20,8 +19,11 @@ groups:
             or increase(acemq_consume_total[2m])
           )
 
+      # Left out: the queues of replies and of subscriptions without a group, which end with their process.
       - alert: AcemqUnserved
-        expr: last_over_time(queue:acemq_queue_lag_seconds:max[1d]) unless queue:acemq_queue_lag_seconds:max
+        expr: |
+          last_over_time(queue:acemq_queue_lag_seconds:max{queue!~`acemq\.reply\..+|.+\..+\.[0-9a-f]{8}`}[1d])
+          unless queue:acemq_queue_lag_seconds:max
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -28,6 +28,7 @@ from tests.services import (
     CannotBeHad,
     MariaDB,
     PostgreSQL,
+    Prometheus,
     RabbitMQ,
     RabbitMQCluster,
     RedisCluster,
@@ -77,6 +78,7 @@ OBTAIN: dict[str, Callable[[], Server]] = {
     "start_redis": RedisServer.obtain,
     "redis_cluster": RedisServer.obtain,
     "redis_sentinels": RedisServer.obtain,
+    "needs_prometheus": lambda: Prometheus.obtain(()),
 }
 """Fixtures that need a real server, and how it is had."""
 SERVERS = ("rabbit", "postgres", "psycopg", "mariadb", "redis")
@@ -136,6 +138,12 @@ def _or_skip(obtain: Callable[[], S]) -> S:
         if os.environ.get("ACEMQ_REQUIRE_SERVICES") == "1":
             pytest.fail(str(reason), pytrace=False)
         pytest.skip(str(reason))
+
+
+@pytest.fixture(scope="session")
+def needs_prometheus() -> None:
+    """For tests that start a `Prometheus` or call `promtool`."""
+    _or_skip(OBTAIN["needs_prometheus"]).discard()
 
 
 @pytest.fixture(scope="module")

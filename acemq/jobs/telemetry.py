@@ -14,13 +14,14 @@ from opentelemetry.metrics import MeterProvider, Observation
 from opentelemetry.trace import Link, Span, SpanKind
 
 from acemq.core.message import current_message
+from acemq.core.telemetry.help_texts import HELP_TEXTS
 from acemq.core.telemetry.instruments import LONG_DURATION_BUCKETS, LimitedNames, operation
 from acemq.core.telemetry.logs import CORRELATION
 from acemq.core.telemetry.meter import SERIES_CACHE_SIZE, BufferedMeter, Instrument, Record
 from acemq.core.telemetry.per_provider import PerProvider
 from acemq.core.telemetry.spans import SCOPE, headers_of, is_sdk, span_context_in, within_span
 from acemq.jobs.context import CURRENT_JOB
-from acemq.jobs.values import FetchedJob
+from acemq.jobs.values import DeadReason, FetchedJob
 
 MAX_QUEUES, MAX_TASKS = 100, 500
 """Names in the tags of metrics. Further ones count as `other`."""
@@ -46,9 +47,12 @@ class _Gauges:
     def __init__(self, provider: MeterProvider) -> None:
         self.workers: dict[str, Callable[[], WorkerGauges]] = {}
         meter = provider.get_meter(SCOPE)
-        meter.create_observable_gauge("acemq.job.concurrency", [self._concurrency])
-        meter.create_observable_gauge("acemq.job.running", [self._running])
-        meter.create_observable_gauge("acemq.job.lag", [self._lag], "s")
+        for name, read, unit in (
+            ("acemq.job.concurrency", self._concurrency, ""),
+            ("acemq.job.running", self._running, ""),
+            ("acemq.job.lag", self._lag, "s"),
+        ):
+            meter.create_observable_gauge(name, [read], unit, HELP_TEXTS[name])
 
     def _concurrency(self, _: object) -> Iterator[Observation]:
         return (Observation(read().concurrency, {"worker": worker}) for worker, read in self.workers.copy().items())
@@ -60,7 +64,9 @@ class _Gauges:
         return (Observation(count, {"queue": queue}) for queue, count in running.items())
 
     def _lag(self, _: object) -> Iterator[Observation]:
-        lag = {queue: lag for read in self.workers.copy().values() for queue, lag in read().lag.items()}
+        workers = [read() for read in self.workers.copy().values()]
+        lag = {queue: 0.0 for each in workers for queue in each.running}  # the store may not know a queue yet
+        lag.update(pair for each in workers for pair in each.lag.items())
         return (Observation(lag[queue], {"queue": queue}) for queue in sorted(lag, key=lag.__getitem__)[-MAX_QUEUES:])
 
 
@@ -94,6 +100,17 @@ class JobTelemetry:
         self.tracing, self.metering, self._has_begun = is_sdk(tracer_provider), is_sdk(meter_provider), True
         if self.metering:
             self.workers = _gauges(meter_provider).workers
+
+    def worker_started(self, worker: str, read: Callable[[], WorkerGauges]) -> None:
+        """Include a worker in the gauges, and begin the series that alerts read at 0. Empty tags are not known yet."""
+        self.workers[worker] = read
+        for queue in read().running:
+            tags = {"queue": self._limited["queue"](None, queue), "task": ""}
+            self._counters["dead"].add(0, {**tags, "reason": DeadReason.EXHAUSTED.value})
+            for outcome in ("succeeded", "retried"):
+                self._counters["run"].add(0, {**tags, "outcome": outcome})
+        self._counters["recovered"].add(0, {"outcome": "retried"})
+        self._counters["tick"].add(0, {"schedule": "", "outcome": "missed"})
 
     def enqueue_span(self, task: str, queue: str) -> AbstractContextManager[object]:
         """Return the span around an enqueue."""

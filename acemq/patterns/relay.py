@@ -58,7 +58,7 @@ BLOCKED_POLL_SECONDS = 0.2
 """Time after which a relay that cannot publish checks the connection again. That needs no query and no I/O."""
 DUE_CHECK_SECONDS = 0.9
 """Time between two searches for delayed records: each poll at the default interval, not each fetch of a busy relay."""
-MAINTENANCE_INTERVAL = timedelta(seconds=30)
+MAINTENANCE_INTERVAL = timedelta(seconds=15)
 """Time between two purges. The age of the oldest record is measured, too."""
 PURGE_BATCH_SIZE = 1_000
 OLD_RECORD_AGE = timedelta(seconds=60)
@@ -510,14 +510,22 @@ class OutboxRelay(Closable):
         telemetry = self._runtime.telemetry
         while True:
             try:
+                if telemetry.metering:
+                    await self._measure(store)
                 while await self._maintained(store.purge(batch=PURGE_BATCH_SIZE)) == PURGE_BATCH_SIZE:
                     await asyncio.sleep(0.05)
-                if telemetry.metering:
-                    oldest = (await self._maintained(store.status())).oldest
-                    telemetry.outbox_oldest[self] = 0.0 if oldest is None else oldest.total_seconds()
             except Exception as error:  # the loop reports a store that fails, and nothing depends on this task
                 self.last_error = f"not purged: {type(error).__name__}: {error}"
             await sleep(self._runtime.clock, MAINTENANCE_INTERVAL.total_seconds())
+
+    async def _measure(self, store: OutboxKeeper) -> None:
+        ages = self._runtime.telemetry.outbox_oldest
+        try:
+            oldest = (await self._maintained(store.status())).oldest
+        except Exception:
+            ages.pop(self, None)  # its last value would hide a relay that cannot read the outbox
+            raise
+        ages[self] = 0.0 if oldest is None else oldest.total_seconds()
 
     async def _maintained(self, call: Awaitable[T]) -> T:
         """Await a call of the store that a close lets end. Cancelled while it connects, aiosqlite leaks the file."""

@@ -24,6 +24,7 @@ from acemq._util import released as _released
 from acemq.cli.exit_codes import ExitCode
 from acemq.core import telemetry
 from acemq.core.consuming.outcomes import OUTCOMES
+from acemq.core.telemetry.help_texts import HELP_TEXTS
 from docs import tables
 from docs.api import PACKAGES, SUBJECTS, definition
 from docs.explained import DIAGNOSTICS, ERRORS
@@ -336,8 +337,8 @@ def test_the_tests_that_pages_link_to_exist() -> None:
 
 
 def test_every_metric_is_shown() -> None:
-    shown = page("operations/monitoring.md")
-    assert [name for name in tables.METRICS if f"| `{name}` |" not in shown] == []
+    shown = page("operations/monitoring.md") + page("jobs/operating.md")
+    assert [name for name in HELP_TEXTS if f"| `{name}` |" not in shown] == []
 
 
 # Only what is run, and only commands that exist

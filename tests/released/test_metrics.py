@@ -18,6 +18,8 @@ PROGRAM = Path(__file__).with_name("metering.py").read_text()
 ROOT = Path(__file__).parents[2]
 POLLED = ("acemq.queue.depth", "acemq.job.lag")
 """Gauges that a task fills in the background, so a collection may come before their first value."""
+ADDED = ("acemq.dead.letters.total", "acemq.queue.lag")
+"""Metrics that the release lacks. It also has no counters at 0."""
 
 
 def run(folder, how, port):
@@ -34,7 +36,8 @@ def scrapes(folder):
             (sample.name, family.type, *comparable(sample.labels.items())): None if is_timed(sample) else sample.value
             for family in text_string_to_metric_families(text)
             for sample in family.samples
-            if sample.name.startswith("acemq") and not sample.name.replace("_", ".").startswith(POLLED)
+            if sample.name.startswith("acemq") and not sample.name.replace("_", ".").startswith(POLLED + ADDED)
+            if family.type != "counter" or sample.value
         }
         for text in run(folder, "port", *free_ports(1)).split("\f")[:-1]
     ]
@@ -86,7 +89,7 @@ def exports(folder, how):
 def points(request):
     (resource,) = request.resource_metrics
     (scope,) = resource.scope_metrics
-    for metric in (each for each in scope.metrics if each.name not in POLLED):
+    for metric in (each for each in scope.metrics if each.name not in POLLED + ADDED):
         data = getattr(metric, kind := metric.WhichOneof("data"))
         for point in data.data_points:
             tags = comparable((tag.key, tag.value.string_value) for tag in point.attributes)
@@ -94,6 +97,8 @@ def points(request):
                 yield metric.name, tags, scope.scope.name, metric.unit, point.WhichOneof("value"), point.as_int
                 continue
             assert 0 < point.start_time_unix_nano <= point.time_unix_nano
+            if kind == "sum" and data.is_monotonic and not point.as_int:
+                continue
             if kind == "sum":
                 value = (data.is_monotonic, point.WhichOneof("value"), point.as_int)
             elif metric.unit == "s":

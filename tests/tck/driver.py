@@ -208,6 +208,7 @@ class Driver:
             for scope in resource.scope_metrics
             for metric in scope.metrics
             for point in metric.data.data_points
+            if not getattr(metric.data, "is_monotonic", False) or point.value  # a count of 0 is no sample
         ]
         return {"names": sorted({sample["name"] for sample in self._samples}), "samples": self._samples}
 

@@ -75,7 +75,12 @@ class Watched:
 
 
 def _points(metric: Metric | None) -> list[Any]:
-    return list(metric.data.data_points) if metric is not None else []
+    """Without the series that begin at 0 and have counted nothing."""
+    if metric is None:
+        return []
+    is_counter = getattr(metric.data, "is_monotonic", False)
+    points: list[Any] = list(metric.data.data_points)
+    return [point for point in points if not is_counter or point.value]
 
 
 @asynccontextmanager

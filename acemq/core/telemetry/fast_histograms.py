@@ -54,8 +54,8 @@ class Distribution:
 class FastHistogram:
     """A histogram that sorts values into buckets by itself, for each reader. It has no exemplars."""
 
-    def __init__(self, histogram: sdk.Histogram, bounds: tuple[float, ...], readers: SdkReaders) -> None:
-        self.instrument, self._bounds, self._readers = histogram, bounds, readers
+    def __init__(self, histogram: sdk.Histogram, name: str, bounds: tuple[float, ...], readers: SdkReaders) -> None:
+        self.instrument, self._name, self._bounds, self._readers = histogram, name, bounds, readers
         self._of_reader: WeakKeyDictionary[export.MetricReader, dict[_Key, Distribution]] = WeakKeyDictionary()
         self._created_ns = time.time_ns()
         self._collected_ns: WeakKeyDictionary[export.MetricReader, int] = WeakKeyDictionary()
@@ -99,7 +99,9 @@ class FastHistogram:
             ]
         of = self.instrument
         return (
-            export.Metric(of.name, of.description, of.unit, export.Histogram(points, temporality)) if points else None
+            export.Metric(self._name, of.description, of.unit, export.Histogram(points, temporality))
+            if points
+            else None
         )
 
 
@@ -120,10 +122,10 @@ class SdkReaders:
 
     def take_over(self, histogram: metrics.Histogram, advised: Sequence[float]) -> HandOver | None:
         """Return what takes the values of a histogram. `None`: a view or a reader asks for what only the SDK can do."""
-        if isinstance(histogram, sdk.Histogram) and not any(view._match(histogram) for view in self._views):
+        if isinstance(histogram, sdk.Histogram) and (name := _exported_name(histogram, self._views)):
             wanted = {_bounds(reader, histogram, advised) for reader in self} or {tuple(advised)}
             if len(wanted) == 1 and (bounds := wanted.pop()) is not None:
-                return self._histograms.setdefault(histogram.name, FastHistogram(histogram, bounds, self)).add
+                return self._histograms.setdefault(histogram.name, FastHistogram(histogram, name, bounds, self)).add
         return None
 
     def _collect(self, reader: export.MetricReader, timeout_millis: float = 10_000) -> export.MetricsData | None:
@@ -159,6 +161,17 @@ def _with_metrics(
     return replace(
         collected, scope_metrics=[*others, export.ScopeMetrics(scope, [*same, *more], scope.schema_url or "")]
     )
+
+
+def _exported_name(histogram: sdk.Histogram, views: Sequence[Any]) -> str | None:
+    """Return the name that readers get. `None`: views do more than rename the histogram."""
+    match [view for view in views if view._match(histogram)]:
+        case []:
+            return histogram.name
+        case [view] if vars(view) == vars(View(instrument_name=view._instrument_name or "*", name=view._name)):
+            return view._name or histogram.name
+        case _:
+            return None
 
 
 def _bounds(reader: Any, histogram: sdk.Histogram, advised: Sequence[float]) -> tuple[float, ...] | None:

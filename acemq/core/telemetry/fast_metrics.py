@@ -20,9 +20,9 @@ def use_fast_metrics() -> None:
     connection that opened before the provider was set writes none. Every reader gets the same series and values as
     without this call, but no exemplars of histograms.
 
-    The SDK still fills a histogram that a view selects, or that a reader wants with exponential buckets. It fills all
-    of them, after a warning in the log, if the provider is not of `opentelemetry-sdk`, or that has changed too much.
-    A reader that is added after a connection has opened gets the buckets of the other readers.
+    The SDK still fills a histogram that a view changes in more than its name, or that a reader wants with exponential
+    buckets. It fills all of them, after a warning in the log, if the provider is not of `opentelemetry-sdk`, or that
+    has changed too much. A reader that is added after a connection has opened gets the buckets of the other readers.
     """
     provider = metrics.get_meter_provider()
     if not is_sdk(provider):

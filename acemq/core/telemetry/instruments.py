@@ -111,14 +111,15 @@ class Telemetry:
         self._restores = meter.create_counter("acemq.topology.restored.total")
         self._outbox_lag = meter.create_histogram("acemq.outbox.lag", "s", buckets=LONG_DURATION_BUCKETS)
         self._outbox_total = meter.create_counter("acemq.outbox.total")
-        self._restores.add(0, {"transport": self._transport})
+        if self.metering:
+            self._restores.add(0, {"transport": self._transport})
 
     def consumer_started(self, queue: str) -> None:
         """Begin the series that alerts read at 0: a monitor sees no growth in a series that begins at 1."""
         if self.metering:
             self._dead_letters.add(0, {"queue": queue})
             self._messages_lost.add(0, {"queue": queue, "reason": "deleted", "transport": self._transport})
-            for outcome in ("acked", "retried"):
+            for outcome in ("acked", "retried"):  # the types of messages are not known yet
                 self._consume_total.add(0, {"queue": queue, "message.type": "", "outcome": outcome})
 
     def transport_changed(self, before: TransportState, state: TransportState) -> None:

@@ -16,6 +16,7 @@ from typing import TypeAlias
 from opentelemetry import metrics, trace
 from opentelemetry.context import Context
 
+from acemq.core.telemetry.help_texts import HELP_TEXTS
 from acemq.core.telemetry.per_provider import PerProvider
 from acemq.core.telemetry.spans import SCOPE, is_sdk, within_span
 
@@ -115,14 +116,16 @@ class BufferedMeter:
         return _meters(provider)
 
     def create_counter(self, name: str) -> Instrument:
-        return self._buffered(partial(_add_sum, self._meter.create_counter(name)))
+        return self._buffered(partial(_add_sum, self._meter.create_counter(name, "", HELP_TEXTS.get(name, ""))))
 
     def create_up_down_counter(self, name: str) -> Instrument:
-        return self._buffered(partial(_add_sum, self._meter.create_up_down_counter(name)))
+        return self._buffered(partial(_add_sum, self._meter.create_up_down_counter(name, "", HELP_TEXTS.get(name, ""))))
 
     def create_histogram(self, name: str, unit: str = "", *, buckets: Sequence[float]) -> Instrument:
         self.is_used = True
-        histogram = self._meter.create_histogram(name, unit, explicit_bucket_boundaries_advisory=buckets)
+        histogram = self._meter.create_histogram(
+            name, unit, HELP_TEXTS.get(name, ""), explicit_bucket_boundaries_advisory=buckets
+        )
         if self.take_over is not None and (hand_over := self.take_over(histogram, buckets)):
             return self._buffered(hand_over)
         return Instrument(lambda tags: partial(histogram.record, attributes=tags))

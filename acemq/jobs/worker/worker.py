@@ -157,7 +157,7 @@ class Worker(Closable):
             loops["enqueues the hooks of dead jobs"] = self._death_hooks.run
         if self._runtime.telemetry.metering:
             loops["reads the lag"] = self._maintenance.read_lag
-            self._runtime.telemetry.workers[self.id] = self._gauges
+            self._runtime.telemetry.worker_started(self.id, self._gauges)
         self._fetching = supervise(self._fetcher.run, "acemq worker fetches jobs")
         self._others = [supervise(run, f"acemq worker {what}") for what, run in loops.items()]
 

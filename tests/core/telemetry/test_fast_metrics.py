@@ -50,7 +50,8 @@ def sdk_calls(monkeypatch):
         original = getattr(kind, method)
 
         def called(instrument, *arguments, **options):
-            calls.append(instrument.name)
+            if method == "record" or arguments[0]:  # not the 0 with which a series begins
+                calls.append(instrument.name)
             original(instrument, *arguments, **options)
 
         monkeypatch.setattr(kind, method, called)
@@ -97,7 +98,9 @@ async def test_the_sdk_is_not_called_for_each_message(provide, sdk_calls, fast, 
     assert len([name for name in sdk_calls if name.endswith(".total")]) == 3
     assert len(sdk_calls) == 3 + histogram_calls
     found = points(reader)
-    assert {found[f"acemq.{name}.total"][0].value for name in ("publish", "consume", "settle")} == {100}
+    assert {sum(each.value for each in found[f"acemq.{name}.total"]) for name in ("publish", "consume", "settle")} == {
+        100
+    }
     assert {found[f"acemq.{name}.duration"][0].count for name in ("publish", "consume")} == {100}
     assert found["acemq.consume.in.flight"][0].value == 0
 
@@ -117,7 +120,7 @@ async def test_the_sdk_is_not_called_for_each_job(provide, sdk_calls):
 
     assert sorted(sdk_calls) == ["acemq.job.enqueued.total", "acemq.job.run.total"]
     found = points(reader)
-    assert found["acemq.job.run.total"][0].value == found["acemq.job.run.duration"][0].count == 20
+    assert found["acemq.job.run.total"][-1].value == found["acemq.job.run.duration"][0].count == 20
 
 
 def test_the_metrics_port_takes_the_fast_way():
@@ -287,7 +290,7 @@ async def test_a_provider_that_is_set_after_a_connection_serves_the_next_one(pro
 
     await pass_on(5)
 
-    assert points(reader)["acemq.consume.total"][0].value == 5
+    assert points(reader)["acemq.consume.total"][-1].value == 5
 
 
 async def test_the_call_is_refused_too_early_and_too_late_and_may_be_repeated(provide):

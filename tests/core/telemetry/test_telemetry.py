@@ -63,8 +63,12 @@ def reader(monkeypatch: pytest.MonkeyPatch) -> Iterator[InMemoryMetricReader]:
     provider.shutdown()
 
 
+def is_zero_count(metric: Any, point: Any) -> bool:
+    return getattr(metric.data, "is_monotonic", False) and point.value == 0
+
+
 def points(reader: InMemoryMetricReader) -> dict[str, list[tuple[Mapping[str, Any], Any]]]:
-    """Tags and value (a histogram's count) of each point, by metric."""
+    """Tags and value (a histogram's count) of each point, by metric. Without series that have counted nothing."""
     out: dict[str, list[tuple[Mapping[str, Any], Any]]] = {}
     data = reader.get_metrics_data()
     for resource in data.resource_metrics if data else ():
@@ -74,8 +78,9 @@ def points(reader: InMemoryMetricReader) -> dict[str, list[tuple[Mapping[str, An
                 out[metric.name] = [
                     (dict(point.attributes or {}), getattr(point, "value", None) or getattr(point, "count", 0))
                     for point in metric.data.data_points
+                    if not is_zero_count(metric, point)
                 ]
-    return out
+    return {name: found for name, found in out.items() if found}
 
 
 def seconds(reader: InMemoryMetricReader, metric: str) -> list[float]:
