@@ -119,6 +119,8 @@ def healthy(url, job_store, outbox_store, *, streams, **options):
     app = _app(url, "healthy", ("bursts", "delayed", "flaky", "long"), ("journal",) * streams, **options)
     app.relay(outbox_store)
     app.consume("delayed", int)(handle)
+    app.declare(Topology().exchange("news", "topic"))
+    app.subscribe("news", "#", int, group=None)(handle)  # its queue is private
 
     @app.consume("bursts", int, prefetch=2)
     async def take_time(number: int) -> None:

@@ -1,0 +1,201 @@
+"""The lag that consumers measure, and the entries about queues for which none answers."""
+
+import asyncio
+import time
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+import acemq
+from acemq import App, FatalError, RetryPolicy, Topology
+from acemq.app.app import program_of
+from acemq.core import headers as h
+from acemq.core.connection import runtime_of
+from acemq.core.transport import Outgoing
+from acemq.ops.attention.broker import broker_findings
+from acemq.ops.attention.overview import read_overview
+from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
+from acemq.ops.control import Processes
+from acemq.ops.sources import Sources
+from acemq.ops.trend import Trend
+from tests.ops.troubled import fail, handle, hang
+from tests.waiting import LIMIT
+
+
+
+@pytest.fixture
+async def mq(name):
+    async with acemq.connect(f"memory://{name[-8:]}", control="resume") as mq:
+        await mq.declare(Topology().queue("orders", dead_letter=True))
+        yield mq
+
+
+async def live(mq, seconds, each_second=None):
+    """Let time pass with a sample each second, which a thread takes in real time."""
+    for _ in range(seconds):
+        await asyncio.gather(asyncio.sleep(1), *([each_second()] if each_second else []))
+        runtime_of(mq).blocked_loop.answered(0)
+
+
+async def send(mq, count, headers=None):
+    message = Outgoing(
+        exchange="", routing_key="orders", body=b"1", headers=headers or {}, message_id="m",
+        content_type="application/json",
+    )  # fmt: skip
+    await runtime_of(mq).transport.publish([message] * count, within=LIMIT)
+
+
+async def entries(mq):
+    async def connected():
+        return mq
+
+    return (await read_overview(Sources(broker=connected, queues=("orders",)), within=LIMIT)).entries
+
+
+def lasting(seconds):
+    async def take(number: int) -> None:
+        await asyncio.sleep(seconds)
+
+    return take
+
+
+@pytest.mark.virtual_time
+async def test_the_lag_is_the_wait_of_the_oldest_message_in_the_broker(mq):
+    consumer = await mq.consume("orders", int, lasting(0.5), prefetch=1, concurrency=1)
+    await live(mq, 100, lambda: send(mq, 4))
+    assert consumer.lag.seconds == pytest.approx(50, abs=2)
+    await live(mq, 105)
+    assert consumer.lag.seconds == 0
+
+
+@pytest.mark.virtual_time
+async def test_a_new_consumer_sees_how_old_the_backlog_of_an_outage_is(mq):
+    await send(mq, 500)
+    await asyncio.sleep(3_600)
+    await mq.consume("orders", int, lasting(1), concurrency=1)
+    await live(mq, 3)
+    ((what, age),) = [(each.what, each.age.total_seconds()) for each in await entries(mq)]
+    assert (what, age) == ("late", pytest.approx(3_603, abs=1))
+
+
+@pytest.mark.virtual_time
+async def test_a_steady_flow_of_messages_that_look_old_has_no_lag(mq, monkeypatch):
+    """As on RabbitMQ, where a retry and the next step of a pipeline have only the time of the first send."""
+    monkeypatch.setattr("acemq.core.consuming.lag.LagMeter._sent_at", lambda self, delivery, now: now - 3_600)
+    consumer, lags = await mq.consume("orders", int, lasting(0.1), concurrency=1), []
+    for _ in range(90):
+        await live(mq, 1, lambda: send(mq, 10, {h.FIRST_SEEN: 1}))
+        lags.append(consumer.lag.seconds)
+    assert max(lags) <= 2
+
+
+@pytest.mark.virtual_time
+async def test_the_caller_of_receive_is_late_if_it_takes_no_message(mq):
+    async with mq.receive("orders", int):
+        await send(mq, 1)
+        await live(mq, 65)
+        assert [each.detail for each in await entries(mq)] == ["orders has at least 1 waiting message, and 0 running"]
+
+
+@pytest.mark.parametrize(("options", "expected"), [({}, ["late"]), ({"handler_timeout": 600}, [])])
+@pytest.mark.virtual_time
+async def test_a_long_handler_is_late_unless_it_has_a_time_limit(mq, options, expected):
+    consumer = await mq.consume("orders", int, hang, **options)
+    await send(mq, 1)
+    await live(mq, 65)
+    found = await entries(mq)
+    await consumer.drain(0)
+    assert [each.what for each in found if "handler_timeout" in each.detail] == expected == [e.what for e in found]
+
+
+@pytest.mark.virtual_time
+async def test_a_paused_consumer_has_one_entry(mq):
+    (await mq.consume("orders", int, handle)).pause()
+    await send(mq, 5)
+    await live(mq, 70)
+    assert [each.what for each in await entries(mq)] == ["paused"]
+
+
+@pytest.mark.virtual_time
+async def test_a_blocked_event_loop_shows_in_the_gauge(mq):
+    await mq.consume("orders", int, handle)
+    await live(mq, 1)
+    statistics = runtime_of(mq).statistics
+    assert statistics.reading().lags == {"orders": 0}
+    statistics._sampled_at = time.monotonic() - 70
+    assert statistics.reading().lags["orders"] > 60
+
+
+@pytest.mark.virtual_time
+async def test_a_queue_fails_while_its_retries_wait_and_no_longer(mq):
+    async def call(number: int) -> None:
+        if is_down:
+            await fail(number)
+
+    is_down = True
+    await mq.consume("orders", int, call, retry=RetryPolicy.fixed(5, timedelta(minutes=10)).with_jitter(0))
+    await send(mq, 6)
+    await live(mq, 400)
+    expected = "orders: 6 of the last 6 attempts have failed; the last: the gateway is down"
+    assert [each.detail for each in await entries(mq)] == [expected]
+    is_down = False
+    await live(mq, 210)
+    assert await entries(mq) == ()
+
+
+@pytest.mark.virtual_time
+async def test_dead_letters_have_their_last_error_and_its_age(mq):
+    async def refuse(number: int) -> None:
+        raise FatalError("no route to amqp://shop:secret@host")
+
+    await mq.consume("orders", int, refuse)
+    await send(mq, 1)
+    await asyncio.sleep(300)
+    (entry,) = await entries(mq)
+    assert entry.detail.startswith("orders.dlq has 1 message; the last: no route to amqp://")
+    assert "secret" not in entry.detail
+    assert (entry.age // timedelta(minutes=1), entry.next_step.command) == (5, "dlq show")
+
+
+@pytest.mark.parametrize(
+    ("transport", "ready", "consumers", "held", "drains_in", "expected"),
+    [
+        ("rabbitmq", 500, 0, None, None, ["unserved"]),
+        ("redis", 500, None, 0, None, ["unserved"]),
+        ("redis", 500, None, 20, None, ["unknown"]),
+        ("rabbitmq", 500, 1, None, None, ["unknown"]),
+        ("rabbitmq", 0, 1, None, None, ["unknown"]),  # a process that hangs has fetched them all
+        ("rabbitmq", 0, 0, None, None, []),
+        ("aws", 0, None, 3, None, []),  # there, processes do not answer by default
+        ("aws", 500, None, 10, 30, []),
+        ("aws", 500, None, 0, 3_000, ["unknown"]),
+    ],
+)
+def test_a_queue_for_which_no_process_answers(transport, ready, consumers, held, drains_in, expected):
+    app = App()
+    app.consume("orders", int)(handle)
+    queue = BrokerQueue("orders", ready, 0, 0, consumers, held, drains_in and timedelta(seconds=drains_in))
+    survey = BrokerSurvey(datetime.now(UTC), Processes(), (queue,), (), transport=transport)
+    found = broker_findings(survey, Sources(queues=("orders",), program=program_of(app)))
+    assert [each.what for each in found.entries] == expected
+
+
+@pytest.mark.parametrize(("sources", "unread"), [(Sources(), ()), (Sources(queues=("a",)), ("a",))])
+def test_unknown_and_unread_queues_are_no_all_clear(sources, unread):
+    survey = BrokerSurvey(datetime.now(UTC), Processes(), (), (), unread)
+    assert [each.what for each in broker_findings(survey, sources).entries] == ["unknown"]
+
+
+@pytest.mark.parametrize(
+    ("runs", "failed", "is_retrying", "expected"),
+    [
+        ((10, 10), (10, 1), False, (11, 20)),
+        ((10, 10), (10, 0), False, None),
+        ((4,), (4,), True, None),
+        ((0, 0, 0, 8), (0, 0, 0, 8), True, (8, 8)),
+        ((0, 0, 0, 8), (0, 0, 0, 8), False, None),
+        ((10, 0, 90), (0, 0, 90), True, None),
+    ],
+)
+def test_most_recent_runs_fail(runs, failed, is_retrying, expected):
+    assert Trend(runs, failed).failing(is_retrying=is_retrying) == expected
