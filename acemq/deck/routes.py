@@ -13,7 +13,7 @@ from starlette.responses import Response
 
 from acemq.deck.access import Role
 from acemq.deck.acts import BULK_ACTS, SINGLE_ACTS, bulk, single
-from acemq.deck.views import audit, dead, explain, jobs, outbox, overview, queues, schedules, theme, workers
+from acemq.deck.views import audit, dead, explain, job_queue, jobs, outbox, overview, queues, schedules, theme, workers
 from acemq.ops.sources import SOURCE_LIMIT
 
 ONE_SOURCE_SECONDS = SOURCE_LIMIT.total_seconds()
@@ -43,7 +43,7 @@ def _routes_of_acts() -> Iterator[DeckRoute]:
 
 ROUTES = (
     DeckRoute("GET", "/?", "view", overview.show),
-    DeckRoute("GET", "/queues/jobs/(.+)", "view", queues.show_job_queue, ONE_SOURCE_SECONDS),
+    DeckRoute("GET", "/queues/jobs/(.+)", "view", job_queue.show, ONE_SOURCE_SECONDS),
     DeckRoute("GET", "/queues/(?:broker|ordered)/(.+)", "view", queues.show_broker_queue),
     DeckRoute("GET", "/dead", "view", dead.show),
     DeckRoute("GET", "/dead/([^/]+)/(.+)", "view", dead.show_message),

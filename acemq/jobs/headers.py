@@ -70,6 +70,10 @@ def timeout_of(headers: Mapping[str, str]) -> timedelta | None:
     return _span(headers[_TIMEOUT]) if _TIMEOUT in headers else None
 
 
+def start_within_of(headers: Mapping[str, str]) -> timedelta | None:
+    return _span(headers[_START_WITHIN]) if _START_WITHIN in headers else None
+
+
 def has_expiry(headers: Mapping[str, str]) -> bool:
     return _START_WITHIN in headers or _EXPIRES_AT in headers
 
@@ -79,7 +83,7 @@ def expiry_of(headers: Mapping[str, str], first_due: datetime) -> datetime | Non
     try:
         if _EXPIRES_AT in headers:
             return datetime.fromisoformat(headers[_EXPIRES_AT]).astimezone(UTC)
-        span = _span(headers[_START_WITHIN]) if _START_WITHIN in headers else None
+        span = start_within_of(headers)
         return None if span is None else first_due + span
     except (ValueError, OverflowError):
         return None

@@ -10,8 +10,7 @@ import msgspec
 
 from acemq._util.inspection import implements
 from acemq.core.clock import Duration, optional_duration
-from acemq.core.codec import JsonCodec
-from acemq.errors import ConfigurationError, EncodeError, UnknownQueueError
+from acemq.errors import ConfigurationError, UnknownQueueError
 from acemq.jobs import (
     Acted,
     Actor,
@@ -31,13 +30,16 @@ from acemq.jobs import (
     SagaProgress,
 )
 from acemq.jobs.admin.dead_jobs import newest_jobs
+from acemq.jobs.headers import is_reserved, start_within_of, timeout_of
 from acemq.jobs.jobs import tasks_of
 from acemq.jobs.lag import Lag, lag_of
 from acemq.jobs.limits import check_span
 from acemq.jobs.stores import AddressedJobStore, JobStore
 from acemq.jobs.stores.signals import PREFIX
+from acemq.jobs.task import ConfiguredTask
 from acemq.ops.audit import audit_act
-from acemq.ops.job_runs import recent_runs, trends_by_queue
+from acemq.ops.job_runs import queue_trends
+from acemq.ops.job_search import search_jobs, with_plain_arguments
 from acemq.ops.trend import Trend
 from acemq.ops.wording import counted
 
@@ -94,15 +96,15 @@ def address_of(store: JobStore) -> str | None:
 
 
 async def list_jobs(jobs: Jobs, place: Place, match: JobFilter, most: int) -> Page[JobRecord]:
-    page = await jobs.read.page(place, match, most=most)
-    return Page([_with_plain_arguments(job) for job in page.rows], page.next)
+    found = await search_jobs(jobs, place, match, most=most)
+    return Page(found.rows, found.next)
 
 
 async def details(jobs: Jobs, job_id: str, *, revealed_by: Actor | None = None) -> JobDetails:
     """Return a job with its history. `revealed_by` shows its redacted arguments, which the audit records."""
     job_id = await _whole_id(jobs, job_id)
     revealed = None if revealed_by is None else await jobs.read.reveal(job_id, by=revealed_by)
-    job = _with_plain_arguments(revealed or await _find_job(jobs, job_id))
+    job = with_plain_arguments(revealed or await _find_job(jobs, job_id))
     saga = await jobs.read.saga(job_id)
     steps = (
         []
@@ -164,15 +166,18 @@ async def enqueue(
     priority: int | None = None,
     delay: Duration | None = None,
     group: str | None = None,
+    like: str | None = None,
 ) -> EnqueuedJob:
-    """Enqueue a job in the operator's name. The task checks the arguments."""
+    """Enqueue a job in the operator's name. The task checks the arguments. `like`: the job that it repeats."""
     tasks = tasks_of(jobs)
     if (task := tasks.get(name)) is None:
         known = ", ".join(sorted({each.name for each in tasks.values()}))
         advice = f"the tasks are: {known}" if known else "name its Jobs with --app MODULE:NAME"
         raise ConfigurationError(f"there is no task {name!r} in this program; {advice}")
+    earlier = None if like is None else await _find_job(jobs, like)
+    configured = await _as_before(jobs, task, earlier, delay) if earlier and tasks.get(earlier.task) is task else task
     try:
-        call = task.options(queue=queue, priority=priority, delay=delay, group=group, created_by=by.by).call(
+        call = configured.options(queue=queue, priority=priority, delay=delay, group=group, created_by=by.by).call(
             **arguments
         )
     except TypeError as error:
@@ -180,6 +185,22 @@ async def enqueue(
     (handle,) = await jobs.enqueue_many([call])
     await audit_act(by, "enqueue", task.name, Acted(affected=1, sample=(handle.id,)), jobs=jobs)
     return EnqueuedJob(handle.id, handle.queue)
+
+
+async def _as_before(
+    jobs: Jobs, task: ConfiguredTask[..., Any], job: JobRecord, delay: Duration | None
+) -> ConfiguredTask[..., Any]:
+    """Leave out what would refuse the new job or end it at once: the dedupe key, `expires_at`, deleted dependencies."""
+    after, start_within = [id for id in job.after if await jobs.store.get(id)], start_within_of(job.headers)
+    return task.options(
+        lock=job.lock,
+        tags=job.tags,
+        after=after or None,
+        after_end=job.after_end if after else None,
+        timeout=timeout_of(job.headers),
+        expires_in=start_within and start_within + check_span("delay", delay or 0, zero=True),
+        headers={name: value for name, value in job.headers.items() if not is_reserved(name)},
+    )
 
 
 async def edit(
@@ -209,13 +230,13 @@ async def edit(
 
 async def list_queues(jobs: Jobs) -> list[QueueReport]:
     queues, now = await jobs.queues.all(), await jobs.store.now()
-    trends = trends_by_queue(await recent_runs(jobs.store, now), now)
+    trends = await queue_trends(jobs.store, now)
     return [await _report(jobs, queue, trends, now) for queue in queues]
 
 
 async def queue_report(jobs: Jobs, name: str) -> QueueReport:
     queue, now = await find_queue(jobs, name), await jobs.store.now()
-    return await _report(jobs, queue, trends_by_queue(await recent_runs(jobs.store, now, name), now), now)
+    return await _report(jobs, queue, await queue_trends(jobs.store, now, name), now)
 
 
 async def _report(jobs: Jobs, queue: QueueView, trends: Mapping[str, Trend], now: datetime) -> QueueReport:
@@ -278,15 +299,6 @@ async def find_queue(jobs: Jobs, name: str) -> QueueView:
         if queue.name == name:
             return queue
     raise UnknownQueueError(name)
-
-
-def _with_plain_arguments(job: JobRecord) -> JobRecord:
-    """Replace the program's own types, such as pydantic models, by JSON values."""
-    try:
-        plain = msgspec.json.decode(JsonCodec().encode(job.arguments))
-    except EncodeError:  # another codec can write more; the stored payload is shown then
-        plain = None
-    return msgspec.structs.replace(job, arguments=plain)
 
 
 def _changed_arguments(job: JobRecord, changes: Mapping[str, object], unset: Sequence[str]) -> dict[str, object]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
 from typing import Annotated
 
 import typer
@@ -10,9 +11,14 @@ from acemq.cli.command import command
 from acemq.cli.jobs.access import By, JobId, Limit, StoreAccess, operator
 from acemq.errors import ConfigurationError
 from acemq.jobs.deaths import error_line
-from acemq.jobs.values import DeadReason, JobFilter, Place
+from acemq.jobs.values import Cursor, DeadReason, JobFilter, JobRecord, Place
 from acemq.ops import jobs as ops
 from acemq.ops.facts import job_facts, state_of
+from acemq.ops.job_search import EVERY_JOB, JobSearch, arguments_text, search_jobs
+from acemq.ops.wording import counted
+
+MAX_LOOKED_AT = 10_000
+LISTED_CHARACTERS = 40
 
 commands = typer.Typer()
 
@@ -35,31 +41,56 @@ def list_jobs(
     tag: OfTag = None,
     reason: OfReason = None,
     fault: OfFault = None,
+    retrying: Annotated[
+        bool, typer.Option("--retrying", help="Only jobs that are tried again after a failure.")
+    ] = False,
+    arg: Annotated[
+        str, typer.Option("--arg", metavar="TEXT", help="Only jobs with this NAME=VALUE, or this text in an argument.")
+    ] = "",
+    after: Annotated[str | None, typer.Option(metavar="POSITION", help="Go on where a list has ended.")] = None,
     limit: Limit = 20,
 ) -> None:
     """List jobs. Without an option: those that wait or run."""
-    output, dead = store.output, dead or reason is not None or fault is not None
+    output, dead = store.output, dead or (reason is not None and not retrying) or fault is not None
+    if retrying and (dead or done):
+        raise ConfigurationError("--retrying selects jobs that have not ended; leave out --dead, --done and --fault")
     if dead and done:
         raise ConfigurationError("--dead, --reason and --fault select dead jobs; leave out --done")
     place = Place.DEAD if dead else Place.ARCHIVE if done else Place.ACTIVE
     match = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault)
-    page = store.run(lambda jobs: ops.list_jobs(jobs, place, match, limit))
-    output.json_items("jobs", page.rows, more=page.next is not None)
-    if not page.rows:
-        advice = " --done and --dead list those that have ended." if place is Place.ACTIVE else ""
+    search, start = JobSearch(retrying, arg), None if after is None else _cursor(after)
+    found = store.run(lambda jobs: search_jobs(jobs, place, match, search, start, most=limit, among=MAX_LOOKED_AT))
+    position = found.next and f"{found.next.at.astimezone(UTC):%Y-%m-%dT%H:%M:%S.%fZ},{found.next.id}"
+    output.json_items("jobs", found.rows, more=position is not None, next=position, looked_at=found.looked_at)
+    if found.rows:
+        output.table(
+            ("ID", "TASK", "QUEUE", "STATE", "ATTEMPT", "ARGUMENTS", "LAST ERROR"),
+            [_row(job, is_whole=output.wide) for job in found.rows],
+            right=("ATTEMPT",),
+            one_line_each=True,
+        )
+    elif position is None:
+        advice = " --done and --dead list those that have ended." if place is Place.ACTIVE and not retrying else ""
         output.line(f"There are no such jobs.{advice}")
-        return
-    output.table(
-        ("ID", "TASK", "QUEUE", "STATE", "ATTEMPT", "LAST ERROR"),
-        [
-            (job.id, job.task, job.queue, state_of(job), job.attempt, error_line(job.error_type, job.last_error))
-            for job in page.rows
-        ],
-        right=("ATTEMPT",),
-        one_line_each=True,
-    )
-    if page.next is not None:
-        output.line("There are older ones; raise --limit, or select with --queue and --task.")
+    if search != EVERY_JOB:
+        output.line(f"Found {len(found.rows):,} among {counted(found.looked_at, 'job')}.")
+    if position is not None:
+        output.line("There are older ones; raise --limit, select with --queue and --task, or go on with:")
+        output.unbroken(f"--after {position}")
+
+
+def _row(job: JobRecord, *, is_whole: bool) -> tuple[object, ...]:
+    text, error = arguments_text(job), error_line(job.error_type, job.last_error)
+    shown = text if is_whole or len(text) <= LISTED_CHARACTERS else f"{text[: LISTED_CHARACTERS - 1]}…"
+    return job.id, job.task, job.queue, state_of(job), job.attempt, shown, error
+
+
+def _cursor(position: str) -> Cursor:
+    at, _, id = position.partition(",")
+    try:
+        return Cursor(datetime.fromisoformat(at), id)
+    except ValueError:
+        raise ConfigurationError("--after is no position; give the one that the list before has printed") from None
 
 
 @command(commands, "faults", example="acemq jobs faults --queue reports")

@@ -13,7 +13,7 @@ from acemq.deck.acts.single import ActForm, FormInput, SingleAct
 from acemq.deck.addresses import address
 from acemq.deck.fields import FILTER_FIELDS, FormFields, WrongField, blaming
 from acemq.deck.formats import as_json
-from acemq.deck.views.jobs import show_details
+from acemq.deck.views.jobs import SEARCH_FIELDS, show_details
 from acemq.deck.visit import Visit
 from acemq.jobs import CancelResult, JobRecord, JobState
 from acemq.jobs.admin.dead_jobs import check_requeue
@@ -44,9 +44,10 @@ async def _enqueue_form(visit: Visit) -> ActForm:
     job = None if like is None else (await ops.details(visit.jobs, like)).job
     return ActForm(
         heading="Enqueue a job" if job is None else f"Run {job.task} again",
-        lead="The task checks the arguments. The new job names you as its creator.",
+        lead="The task checks the arguments. The new job names you as its creator."
+        + ("" if job is None else " It keeps lock, tags, headers, time limits and dependencies, but no dedupe key."),
         button="Enqueue",
-        to=address("acts", "enqueue"),
+        to=address("acts", "enqueue", like=job and job.id),
         back="jobs" if job is None else address("jobs", job.id),
         inputs=[
             FormInput("task", "Task", "choice", job and job.task, choices=dict(sorted(tasks.items()))),
@@ -72,9 +73,17 @@ async def _enqueue(visit: Visit) -> Response:
         with blaming("group"):
             check_text("group", group, GROUP_LIMIT)
     with blaming("arguments" if task in tasks_of(visit.jobs) else "task"):
-        wait = timedelta(seconds=delay) if delay else None
+        wait, like = timedelta(seconds=delay) if delay else None, fields.text("like")
         job = await ops.enqueue(
-            visit.jobs, task, arguments, by=visit.actor, queue=queue, priority=priority, delay=wait, group=group
+            visit.jobs,
+            task,
+            arguments,
+            by=visit.actor,
+            queue=queue,
+            priority=priority,
+            delay=wait,
+            group=group,
+            like=like,
         )
     return visit.done(address("jobs", job.id), f"The job is enqueued in {job.queue}.")
 
@@ -145,6 +154,8 @@ async def _reveal(visit: Visit) -> Response:
 
 def _selection(fields: FormFields) -> JobSelection:
     match, ids, everything = fields.job_filter(), fields.ids(), bool(fields.text("all"))
+    if fields.only(*SEARCH_FIELDS):
+        raise HTTPException(400, "A search selects no jobs for an act. Go back, and tick the rows.")
     if match == ALL and not (ids or everything):
         raise HTTPException(400, "No job is selected. Go back, and tick at least one row.")
     return JobSelection(match=match, ids=ids, everything=everything)

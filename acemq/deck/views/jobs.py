@@ -11,13 +11,16 @@ from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.values import DeadReason, JobState, Place
 from acemq.ops import jobs as ops
 from acemq.ops.facts import job_facts
+from acemq.ops.job_search import EVERY_JOB, JobSearch, arguments_text, search_jobs
 
+SEARCH_FIELDS = ("retrying", "arg")
 _PLACES = {JobState.DEAD: Place.DEAD, JobState.SUCCEEDED: Place.ARCHIVE}
 
 
 async def show_list(visit: Visit) -> Response:
     fields = visit.fields
-    place = fields.choice("place", Place) or (Place.DEAD if fields.only("fault", "reason") else Place.ACTIVE)
+    is_dead = fields.only("fault", "reason") and not fields.text("retrying")
+    place = fields.choice("place", Place) or (Place.DEAD if is_dead else Place.ACTIVE)
     try:
         fields.job_filter()
     except WrongField as error:  # the form keeps the input
@@ -36,11 +39,13 @@ async def show_details(visit: Visit, details: ops.JobDetails) -> Response:
 
 async def _page(visit: Visit, place: Place, details: ops.JobDetails | None) -> Response:
     jobs, match = visit.jobs, visit.fields.job_filter()
+    search = JobSearch(bool(visit.fields.text("retrying")), (visit.fields.text("arg") or "").strip())
     return visit.page(
         "jobs.html",
         **_form(visit, place),
-        page=await jobs.read.page(place, match, visit.fields.cursor(), PAGE_ROWS),
-        count=await jobs.read.count(place, match),
+        page=await search_jobs(jobs, place, match, search, visit.fields.cursor(), most=PAGE_ROWS),
+        count=await jobs.read.count(place, match) if search == EVERY_JOB else None,
+        arguments_text=arguments_text,
         store_now=await (await opened_store(jobs)).now(),
         details=details,
         job=details and details.job,
@@ -52,7 +57,7 @@ async def _page(visit: Visit, place: Place, details: ops.JobDetails | None) -> R
 def _form(visit: Visit, place: Place) -> dict[str, object]:
     return {
         "place": place,
-        "filter": visit.fields.only(*FILTER_FIELDS),
+        "filter": visit.fields.only(*FILTER_FIELDS, *SEARCH_FIELDS),
         "reasons": list(DeadReason),
         "tasks": tasks_of(visit.jobs),
     }

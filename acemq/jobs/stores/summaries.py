@@ -39,11 +39,15 @@ def group_faults(newest_first: Iterable[tuple[Cause, Cursor]]) -> list[Fault]:
     return sorted(map(as_read, faults), key=lambda fault: (-fault.count, fault.fault))
 
 
+def start_of_step(at: datetime, step: timedelta) -> datetime:
+    return at - (at - _EPOCH) % step
+
+
 def sum_series(minutes: Iterable[Point], step: timedelta) -> list[Point]:
     """Return one point for each step of time, queue, task and outcome, in that order."""
     points: dict[tuple[datetime, str, str, str], Point] = {}
     for each in minutes:
-        at = each.at - (each.at - _EPOCH) % step
+        at = start_of_step(each.at, step)
         key = at, each.queue, each.task, each.outcome
         if (known := points.get(key)) is None:
             points[key] = replace(each, at=at)

@@ -17,6 +17,7 @@ from acemq.jobs.values import BreakerState, DeadReason, Fault, JobFilter, QueueV
 from acemq.jobs.values.schedules import ScheduleRecord
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.ops.attention.entries import Entry, Findings, NextStep
+from acemq.ops.attention.failing_jobs import failing_entries, newest_retrying
 from acemq.ops.attention.schedules import ScheduleCheck, check_schedule
 from acemq.ops.wording import counted, quoted
 
@@ -35,14 +36,16 @@ async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
     await store.check()
     now, queues, breakers = await store.now(), await store.queues(), await store.breakers()
     workers = await live_workers(store, now)
+    listed: set[tuple[str, str | None]] = {(each.task, None) for each in breakers if each.state == "open"}
     parts = (
         await saga_findings(jobs, now),
-        await _dead_jobs(store, now),
+        await _dead_jobs(store, now, listed),
         await check_schedules(jobs, workers, now - RECENT, now),
     )
     followers = {follower_of(each.task) for each in breakers if each.forced_by}
     entries = (
         *(entry for part in parts for entry in part.entries),
+        *await failing_entries(store, await newest_retrying(jobs), now, listed=listed),
         *(entry for queue in queues for entry in queue_entries(queue, workers, now)),
         *(_breaker_entry(each) for each in breakers if each.state == "open" and each.forced_by not in followers),
     )
@@ -64,13 +67,14 @@ async def live_workers(store: JobStore, now: datetime) -> list[WorkerRecord]:
     return [worker for worker in await store.workers() if (worker.heartbeat_at or now) > since]
 
 
-async def _dead_jobs(store: JobStore, now: datetime) -> Findings:
+async def _dead_jobs(store: JobStore, now: datetime, listed: set[tuple[str, str | None]]) -> Findings:
+    """Adds the task and the type of error of each entry to `listed`."""
     # By reason, so that many cancelled jobs do not hide one that has failed before them.
     reasons = (reason for reason in DeadReason if reason not in _NO_FAULTS)
     groups = [await store.faults(JobFilter(since=now - RECENT, reason=each), MAX_GROUPED_JOBS) for each in reasons]
     faults = [(each, _is_cut(group)) for group in groups for each in group]
     faults.sort(key=lambda pair: -pair[0].count)
-    entries = [await _fault_entry(store, fault, is_cut, now) for fault, is_cut in faults[:MAX_FAULT_ENTRIES]]
+    entries = [await _fault_entry(store, fault, is_cut, now, listed) for fault, is_cut in faults[:MAX_FAULT_ENTRIES]]
     if others := faults[MAX_FAULT_ENTRIES:]:
         detail = f"{sum(fault.count for fault, _ in others):,} more with {counted(len(others), 'other fault')}"
         entries.append(Entry("job store", "dead jobs", "", detail, NextStep("jobs faults")))
@@ -82,8 +86,12 @@ def _is_cut(faults: Sequence[Fault]) -> bool:
     return sum(each.count for each in faults) >= MAX_GROUPED_JOBS
 
 
-async def _fault_entry(store: JobStore, fault: Fault, is_cut: bool, now: datetime) -> Entry:
+async def _fault_entry(
+    store: JobStore, fault: Fault, is_cut: bool, now: datetime, listed: set[tuple[str, str | None]]
+) -> Entry:
     sample = await store.get(fault.sample)
+    if sample is not None:
+        listed.add((sample.task, fault.error_type or ""))
     task = "" if sample is None else f" in {sample.task}"
     detail = f"{'at least ' if is_cut else ''}{fault.count:,} with {quoted(fault.error_type or fault.reason)}{task}"
     step = NextStep("jobs ls", options={"--fault": fault.fault} if fault.fault else {"--reason": fault.reason.value})
@@ -92,7 +100,7 @@ async def _fault_entry(store: JobStore, fault: Fault, is_cut: bool, now: datetim
 
 def queue_entries(queue: QueueView, workers: Sequence[WorkerRecord], now: datetime) -> Iterator[Entry]:
     """A queue that is held or has no worker is also late. Only the cause gets an entry."""
-    name, lag = queue.name, lag_of(queue, now).runnable
+    name, lag, taken = queue.name, lag_of(queue, now).runnable, queue.fetched + queue.running
     pending = f"{'' if queue.is_exact else 'over '}{counted(queue.pending, 'pending job')}"
     if queue.paused_since is not None:
         detail = f"job queue {name} is paused by {queue.paused_by}{f': {quoted(queue.note)}' if queue.note else ''}"
@@ -101,11 +109,12 @@ def queue_entries(queue: QueueView, workers: Sequence[WorkerRecord], now: dateti
         yield Entry(
             "job store", "paused", name, f"job queue {name} has a cap of 0", NextStep("jobs cap", (name, "none"))
         )
-    elif queue.oldest_due is not None and not any(name in worker.queues for worker in workers):
-        detail = f"job queue {name} has {pending} and no live worker"
+    elif (queue.oldest_due or taken) and not any(name in worker.queues for worker in workers):
+        held = f", {taken:,} that lost workers have taken," if taken else ""
+        detail = f"job queue {name} has {pending}{held} and no live worker"
         yield Entry("job store", "unserved", name, detail, NextStep("jobs work", (name,)), lag)
     elif lag > LATE_AFTER:
-        detail = f"job queue {name} has {pending}, and {queue.fetched + queue.running:,} running"
+        detail = f"job queue {name} has {pending}, and {taken:,} running"
         yield Entry("job store", "late", name, detail, NextStep("jobs ls", options={"--queue": name}), lag)
 
 

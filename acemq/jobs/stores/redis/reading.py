@@ -115,8 +115,12 @@ class RedisJobReading:
         return [worker for worker in await self.workers() if worker.id in live]
 
     async def series(self, since: datetime, step: timedelta, queue: str | None) -> list[Point]:
-        rows = self._all("series", after=stamp(since))
-        return sum_series([from_lua(Point, each) async for _, each in rows if queue in (None, each["queue"])], step)
+        points: list[Point] = []
+        after: str | Literal[False] = stamp(since)
+        while after is not False:
+            found, after = await self._runner.step("series", after=after, step=step, queue=queue)
+            points += (from_lua(Point, each) for each in found if queue in (None, each["queue"]))
+        return sum_series(points, step)
 
     async def audit(self, after: Cursor | None, most: int, target: str | None = None) -> Page[AuditRecord]:
         check_page(most)

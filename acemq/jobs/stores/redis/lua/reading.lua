@@ -1,6 +1,7 @@
 -- Shows jobs, queues, workers and their history.
 
 local MAX_EXAMINED_PER_STEP = 1000
+local MAX_POINTS_PER_STEP = 2000
 
 -- What is shown has fields that are not stored.
 local function copy(record)
@@ -188,16 +189,30 @@ function steps.queues(request)
   end)
 end
 
-local function read_by_time(records, request)
-  return map(records:by_time():after(request.after, request.most), function(entry)
-    return { entry, records:get(after_time(entry)) }
+function steps.workers(request)
+  return map(Workers:by_time():after(request.after, request.most), function(entry)
+    return { entry, Workers:get(after_time(entry)) }
   end)
 end
 
-function steps.workers(request)
-  return read_by_time(Workers, request)
-end
-
+-- Returns the sums of some minutes, and where to continue if there may be more.
 function steps.series(request)
-  return read_by_time(Points, request)
+  local entries, ids, sums, found = Points:by_time():after(request.after, MAX_POINTS_PER_STEP), {}, {}, {}
+  local of_queue = request.queue and ' ' .. request.queue .. ' '
+  for _, entry in ipairs(entries) do
+    ids[#ids + 1] = (not of_queue or string.find(entry, of_queue, 1, true)) and after_time(entry) or nil
+  end
+  for _, point in ipairs(Points:get_all(ids)) do
+    local step = point.at - math.fmod(point.at, request.step)
+    local key = stamp[step] .. point.queue .. ' ' .. point.task .. ' ' .. point.outcome
+    local sum = sums[key]
+    if sum then
+      sum.count, sum.total = sum.count + point.count, sum.total + point.total
+      sum.longest = max(sum.longest, point.longest)
+    else
+      sums[key], point.entries = point, nil
+      append(found, point)
+    end
+  end
+  return { found, entries[MAX_POINTS_PER_STEP] or false }
 end

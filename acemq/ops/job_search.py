@@ -1,0 +1,110 @@
+"""Finds jobs by what no store can select: that they retry, or an argument. Each search looks at a bounded number."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple, cast
+
+import msgspec
+
+from acemq.core.codec import JsonCodec
+from acemq.errors import EncodeError
+from acemq.jobs import Cursor, JobFilter, JobRecord, Jobs, JobState, JobView, Place
+from acemq.jobs.stores.rules import PAGE_LIMIT
+
+MAX_LOOKED_AT = 2_000
+MAX_CHARACTERS = 16_000_000
+"""Of the payloads as they are shown. The length of a redacted one must not change how far a search looks."""
+_NAMED = re.compile(r"([\w.-]+)=(.*)", re.DOTALL)
+
+
+class JobSearch(NamedTuple):
+    retrying: bool = False
+    argument: str = ""
+    """`NAME=VALUE`, where the name may be nested as in `order.id`, or any text."""
+
+    def selects(self, job: JobRecord) -> bool:
+        """`job` is redacted already, so a search sees no more than its list shows."""
+        if self.retrying and not is_retrying(job):
+            return False
+        if not self.argument:
+            return True
+        job = with_plain_arguments(job)
+        if (named := _NAMED.fullmatch(self.argument)) is None:
+            return self.argument.casefold() in arguments_text(job).casefold()
+        return any(named[2] in (value, _as_json(value)) for value in _values_named(named[1], job.arguments))
+
+
+class FoundJobs(NamedTuple):
+    rows: Sequence[JobRecord]
+    next: Cursor | None
+    """Where the search goes on. `None`: it has looked at all."""
+    looked_at: int
+
+
+EVERY_JOB = JobSearch()
+
+
+def failed_attempts(job: JobRecord) -> int:
+    return job.attempt - (job.state is JobState.RUNNING)
+
+
+def is_retrying(job: JobRecord) -> bool:
+    """Whether a job waits for its next attempt after a failed one, or is in it."""
+    return not job.finished_at and failed_attempts(job) > 0 and job.view not in (JobView.SUSPENDED, JobView.BUSY)
+
+
+async def search_jobs(
+    jobs: Jobs,
+    place: Place,
+    match: JobFilter,
+    search: JobSearch = EVERY_JOB,
+    after: Cursor | None = None,
+    *,
+    most: int,
+    among: int = MAX_LOOKED_AT,
+) -> FoundJobs:
+    """Return the newest `most` jobs that are selected `among` so many of the filter, with redacted arguments."""
+    rows, looked_at, characters = list[JobRecord](), 0, 0
+    while True:
+        page = await jobs.read.page(place, match, after, most if search == EVERY_JOB else PAGE_LIMIT)
+        after = page.next
+        for job in page.rows:
+            looked_at, characters = looked_at + 1, characters + len(job.payload)
+            rows += [with_plain_arguments(job)] if search.selects(job) else []
+            if len(rows) == most and job is not page.rows[-1]:
+                return FoundJobs(rows, Cursor(job.finished_at or job.created_at, job.id), looked_at)
+        if after is None or len(rows) == most or looked_at >= among or characters >= MAX_CHARACTERS:
+            return FoundJobs(rows, after, looked_at)
+
+
+def with_plain_arguments(job: JobRecord) -> JobRecord:
+    """Replace the program's own types, such as pydantic models, by JSON values."""
+    try:
+        plain = msgspec.json.decode(JsonCodec().encode(job.arguments))
+    except EncodeError:  # another codec can write more; the stored payload is shown then
+        plain = None
+    return msgspec.structs.replace(job, arguments=plain)
+
+
+def arguments_text(job: JobRecord) -> str:
+    """Return plain arguments in one line."""
+    return job.payload if job.arguments is None else _as_json(job.arguments)
+
+
+def _as_json(value: object) -> str:
+    return msgspec.json.encode(value).decode()
+
+
+def _values_named(name: str, arguments: object) -> Iterator[object]:
+    """Return the values whose path ends with the name. The items of a list have the path of the list."""
+    left = [("", arguments)]
+    while left:
+        path, value = left.pop()
+        if path.endswith(f".{name}"):
+            yield value
+        if isinstance(value, dict):
+            left += ((f"{path}.{key}", each) for key, each in cast("dict[str, object]", value).items())
+        elif isinstance(value, list):
+            left += ((path, each) for each in cast("list[object]", value))

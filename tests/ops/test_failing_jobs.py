@@ -1,0 +1,151 @@
+"""The entry `failing` and the trend of job queues. The tests play the worker, so that each run ends as they say."""
+
+import pytest
+
+from acemq import JobFilter, Place
+from acemq.jobs import DeadReason
+from acemq.jobs.ids import new_job_id
+from acemq.jobs.jobs import opened_store
+from acemq.jobs.values import Bury, FailureText, Heartbeat, JobFetchRequest, Retry, Snooze, Start, Succeed, WorkerRecord
+from acemq.ops import jobs as ops
+from acemq.ops.attention import failing_jobs
+from acemq.ops.attention.overview import read_overview
+from acemq.ops.job_search import JobSearch, search_jobs
+from acemq.ops.sources import Sources
+from tests.jobs.schedules.conftest import fleet as fleet
+from tests.jobs.schedules.fleet import DAY, HOUR, MINUTE, on
+from tests.waiting import LIMIT
+
+pytestmark = on("memory", "sqlite", slow=["redis", "postgresql", "mariadb"])
+
+DOWN = FailureText(error_type="ConnectionError", text="the gateway is down")
+
+
+def retry(delay=3 * HOUR):
+    return lambda job: Retry(job=job, delay=delay, reason=DeadReason.TRANSIENT, failure=DOWN)
+
+
+def bury(reason, failure=DOWN):
+    return lambda job: Bury(job=job, reason=reason, failure=failure)
+
+
+def succeed(job):
+    return Succeed(job=job)
+
+
+async def run(fleet, name, end, new=0, **options):
+    """Enqueue `new` jobs of a task, and end a run of each due one. Without `end`, they keep running."""
+    jobs, _ = fleet.program()
+
+    @jobs.task(name, max_age=30 * DAY)
+    async def task() -> None: ...
+
+    await jobs.enqueue_many([task.options(**options).call()] * new)
+    store, now = await opened_store(jobs), fleet.clock.now()
+    worker = WorkerRecord(
+        id="w", node="", host="h", pid=1, version="1", queues=("default",), tasks=(name,), concurrency=1,
+        in_flight=0, started_at=now,
+    )  # fmt: skip
+    await store.heartbeat(Heartbeat(worker=worker, jobs=(), lease=MINUTE))
+    request = JobFetchRequest(
+        fetch_id=new_job_id(), worker="w", queues=("default",), tasks=frozenset([name]), most=100, lease=MINUTE
+    )
+    if ids := [each.job for each in (await store.fetch(request)).jobs]:
+        await store.start(
+            [Start(job=id, lease=MINUTE, max_attempts=None, max_age=None, retry_after_crash=False) for id in ids]
+        )
+        if end is not None:
+            assert all(await store.settle([end(id) for id in ids]))
+
+
+async def entries(fleet):
+    return (await read_overview(Sources(jobs=fleet.jobs), within=LIMIT)).entries
+
+
+async def kinds(fleet):
+    return [each.what for each in await entries(fleet)]
+
+
+@pytest.mark.parametrize("apart", [3 * HOUR, 2 * DAY], ids=["hours", "days"])
+async def test_a_queue_is_failing_until_its_retries_have_succeeded(fleet, apart):
+    await run(fleet, "sms", retry(apart), 6)
+    (entry,) = await entries(fleet)
+    assert (entry.what, entry.subject) == ("failing", "default")
+    assert entry.detail == (
+        "6 of the last 6 runs of job queue default have failed; sms: ConnectionError: the gateway is down"
+    )
+    assert entry.next_step.options == {"--retrying": None, "--queue": "default"}
+    await fleet.clock.advance(apart - MINUTE)
+    assert await entries(fleet) == (entry,)
+    await fleet.clock.advance(MINUTE)
+    await run(fleet, "sms", retry(MINUTE))
+    await fleet.clock.advance(MINUTE)
+    await run(fleet, "sms", succeed)
+    assert await entries(fleet) == ()
+
+
+async def test_a_task_is_failing_inside_a_healthy_queue(fleet):
+    await run(fleet, "mail", succeed, 20)
+    await run(fleet, "sms", retry(), 5)
+    (entry,) = await entries(fleet)
+    assert entry.detail.startswith("5 of the last 5 runs of sms in job queue default have failed")
+    assert entry.next_step.options["--task"] == "sms"
+
+
+async def test_a_few_retries_of_a_burst_stay_quiet_after_it(fleet):
+    await run(fleet, "mail", succeed, 20)
+    await run(fleet, "mail", retry(), 6)
+    assert await entries(fleet) == ()
+    await fleet.clock.advance(2 * HOUR)
+    assert await entries(fleet) == ()
+
+
+async def test_waits_cancels_and_undone_sagas_are_no_failures(fleet):
+    await run(fleet, "flow", retry(MINUTE), 6)
+    await fleet.clock.advance(MINUTE)
+    await run(fleet, "flow", lambda job: Snooze(job=job, delay=DAY, suspends=True))
+    await run(fleet, "poll", lambda job: Snooze(job=job, delay=DAY), 6)
+    await run(fleet, "trip", bury(DeadReason.COMPENSATED), 6)
+    await run(fleet, "stop", bury(DeadReason.CANCELLED), 6)
+    await run(fleet, "later", None, 6, delay=DAY)
+    assert await entries(fleet) == ()
+
+    await run(fleet, "stop", bury(DeadReason.FATAL), 1)
+    await run(fleet, "stop", None, 1, delay=DAY)
+    (waiting,) = (await fleet.jobs.read.page(Place.ACTIVE, JobFilter(task="stop"))).rows
+    await fleet.jobs.cancel(waiting.id, by="amy")  # no run has ended with it
+    (report,) = await ops.list_queues(fleet.jobs)
+    assert (report.trend.runs[:3], report.trend.failed[:3]) == ((25, 6, 0), (1, 6, 0))
+
+
+async def test_the_entry_of_dead_jobs_or_of_a_breaker_is_not_repeated(fleet):
+    await run(fleet, "sms", bury(DeadReason.FATAL, FailureText(error_type="KeyError", text="to")), 1)
+    await run(fleet, "sms", retry(), 6)
+    assert await kinds(fleet) == ["dead jobs", "failing"]
+    await fleet.jobs.store.force_breaker("sms", True, ops.Actor(by="amy"))
+    assert await kinds(fleet) == ["dead jobs", "breaker open"]
+    await fleet.jobs.store.force_breaker("sms", False, ops.Actor(by="amy"))
+    await run(fleet, "sms", bury(DeadReason.TRANSIENT), 1)
+    assert await kinds(fleet) == ["dead jobs", "dead jobs"]
+
+
+async def test_retries_are_found_behind_many_newer_jobs(fleet, monkeypatch):
+    monkeypatch.setattr(failing_jobs, "MAX_ACTIVE_JOBS", 3)
+    monkeypatch.setattr("acemq.ops.job_search.PAGE_LIMIT", 3)
+    await run(fleet, "sms", retry(), 6)
+    await fleet.clock.advance(2 * HOUR)
+    await run(fleet, "sms", None, 6, delay=DAY)
+    (entry,) = await entries(fleet)
+    match = JobFilter(reason=DeadReason(entry.next_step.options["--reason"]))
+    assert (await search_jobs(fleet.jobs, Place.ACTIVE, match, JobSearch(retrying=True), most=9, among=3)).rows
+
+    monkeypatch.setattr(failing_jobs, "MAX_SEARCHES", 0)
+    assert await kinds(fleet) == ["unknown"]
+
+
+async def test_a_queue_is_unserved_if_a_lost_worker_has_taken_all_its_jobs(fleet):
+    await run(fleet, "sms", None, 2)
+    assert await entries(fleet) == ()
+    await fleet.clock.advance(2 * MINUTE)
+    (entry,) = await entries(fleet)
+    assert (entry.what, "2 that lost workers have taken" in entry.detail) == ("unserved", True)
