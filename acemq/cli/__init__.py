@@ -6,8 +6,8 @@ options.py     options of several commands       settings.py   broker, database 
 programs.py    imports `module:name`             output.py     tables, JSON, the progress bar
 exit_codes.py  how errors end a command          bulk.py       preview and confirmation of a bulk act
 
-`brokers.py`, `databases.py` and `sources.py` open what a command works on, and `audit.py` has the options of its audit.
-Each other file is named after its commands.
+`finder.py` finds the sources of every command, and `steps.py` names them in its next steps. `access.py`,
+`jobs/access.py` and `sources.py` open them. Each other file is named after its commands.
 """
 
 from __future__ import annotations

@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection
 from typing import Any
 
 import typer
 
 from acemq.cli.exit_codes import report_errors
+
+SHARED_OPTIONS: dict[str, Collection[str]] = {}
+"""For each command, such as `dlq show`, the parameters of its access that it takes. A next step gets only these."""
+NO_AUDIT = ("jobs", "prefix", "schema")
+"""For `without`: the options that name the job store of the audit."""
 
 
 def command(
@@ -23,29 +28,21 @@ def command(
     """Register a function whose first parameter is the access to a job store, a broker or an outbox.
 
     The parameters of that class become options, except those in `without`. `--help` lists them after the function's
-    own, and before its keyword-only ones. A parameter named `auditor` is expanded in the same way, at its place.
+    own, and before its keyword-only ones.
     """
 
     def register(function: Callable[..., None]) -> Callable[..., None]:
         first, *own = _parameters(function)
-        shared = [each for each in _parameters(first.annotation) if each.name not in without]
-        groups = {each.name: _parameters(each.annotation) for each in own if each.name == "auditor"}
+        shared = {each.name: each for each in _parameters(first.annotation) if each.name not in without}
+        words = example.split()
+        SHARED_OPTIONS[" ".join(words[1 : words.index(name) + 1])] = shared.keys()
 
         def run(**given: Any) -> None:
-            def made(kind: Any, parameters: Iterable[inspect.Parameter]) -> Any:
-                return kind(**{each.name: given[each.name] for each in parameters})
-
-            access = made(first.annotation, shared)
+            access = first.annotation(**{each: given.pop(each) for each in shared})
             with report_errors(access.output):
-                values = {
-                    each.name: made(each.annotation, groups[each.name]) if each.name in groups else given[each.name]
-                    for each in own
-                }
-                function(access, **values)
+                function(access, **given)
 
-        expanded = [option for each in own for option in groups.get(each.name, (each,))]
-        # An option of both, such as `--schema`, is listed once.
-        options = sorted({each.name: each for each in (*expanded, *shared)}.values(), key=lambda each: each.kind)
+        options = sorted((*own, *shared.values()), key=lambda each: each.kind)
         vars(run)["__signature__"] = inspect.Signature(options)  # typer reads the options from it
         epilog = f"Example: {example}.  Exit codes: {codes}. {note}".rstrip()
         group.command(name, help=function.__doc__, epilog=epilog)(run)

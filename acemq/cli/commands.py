@@ -10,30 +10,31 @@ from typing import Annotated
 import typer
 
 from acemq import __version__
+from acemq._util.checks import check_range
 from acemq._util.urls import without_secrets
 from acemq.cli import asyncapi, deck, overview, purging, sending
-from acemq.cli.audit import Auditor
-from acemq.cli.brokers import BrokerAccess, Where
-from acemq.cli.command import command
+from acemq.cli.access import BrokerAccess
+from acemq.cli.command import NO_AUDIT, command
 from acemq.cli.control import consumers, ordered
 from acemq.cli.exit_codes import ExitCode, PartlyDone, confirm
+from acemq.cli.finder import operator
 from acemq.cli.jobs import jobs
 from acemq.cli.logs import printable
-from acemq.cli.options import SOURCE_HELP, Names, OldLimit, TopologyName, Yes, duration
+from acemq.cli.options import SOURCE_HELP, By, Names, OldLimit, Where, Yes, duration
 from acemq.cli.outbox import outbox
 from acemq.cli.output import Output, counted, progress_bar
 from acemq.cli.run.command import EPILOG, run_app
 from acemq.cli.schedules import schedules
-from acemq.cli.settings import broker_url, find_topology, require_topology
 from acemq.cli.streams import streams
 from acemq.cli.tables import tables
 from acemq.core.topology import Declaration, Plan, Topology
 from acemq.core.transport import SchemaMissing
-from acemq.errors import AcemqError, ConnectionFailedError, ReplayError
+from acemq.errors import AcemqError, ConfigurationError, ConnectionFailedError, ReplayError
 from acemq.mq import AceMQ
-from acemq.ops import dead_letters, queues, replays
+from acemq.ops import dead_letters, filters, message_search, queues, replays
 from acemq.ops import doctor as doctors
 from acemq.ops.apply_outcome import outcome_between
+from acemq.ops.bulk import MAX_ITEMS
 from acemq.ops.capabilities import TABLE_LABELS
 from acemq.ops.facts import format_body, message_facts
 from acemq.ops.replays import ReplayRequest
@@ -92,11 +93,11 @@ app.command("asyncapi", epilog=asyncapi.EPILOG)(asyncapi.print_asyncapi)
 # Reading
 
 
-@command(app, "queues", example="acemq queues orders shipping", codes="0, 2, 4")
+@command(app, "queues", example="acemq queues orders shipping", codes="0, 2, 4", without=NO_AUDIT)
 def show_queues(broker: BrokerAccess, names: Names = None) -> None:
     """Count ready, dead-lettered and parked messages."""
-    output, known = broker.output, find_topology(broker.topology)
-    lines = broker.run(lambda mq: queues.list_queues(mq, names or (), known))
+    output, names = broker.output, names or _known_queues(broker)
+    lines = broker.run(lambda mq: queues.list_queues(mq, names))
     output.json_items("queues", lines)
     output.table(
         ("QUEUE", "READY", "DEAD", "PARKED"),
@@ -105,11 +106,15 @@ def show_queues(broker: BrokerAccess, names: Names = None) -> None:
     )
 
 
-@command(dlq, "ls", example="acemq dlq ls orders", codes="0, 2, 4")
+def _known_queues(broker: BrokerAccess) -> list[str]:
+    return list(dict.fromkeys((*queues.consumed_queues(broker.finder.find_topology()), *broker.finder.handled_queues)))
+
+
+@command(dlq, "ls", example="acemq dlq ls orders", codes="0, 2, 4", without=NO_AUDIT)
 def list_dead_letters(broker: BrokerAccess, names: Names = None) -> None:
     """List dead-letter and parked queues."""
-    output, known = broker.output, find_topology(broker.topology)
-    lines = broker.run(lambda mq: queues.list_dead_letter_queues(mq, names or (), known))
+    output, names = broker.output, names or _known_queues(broker)
+    lines = broker.run(lambda mq: queues.list_dead_letter_queues(mq, names))
     output.json_items("dlq", lines)
     if lines:
         output.table(
@@ -128,27 +133,34 @@ def list_dead_letters(broker: BrokerAccess, names: Names = None) -> None:
     codes="0, 2, 4",
     note="It fetches the messages and requeues them to their places; "
     "the broker marks them as redelivered, and may count the delivery.",
-    without=["topology"],
+    without=["topology", *NO_AUDIT],
 )
 def show_dead_letters(
     broker: BrokerAccess,
     source: Annotated[str, typer.Argument(help=SOURCE_HELP)],
     id: Annotated[str | None, typer.Argument(help="Id of one message, or the beginning of it.")] = None,
-    limit: Annotated[int, typer.Option(help="Number of messages, from the head of the queue: 1 to 1,000.")] = 20,
+    where: Where = None,
+    limit: Annotated[int, typer.Option(help="Number of messages, from the head of the queue: 1 to 10,000.")] = 20,
     most: OldLimit = None,
 ) -> None:
     """Show messages with their reasons. With an id: one message, with its headers and body."""
-    output, limit = broker.output, dead_letters.check_limit(limit if most is None else most)
+    output, limit, wanted = broker.output, limit if most is None else most, [*map(filters.parse, where or ())]
+    check_range("limit", limit, 1, MAX_ITEMS)
     if id is not None:
+        if where:
+            raise ConfigurationError("an id names one message; leave out --where")
         found = broker.run(lambda mq: dead_letters.find(mq, source, id))
         output.json_items("dlq.message", [found])
         _show_dead_letter(found, output)
         return
-    messages = broker.run(lambda mq: dead_letters.peek(mq, source, limit=limit))
-    output.json_items("dlq.messages", messages)
+    read = broker.run(lambda mq: message_search.search(mq, source, wanted, limit))
+    messages, extent = read.messages, f"Looked at all messages ({read.waiting:,})."
+    if read.looked_at < read.waiting:
+        extent = f"Looked at the first {read.looked_at:,} of {read.waiting:,} messages."
+    output.json_items("dlq.messages", messages, looked_at=read.looked_at, waiting=read.waiting)
     if not messages:
         advice = "" if source.endswith(DEAD_LETTER_SUFFIXES) else f" `acemq dlq ls {source}` counts its dead letters."
-        output.line(f"{source} is empty.{advice}")
+        output.hint(f"No message matches. {extent}" if read.looked_at else f"{source} is empty.{advice}")
         return
     output.table(
         ("#", "ID", "TYPE", "ATTEMPT", "REPLAYS", "FAILED AT", "HOW", "ERROR"),
@@ -168,6 +180,8 @@ def show_dead_letters(
         right=("#", "ATTEMPT", "REPLAYS"),
         one_line_each=True,
     )
+    if where or read.looked_at < read.waiting:
+        output.line(extent)
 
 
 def _short_error(message: dead_letters.DeadLetter) -> str:
@@ -226,11 +240,10 @@ def replay(
         bool, typer.Option("--interop", help="Write the copies as acemq's libraries in other languages do.")
     ] = False,
     yes: Yes = False,
-    *,
-    auditor: Auditor,
+    by: By = None,
 ) -> None:
     """Put dead-lettered or parked messages back. By default, each returns to the queue in which it failed."""
-    output, actor = broker.output, auditor.actor
+    output, actor = broker.output, operator(by)
     request = ReplayRequest(
         source=source,
         into=into,
@@ -242,8 +255,8 @@ def replay(
         batch=batch,
         dry_run=dry_run,
     )
-    if broker.topology:  # only checked: the broker knows the partitions, also where the program is not installed
-        find_topology(broker.topology)
+    if broker.finder.topology:  # only checked: the broker knows the partitions, also where the program is not installed
+        broker.finder.find_topology()
     # The preview has a connection of its own, so that none stays open while the operator decides.
     before = broker.run(lambda mq: replays.preview(mq, request))
     if before.note:
@@ -259,9 +272,8 @@ def replay(
                 results[:] = [result]
                 update(result.looked_at, result.put_back)
 
-            broker.run_audited(
-                auditor, lambda mq, jobs: replays.run(mq, request, progress, by=actor, jobs=jobs), interop=interop
-            )
+            options = {"interop": True} if interop else {}
+            broker.run_audited(lambda mq, jobs: replays.run(mq, request, progress, by=actor, jobs=jobs), **options)
     except KeyboardInterrupt:
         if not results:
             raise
@@ -280,7 +292,7 @@ def replay(
     if code or result.missing_targets or result.stopped is ReplayStopReason.HELD:
         raise typer.Exit(ExitCode.PARTLY)
     if request.names_an_id and result.looked_at and not result.replayed:
-        output.line("id= takes a whole id, which `acemq dlq show --wide` prints. For a part of one, write id~TEXT.")
+        output.hint("id= takes a whole id, which `acemq dlq show --wide` prints. For a part of one, write id~TEXT.")
         raise typer.Exit(ExitCode.ATTENTION)
 
 
@@ -314,11 +326,11 @@ def _replay_summary(result: ReplayResult) -> str:
     "show",
     example="acemq topology show --topology shop:topology",
     codes="0, 2",
-    without=["url", "timeout"],
+    without=["url", "timeout", *NO_AUDIT],
 )
 def show_topology(broker: BrokerAccess) -> None:
     """List the objects that your topology describes. No broker is needed."""
-    output, (described, _) = broker.output, require_topology(broker.topology)
+    output, (described, _) = broker.output, broker.finder.require_topology()
     described.validate()
     objects = described.describe()
     output.json_items("topology", objects)
@@ -332,10 +344,10 @@ def _description(declared: Declaration) -> str:
     return " ".join((declared.type, *given))
 
 
-@command(topology_app, "plan", example="acemq topology plan --topology shop:topology", without=["topology"])
-def plan_topology(broker: BrokerAccess, topology: TopologyName = None) -> None:
+@command(topology_app, "plan", example="acemq topology plan --topology shop:topology", without=NO_AUDIT)
+def plan_topology(broker: BrokerAccess) -> None:
     """Show what the broker lacks, and what differs from your topology. Nothing is changed."""
-    described, _ = require_topology(topology)
+    described, _ = broker.finder.require_topology()
     plan = broker.run(lambda mq: mq.plan(described))
     _show_plan("topology.plan", plan, broker.output)
     if plan.drifted or plan.missing:
@@ -348,11 +360,11 @@ def plan_topology(broker: BrokerAccess, topology: TopologyName = None) -> None:
     example="acemq topology apply --topology shop:topology",
     codes="0, 2, 3, 4, 5",
     note="After Ctrl-C or a failure it says what it has created.",
-    without=["topology"],
+    without=NO_AUDIT,
 )
-def apply_topology(broker: BrokerAccess, topology: TopologyName = None, yes: Yes = False) -> None:
+def apply_topology(broker: BrokerAccess, yes: Yes = False) -> None:
     """Declare what is missing. If an object differs from your topology, nothing is declared."""
-    output, (described, parts) = broker.output, require_topology(topology)
+    output, (described, parts) = broker.output, broker.finder.require_topology()
     plan = _plan_to_apply(broker, described, yes)
     missing = [finding.name for finding in plan.findings if finding.verdict == "missing"]
     if missing and not plan.drifted:
@@ -419,7 +431,7 @@ def _show_plan(kind: str, plan: Plan, output: Output) -> None:
 # Health
 
 
-@command(app, "health", example="acemq health", without=["topology"])
+@command(app, "health", example="acemq health", without=["topology", *NO_AUDIT])
 def health(broker: BrokerAccess) -> None:
     """Check whether the broker answers and accepts messages."""
     output, found = broker.output, broker.run(lambda mq: mq.health())
@@ -429,7 +441,7 @@ def health(broker: BrokerAccess) -> None:
         raise typer.Exit(ExitCode.ATTENTION)
 
 
-@command(app, "doctor", example="acemq doctor --topology shop:topology")
+@command(app, "doctor", example="acemq doctor --topology shop:topology", without=NO_AUDIT)
 def doctor(
     broker: BrokerAccess,
     *,
@@ -443,12 +455,12 @@ def doctor(
     ] = None,
 ) -> None:
     """Check connection, topology and dead letters. Also shows what the transport can do. Nothing is changed."""
-    output, described = broker.output, find_topology(broker.topology)
-    found = asyncio.run(
-        doctors.run_checks(broker_url(broker.url), described, within=broker.timeout, workers=workers or ())
-    )
+    output, finder = broker.output, broker.finder
+    described, url, options = finder.find_topology(), finder.broker_url(), finder.connect_options()
+    found = asyncio.run(doctors.run_checks(url, described, within=broker.timeout, workers=workers or (), **options))
     output.json_items("doctor", found.checks, answered=found.answered, abilities=found.capabilities, notes=found.notes)
-    output.table(("CHECK", "VERDICT", "DETAIL"), [(each.what, each.verdict, each.detail) for each in found.checks])
+    rows: list[tuple[str, ...]] = [(each.what, each.verdict, output.complete(each.detail)) for each in found.checks]
+    output.table(("CHECK", "VERDICT", "DETAIL"), rows)
     if found.capabilities:
         output.line()
         rows = [(TABLE_LABELS.get(key, key), value) for key, value in found.capabilities.items()]

@@ -11,12 +11,12 @@ from typing import Annotated
 
 import typer
 
-from acemq.cli.audit import Auditor
-from acemq.cli.brokers import BrokerAccess
-from acemq.cli.command import command
+from acemq.cli.access import BrokerAccess
+from acemq.cli.command import NO_AUDIT, command
 from acemq.cli.exit_codes import ExitCode, PartlyDone, confirm
+from acemq.cli.finder import operator
 from acemq.cli.logs import printable
-from acemq.cli.options import Yes, duration
+from acemq.cli.options import By, Yes, duration
 from acemq.cli.output import Output
 from acemq.errors import ConfigurationError, ConnectionFailedError
 from acemq.jobs import Jobs
@@ -50,7 +50,7 @@ NEEDS_ALL = 'The processes need control="all", or ACEMQ_CONTROL=all.'
 # Consumers
 
 
-@command(consumers, "ls", example="acemq consumers ls", codes="0, 2, 4", without=["topology"])
+@command(consumers, "ls", example="acemq consumers ls", codes="0, 2, 4", without=["topology", *NO_AUDIT])
 def list_consumers(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
     """List the consumers of each process, with states and counters."""
     output, found = broker.output, broker.run(partial(control.read_processes, wait=wait))
@@ -58,6 +58,7 @@ def list_consumers(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
     rows = [
         (
             *(each.queue, each.state, each.in_flight, each.held),
+            None if each.lag is None else timedelta(seconds=each.lag),
             *(each.counters.get(name) for name in ("acked", "retried", "dead_lettered")),
             answer.process,
         )
@@ -65,7 +66,7 @@ def list_consumers(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
         for each in answer.consumers
     ]
     if rows:
-        numbers = ("RUNNING", "HELD", "ACKED", "RETRIED", "DEAD")
+        numbers = ("RUNNING", "HELD", "LAG", "ACKED", "RETRIED", "DEAD")
         output.table(("QUEUE", "STATE", *numbers, "PROCESS"), sorted(rows, key=lambda row: str(row[0])), right=numbers)
     output.line(_answered(len(found.answers)))
 
@@ -78,11 +79,11 @@ def list_consumers(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
     note=NEEDS_ALL,
     without=["topology", "wide"],
 )
-def pause_consumers(broker: BrokerAccess, queue: QueueName, wait: Wait = ANSWER_WAIT, *, auditor: Auditor) -> None:
+def pause_consumers(broker: BrokerAccess, queue: QueueName, wait: Wait = ANSWER_WAIT, by: By = None) -> None:
     """Pause the consumers of a queue. Running handlers finish. A process that starts later is not paused."""
     act = partial(control.pause_consumers, queue=queue, wait=wait)
     note = "A process that starts later is not paused."
-    run_act(broker, auditor, act, f"Paused {queue}", _no_consumer(queue), note=note)
+    run_act(broker, by, act, f"Paused {queue}", _no_consumer(queue), note=note)
 
 
 @command(
@@ -93,10 +94,10 @@ def pause_consumers(broker: BrokerAccess, queue: QueueName, wait: Wait = ANSWER_
     note=NEEDS_ALL,
     without=["topology", "wide"],
 )
-def resume_consumers(broker: BrokerAccess, queue: QueueName, wait: Wait = ANSWER_WAIT, *, auditor: Auditor) -> None:
+def resume_consumers(broker: BrokerAccess, queue: QueueName, wait: Wait = ANSWER_WAIT, by: By = None) -> None:
     """End the pause of the consumers of a queue."""
     act = partial(control.resume_consumers, queue=queue, wait=wait)
-    run_act(broker, auditor, act, f"Resumed {queue}", _no_consumer(queue))
+    run_act(broker, by, act, f"Resumed {queue}", _no_consumer(queue))
 
 
 def _no_consumer(queue: str) -> str:
@@ -126,6 +127,7 @@ def list_partitions(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
 
 
 def _show_halt(halt: HaltStatus, output: Output) -> None:
+    skip = output.complete(skip_command(halt.name, halt.partition, halt.message_id))
     facts: list[tuple[str, object]] = [
         ("message", halt.message_id),
         ("key", halt.key),
@@ -134,8 +136,8 @@ def _show_halt(halt: HaltStatus, output: Output) -> None:
         ("since", halt.since),
         ("correct", "deploy a version that can decode it")
         if halt.is_undecodable
-        else ("try again", resume_command(halt.name, halt.partition)),
-        ("park" if halt.is_undecodable else "dead-letter", skip_command(halt.name, halt.partition, halt.message_id)),
+        else ("try again", output.complete(resume_command(halt.name, halt.partition))),
+        ("park" if halt.is_undecodable else "dead-letter", skip),
     ]
     output.table(("HALTED", f"{halt.name}, partition {halt.partition}"), facts)
 
@@ -146,15 +148,14 @@ def resume_partition(
     name: OrderedName,
     partition: Partition,
     wait: Wait = ANSWER_WAIT,
-    *,
-    auditor: Auditor,
+    by: By = None,
 ) -> None:
     """Try the message again at which a partition is halted."""
     halt = _find_halt(broker, name, partition, wait)
     act = partial(control.resume_partition, name=name, partition=partition, message_id=halt.message_id, wait=wait)
     done = f"Resumed {name}, partition {partition}, at message {halt.message_id}"
     note = "If the message fails again, the partition halts again; see `acemq ordered ls`."
-    run_act(broker, auditor, act, done, _no_longer_halted(halt), note=note)
+    run_act(broker, by, act, done, _no_longer_halted(halt), note=note)
 
 
 @command(
@@ -175,8 +176,7 @@ def skip_message(
     ] = None,
     yes: Yes = False,
     wait: Wait = ANSWER_WAIT,
-    *,
-    auditor: Auditor,
+    by: By = None,
 ) -> None:
     """Dead-letter or park the message at which a partition is halted. The partition continues with the next one."""
     halt = _find_halt(broker, name, partition, wait)
@@ -201,7 +201,7 @@ def skip_message(
     )
     note = f"The message is in {name}.{partition}.{ending}."
     silent = f"no process has answered the skip, which may be done; see `acemq ordered ls`, or repeat it with {naming}"
-    run_act(broker, auditor, act, f"Skipped {what},", _no_longer_halted(halt), note=note, silent=silent)
+    run_act(broker, by, act, f"Skipped {what},", _no_longer_halted(halt), note=note, silent=silent)
 
 
 def _find_halt(broker: BrokerAccess, name: str, partition: int, wait: timedelta) -> HaltStatus:
@@ -240,7 +240,7 @@ def _no_longer_halted(halt: HaltStatus) -> str:
 
 def run_act(
     broker: BrokerAccess,
-    auditor: Auditor,
+    by: str | None,
     act: Callable[..., Awaitable[ControlResult]],
     done: str,
     not_here: str,
@@ -252,15 +252,15 @@ def run_act(
 
     `not_here`: the error if it concerns no process that has answered. `silent`: the error without any answer.
     """
-    output, began = broker.output, None
+    output, actor, began = broker.output, operator(by), None
 
     async def send(mq: AceMQ, jobs: Jobs | None) -> ControlResult:
         nonlocal began
         began = time.monotonic()
-        return await act(mq, by=auditor.actor, jobs=jobs)
+        return await act(mq, by=actor, jobs=jobs)
 
     try:
-        result = broker.run_audited(auditor, send)
+        result = broker.run_audited(send)
     except KeyboardInterrupt:
         if began is None:
             raise
@@ -270,14 +270,14 @@ def run_act(
     if not result.answers:
         raise ConnectionFailedError(silent)
     _raise_unless_acted(result, not_here, output)
-    count = len(result.answers)
+    count, note = len(result.answers), output.complete(note)
     output.json_result(
         result.affected, skipped=result.skipped, took=took, answered=count, answers=result.answers, note=note
     )
     for each in result.having("done"):
         output.line(f"{done} in {each.process}.")
     for each in result.having("begun"):
-        output.line(f"{each.process} has begun, and has not ended yet; see `acemq ordered ls`.")
+        output.hint(f"{each.process} has begun, and has not ended yet; see `acemq ordered ls`.")
     for each in result.having("refused", "failed"):
         output.line(f"{each.process} has {each.outcome}: {each.detail}.")
     output.line(f"{_answered(count)} {note if result.having('done') else ''}".rstrip())

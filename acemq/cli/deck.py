@@ -15,8 +15,9 @@ from msgspec.structs import replace
 from acemq._util.aio import run_to_end
 from acemq._util.urls import read_variable
 from acemq.cli.command import command
-from acemq.cli.jobs.access import By, operator
+from acemq.cli.finder import operator
 from acemq.cli.logs import TEXT_FORMAT, PrintableFormatter
+from acemq.cli.options import By
 from acemq.cli.overview import check_any_source
 from acemq.cli.sources import SourcesAccess
 from acemq.errors import ConfigurationError
@@ -103,7 +104,7 @@ async def _serve_demo(server: DeckServer) -> None:
 
 async def _serve_sources(server: DeckServer, sources: Sources, access: SourcesAccess) -> None:
     present = await _without_absent(sources)
-    for note in access.notes:
+    for note in access.unread:
         access.output.line(note)
     await server.serve(present)
 

@@ -94,13 +94,8 @@ def _interrupt(number: int, frame: FrameType | None) -> None:
 
 
 def log_errors_only() -> None:
-    """Log errors only. Warnings of a reconnecting library belong in the log of a service, not between tables.
-
-    The audit is always logged, for any handler that its logger has. Standard error shows only its warnings.
-    """
-    logging.getLogger("acemq.audit").setLevel(logging.INFO)
+    """Log errors only. Warnings of a reconnecting library belong in the log of a service, not between tables."""
     to_error = logging.StreamHandler()
-    to_error.setLevel(logging.WARNING)
     to_error.setFormatter(PrintableFormatter("%(message)s"))
     logging.basicConfig(level=logging.ERROR, handlers=[to_error])
 

@@ -36,6 +36,50 @@ TopologyName = Annotated[
         help="Your App, your Topology, or a function that returns one. Default: ACEMQ_TOPOLOGY.",
     ),
 ]
+ProgramName = Annotated[
+    str | None,
+    typer.Option(
+        "--app", metavar="MODULE:NAME", help="Your App or Jobs, instead of URLs. It is imported, but not started."
+    ),
+]
+AuditUrl = Annotated[
+    str | None,
+    typer.Option(
+        "--jobs",
+        metavar="URL",
+        help="Job store that keeps the audit. Default: ACEMQ_JOBS_URL, then ACEMQ_DATABASE_URL if it has the tables.",
+    ),
+]
+DatabaseUrl = Annotated[
+    str | None,
+    typer.Option(
+        "--database",
+        metavar="URL",
+        help="URL of the database. Default: ACEMQ_DATABASE_URL, which is not shown in a list of processes.",
+    ),
+]
+Prefix = Annotated[str, typer.Option("--prefix", metavar="TEXT", help="Prefix of the tables, or of the keys in Redis.")]
+Schema = Annotated[str | None, typer.Option("--schema", metavar="NAME", help="Schema of the tables, on PostgreSQL.")]
+Table = Annotated[str, typer.Option("--table", metavar="NAME", help="Table of the outbox.")]
+Ceiling = Annotated[
+    int,
+    typer.Option(
+        "--max-attempts", help="Failures after which a record is retired. Give the max_attempts of your DbOutboxStore."
+    ),
+]
+By = Annotated[
+    str | None,
+    typer.Option("--by", metavar="NAME", help="Your name in the audit. Default: ACEMQ_OPERATOR, then your login name."),
+]
+Where = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--where",
+        metavar="FILTER",
+        help="FIELD=VALUE, FIELD!=VALUE or FIELD~TEXT; several must all hold. "
+        "Fields: id, type, correlation, attempt, replays, error, how, error-type, queue, by, body, header.NAME.",
+    ),
+]
 Timeout = Annotated[
     timedelta,
     typer.Option(
@@ -57,3 +101,4 @@ Names = Annotated[
 
 SOURCE_HELP = "The queue, such as orders.dlq. For an ordered queue, that name covers all partitions."
 TEN_SECONDS = timedelta(seconds=10)
+PREFIX, OUTBOX_TABLE = "acemq_", "acemq_outbox"

@@ -9,12 +9,12 @@ from typing import Annotated
 import typer
 
 from acemq.cli import bulk
-from acemq.cli.audit import Auditor
+from acemq.cli.access import OutboxAccess
 from acemq.cli.command import command
-from acemq.cli.databases import OutboxAccess
 from acemq.cli.exit_codes import ExitCode, confirm
+from acemq.cli.finder import operator
 from acemq.cli.logs import printable
-from acemq.cli.options import OldLimit, Yes
+from acemq.cli.options import By, OldLimit, Yes
 from acemq.cli.output import Output
 from acemq.errors import ConfigurationError
 from acemq.ops import outbox as outboxes
@@ -32,7 +32,7 @@ outbox = typer.Typer(
 Ids = Annotated[list[str] | None, typer.Argument(metavar="[ID]...", help="Ids of records, or the beginnings of them.")]
 
 
-@command(outbox, "status", example="acemq outbox status --table shop_outbox")
+@command(outbox, "status", example="acemq outbox status --table shop_outbox", without=["jobs", "prefix"])
 def show_status(access: OutboxAccess) -> None:
     """Count pending and retired records. Also shows the age of the oldest, and why it waits."""
     output, line = access.output, access.run(outboxes.summarize)
@@ -43,11 +43,11 @@ def show_status(access: OutboxAccess) -> None:
         right=("PENDING", "RETIRED"),
     )
     if line.retired:
-        output.line("Retired records are not tried again; `acemq outbox retired` shows them with their errors.")
+        output.hint("Retired records are not tried again; `acemq outbox retired` shows them with their errors.")
     if (failing := line.failing) is not None:
         output.line(printable(f"Record {failing.id} failed at attempt {failing.attempts}: {failing.error}"))
-        output.line(f"It is tried again, up to attempt {access.max_attempts} (--max-attempts).")
-        output.line("`acemq outbox retired --failing` shows all such records.")
+        output.line(f"It is tried again, up to attempt {access.store.max_attempts} (--max-attempts).")
+        output.hint("`acemq outbox retired --failing` shows all such records.")
     if line.is_unattended:
         output.line("No relay publishes from it: none runs, or it has no connection to its broker.")
     elif line.needs_attention and not line.retired and failing is None:
@@ -56,7 +56,7 @@ def show_status(access: OutboxAccess) -> None:
         raise typer.Exit(ExitCode.ATTENTION)
 
 
-@command(outbox, "retired", example="acemq outbox retired o-1001", codes="0, 2, 4")
+@command(outbox, "retired", example="acemq outbox retired o-1001", codes="0, 2, 4", without=["jobs", "prefix"])
 def show_retired(
     access: OutboxAccess,
     id: Annotated[str | None, typer.Argument(help="Id of one record, or the beginning of it.")] = None,
@@ -75,7 +75,7 @@ def show_retired(
     records = access.run(lambda store: read(store, limit=limit))
     output.json_items("outbox.retired", records)
     if not records:
-        output.line(f"No record of {access.table} is {'failing' if failing else 'retired'}.")
+        output.line(f"No record of {access.store.name} is {'failing' if failing else 'retired'}.")
         return
     output.table(
         ("ID", "TO", "KEY", "ATTEMPTS", "WRITTEN AT", "ERROR"),
@@ -120,8 +120,7 @@ def release_records(
     ids: Ids = None,
     everything: Annotated[bool, typer.Option("--all", help="All retired records, at most the 1,000 oldest.")] = False,
     yes: Yes = False,
-    *,
-    auditor: Auditor,
+    by: By = None,
 ) -> None:
     """Publish retired or failing records again, from attempt 1. Correct the cause first, or they will fail again."""
     if bool(ids) is everything:
@@ -129,8 +128,8 @@ def release_records(
     # This connection is closed before the question, so that none stays open while the operator decides.
     named = access.run(outboxes.all_retired_ids if everything else lambda store: outboxes.whole_ids(store, ids or ()))
     if named:
-        confirm(f"Release {_count_of(named)} of {access.table}?", yes=yes)
-    _act(access, "released", named, auditor, partial(outboxes.release, by=auditor.actor))
+        confirm(f"Release {_count_of(named)} of {access.store.name}?", yes=yes)
+    _act(access, "released", named, partial(outboxes.release, by=operator(by)))
 
 
 @command(
@@ -145,35 +144,32 @@ def discard_records(
     ids: Annotated[list[str], typer.Argument(metavar="ID...", help="Ids of records, or the beginnings of them.")],
     reason: Annotated[str, typer.Option(metavar="TEXT", help="The reason, which is kept with the record.")],
     yes: Yes = False,
-    *,
-    auditor: Auditor,
+    by: By = None,
 ) -> None:
     """Give up retired or failing records. They are never published, and no longer hold back later records."""
     if not reason.strip():
         raise ConfigurationError("--reason is empty; say why, as it is kept with the record")
     named = access.run(lambda store: outboxes.whole_ids(store, ids))
-    confirm(f"Discard {_count_of(named)} of {access.table}, never to be published?", yes=yes)
-    _act(access, "discarded", named, auditor, partial(outboxes.discard, reason=reason, by=auditor.actor))
+    confirm(f"Discard {_count_of(named)} of {access.store.name}, never to be published?", yes=yes)
+    _act(access, "discarded", named, partial(outboxes.discard, reason=reason, by=operator(by)))
 
 
 def _count_of(ids: list[str]) -> str:
     return printable(f"the record {ids[0]}" if len(ids) == 1 else f"{len(ids):,} records")
 
 
-def _act(
-    access: OutboxAccess, done: str, ids: list[str], auditor: Auditor, act: Callable[..., Awaitable[BulkResult]]
-) -> None:
+def _act(access: OutboxAccess, done: str, ids: list[str], act: Callable[..., Awaitable[BulkResult]]) -> None:
     """Release or discard the records, and report how many, also after an error."""
 
     async def audited(store: OutboxKeeper, pace: Pace) -> BulkResult:
-        async with auditor.store(access.database) as jobs:
+        async with access.finder.audit_store() as jobs:
             return await act(store, ids, pace=pace, jobs=jobs)
 
     output = access.output
     result = bulk.carry_out(
         output, done, len(ids), access.timeout, lambda pace: access.run(partial(audited, pace=pace))
     )
-    output.json_result(result.affected, skipped=result.skipped, took=result.took, outbox=access.table)
+    output.json_result(result.affected, skipped=result.skipped, took=result.took, outbox=access.store.name)
     skipped = sum(result.skipped.values())
     left = f"; {skipped:,} were no longer retired, or a relay was trying them" if skipped else ""
     output.line(f"{result.affected:,} of {result.asked:,} {done}{left}")

@@ -39,8 +39,9 @@ class _Console(Console):
 class Output:
     """Writes the output of a command: tables, or with `--json` one JSON object."""
 
-    def __init__(self, *, as_json: bool, wide: bool = False) -> None:
-        self.as_json = as_json
+    def __init__(self, *, as_json: bool, wide: bool = False, complete: Callable[[str], str] = str) -> None:
+        """`complete` adds the options of the sources to the commands that a hint or an error names."""
+        self.as_json, self.complete = as_json, complete
         self._console = _Console(highlight=False)
         self.wide = wide
 
@@ -55,6 +56,7 @@ class Output:
             _write("acted", {"affected": affected, "skipped": skipped, "took": took, **more})
 
     def error(self, kind: str, message: str, **more: object) -> None:
+        message = self.complete(message)
         if self.as_json:
             _write("error", {"error": kind, "message": message, **more}, to_error=True)
         else:
@@ -64,6 +66,10 @@ class Output:
         """Write a line of text, unless `--json` is given. It is broken between words at a terminal only."""
         if not self.as_json:
             self._console.print(Text(printable(line)), soft_wrap=not self._console.is_terminal)
+
+    def hint(self, line: str) -> None:
+        """Write a line that names a command."""
+        self.line(self.complete(line))
 
     def unbroken(self, line: str) -> None:
         """Write one line without a line break, so that it can be pasted."""

@@ -7,11 +7,11 @@ from typing import Annotated
 import typer
 
 from acemq.cli import bulk
-from acemq.cli.audit import Auditor
-from acemq.cli.brokers import BrokerAccess, Where
+from acemq.cli.access import BrokerAccess
 from acemq.cli.bulk import DryRun
 from acemq.cli.command import command
-from acemq.cli.options import SOURCE_HELP, Yes
+from acemq.cli.finder import operator
+from acemq.cli.options import SOURCE_HELP, By, Where, Yes
 from acemq.ops import bulk_messages
 from acemq.ops.bulk import BulkResult, Pace
 
@@ -32,11 +32,10 @@ def purge_messages(
     where: Where = None,
     dry_run: DryRun = False,
     yes: Yes = False,
-    *,
-    auditor: Auditor,
+    by: By = None,
 ) -> None:
     """Delete dead-lettered or parked messages for good."""
-    output, selection, actor = broker.output, bulk_messages.MessageSelection(source, tuple(where or ())), auditor.actor
+    output, selection, actor = broker.output, bulk_messages.MessageSelection(source, tuple(where or ())), operator(by)
     # This connection is closed before the question, so that none stays open while the operator decides.
     preview = broker.run(lambda mq: bulk_messages.preview(mq, "purge", selection))
     rows = [(output.listed_id(each.id), each.type, each.error) for each in preview.examples]
@@ -44,7 +43,7 @@ def purge_messages(
 
     def act(pace: Pace) -> BulkResult:
         return broker.run_audited(
-            auditor, lambda mq, jobs: bulk_messages.purge(mq, selection, preview.scope, by=actor, pace=pace, jobs=jobs)
+            lambda mq, jobs: bulk_messages.purge(mq, selection, preview.scope, by=actor, pace=pace, jobs=jobs)
         )
 
     result = bulk.carry_out(output, f"purge {source}", preview.scope.most, broker.timeout, act)

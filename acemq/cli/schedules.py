@@ -51,7 +51,7 @@ def _end_if_overdue(output: Output, reports: Sequence[ops.ScheduleReport]) -> No
     for record, since in overdue:
         output.line(f"{record.name} is overdue: no worker has recorded an occurrence since {format_value(since)}.")
     if overdue:
-        output.line("Start a worker that has the task. To run a missed time: acemq schedules trigger NAME --for TIME")
+        output.hint("Start a worker that has the task. To run a missed time: acemq schedules trigger NAME --for TIME")
         raise typer.Exit(ExitCode.ATTENTION)
 
 
@@ -80,7 +80,7 @@ def list_next(
     rows = [(f"{at.astimezone(zone):%a %Y-%m-%d %H:%M:%S%z}", f"{at:%Y-%m-%d %H:%M:%S}") for at in times]
     store.output.table((record.zone, "UTC"), rows)
     if not record.enabled:
-        store.output.line(f"The schedule is disabled. To run it at these times: acemq schedules enable {name}")
+        store.output.hint(f"The schedule is disabled. To run it at these times: acemq schedules enable {name}")
 
 
 @command(schedules, "history", example="acemq schedules history nightly --limit 50")

@@ -12,13 +12,11 @@ from typing import Annotated, NoReturn
 
 import typer
 
-from acemq.cli.brokers import BrokerAccess
-from acemq.cli.command import command
+from acemq.cli.access import BrokerAccess
+from acemq.cli.command import NO_AUDIT, command
 from acemq.cli.options import duration
-from acemq.cli.programs import load_app_or_jobs
 from acemq.core.publishing import PublishOptions
 from acemq.errors import ConfigurationError
-from acemq.jobs import Jobs
 from acemq.ops import sending
 
 commands = typer.Typer()
@@ -29,7 +27,7 @@ commands = typer.Typer()
     "send",
     example="""acemq send orders '{"id": "o-1"}'""",
     note="It declares no queue, so start the worker first.",
-    without=["topology", "wide"],
+    without=["topology", "wide", *NO_AUDIT],
 )
 def send_message(
     broker: BrokerAccess,
@@ -41,13 +39,6 @@ def send_message(
     exchange: Annotated[str | None, typer.Option(metavar="NAME", help="Publish to this exchange.")] = None,
     key: Annotated[
         str | None, typer.Option("--key", metavar="KEY", help="Key of the message in an ordered queue.")
-    ] = None,
-    app: Annotated[
-        str | None,
-        typer.Option(
-            metavar="MODULE:NAME",
-            help="Your App, for its pipelines, keys, payload classes and codec. It is not started.",
-        ),
     ] = None,
     header: Annotated[
         list[str] | None, typer.Option(metavar="NAME=VALUE", help="A header with a text value. Can be repeated.")
@@ -75,13 +66,13 @@ def send_message(
     if delay is not None:
         options["delay"] = delay
     body = _body(payload, file)
-    program = None if app is None else load_app_or_jobs(app, expected="App")
-    if isinstance(program, Jobs):
-        raise ConfigurationError(f"{app} is a Jobs, which takes no messages; name an App")
+    program, own = broker.finder.program, broker.finder.connect_options("topology")
+    if broker.finder.app and program is None:
+        raise ConfigurationError(f"{broker.finder.app} is a Jobs, which takes no messages; name an App")
     if exchange is None:
-        receipt = broker.run(lambda mq: sending.send(mq, target, body, options, key=key, program=program), of=program)
+        receipt = broker.run(lambda mq: sending.send(mq, target, body, options, key=key, program=program), **own)
     else:
-        receipt = broker.run(lambda mq: sending.publish(mq, exchange, target, body, options), of=program)
+        receipt = broker.run(lambda mq: sending.publish(mq, exchange, target, body, options), **own)
     broker.output.json_result(1, skipped={}, took=receipt.took, receipt=receipt)
     if delay is not None:  # the receipt may name a delay queue
         broker.output.line(f"Sent {receipt.message_id}, for {target} in {delay}.")

@@ -33,15 +33,15 @@ def named_database_url() -> str | None:
     return read_variable(DATABASE_VARIABLE) or _project_setting("database")
 
 
-def broker_url(option: str | None, *, creates_tables: bool = False) -> str:
-    """Return the URL of the broker. Raises `ConfigurationError` if none is given.
+def broker_url(url: str | None, *, creates_tables: bool = False) -> str:
+    """Return the URL with which a command connects. Raises `ConfigurationError` if there is none.
 
     A database gets no tables from a command, unless `creates_tables`.
     """
-    url = option or named_broker_url()
     if not url:
         raise ConfigurationError(
-            f"no broker is named; give --url, set {URL_VARIABLE}, or write url under [tool.acemq] in pyproject.toml"
+            f"no broker is named; give --url or --app, set {URL_VARIABLE}, or write url under [tool.acemq] in "
+            "pyproject.toml"
         )
     if creates_tables or not is_database(url):
         return url
@@ -50,15 +50,11 @@ def broker_url(option: str | None, *, creates_tables: bool = False) -> str:
     return f"{where}?{'&'.join((*kept, 'create_schema=false'))}"
 
 
-def database_url(option: str | None, flags: str = "--database") -> str:
-    """Return the URL of the database. Raises `ConfigurationError` if none is given."""
-    url = option or named_database_url()
-    if not url:
-        raise ConfigurationError(
-            f"no database is named; give {flags}, set {DATABASE_VARIABLE}, or write database under [tool.acemq] in "
-            "pyproject.toml"
-        )
-    return url
+def unnamed_database(flags: str) -> ConfigurationError:
+    return ConfigurationError(
+        f"no database is named; give {flags}, set {DATABASE_VARIABLE}, or write database under [tool.acemq] in "
+        "pyproject.toml"
+    )
 
 
 class JobStoreUrl(NamedTuple):
@@ -82,17 +78,6 @@ def find_job_store(*, jobs: str | None, database: str | None = None) -> JobStore
     return None
 
 
-def jobs_url(option: str | None) -> str:
-    """Return the URL of the job store. Default: the database. Raises `ConfigurationError` if neither is given."""
-    found = find_job_store(jobs=option)
-    if found is None:
-        raise ConfigurationError(
-            f"no job store is named; give --jobs or --app, set {JOBS_VARIABLE}, or write jobs under [tool.acemq] in "
-            "pyproject.toml"
-        )
-    return found.url
-
-
 def find_topology(option: str | None) -> Topology | None:
     """Load the topology that `module:name` names: a `Topology`, a function that returns one, or an `App`.
 
@@ -107,7 +92,7 @@ def require_topology(option: str | None) -> tuple[Topology, Sequence[Part]]:
     where = _named_topology(option)
     if not where:
         raise ConfigurationError(
-            f"no topology is named; give --topology module:name, set {TOPOLOGY_VARIABLE}, "
+            f"no topology is named; give --app or --topology module:name, set {TOPOLOGY_VARIABLE}, "
             "or write topology under [tool.acemq] in pyproject.toml"
         )
     return _load_topology(where)

@@ -7,13 +7,12 @@ from typing import Annotated
 
 import typer
 
-from acemq.cli.audit import Auditor
-from acemq.cli.brokers import BrokerAccess
+from acemq.cli.access import BrokerAccess
 from acemq.cli.command import command
 from acemq.cli.control import ACT_CODES, NEEDS_ALL, Wait, run_act
 from acemq.cli.exit_codes import confirm
 from acemq.cli.logs import printable
-from acemq.cli.options import Yes
+from acemq.cli.options import By, Yes
 from acemq.ops import control
 from acemq.ops.control import ANSWER_WAIT
 
@@ -29,12 +28,12 @@ Offset = Annotated[
 
 @command(streams, "resume", example="acemq streams resume audit 81", codes=ACT_CODES, without=["topology", "wide"])
 def resume_reader(
-    broker: BrokerAccess, stream: StreamName, offset: Offset, wait: Wait = ANSWER_WAIT, *, auditor: Auditor
+    broker: BrokerAccess, stream: StreamName, offset: Offset, wait: Wait = ANSWER_WAIT, by: By = None
 ) -> None:
     """Try an entry again, in each reader that has stopped at it."""
     act = partial(control.resume_reader, stream=stream, offset=offset, wait=wait)
     note = "If the entry fails again, the reader stops again; see `acemq overview`."
-    run_act(broker, auditor, act, f"Resumed {stream} at offset {offset}", _not_stopped(stream, offset), note=note)
+    run_act(broker, by, act, f"Resumed {stream} at offset {offset}", _not_stopped(stream, offset), note=note)
 
 
 @command(
@@ -51,14 +50,13 @@ def skip_entry(
     offset: Offset,
     yes: Yes = False,
     wait: Wait = ANSWER_WAIT,
-    *,
-    auditor: Auditor,
+    by: By = None,
 ) -> None:
     """Skip an entry, in each reader that has stopped at it. Safe to repeat."""
     confirm(printable(f"Let the stopped readers of {stream} pass offset {offset} without handling it?"), yes=yes)
     act = partial(control.skip_entry, stream=stream, offset=offset, wait=wait)
     note = "The entry stays in the stream."
-    run_act(broker, auditor, act, f"Skipped offset {offset} of {stream}", _not_stopped(stream, offset), note=note)
+    run_act(broker, by, act, f"Skipped offset {offset} of {stream}", _not_stopped(stream, offset), note=note)
 
 
 def _not_stopped(stream: str, offset: int) -> str:

@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from acemq.app import App
+from acemq.cli.access import Access
 from acemq.cli.command import command
-from acemq.cli.databases import DatabaseUrl
 from acemq.cli.exit_codes import ExitCode
-from acemq.cli.options import TEN_SECONDS, Json, Timeout, Wide
-from acemq.cli.output import Output
+from acemq.cli.finder import SourceFinder
+from acemq.cli.options import TEN_SECONDS, DatabaseUrl, Json, ProgramName, Timeout, Wide
 from acemq.cli.programs import ImportFailed, load_object
-from acemq.cli.settings import database_url, find_job_store, named_broker_url
+from acemq.cli.settings import named_broker_url, named_database_url, unnamed_database
 from acemq.errors import ConfigurationError
 from acemq.jobs.stores.registry import needing_sql
 from acemq.ops.databases import check_database_url
@@ -40,44 +40,40 @@ Only = Annotated[
         "Default: the first four, or with --app all that it uses.",
     ),
 ]
-ProgramName = Annotated[
-    str | None,
-    typer.Option("--app", metavar="MODULE:NAME", help="Your App or Jobs instead of a URL, such as shop.app:app."),
-]
 
 
-class TablesAccess:
+class TablesAccess(Access):
     """The tables and the output of one command. The parameters are options of the command line."""
 
     def __init__(
         self,
-        database: DatabaseUrl = None,
         app: ProgramName = None,
+        database: DatabaseUrl = None,
         only: Only = None,
         timeout: Timeout = TEN_SECONDS,
         as_json: Json = False,
         wide: Wide = False,
     ) -> None:
-        self._database, self._app, self._only, self._timeout = database, app, only or [], timeout
-        self.output = Output(as_json=as_json, wide=wide)
+        super().__init__(SourceFinder(None if database else app, database=database), timeout, as_json, wide)
+        self._only = only or []
 
     def parts(self) -> list[Part]:
         with needing_sql("A table in a database"):
             from acemq.ops.tables import parts_among, parts_at
         names = [each.name for each in PartName if each in self._only or not self._only]
-        if self._app is None:
-            job_store = find_job_store(jobs=self._database) if names == ["jobs"] else None
-            given = job_store.url if job_store else self._database
-            check_database_url(url := database_url(given, "--database or --app"), may_be_new=True)
+        finder = self.finder
+        if finder.app is None:
+            job_store = finder.job_store_url if names == ["jobs"] else None
+            if not (url := finder.database or (job_store.url if job_store else named_database_url())):
+                raise unnamed_database("--database or --app")
+            check_database_url(url, may_be_new=True)
             return parts_at(url, [name for name in names if self._only or name not in _ON_REQUEST])
-        if self._database is not None:
-            raise ConfigurationError("--app has its own databases; leave out --database")
-        found = parts_among(_objects_of(self._app), named_broker_url())
+        found = parts_among(_objects_of(finder.app), named_broker_url())
         parts = [part for name in names for part in found if part[0] == name]
         if absent := [name for name in names if name not in dict(parts) and (self._only or not parts)]:
             raise ConfigurationError(
-                f"{self._app} has no tables for {', '.join(absent)}. A store is found if it is a variable of a module; "
-                "for others, give --database"
+                f"{finder.app} has no tables for {', '.join(absent)}. A store is found if it is a variable of a "
+                "module; for others, give --database"
             )
         return parts
 
@@ -86,7 +82,7 @@ class TablesAccess:
         from acemq.ops.tables import examine
 
         async def run() -> list[TablesReport]:
-            return [await examine(part, within=self._timeout, create=create) for part in parts]
+            return [await examine(part, within=self.timeout, create=create) for part in parts]
 
         reports = asyncio.run(run())
         rows = [(each.part, each.state, each.table, each.database) for each in reports]
@@ -132,5 +128,5 @@ def check_tables(access: TablesAccess) -> None:
     reports = access.examine(create=False)
     access.output.json_items("tables.check", reports)
     if problems := [f"{each.part}: {each.detail}" for each in reports if each.state == "missing"]:
-        access.output.line("\n".join(("", *problems)))
+        access.output.hint("\n".join(("", *problems)))
         raise typer.Exit(ExitCode.ATTENTION)

@@ -28,24 +28,31 @@ async def audit_act(
 ) -> None:
     """Write an act that has ended to the logger `acemq.audit`, and with `jobs` as one `AuditRecord` to their store.
 
-    A store that fails causes only a warning, as the act is done. A cancelled caller still waits for the record.
+    The line is a warning if no store keeps the record, as Python drops lower levels by default. A store that fails
+    raises nothing, as the act is done. A cancelled caller still waits for the record.
     `action` is a word of at most 40 characters, such as `replay`.
     """
     target = one_line(target)[:MAX_TARGET_CHARS]
     numbers = f"{acted.affected} affected, {sum(acted.skipped.values())} skipped"
     more = one_line(f"; {detail}") if detail else ""
-    log.info("%s (%s): %s %s: %s%s", one_line(actor.by), actor.via, action, target, numbers, more)
-    if jobs is not None:
-        await run_to_end(_record(jobs, actor, action, target, acted, detail))
+
+    async def write() -> None:
+        is_kept = jobs is not None and await _record(jobs, actor, action, target, acted, detail)
+        level = logging.INFO if is_kept else logging.WARNING
+        log.log(level, "%s (%s): %s %s: %s%s", one_line(actor.by), actor.via, action, target, numbers, more)
+
+    await run_to_end(write())
 
 
-async def _record(jobs: Jobs, actor: Actor, action: str, target: str, acted: Acted, detail: str) -> None:
+async def _record(jobs: Jobs, actor: Actor, action: str, target: str, acted: Acted, detail: str) -> bool:
     from acemq.jobs.jobs import opened_store  # which commands without a job store do not need
 
     try:
         async with asyncio.timeout(RECORD_SECONDS):
             if implements(store := await opened_store(jobs), ActRecorder):
                 await store.record_act(actor, action, target, acted, detail)
+                return True
     except Exception as error:
         reason = one_line(without_secrets(text_of(error))) or f"no answer within {RECORD_SECONDS:g} s"
-        log.warning("%s %s is done, but may be missing in the audit of the job store: %s", action, target, reason)
+        log.error("%s %s is done, but may be missing in the audit of the job store: %s", action, target, reason)  # noqa: TRY400
+    return False

@@ -6,7 +6,7 @@ import asyncio
 import time
 from collections.abc import Sequence
 from datetime import timedelta
-from typing import Literal
+from typing import Any, Literal
 from urllib.parse import urlsplit
 
 import msgspec
@@ -67,26 +67,28 @@ class DoctorReport(msgspec.Struct, frozen=True):
 
 
 async def run_checks(
-    url: str, topology: Topology | None = None, *, within: Duration, workers: Sequence[str] = ()
+    url: str, topology: Topology | None = None, *, within: Duration, workers: Sequence[str] = (), **options: Any
 ) -> DoctorReport:
     """Connect, check the broker and the topology, if one is given, and disconnect.
 
     A failed check is part of the report and raises nothing. The report contains no password.
 
-    `workers`: addresses of processes to ask for their health, each `HOST:PORT` or a URL.
+    `workers`: addresses of processes to ask for their health, each `HOST:PORT` or a URL. `options` are for `connect`.
     """
     within = check_duration("within", within)
     endpoints = [HealthEndpoint(address) for address in workers]
-    report = await _check_broker(url, topology, within)
+    report = await _check_broker(url, topology, within, options)
     answers = await asyncio.gather(*(asyncio.to_thread(endpoint.read, within) for endpoint in endpoints))
     checks = (DoctorCheck(part.name, _VERDICTS[part.status], part.detail) for parts in answers for part in parts)
     return msgspec.structs.replace(report, checks=(*report.checks, *checks))
 
 
-async def _check_broker(url: str, topology: Topology | None, within: timedelta) -> DoctorReport:
+async def _check_broker(
+    url: str, topology: Topology | None, within: timedelta, options: dict[str, Any]
+) -> DoctorReport:
     checks: list[DoctorCheck] = []
     try:
-        opening = connect(url, connect_timeout=within, name="acemq doctor")
+        opening = connect(url, connect_timeout=within, name="acemq doctor", **options)
     except ConfigurationError as error:
         what = "driver" if isinstance(error, MissingExtraError) else "URL"
         return DoctorReport((DoctorCheck(what, "wrong", without_secrets(str(error))),), {}, (), answered=False)

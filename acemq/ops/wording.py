@@ -1,14 +1,28 @@
 """Parts of the sentences that operators read."""
 
+import re
+
 from acemq._util.urls import without_secrets
 
 MAX_QUOTED_CHARACTERS = 200
+_ADVICE_FOR_CODE = re.compile(
+    r"(?:; declare it first|\. Use the methods of mq\.|\. Declare it with mq\.|\. [^.]*send\(\)).*"
+)
 
 
 def quoted(text: str) -> str:
-    """Return the beginning of a user's text, in one line and without the secrets of URLs."""
+    """Return the beginning of a user's text, in one line and without the secrets of URLs. It ends with a whole word."""
     line = " ".join(without_secrets(text).split())
-    return line if len(line) <= MAX_QUOTED_CHARACTERS else f"{line[: MAX_QUOTED_CHARACTERS - 1]}…"
+    if len(line) <= MAX_QUOTED_CHARACTERS:
+        return line
+    words = line[:MAX_QUOTED_CHARACTERS].rpartition(" ")[0]
+    is_long_word = len(words) < MAX_QUOTED_CHARACTERS // 2  # such as JSON, whose beginning is better than nothing
+    return f"{line[: MAX_QUOTED_CHARACTERS - 1] if is_long_word else words}…"
+
+
+def without_code(error: str) -> str:
+    """Return the error of a publish without its advice for the programmer."""
+    return _ADVICE_FOR_CODE.sub("", error)
 
 
 def counted(count: int, thing: str) -> str:

@@ -129,8 +129,10 @@ async def test_each_trouble_is_solved_by_the_command_that_is_printed(run, shop, 
     shop.ledger.closed.write_text("")
     for what in ("halted", "missed", "paused", "schedule unserved"):
         await paste(run, steps[what])
-    for what in ("dead letters", "retired"):
-        await paste(run, steps[what], "--yes")
+    assert "o-1" in (await paste(run, steps["dead letters"])).out
+    await paste(run, steps["dead letters"].replace("dlq show", "replay"), "--yes")
+    await paste(run, steps["retired"], "--yes")
+    assert {"ledger.0", "acemq_outbox"} <= {each.target for each in (await shop.jobs.audit.page()).rows}
     assert shop.dead in (await paste(run, steps["dead jobs"])).out
 
     await until(lambda: 1 in shop.ledger.booked)
@@ -242,7 +244,7 @@ async def test_an_app_names_its_sources_and_is_not_started(run, mq, acemq_url, d
     assert "broker (read), job store (read), outbox (read)" in ended.out
     steps = await steps_of(run, "--app", "shop:app", "--timeout", "30s")
     assert steps["unserved"] == "acemq run shop:app"
-    assert steps["dead letters"] == f"acemq replay --url {acemq_url} -- -mail.dlq"
+    assert steps["dead letters"] == "acemq dlq show --app shop:app -- -mail.dlq"
     await paste(run, steps["breaker open"])
     assert await steps_of(run, "--app", "shop:jobs") == {"unserved": "acemq jobs work shop:jobs default"}
 
@@ -268,15 +270,23 @@ async def test_the_steps_of_an_app_start_a_missing_worker_and_repeat_no_url_of_a
     await outbox.failed("s-1", "no queue", (await outbox.claim(1)).token)
 
     options, worker = ("--app", "shop:app", "--timeout", "30s"), "acemq jobs work shop:tasks reports"
-    for other in (f"{database}.other", "nonsense"):
-        monkeypatch.setenv("ACEMQ_DATABASE_URL", other)
-        assert "my shop.db" in (await steps_of(run, *options))["retired"]
     monkeypatch.setenv("ACEMQ_DATABASE_URL", database)
-    release = "acemq outbox release --all --max-attempts 1"
+    release = "acemq outbox release --all --app shop:app"
     assert await steps_of(run, *options) == {"retired": release, "unserved": worker, "schedule unserved": worker}
     assert "acemq jobs work MODULE:NAME QUEUE" in (await run("overview")).out
     assert "for an earlier record with key 'amy'" in (await run("explain", "s-2", *options)).out
     outbox.location.engine.dispose()
+
+
+@pytest.mark.full
+async def test_a_step_names_no_database_for_the_audit_that_has_no_job_store(run, acemq_url, database, tmp_path):
+    outbox = DbOutboxStore(database)
+    await outbox.create()
+    await outbox.close()
+    async with Ledger(tmp_path, acemq_url, control="resume").running() as ledger:
+        await ledger.halt(1)
+        steps = await steps_of(run, "--url", acemq_url, "--database", database, "--timeout", "30s")
+    assert steps["halted"] == f"acemq ordered resume ledger 0 --url {acemq_url}"
 
 
 @pytest.mark.full

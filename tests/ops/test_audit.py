@@ -5,7 +5,7 @@ import logging
 
 import pytest
 
-from acemq.cli.audit import Auditor
+from acemq.cli.finder import SourceFinder
 from acemq.errors import ConfigurationError
 from acemq.jobs import Acted, Actor, Jobs
 from acemq.jobs.stores.memory import MemoryJobStore
@@ -43,13 +43,14 @@ async def test_an_act_gets_one_line_and_one_record(store, lines):
     assert (nothing.affected, nothing.sample, nothing.detail) == (0, (), None)
 
 
-async def test_a_store_without_the_method_leaves_the_line(lines):
+async def test_an_act_that_no_store_keeps_is_a_warning(lines):
     class OwnStore(MemoryJobStore):
         record_act = None
 
     async with Jobs(OwnStore()) as jobs:
         await audit_act(AMY, "replay", "orders.dlq", REPLAYED, jobs=jobs)
-    assert [level for level, _ in lines()] == ["INFO"]
+    await audit_act(AMY, "replay", "orders.dlq", REPLAYED)
+    assert [level for level, _ in lines()] == ["WARNING", "WARNING"]
 
 
 async def test_an_interrupted_caller_still_leaves_its_record(tmp_path):
@@ -62,31 +63,31 @@ async def test_an_interrupted_caller_still_leaves_its_record(tmp_path):
         assert len((await jobs.audit.page()).rows) == 1
 
 
-async def test_a_store_that_fails_causes_a_warning(tmp_path, lines):
+async def test_a_store_that_fails_is_logged_with_the_act(tmp_path, lines):
     (tmp_path / "empty.db").touch()
-    async with Auditor(jobs_url=f"sqlite:///{tmp_path}/empty.db").store() as jobs:
+    async with SourceFinder(jobs=f"sqlite:///{tmp_path}/empty.db").audit_store() as jobs:
         await audit_act(AMY, "replay", "orders.dlq", REPLAYED, jobs=jobs)
-    _, (level, text) = lines()
-    assert level == "WARNING"
+    (level, text), act = lines()
+    assert (level, act[0]) == ("ERROR", "WARNING")
     assert "replay orders.dlq is done, but may be missing in the audit" in text
 
 
 async def test_the_database_of_a_command_keeps_the_audit_if_it_has_the_tables(tmp_path, monkeypatch):
     monkeypatch.setenv("ACEMQ_DATABASE_URL", url := f"sqlite:///{tmp_path}/shop.db")
     (tmp_path / "shop.db").touch()
-    async with Auditor().store() as jobs:
+    async with SourceFinder().audit_store() as jobs:
         assert jobs is None
     async with Jobs(job_store_at(url)) as own:
-        async with Auditor().store() as jobs:
+        async with SourceFinder().audit_store() as jobs:
             await audit_act(AMY, "replay", "orders.dlq", REPLAYED, jobs=jobs)
         assert [each.by for each in (await own.audit.page()).rows] == ["amy"]
 
 
 async def test_a_wrong_setting_prevents_no_act_and_a_wrong_option_does(tmp_path, monkeypatch, lines):
     monkeypatch.setenv("ACEMQ_JOBS_URL", url := f"sqlite:///{tmp_path}/missing.db")
-    async with Auditor().store() as jobs:
+    async with SourceFinder().audit_store() as jobs:
         assert jobs is None
     assert "there is no file" in lines()[0][1]
     with pytest.raises(ConfigurationError, match="there is no file"):
-        async with Auditor(jobs_url=url).store():
+        async with SourceFinder(jobs=url).audit_store():
             pass

@@ -35,7 +35,7 @@ def list_queues(store: StoreAccess) -> None:
     numbers = ("LAG", "PENDING", "RUNNING", "CAP", "DEAD 24H")
     output.table(("QUEUE", *numbers, "STATE"), [_row(report) for report in reports], right=numbers)
     if late := [report.queue.name for report in reports if report.lag.runnable > LATE_AFTER]:
-        output.line(f"Due jobs have waited for over a minute in {', '.join(late)}. For the cause: acemq overview")
+        output.hint(f"Due jobs have waited for over a minute in {', '.join(late)}. For the cause: acemq overview")
         raise typer.Exit(ExitCode.ATTENTION)
 
 

@@ -8,7 +8,8 @@ import typer
 
 from acemq.cli.command import command
 from acemq.cli.exit_codes import report_errors
-from acemq.cli.jobs.access import PREFIX, Prefix, Schema, StoreAccess
+from acemq.cli.jobs.access import StoreAccess
+from acemq.cli.options import PREFIX, Prefix, Schema
 from acemq.cli.output import Output
 from acemq.jobs import Jobs
 from acemq.jobs.stores.registry import needing_sql

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from acemq.ops.attention.entries import Entry, Findings, NextStep
-from acemq.ops.outbox import OutboxSummary, summarize
-from acemq.ops.wording import counted, quoted
+from acemq.ops.dead_letters import MAX_MESSAGES
+from acemq.ops.outbox import OutboxSummary, list_failing, summarize
+from acemq.ops.trend import Trend
+from acemq.ops.wording import counted, quoted, without_code
 from acemq.patterns.relay import OLD_RECORD_AGE
 from acemq.stores import OutboxKeeper
 
@@ -13,16 +15,23 @@ async def outbox_findings(store: OutboxKeeper) -> Findings:
     await store.check()
     summary, entries = await summarize(store), list[Entry]()
     for oldest in await store.retired(1) if summary.retired else ():
-        count, error = counted(summary.retired, "retired record"), quoted(oldest.last_error or "no error is stored")
-        step = NextStep("outbox release", options={"--all": None})
-        entries.append(Entry("outbox", "retired", store.name, f"{store.name} has {count}; the oldest: {error}", step))
+        error = quoted(without_code(oldest.last_error or "no error is stored"))
+        detail = f"{store.name} has {counted(summary.retired, 'retired record')}; the oldest: {error}"
+        entries.append(Entry("outbox", "retired", store.name, detail, NextStep("outbox release", (), {"--all": None})))
+    waiting, step = summary.pending - summary.retired, NextStep("outbox status")
+    detail = f"{store.name} has {counted(waiting, 'waiting record')}"
     if summary.oldest is not None and summary.oldest > OLD_RECORD_AGE:
-        detail = f"{store.name} has {counted(summary.pending - summary.retired, 'waiting record')}{_cause(summary)}"
-        entries.append(Entry("outbox", "late", store.name, detail, NextStep("outbox status"), summary.oldest))
+        entries.append(Entry("outbox", "late", store.name, f"{detail}{_cause(summary)}", step, summary.oldest))
+    elif summary.failing is not None:
+        # A store does not count the attempts that have succeeded, so the waiting records stand for the runs.
+        failed = len(await list_failing(store, limit=MAX_MESSAGES))
+        if Trend((min(waiting, MAX_MESSAGES),), (failed,)).failing(is_retrying=True):
+            detail += f", of which most have failed; the oldest: {quoted(without_code(summary.failing.error))}"
+            entries.append(Entry("outbox", "failing", store.name, detail, step, summary.oldest))
     return Findings(tuple(entries))
 
 
 def _cause(summary: OutboxSummary) -> str:
     if summary.is_unattended:
         return "; no relay publishes from it"
-    return "" if summary.failing is None else f"; one fails: {quoted(summary.failing.error)}"
+    return "" if summary.failing is None else f"; one fails: {quoted(without_code(summary.failing.error))}"

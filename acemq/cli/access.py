@@ -1,0 +1,112 @@
+"""How a command works on a broker or an outbox. The parameters of each class are options of the command line."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from datetime import timedelta
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from acemq.cli import options as o
+from acemq.cli.finder import SourceFinder, close_outbox
+from acemq.cli.output import Output
+from acemq.cli.settings import unnamed_database
+from acemq.cli.steps import StepWriter
+from acemq.mq import AceMQ, connect
+from acemq.ops.databases import reaching
+from acemq.stores import MAX_ATTEMPTS
+
+if TYPE_CHECKING:
+    from acemq.jobs import Jobs
+    from acemq.stores.sql.outbox import DbOutboxStore
+
+T = TypeVar("T")
+
+
+class Access:
+    """The sources, the next steps and the output of one command."""
+
+    def __init__(self, finder: SourceFinder, timeout: timedelta, as_json: bool, wide: bool) -> None:
+        self.finder, self.timeout, self.steps = finder, timeout, StepWriter(finder)
+        self.output = Output(as_json=as_json, wide=wide, complete=self.steps.complete)
+
+
+class BrokerAccess(Access):
+    def __init__(
+        self,
+        app: o.ProgramName = None,
+        url: o.Url = None,
+        topology: o.TopologyName = None,
+        jobs: o.AuditUrl = None,
+        prefix: o.Prefix = o.PREFIX,
+        schema: o.Schema = None,
+        timeout: o.Timeout = o.TEN_SECONDS,
+        as_json: o.Json = False,
+        wide: o.Wide = False,
+    ) -> None:
+        super().__init__(SourceFinder(app, url, topology, jobs, prefix=prefix, schema=schema), timeout, as_json, wide)
+
+    def run(self, work: Callable[[AceMQ], Awaitable[T]], *, creates_tables: bool = False, **options: Any) -> T:
+        """Run `work` with an open connection. Ctrl-C and SIGTERM cancel it, so that it cleans up."""
+        url, options = self.finder.broker_url(creates_tables=creates_tables), self.finder.connect_options() | options
+
+        async def run() -> T:
+            async with connect(url, name="acemq-cli", connect_timeout=self.timeout, **options) as mq:
+                return await work(mq)
+
+        return asyncio.run(run())
+
+    def run_audited(self, work: Callable[[AceMQ, Jobs | None], Awaitable[T]], **options: Any) -> T:
+        """Run `work` also with the job store that keeps the audit, if there is one."""
+
+        async def with_store(mq: AceMQ) -> T:
+            async with self.finder.audit_store() as jobs:
+                return await work(mq, jobs)
+
+        return self.run(with_store, **options)
+
+
+class OutboxAccess(Access):
+    def __init__(
+        self,
+        app: o.ProgramName = None,
+        database: o.DatabaseUrl = None,
+        table: o.Table = o.OUTBOX_TABLE,
+        schema: o.Schema = None,
+        max_attempts: o.Ceiling = MAX_ATTEMPTS,
+        jobs: o.AuditUrl = None,
+        prefix: o.Prefix = o.PREFIX,
+        timeout: o.Timeout = o.TEN_SECONDS,
+        as_json: o.Json = False,
+        wide: o.Wide = False,
+    ) -> None:
+        finder = SourceFinder(app, None, None, jobs, database, prefix, table, schema, max_attempts)
+        super().__init__(finder, timeout, as_json, wide)
+
+    @cached_property
+    def store(self) -> DbOutboxStore:
+        if (found := self.finder.find_outbox()) is None:
+            raise unnamed_database("--database or an --app that relays this outbox")
+        for sentence in self.finder.unread.values():
+            self.output.line(sentence)
+        return found
+
+    def run(self, work: Callable[[DbOutboxStore], Awaitable[T]]) -> T:
+        """Run `work` with the store and return its result. Ctrl-C cancels it. The table must exist and fit.
+
+        Raises `ConnectionFailedError` if the database does not answer or refuses the work.
+        """
+        store, seconds = self.store, self.timeout.total_seconds()
+        from acemq._drivers.sql.address import endpoint_of
+
+        async def run() -> T:
+            try:
+                with reaching(endpoint_of(store.location.url), seconds):
+                    async with asyncio.timeout(seconds):
+                        await store.check()
+                    return await work(store)
+            finally:
+                await close_outbox(store)
+
+        return asyncio.run(run())

@@ -1,0 +1,197 @@
+"""Where a command finds its broker, topology, job store and outbox: in an option, in `--app`, or in a setting."""
+
+from __future__ import annotations
+
+import asyncio
+import getpass
+from collections.abc import AsyncGenerator, Sequence
+from contextlib import asynccontextmanager, suppress
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Literal, TypeVar
+
+from acemq._util.inspection import implements
+from acemq._util.urls import read_variable, without_secrets
+from acemq.app.no_broker import NO_BROKER_URL
+from acemq.cli import settings
+from acemq.cli.options import OUTBOX_TABLE, PREFIX
+from acemq.cli.programs import load_app_or_jobs
+from acemq.core.topology import Topology
+from acemq.errors import AcemqError, ConfigurationError, SchemaMissingError
+from acemq.jobs import Jobs
+from acemq.jobs.jobs import opened_store
+from acemq.jobs.limits import actor_of
+from acemq.jobs.stores.registry import backend_of, job_store_at
+from acemq.jobs.values import Actor
+from acemq.ops.audit import RECORD_SECONDS, log
+from acemq.ops.databases import check_database_url
+from acemq.ops.sources import SourceName
+from acemq.stores import MAX_ATTEMPTS, OutboxKeeper
+
+if TYPE_CHECKING:
+    from acemq.app.parts import Part
+    from acemq.app.program import Program
+    from acemq.stores.sql.outbox import DbOutboxStore
+
+T = TypeVar("T")
+
+_LOGIN_OPTIONS = ("tls", "credentials", "sentinel_credentials", "engine")
+"""The options of an `App` that hold only for its own broker."""
+
+
+@dataclass
+class SourceFinder:
+    """The sources of one command. The fields are its options. No method connects, except `audit_store`."""
+
+    app: str | None = None
+    url: str | None = None
+    topology: str | None = None
+    jobs: str | None = None
+    database: str | None = None
+    prefix: str = PREFIX
+    table: str = OUTBOX_TABLE
+    schema: str | None = None
+    max_attempts: int = MAX_ATTEMPTS
+    expected: Literal["App", "Jobs"] = "App"
+    """What the error lists if `app` is neither."""
+    unread: dict[SourceName, str] = field(default_factory=dict[SourceName, str])
+    """A sentence for each kind of store of which the `App` has several."""
+
+    @cached_property
+    def named(self) -> Program | Jobs | None:
+        return None if self.app is None else load_app_or_jobs(self.app, expected=self.expected)
+
+    @property
+    def program(self) -> Program | None:
+        return None if isinstance(self.named, Jobs) else self.named
+
+    # The broker
+
+    @property
+    def default_url(self) -> str | None:
+        """The broker of a command without `--url`."""
+        url = (self.program and self.program.url) or settings.named_broker_url()
+        return None if url == NO_BROKER_URL else url
+
+    def broker_url(self, *, creates_tables: bool = False) -> str:
+        """Raises `ConfigurationError` if no broker is named."""
+        return settings.broker_url(self.url or self.default_url, creates_tables=creates_tables)
+
+    def connect_options(self, *more: str) -> dict[str, Any]:
+        """Return the options with which the `App` logs in and writes messages, and `more` of them."""
+        wanted = ("codec", "interop", *more, *(() if self.url else _LOGIN_OPTIONS))
+        return {name: value for name, value in (self.program.options if self.program else {}).items() if name in wanted}
+
+    def find_topology(self) -> Topology | None:
+        return settings.find_topology(self.topology) if self.topology or not self.program else self.program.topology
+
+    def require_topology(self) -> tuple[Topology, Sequence[Part]]:
+        if self.topology or not self.program:
+            return settings.require_topology(self.topology)
+        return self.program.topology, self.program.parts
+
+    @property
+    def handled_queues(self) -> tuple[str, ...]:
+        """The queues of the `App`'s handlers, which its topology need not have."""
+        handlers = self.program.handlers if self.program else ()
+        return tuple(each.source for each in handlers if not (each.is_private or each.partitions))
+
+    # The job store
+
+    @property
+    def own_jobs(self) -> list[Jobs]:
+        """Those of `--app`, unless `--jobs` is given."""
+        if self.jobs or self.named is None:
+            return []
+        return [self.named] if isinstance(self.named, Jobs) else self.named.jobs
+
+    @property
+    def job_store_url(self) -> settings.JobStoreUrl | None:
+        return None if self.own_jobs else settings.find_job_store(jobs=self.jobs, database=self.database)
+
+    @property
+    def may_lack_jobs(self) -> bool:
+        """Whether the job store is only the database, which counts if it has the tables."""
+        return (found := self.job_store_url) is not None and not found.is_for_jobs and self.prefix == PREFIX
+
+    def find_jobs(self, *, may_be_new: bool = False) -> Jobs | None:
+        """Return the job store, for the caller to close. `may_be_new`: a SQLite file need not exist."""
+        if (found := self.job_store_url) is None:
+            return self._first(self.own_jobs, "job store", "--jobs")
+        url, prefix = found.url, self.prefix
+        if backend_of(url) != "sql":  # then the schema is that of the outbox
+            return Jobs(job_store_at(url) if prefix == PREFIX else job_store_at(url, prefix=prefix))
+        check_database_url(url, may_be_new=may_be_new)
+        # It does not listen, so it works behind a pooler.
+        return Jobs(job_store_at(url, prefix=prefix, schema=self.schema, create_schema=False, listen=False))
+
+    @asynccontextmanager
+    async def audit_store(self) -> AsyncGenerator[Jobs | None]:
+        """Yield the `jobs` for `audit_act`. A wrong `--jobs` raises, but a wrong setting must not stop a repair."""
+        try:
+            jobs = self.find_jobs()
+        except ConfigurationError as error:
+            if self.jobs:
+                raise
+            log.error("the job store gets no audit record: %s", without_secrets(str(error)))
+            jobs = None
+        try:
+            yield None if jobs is None or (self.may_lack_jobs and await _lacks_tables(jobs)) else jobs
+        finally:
+            if jobs is not None:
+                await jobs.close()
+
+    # The outbox
+
+    def find_outbox(self) -> DbOutboxStore | None:
+        """Return the outbox, which `close_outbox` closes. Among those of an `App`, `--table` selects one."""
+        if self.own_outboxes:
+            return self._first(self.own_outboxes, "outbox", "--table or --database")
+        if not (url := self.database or settings.named_database_url()):
+            return None
+        check_database_url(url)
+        from acemq.stores.sql.outbox import DbOutboxStore
+        from acemq.stores.sql.source import EngineSource
+
+        # The application may have made its engine with any driver, and have installed no other.
+        source = EngineSource(url, None, None, lenient=True, schema=self.schema)
+        name = source.table_name(self.table, "outbox")
+        return DbOutboxStore(source.engine, name, schema=source.options["schema"], max_attempts=self.max_attempts)
+
+    @property
+    def own_outboxes(self) -> list[DbOutboxStore]:
+        """Those that the `App` relays from a database, unless `--database` is given."""
+        relayed = dict.fromkeys(self.program.outbox_stores if self.program and not self.database else ())
+        kept: list[Any] = [each for each in relayed if implements(each, OutboxKeeper) and hasattr(each, "location")]
+        return [each for each in kept if self.table in (OUTBOX_TABLE, each.name)]
+
+    def _first(self, stores: Sequence[T], kind: SourceName, option: str) -> T | None:
+        if len(stores) > 1:
+            self.unread[kind] = f"Only the first {kind} of {self.app} is read; name another with {option}."
+        return stores[0] if stores else None
+
+
+async def close_outbox(store: DbOutboxStore) -> None:
+    """Also close the connections of an application's engine, as the next step of a command has another event loop."""
+    from acemq._drivers.sql.database import drop_idle
+
+    if (engine := store.location.engine) is not None:
+        await drop_idle(engine)
+
+
+async def _lacks_tables(jobs: Jobs) -> bool:
+    with suppress(AcemqError, TimeoutError):  # `audit_act` reports a store that fails
+        try:
+            async with asyncio.timeout(RECORD_SECONDS):
+                await (await opened_store(jobs)).check()
+        except SchemaMissingError:
+            return True
+    return False
+
+
+def operator(by: str | None) -> Actor:
+    """Return the person who runs the command, for the audit."""
+    try:
+        return actor_of(Actor(by=by or read_variable("ACEMQ_OPERATOR") or getpass.getuser(), via="cli"))
+    except (KeyError, OSError):  # a container without users
+        return Actor(by="unknown", via="cli")
