@@ -1,6 +1,6 @@
 """Series that alerts read begin at 0, and each metric has a help text."""
 
-import asyncio
+from datetime import timedelta
 
 import pytest
 from opentelemetry.sdk.metrics.export import InMemoryMetricReader
@@ -70,6 +70,7 @@ async def test_a_histogram_that_a_view_only_renames_stays_fast(provide, sdk_call
 @pytest.mark.filterwarnings("ignore:.*is no outbox")
 async def test_a_relay_that_cannot_read_its_outbox_reports_no_age(provide, name, monkeypatch):
     provide(reader := InMemoryMetricReader())
+    monkeypatch.setattr("acemq.patterns.relay.MAINTENANCE_INTERVAL", timedelta(milliseconds=10))
     store = MemoryOutboxStore()
 
     async def fails():
@@ -78,5 +79,4 @@ async def test_a_relay_that_cannot_read_its_outbox_reports_no_age(provide, name,
     async with acemq.connect(f"memory://{name}") as mq, mq.outbox(store).relay():
         await until(lambda: "acemq.outbox.oldest" in points(reader))
         monkeypatch.setattr(store, "status", fails)
-        await asyncio.sleep(16)
-        assert "acemq.outbox.oldest" not in points(reader)
+        await until(lambda: "acemq.outbox.oldest" not in points(reader))
