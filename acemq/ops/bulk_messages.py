@@ -11,15 +11,14 @@ import msgspec
 
 from acemq.core.connection import runtime_of
 from acemq.core.message import Message
-from acemq.errors import ConfigurationError, ConnectionFailedError, ReplayError
+from acemq.errors import ConfigurationError
 from acemq.jobs.values import Acted, Actor
 from acemq.mq import AceMQ
 from acemq.ops import filters
 from acemq.ops.audit import audit_act
 from acemq.ops.bulk import MAX_EXAMPLES, MAX_ITEMS, UNLIMITED, BulkResult, BulkScope, Pace, Preview, Tally
-from acemq.ops.dead_letters import DeadLetter, dead_letter_of
+from acemq.ops.dead_letters import DeadLetter, dead_letter_of, run_without_copies
 from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, Replay, ReplayResult, ReplayStopReason, target_of
-from acemq.patterns.replay.run import ReplayRun
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs
@@ -71,7 +70,7 @@ async def preview(mq: AceMQ, verb: Literal["purge", "replay"], selection: Messag
     reader = selection.reader(mq, now)
     reader = msgspec.structs.replace(reader, filters=(count, *reader.filters, keep))
     waiting = await reader.pending()
-    found = await _run(reader, MAX_ITEMS, dry=True)
+    found = await run_without_copies(reader, MAX_ITEMS, dry=True)
     more = found.stopped is not ReplayStopReason.DRAINED and found.looked_at < waiting
     return Preview(verb=verb, scope=BulkScope(most=found.replayed, before=now), examples=examples, more=more)
 
@@ -88,7 +87,9 @@ async def purge(
     """Acknowledge the messages, which deletes them. The others keep their places. `jobs` keep the audit record."""
     tally = Tally(scope.most, pace)
     try:
-        await _change(selection.reader(mq, scope.before), tally, pace, partial(_run, most=scope.most, dry=False))
+        await _change(
+            selection.reader(mq, scope.before), tally, pace, partial(run_without_copies, most=scope.most, dry=False)
+        )
     finally:
         detail = " and ".join(selection.where)
         await audit_act(by, "purge_messages", selection.source, tally.result.acted, detail=detail, jobs=jobs)
@@ -136,10 +137,3 @@ async def _change(reader: Replay, tally: Tally, pace: Pace, run: Callable[[Repla
     if ended.stopped is not ReplayStopReason.DEADLINE:
         tally.add(Acted(skipped={"missing_target": min(sum(ended.missing_targets.values()), tally.result.left)}))
         tally.no_more_found()
-
-
-async def _run(reader: Replay, most: int, *, dry: bool) -> ReplayResult:
-    try:
-        return await ReplayRun(reader, reader.queue, most, dry, copies=False).go()
-    except ReplayError as error:  # whose text speaks of copies
-        raise ConnectionFailedError(error.result.last_error) from error

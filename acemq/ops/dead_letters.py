@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+import itertools
+from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime, timedelta
 
 import msgspec
+from msgspec.structs import replace
 
 from acemq._util.checks import check_range
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.headers import HeaderValue
 from acemq.core.message import Message
 from acemq.core.transport import Settlement, Verb
-from acemq.errors import ConfigurationError, TopologyError
+from acemq.errors import ConfigurationError, ConnectionFailedError, ReplayError, TopologyError
+from acemq.ops.bulk import MAX_ITEMS
 from acemq.ops.queues import queues_named
-from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, replay_count
+from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, Replay, ReplayResult, ReplayStopReason, replay_count
+from acemq.patterns.replay.run import ReplayRun
 
 MAX_MESSAGES = 1_000
 """Largest number of messages or records that one call reads or changes."""
@@ -58,6 +62,16 @@ class MessageFault(msgspec.Struct, frozen=True):
     def times(self) -> list[datetime]:
         """When they failed, as far as that is recorded. The first comes first."""
         return sorted(each.failed_at for each in self.messages if each.failed_at is not None)
+
+
+class QueueScan(msgspec.Struct, frozen=True):
+    """The part of a queue that was read."""
+
+    source: str
+    messages: tuple[DeadLetter, ...]
+    """Without their headers and bodies."""
+    unread: int
+    """Number of messages behind them."""
 
 
 def faults_of(source: str, messages: Iterable[DeadLetter]) -> list[MessageFault]:
@@ -104,15 +118,58 @@ async def _peek(mq: Connection, queue: str, limit: int, first_place: int) -> lis
         await runtime_of(mq).pulling.settler.settle([Settlement(each.delivery, Verb.REQUEUE) for each in fetched])
 
 
-async def find(mq: Connection, source: str, id: str) -> DeadLetter:
-    """Return the message with this id among the first 1,000. The beginning of an id is enough if it is unique."""
-    messages = await peek(mq, source, limit=MAX_MESSAGES)
-    found = [each for each in messages if each.id == id] or [each for each in messages if each.id.startswith(id)]
+async def scan(mq: Connection, source: str, *, within: timedelta | None = None) -> QueueScan:
+    """Read the first 10,000 messages as a preview does, for at most `within`. They are fetched, then requeued."""
+    found = list[DeadLetter]()
+    unread = await _look(mq, source, lambda each: found.append(replace(each, headers={}, body=b"")), within)
+    return QueueScan(source, tuple(found), unread)
+
+
+async def _look(mq: Connection, source: str, see: Callable[[DeadLetter], None], within: timedelta | None) -> int:
+    """Return the number of messages that were not read."""
+    places = itertools.count(1)
+
+    def refuse(message: Message[bytes]) -> bool:
+        see(dead_letter_of(next(places), message))
+        return False
+
+    reader = Replay(mq, source, filters=(refuse,), hold=MAX_ITEMS, deadline=within)
+    waiting = await reader.pending()
+    ended = await run_without_copies(reader, None, dry=True)
+    return 0 if ended.stopped is ReplayStopReason.DRAINED else max(waiting - ended.looked_at, 0)
+
+
+async def run_without_copies(reader: Replay, most: int | None, *, dry: bool) -> ReplayResult:
+    """Read as a replay does. Unless the run is `dry`, the messages that pass its filters are deleted."""
+    try:
+        return await ReplayRun(reader, reader.queue, most, dry, copies=False).go()
+    except ReplayError as error:  # whose text speaks of copies
+        raise ConnectionFailedError(error.result.last_error) from error
+
+
+async def find(mq: Connection, source: str, id: str, *, within: timedelta | None = None) -> DeadLetter:
+    """Return the message with this id among the first 10,000. The beginning of an id is enough if it is unique.
+
+    `within` limits the search behind the first 1,000.
+    """
+    first = await peek(mq, source, limit=MAX_MESSAGES)
+    read, found = len(first), [each for each in first if each.id.startswith(id)]
+
+    def see(message: DeadLetter) -> None:
+        nonlocal read
+        read = message.place
+        if message.id.startswith(id):
+            found.append(message)
+
+    if read == MAX_MESSAGES and all(each.id != id for each in found):
+        found.clear()
+        await _look(mq, source, see, within)
+    found = [each for each in found if each.id == id] or found
     if len(found) == 1:
         return found[0]
     if found:
         raise ConfigurationError(f"{len(found)} messages of {source} begin with {id!r}; give more of the id")
-    raise ConfigurationError(f"no message {id!r} is among the first {len(messages):,} of {source}")
+    raise ConfigurationError(f"no message {id!r} is among the first {read:,} of {source}")
 
 
 def dead_letter_of(place: int, message: Message[bytes]) -> DeadLetter:

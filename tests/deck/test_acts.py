@@ -14,6 +14,7 @@ from acemq.deck import Deck
 from acemq.deck.acts import bulk
 from acemq.jobs import JobState, Place
 from acemq.ops import control
+from acemq.patterns.replay import run as replay_run
 from tests.app.conftest import start as start
 from tests.cli.conftest import run as run
 from tests.cli.test_deck import link_of
@@ -307,14 +308,14 @@ async def test_the_form_says_that_a_skip_parks_an_undecodable_message(tmp_path, 
 
 @pytest.mark.full
 async def test_operators_who_open_the_dead_letters_at_once_each_see_all(shop, amy, monkeypatch):
-    pull_many = acemq.AceMQ.pull_many
+    pull = replay_run.pull_with_low_counts
 
     async def slowly(*arguments, **options):
-        messages = await pull_many(*arguments, **options)
+        messages = await pull(*arguments, **options)
         await asyncio.sleep(0.3)  # longer than another operator's pull waits for a message
         return messages
 
-    monkeypatch.setattr(acemq.AceMQ, "pull_many", slowly)
+    monkeypatch.setattr(replay_run, "pull_with_low_counts", slowly)
     pages = await asyncio.gather(*(amy.open("dead", source="orders.dlq") for _ in range(2)))
     assert ["3 messages. Repair" in each.text for each in pages] == [True, True]
 
@@ -323,15 +324,15 @@ async def test_operators_who_open_the_dead_letters_at_once_each_see_all(shop, am
 async def test_an_act_waits_for_the_messages_that_a_view_has_fetched(calm_shop, amy, monkeypatch, verb, done):
     await calm_shop.dead_letter(3)
     preview = await amy.open(f"acts/{verb}-messages", source="orders.dlq", all=1)
-    pull_many, has_fetched = acemq.AceMQ.pull_many, asyncio.Event()
+    pull, has_fetched = replay_run.pull_with_low_counts, asyncio.Event()
 
     async def slowly(*arguments, **options):
-        messages = await pull_many(*arguments, **options)
+        messages = await pull(*arguments, **options)
         has_fetched.set()
         await asyncio.sleep(0.3)
         return messages
 
-    monkeypatch.setattr(acemq.AceMQ, "pull_many", slowly)
+    monkeypatch.setattr(replay_run, "pull_with_low_counts", slowly)
     viewing = asyncio.create_task(amy.open("dead", source="orders.dlq"))
     await has_fetched.wait()
     result = await confirm(amy, preview, f"{verb} 3")

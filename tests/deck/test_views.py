@@ -160,6 +160,7 @@ async def test_browsers_share_a_reading_schedules_are_kept_and_a_refresh_fetches
 
     for each in ((readings, "read_overview"), (readings, "schedule_findings"), (dead_letters, "peek")):
         counted(*each)
+    counted(dead_letters, "scan")
     monkeypatch.setattr(readings, "SHARED_SECONDS", 600)
     await asyncio.gather(*(amy.client.get("", headers=REFRESH) for _ in range(5)))
     await amy.open()
@@ -170,7 +171,7 @@ async def test_browsers_share_a_reading_schedules_are_kept_and_a_refresh_fetches
     assert calls[2:] == ["read_overview"]
     for address in ("dead", "dead?source=orders.dlq", "dead/orders.dlq/m-0", "explain/m-0"):
         await amy.client.get(address, headers=REFRESH)
-    assert "peek" not in calls
+    assert not {"peek", "scan"} & set(calls)
 
 
 async def test_a_store_that_fails_is_named_without_its_password_and_the_broker_is_shown(shop, amy, monkeypatch):

@@ -44,6 +44,8 @@ class BulkAct(msgspec.Struct, frozen=True, kw_only=True):
     selected_by: tuple[str, ...]
     """Fields of the filter. Ticked rows come as `id`."""
     inputs: Sequence[FormInput] = ()
+    more: str = "More match: repeat the act for them"
+    """Shown if the preview has stopped at its limit."""
     preview: Callable[[Visit], Awaitable[Preview[Any]]]
     run: Callable[[Visit, BulkScope, Pace], Awaitable[BulkResult]]
     back: Callable[[FormFields], str]
@@ -94,7 +96,9 @@ async def show_preview(name: str, act: BulkAct, visit: Visit, trouble: Trouble |
         words=preview.words,
     )
     status = trouble.status if trouble else 200
-    return visit.page("act.html", status, form=form, trouble=trouble, preview=preview, selection=selection)
+    return visit.page(
+        "act.html", status, form=form, trouble=trouble, preview=preview, selection=selection, more=act.more
+    )
 
 
 async def carry_out(name: str, act: BulkAct, visit: Visit) -> Response:

@@ -18,6 +18,8 @@ from acemq.ops.bulk import BulkResult, BulkScope, Pace, Preview
 from acemq.ops.bulk_messages import MessageSelection
 from acemq.ops.dead_letters import DeadLetter
 
+_UNREAD = "An act reads only the first 10,000 messages. Those behind them stay, and may match"
+
 
 def _selection(fields: FormFields) -> MessageSelection:
     where, ids = tuple(f"{name}={value}" for name, value in cause_of(fields.given).items()), fields.ids()
@@ -59,6 +61,7 @@ BULK_ACTS = {
         lead="Each returns to the queue that it failed in, and starts at attempt 1. One that fails again comes back.",
         selected_by=("source", *CAUSE_FIELDS, "all"),
         inputs=[FormInput("rate", "Messages per second", "number", hint="Empty: as fast as possible.")],
+        more=_UNREAD,
         preview=partial(_preview, "replay"),
         run=_replay,
         back=_back,
@@ -70,6 +73,7 @@ BULK_ACTS = {
         lead="They are deleted for good. The other messages keep their places.",
         role="purge",
         selected_by=("source", *CAUSE_FIELDS, "all"),
+        more=_UNREAD,
         preview=partial(_preview, "purge"),
         run=_purge,
         back=_back,

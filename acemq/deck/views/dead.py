@@ -1,10 +1,14 @@
-"""Dead letters: the faults of jobs and messages, the rows of one fault, and one message."""
+"""Dead letters: the faults of jobs and messages, the rows of one fault, and one message.
+
+Views take turns: a message that one has fetched is hidden from the other. That wait is not the broker's.
+"""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import nullcontext
+from datetime import timedelta
 
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
@@ -12,15 +16,20 @@ from starlette.responses import Response
 from acemq.core.topology import dead_letter_queue_of, parked_queue_of
 from acemq.deck.fields import FILTER_FIELDS
 from acemq.deck.visit import PAGE_ROWS, Visit
+from acemq.errors import AcemqError
 from acemq.jobs.values import Fault, Place
 from acemq.ops import dead_letters
 from acemq.ops.bulk_messages import MessageSelection
-from acemq.ops.dead_letters import DeadLetter, MessageFault, faults_of
+from acemq.ops.dead_letters import DeadLetter, QueueScan, faults_of
 from acemq.ops.facts import format_body, message_facts
-from acemq.ops.sources import SOURCE_LIMIT, SourceName, extra_seconds_of, read_each
+from acemq.ops.sources import SOURCE_LIMIT, SourceName, extra_seconds_of, read_each, reason_of
 
-MESSAGES_FETCHED = 200
+LIST_TIME, QUEUE_TIME, MESSAGE_TIME = (timedelta(seconds=each) for each in (4, 8, 11))
+"""For the reading of a queue. Each view reads for longer than the one that links to it, so it reaches as far."""
+FETCH_LIMIT = timedelta(seconds=16)
+"""With the requeue."""
 JOBS_GROUPED = 5_000
+FAULTS_SHOWN = 20
 CAUSE_FIELDS = ("how", "error-type")
 """Those of `ops.filters` that make a fault of messages. An empty one matches a message that lacks it."""
 
@@ -37,45 +46,54 @@ async def show(visit: Visit) -> Response:
 async def _show_faults(visit: Visit) -> Response:
     if not (visit.has("broker") or visit.has("job store")):
         raise HTTPException(404, "This Deck has no broker and no job store, which this address needs.")
-    of_jobs, of_messages, depths = list[Fault](), list[MessageFault](), dict[str, int]()
-    notes: list[str] = []
+    of_jobs, depths, scans = list[Fault](), dict[str, int](), dict[str, QueueScan]()
+    notes, silent, uncounted = list[str](), list[str](), list[str]()
 
     async def read_jobs() -> None:
         of_jobs.extend(await visit.jobs.dead.faults(newest=JOBS_GROUPED))
 
-    async def read_broker() -> None:
-        # Each ends by itself, also after the failure of another, and so requeues what it has fetched.
-        fetched = await asyncio.gather(*(_fetch(visit, each) for each in depths), return_exceptions=True)
-        for source, messages in zip(depths, fetched, strict=True):
-            if isinstance(messages, BaseException):
-                raise messages
-            of_messages.extend(faults_of(source, messages))
+    async def scan(source: str) -> None:
+        try:
+            scans[source] = await dead_letters.scan(await visit.mq(), source, within=LIST_TIME)
+        except AcemqError as error:  # the other queues are still shown
+            silent.append(f"broker, for {source}: {reason_of(error)}")
 
-    async def read(name: SourceName, reader: Callable[[], Awaitable[None]]) -> list[str]:
+    async def read_messages() -> None:
+        async with asyncio.TaskGroup() as scanning:  # waits until each has requeued what it has fetched
+            for source in depths:
+                scanning.create_task(scan(source))
+
+    async def read(name: SourceName, reader: Callable[[], Awaitable[None]], limit: timedelta) -> None:
         if not visit.has(name):
-            return []
+            return
         if name == "broker":
             found = await visit.snapshot()
-            if silence := found.silence_of(name):
-                return [each.detail for each in silence]
-            notes.extend(found.overview.broker.notes if found.overview.broker else ())
+            silent.extend(each.detail for each in found.silence_of(name))
+            if found.overview.broker is None:
+                return
+            notes.extend(found.overview.broker.notes)
+            uncounted.extend(found.overview.broker.unread)
             for queue, each in found.broker_queues.items():
                 counts = {dead_letter_queue_of(queue): each.dead, parked_queue_of(queue): each.parked}
                 depths.update({source: count for source, count in counts.items() if count})
         async with visit.readings.turn("fetch") if name == "broker" and depths else nullcontext():
-            (reading,) = await read_each(visit.sources, {name: reader}, SOURCE_LIMIT)
-        return [f"{name}: {reading.status.detail}"] if reading.status.state == "no answer" else []
+            (reading,) = await read_each(visit.sources, {name: reader}, limit)
+        if reading.status.state == "no answer":
+            silent.append(f"{name}: {reading.status.detail}")
 
-    silent = await asyncio.gather(read("broker", read_broker), read("job store", read_jobs))
+    _refuse_refresh(visit)
+    await asyncio.gather(read("broker", read_messages, FETCH_LIMIT), read("job store", read_jobs, SOURCE_LIMIT))
+    parts = [scans.get(source) or QueueScan(source, (), depth) for source, depth in depths.items()]
     dead_jobs = sum(each.count for each in of_jobs)
     return visit.page(
         "dead.html",
-        faults=visit.window([*of_messages, *of_jobs]),
+        faults=visit.window([*(fault for each in parts for fault in faults_of(each.source, each.messages)), *of_jobs]),
         dead_jobs=dead_jobs,
-        depths=depths,
+        depths={each.source: count for each in parts if (count := len(each.messages) + each.unread)},
+        unread={each.source: each.unread for each in parts if each.unread},
+        uncounted=uncounted,
         notes=notes,
-        silent=[text for each in silent for text in each],
-        fetched=MESSAGES_FETCHED,
+        silent=silent,
         grouped=JOBS_GROUPED if dead_jobs >= JOBS_GROUPED else None,
     )
 
@@ -88,32 +106,37 @@ async def _show_job_fault(visit: Visit) -> Response:
 
 
 async def _show_source(visit: Visit, source: str) -> Response:
-    async with visit.readings.turn("fetch"), asyncio.timeout(await _fetch_seconds(visit)):
-        messages = await _fetch(visit, source)
+    _check_fetch(visit, source)
+    async with visit.readings.turn("fetch"), asyncio.timeout(await _fetch_seconds(visit, source)):
+        found = await dead_letters.scan(await visit.mq(), source, within=QUEUE_TIME)
     cause = cause_of(visit.fields.given)
-    matching = [each for each in messages if _has_cause(cause, each)]
+    matching = [each for each in found.messages if _has_cause(cause, each)]
     return visit.page(
         "message_fault.html",
         source=source,
         cause=cause,
-        faults=faults_of(source, matching),
+        faults=visit.window(faults_of(source, matching), "faults_from", FAULTS_SHOWN),
         messages=visit.window(matching),
-        fetched=MESSAGES_FETCHED,
-        is_cut=len(messages) == MESSAGES_FETCHED,
+        replayed=sum(each.replays > 0 for each in matching),
+        read=len(found.messages),
+        unread=found.unread,
     )
 
 
 async def show_message(visit: Visit, source: str, id: str) -> Response:
     _check_fetch(visit, source)
-    async with visit.readings.turn("fetch"), asyncio.timeout(await _fetch_seconds(visit)):
-        message = await dead_letters.find(await visit.mq(), source, id)
+    async with visit.readings.turn("fetch"), asyncio.timeout(await _fetch_seconds(visit, source)):
+        message = await dead_letters.find(await visit.mq(), source, id, within=MESSAGE_TIME)
     body = format_body(message.body) if visit.operator.may("operate") else None
     return visit.page("message.html", source=source, message=message, facts=message_facts(message), body=body)
 
 
-async def _fetch_seconds(visit: Visit) -> float:
-    async with asyncio.timeout(SOURCE_LIMIT.total_seconds()):
-        return SOURCE_LIMIT.total_seconds() + extra_seconds_of(await visit.mq())
+async def _fetch_seconds(visit: Visit, source: str) -> float:
+    async with asyncio.timeout(SOURCE_LIMIT.total_seconds()) as limit:
+        extra = extra_seconds_of(mq := await visit.mq())
+        limit.reschedule((limit.when() or 0) + extra)
+        await mq.exists(source)  # a silent broker does not get the time of a long queue
+    return FETCH_LIMIT.total_seconds() + extra
 
 
 def cause_of(fields: Mapping[str, str]) -> dict[str, str]:
@@ -124,13 +147,11 @@ def _has_cause(cause: Mapping[str, str], message: DeadLetter) -> bool:
     return cause.items() <= {"how": message.how or "", "error-type": message.error_type or ""}.items()
 
 
-async def _fetch(visit: Visit, source: str) -> list[DeadLetter]:
-    """Callers take turns: a message that one has fetched is hidden from the other. That wait is not the broker's."""
-    _check_fetch(visit, source)
-    return await dead_letters.peek(await visit.mq(), source, limit=MESSAGES_FETCHED)
-
-
 def _check_fetch(visit: Visit, source: str) -> None:
     MessageSelection(source)  # refuses a queue of live messages
+    _refuse_refresh(visit)
+
+
+def _refuse_refresh(visit: Visit) -> None:
     if visit.is_refresh:
         raise HTTPException(400, "Messages are fetched only when an operator opens the view.")

@@ -1,0 +1,83 @@
+"""Dead letters in queues that are longer than a view reads."""
+
+from datetime import timedelta
+
+import pytest
+
+from acemq import App, ConnectionFailedError, FatalError, Topology
+from acemq.deck import Deck
+from acemq.deck.views import dead
+from acemq.ops import bulk_messages, dead_letters
+from tests.deck.shop import Visitor, by_header
+from tests.waiting import until_async
+
+
+class NoSuchStreet(FatalError):
+    pass
+
+
+class CarrierDown(FatalError):
+    pass
+
+
+@pytest.fixture
+async def amy(url, one_process):
+    """`orders.dlq` has 205 messages of an old fault, then 15 of a new one. `returns.dlq` has one."""
+    app = App(url)
+    app.declare(Topology().queue("orders", dead_letter=True).queue("returns", dead_letter=True))
+
+    @app.consume("orders", int, concurrency=1)
+    async def ship(message):
+        raise NoSuchStreet("no such street") if message.payload < 205 else CarrierDown("the carrier is down")
+
+    async def have_failed():
+        return await app.mq.replay("orders.dlq").pending() == 220
+
+    async with app.lifespan():
+        for number in range(220):
+            await app.mq.send("orders", number, message_id=f"m-{number}")
+        await app.mq.send("returns.dlq", 0)
+        await until_async(have_failed)
+        yield Visitor(Deck(app, authorize=by_header))
+
+
+async def test_a_new_fault_behind_old_ones_is_listed_and_its_messages_are_reached(amy, monkeypatch):
+    monkeypatch.setattr(dead_letters, "MAX_MESSAGES", 100)
+    faults = await amy.open("dead")
+    assert "221 dead, 3 causes" in faults.text
+    fault = await amy.press(faults, "CarrierDown")
+    assert "This covers this fault in the queue" in fault.text
+    assert "Replay 15 messages" in (await amy.press(fault, "Replay 15")).text
+    assert "220 in orders.dlq" in (await amy.press(fault, "m-219")).text
+    assert "among the first 220 of" in (await amy.open("dead/orders.dlq/x")).text
+
+
+async def test_the_unread_rest_has_a_row_and_acts_say_what_they_cover(amy, monkeypatch):
+    for module in (dead_letters, bulk_messages):
+        monkeypatch.setattr(module, "MAX_ITEMS", 200)
+    faults = await amy.open("dead")
+    assert "221 dead, at least 2 causes, 20 not read" in faults.text
+    queue = await amy.press(faults, "orders.dlq")
+    assert "At least 1 cause 200 messages read, 20 not read" in queue.text
+    assert all("20 not read They can have other faults" in each.text for each in (faults, queue))
+    assert "This covers every fault among the first" in queue.text
+    preview = (await amy.press(queue, "Purge them")).text
+    assert ("whatever their fault" in preview, "Those behind them stay" in preview) == (True, True)
+    unseen = await amy.open("dead", source="orders.dlq", **{"error-type": f"{__name__}.CarrierDown"})
+    assert "None among the first 200, 20 not read" in unseen.text
+
+
+async def test_messages_for_which_the_time_is_over_are_not_read(amy, monkeypatch):
+    monkeypatch.setattr(dead, "LIST_TIME", timedelta())
+    assert "221 dead, 221 not read" in (await amy.open("dead")).text
+
+
+async def test_a_queue_that_fails_leaves_the_faults_of_the_others(amy, monkeypatch):
+    async def fail_once(mq, source, scan=dead_letters.scan, **options):
+        if source == "returns.dlq":
+            raise ConnectionFailedError("its node is down")
+        return await scan(mq, source, **options)
+
+    monkeypatch.setattr(dead_letters, "scan", fail_once)
+    text = (await amy.open("dead")).text
+    assert all(each in text for each in ("CarrierDown", "1 not read", "for returns.dlq: its node is down"))
