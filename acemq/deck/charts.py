@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from datetime import datetime, timedelta
 
 import msgspec
 
-from acemq.jobs.values import Point
+from acemq.ops.trend import Trend
 
 MINUTE = timedelta(minutes=1)
-MINUTES_SHOWN = 60
+TREND_MINUTES = 30
 HEIGHT = 100
-_FAILURES = ("retried", "dead", "lost")
 
 
 class ChartBar(msgspec.Struct, frozen=True):
@@ -32,21 +30,22 @@ class BarChart(msgspec.Struct, frozen=True):
     def peak(self) -> int:
         return max((each.value for each in self.bars), default=0)
 
-    def path(self, part: str) -> str:
-        """Return the outline of all bars, each 10 units apart. `part`: `value` or `failed`."""
+    def path(self, part: str, lowest: int = 2) -> str:
+        """Return the outline of all bars, each 10 units apart. `part`: `value` or `failed`.
+
+        `lowest`: the height at which a bar is still seen, in percent.
+        """
         heights = enumerate((getattr(each, part) for each in self.bars), self.slots - len(self.bars))
         scale = HEIGHT / (self.peak or 1)
-        return "".join(f"M{at * 10 + 1} {HEIGHT}v-{max(round(n * scale), 2)}h8V{HEIGHT}z" for at, n in heights if n)
+        tops = ((at * 10 + 1, max(round(n * scale), lowest)) for at, n in heights if n)
+        return "".join(f"M{left} {HEIGHT}v-{height}h8V{HEIGHT}z" for left, height in tops)
 
 
-def first_minute(now: datetime) -> datetime:
-    return now.replace(second=0, microsecond=0) - (MINUTES_SHOWN - 1) * MINUTE
-
-
-def runs_chart(points: Iterable[Point], since: datetime) -> BarChart:
-    ended, failed = Counter[datetime](), Counter[datetime]()
-    for point in points:
-        ended[point.at] += point.count
-        failed[point.at] += point.count if point.outcome in _FAILURES else 0
-    minutes = (since + number * MINUTE for number in range(MINUTES_SHOWN))
-    return BarChart([ChartBar(at, ended[at], failed[at]) for at in minutes], MINUTES_SHOWN)
+def trend_chart(trend: Trend, now: datetime) -> BarChart:
+    minute, runs, failed = (
+        now.replace(second=0, microsecond=0),
+        dict(enumerate(trend.runs)),
+        dict(enumerate(trend.failed)),
+    )
+    bars = [ChartBar(minute - ago * MINUTE, runs.get(ago, 0), failed.get(ago, 0)) for ago in range(TREND_MINUTES)]
+    return BarChart(bars[::-1], TREND_MINUTES)

@@ -1,6 +1,6 @@
 """The airline of `acemq deck --demo`: a program in memory, with a past day and troubles for an operator.
 
-It uses the public API only. The cause of each trouble lasts a few seconds, so the operator's next step succeeds.
+The program uses the public API only. The cause of each trouble lasts a few seconds, so the operator's next step works.
 `demo_departures.csv` has the flights, and names their source.
 """
 
@@ -9,8 +9,9 @@ from __future__ import annotations
 import asyncio
 import csv
 import itertools
+import math
 from collections import Counter
-from collections.abc import AsyncGenerator, Iterable
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
 from contextlib import AsyncExitStack, asynccontextmanager
 from datetime import UTC, datetime, timedelta
 from importlib.resources import files
@@ -18,6 +19,7 @@ from importlib.resources import files
 import msgspec
 
 from acemq import App, FatalError, MemoryJobStore, Message, MovableClock, PartitionFailure, RetryPolicy
+from acemq.core.connection import runtime_of
 from acemq.jobs import JobContext, Jobs, Misfire, Overlap, Place
 
 SECOND, MINUTE, HOUR = timedelta(seconds=1), timedelta(minutes=1), timedelta(hours=1)
@@ -33,6 +35,8 @@ NEW_AIRPORTS = frozenset({"BQN", "SJU", "STT"})
 QUEUES = ("notices", "reports")
 MAX_KEPT_JOBS = 5_000
 DEPARTURES_PER_REPORT = 5
+BLIP_MINUTES_LATE = 25
+"""The work for a flight that is later than this fails once, and its retry succeeds."""
 
 
 class Departure(msgspec.Struct, frozen=True):
@@ -113,6 +117,7 @@ class Airline:
 
     async def _notify(self, flight: str, minutes_late: int, phone: str = "+1 202 555 0100") -> None:
         self._fail_if(GatewayTimeout, flight, "the SMS gateway has not answered within 10 s")
+        await self._sleep(SECOND * (2 + minutes_late % 5) / 10)
 
     async def _render(self, job: JobContext, airport: str, pages: int = 6) -> None:
         self._fail_if(TemplateMissing, airport, f"there is no template for {airport}")
@@ -129,10 +134,10 @@ class Airline:
         if self._causes[error, subject]:
             raise error(text)
 
-    def _cause(self, error: type[Exception], subjects: Iterable[str]) -> None:
+    def _cause(self, error: type[Exception], subjects: Iterable[str], lasts: timedelta = CAUSE_LASTS) -> None:
         causes = Counter((error, each) for each in subjects)
         self._causes.update(causes)
-        self.clock.call_later(CAUSE_LASTS.total_seconds(), lambda: self._causes.subtract(causes))
+        self.clock.call_later(lasts.total_seconds(), lambda: self._causes.subtract(causes))
 
     async def _lose_airports(self) -> None:
         self._cause(UnknownAirport, NEW_AIRPORTS)
@@ -164,8 +169,11 @@ class Airline:
         async with AsyncExitStack() as stack:
             await stack.enter_async_context(self.jobs)
             await self._run_past_day(start)
+            await self._run_minutes(start, range(59, 29, -1), self._enqueue_for)
             ticking = await stack.enter_async_context(AsyncExitStack())  # ends last, as a drain waits on the clock
             await stack.enter_async_context(self.app.lifespan())
+            stack.push_async_callback(_cancel, asyncio.create_task(self._count_runs()))
+            await self._run_minutes(start, range(29, -1, -1), self._depart)
             await stack.enter_async_context(self.jobs.work(*QUEUES, drain=SECOND, stop_grace=SECOND / 2))
             await self._lose_airports()
             await self._ground_aircraft()
@@ -181,12 +189,16 @@ class Airline:
         for due in (hour + halves * 30 * MINUTE for halves in range(-46, 0)):
             if due <= end - HOUR:
                 await self._advance_to(due + 3 * MINUTE if due == hour - 5 * HOUR else due)  # too late once
+                for each in itertools.islice(self._upcoming, round(20 - 15 * math.cos(due.hour / 24 * math.tau))):
+                    await self._notice.enqueue(each.flight, each.minutes_late)
                 await self._work_off()
+
+    async def _run_minutes(self, end: datetime, ago: range, work: Callable[[Departure], Awaitable[None]]) -> None:
         troubles = {38: self._lose_gateway, 17: self._lose_templates}
-        for minutes in reversed(range(60)):
-            await self._advance_to(end - minutes * MINUTE)
-            for departure in itertools.islice(self._upcoming, MINUTE // DEPARTURE_INTERVAL):
-                await self._enqueue_for(departure)
+        for minutes in ago:
+            await self._advance_to(end.replace(second=0, microsecond=0) - minutes * MINUTE)
+            for departure in itertools.islice(self._upcoming, round(15 + 7 * math.cos(minutes / 3))):
+                await work(departure)
             if minutes in troubles:
                 await troubles[minutes]()
             await self._work_off()
@@ -200,8 +212,14 @@ class Airline:
     async def _send_departures(self) -> None:
         for departure in self._upcoming:
             await self._sleep(DEPARTURE_INTERVAL)
-            await self._pipeline.send(departure)
-            await self._enqueue_for(departure)
+            await self._depart(departure)
+
+    async def _depart(self, departure: Departure) -> None:
+        if departure.minutes_late > BLIP_MINUTES_LATE:
+            self._cause(UnknownAirport, [departure.destination], SECOND / 2)
+            self._cause(GatewayTimeout, [departure.flight], SECOND / 2)
+        await self._pipeline.send(departure)
+        await self._enqueue_for(departure)
 
     async def _enqueue_for(self, departure: Departure) -> None:
         if departure.minutes_late > 0:
@@ -215,6 +233,13 @@ class Airline:
         for trouble in itertools.cycle(troubles):
             await self._sleep(FAULT_INTERVAL)
             await trouble()
+
+    async def _count_runs(self) -> None:
+        """A consumer counts its runs once in a real second, which would put the whole past into one minute."""
+        while True:
+            await self._sleep(5 * SECOND)
+            for consumer in runtime_of(self.app.mq).consumers:
+                consumer.sample()
 
     async def _keep_up(self) -> None:
         while True:

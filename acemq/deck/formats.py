@@ -62,6 +62,10 @@ def number(value: int | None) -> str:
     return "\N{EN DASH}" if value is None else f"{value:,}"
 
 
+def rate(value: float) -> str:
+    return f"{round(value, 1):g}" if value < 10 else f"{value:,.0f}"
+
+
 def span(length: timedelta, units: int = 2) -> str:
     """`0.4 s`, `6 m 2 s`, `3 d`. The script writes countdowns in the same way."""
     seconds = max(length.total_seconds(), 0)

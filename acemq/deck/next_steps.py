@@ -38,6 +38,15 @@ def step_of(entry: Entry) -> StepLink:
             return StepLink("See the breaker", "workers#breakers")
         case _, "unhealthy":
             return StepLink("See the process", "workers#processes")
+        case "job store", "failing" | "unknown" if step.command == "jobs ls":
+            selected = {name.removeprefix("--"): value or "1" for name, value in step.options.items()}
+            return StepLink("See the retrying jobs", address("jobs", **selected))
+        case _, "unknown" if not subject and step.command == "queues":
+            return StepLink("See the queues", "#queues")
+        case _, "unknown" if not subject:
+            return StepLink("See what has answered", "workers")
+        case "broker", "unserved":
+            return StepLink("Start its service", address("queues", "broker", subject))
         case source, _:
             return StepLink("See the queue", address("queues", "broker" if source == "broker" else "jobs", subject))
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections import deque
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -19,7 +18,7 @@ from acemq.ops.attention.entries import Entry, Findings
 from acemq.ops.attention.jobs import RECENT, live_workers
 from acemq.ops.attention.overview import Overview, read_overview
 from acemq.ops.attention.schedules import schedule_findings
-from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
+from acemq.ops.broker_survey import BrokerQueue
 from acemq.ops.control import Processes
 from acemq.ops.jobs import QueueReport, list_queues
 from acemq.ops.sources import SOURCE_LIMIT, SourceName, Sources, read_each
@@ -30,7 +29,6 @@ COUNTS_KEPT_SECONDS = 60.0
 """For the marks in the navigation, which no view waits for."""
 QUICK_ANSWER_WAIT = timedelta(milliseconds=300)
 """For processes, while an operator waits for a page: they answer within 250 ms. A refresh gives them the whole 2 s."""
-MAX_DEPTHS = 120
 
 
 class Snapshot(msgspec.Struct, frozen=True):
@@ -38,6 +36,8 @@ class Snapshot(msgspec.Struct, frozen=True):
     job_queues: Sequence[QueueReport]
     taken: float
     """By the monotonic clock."""
+    asked_at: datetime
+    """When the sources were asked. Their trends end with this minute."""
 
     @property
     def age(self) -> float:
@@ -66,7 +66,6 @@ class SharedReadings:
     def __init__(self) -> None:
         self.absent: frozenset[SourceName] = frozenset()
         """Stores whose database does not have their tables."""
-        self.depths: dict[str, deque[tuple[datetime, int]]] = {}
         self._last: Snapshot | None = None
         self._answers = 1
         """Number of processes that a reading expects."""
@@ -116,11 +115,11 @@ class SharedReadings:
                 notes.append(f"The job queues were not read: {read.status.detail}")
             return read.value or []
 
-        notes: list[str] = []
+        notes, asked_at = list[str](), datetime.now(UTC)
         overview, queues = await asyncio.gather(
             read_overview(sources, check_schedules=self._check_schedules), job_queues()
         )
-        found = Snapshot(overview, queues, time.monotonic())
+        found = Snapshot(overview, queues, time.monotonic(), asked_at)
         if found.silence_of("job store"):
             return found
         return replace(found, overview=replace(overview, notes=(*overview.notes, *notes)))
@@ -138,11 +137,3 @@ class SharedReadings:
         self.absent = frozenset(each.name for each in found.overview.sources if each.state == "absent")
         if found.overview.broker is not None:
             self._answers = len(found.processes.answers)
-            self._add_depths(found, found.overview.broker)
-
-    def _add_depths(self, found: Snapshot, survey: BrokerSurvey) -> None:
-        ready = {each.queue: each.ready for each in survey.queues if each.ready is not None}
-        ready |= {name: sum(ready.get(each, 0) for each in queues) for name, queues in found.ordered.items()}
-        self.depths = {name: self.depths.get(name) or deque(maxlen=MAX_DEPTHS) for name in ready}
-        for name, depth in ready.items():
-            self.depths[name].append((datetime.now(UTC), depth))

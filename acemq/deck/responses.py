@@ -49,6 +49,7 @@ cast("dict[str, object]", _templates.filters).update(
     number=formats.number,
     packed=packed,
     prose=formats.prose,
+    rate=formats.rate,
     sentence=formats.sentence,
     short_id=formats.short_id,
     span=formats.span,

@@ -20,7 +20,8 @@ function button(text, press) {
 function enhance(part) {
   for (const time of all("time", part)) {
     const at = new Date(time.dateTime);
-    time.textContent = day(at) === day(new Date()) ? clock(at) : `${day(at)} ${clock(at).slice(0, 5)}`;
+    const minute = clock(at).slice(0, 5);
+    time.textContent = day(at) !== day(new Date()) ? `${day(at)} ${minute}` : time.closest(".chart") ? minute : clock(at);
   }
   // From the seconds that the server has counted: the clock of this computer may be wrong.
   for (const each of all("[data-left]", part)) each.dataset.end = performance.now() + each.dataset.left * 1000;

@@ -1,0 +1,96 @@
+"""The queues of all kinds, each with the same numbers."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from datetime import timedelta
+from typing import Literal
+
+import msgspec
+
+from acemq.core.topology import lane_queues_of
+from acemq.deck.readings import Snapshot
+from acemq.ops.attention.entries import Entry
+from acemq.ops.broker_survey import BrokerQueue
+from acemq.ops.jobs import QueueReport
+from acemq.ops.queue_activity import activity_of, consumers_by_queue
+from acemq.ops.trend import Trend
+
+_ABOUT_A_QUEUE = ("halted", "failing", "late", "unserved", "paused", "unknown")
+
+
+class ListedQueue(msgspec.Struct, frozen=True, kw_only=True):
+    """A job queue with its `report`, or a queue of the broker with its `numbers`. `None` stands for unknown."""
+
+    name: str
+    kind: Literal["jobs", "broker", "ordered"]
+    entries: Sequence[Entry]
+    lag: timedelta | None
+    running: int | None
+    trend: Trend | None
+    report: QueueReport | None = None
+    numbers: BrokerQueue | None = None
+    parts: Sequence[str] = ()
+    """The queues of its partitions or priority lanes."""
+    is_counted: bool = True
+    """False: `numbers` lack a queue, or a part of it."""
+
+
+def queue_rows(found: Snapshot) -> list[ListedQueue]:
+    """Return all queues by name. The partitions of an ordered queue are one row, and so are priority lanes."""
+    about = defaultdict[tuple[str, str], list[Entry]](list)
+    for entry in found.overview.entries:
+        if entry.what in _ABOUT_A_QUEUE:
+            about[entry.source, entry.subject].append(entry)
+    rows = [_job_row(each, about["job store", each.queue.name]) for each in found.job_queues]
+    counted, ordered, consumers = found.broker_queues, found.ordered, consumers_by_queue(found.processes)
+    unread = set(found.overview.broker.unread if found.overview.broker else ())
+    for name, parts in _broker_queues(found, {*counted, *unread}).items():
+        names = parts or (name,)
+        own = [one for queue in names for one in consumers.get(queue, ()) if one.queue == queue]
+        activity = activity_of(own)
+        rows.append(
+            ListedQueue(
+                name=name,
+                kind="ordered" if name in ordered else "broker",
+                entries=[entry for each in dict.fromkeys((name, *parts)) for entry in about["broker", each]],
+                lag=activity.lag,
+                running=activity.running if own else None,
+                # Older versions report neither lag nor runs.
+                trend=activity.trend if activity.lag is not None or activity.trend.runs else None,
+                # The consumer of a queue reads all its lanes.
+                numbers=_sum(
+                    name, [counted[each] for each in names if each in counted], sum if name in ordered else max
+                ),
+                parts=parts,
+                is_counted=unread.isdisjoint(names),
+            )
+        )
+    return sorted(rows, key=lambda row: (row.name, row.kind))
+
+
+def _job_row(report: QueueReport, entries: Sequence[Entry]) -> ListedQueue:
+    queue, lag = report.queue, report.lag.runnable
+    running = queue.fetched + queue.running
+    return ListedQueue(
+        name=queue.name, kind="jobs", entries=entries, lag=lag, running=running, trend=report.trend, report=report
+    )
+
+
+def _broker_queues(found: Snapshot, names: set[str]) -> dict[str, tuple[str, ...]]:
+    """Return the name of each row, with its parts."""
+    wholes, consumed = found.ordered, set(found.processes.queues)
+    for name in names:
+        low, _, high = lanes = lane_queues_of(name)
+        if {low, high} <= names and consumed.isdisjoint((low, high)):
+            wholes[name] = lanes
+    return dict.fromkeys(names.difference(*wholes.values()), ()) | wholes
+
+
+def _sum(name: str, parts: Sequence[BrokerQueue], consumers: Callable[[Iterable[int]], int]) -> BrokerQueue:
+    def total(field: str, combine: Callable[[Iterable[int]], int] = sum) -> int | None:
+        known: list[int] = [count for each in parts if (count := getattr(each, field)) is not None]
+        return combine(known) if known else None
+
+    return BrokerQueue(name, total("ready"), total("dead"), total("parked"), total("consumers", consumers))
