@@ -631,6 +631,15 @@ class FindsOffsets(Protocol):
 
 
 @runtime_checkable
+class KnowsBindings(Protocol):
+    """Optional part of a transport that has the bindings of all programs."""
+
+    def count_bound(self, exchange: str, key: str) -> int:
+        """Return the number of queues that a message with this key goes to, as of the last publish. No I/O."""
+        ...
+
+
+@runtime_checkable
 class Claims(Protocol):
     """Optional part of a transport: it can check whether a queue has an exclusive consumer."""
 

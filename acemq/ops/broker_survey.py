@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Coroutine, Iterable
+from collections.abc import Callable, Coroutine, Iterable
 from contextlib import suppress
 from datetime import datetime, timedelta
 from math import inf
@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.transport import QueueUnavailable, TimedOut, TransportError
 from acemq.errors import AcemqError, AuthenticationError, ClosedError, ConnectionFailedError
+from acemq.mq import AceMQ
 from acemq.ops.control import ANSWER_WAIT, Processes, read_processes
 from acemq.ops.depths import DepthReader
 from acemq.ops.queue_activity import consumers_by_queue
@@ -53,7 +54,7 @@ class BrokerSurvey(msgspec.Struct, frozen=True):
 
 
 async def survey_broker(
-    mq: Connection,
+    mq: AceMQ,
     sources: Sources,
     *,
     wait: timedelta,
@@ -65,11 +66,18 @@ async def survey_broker(
     RabbitMQ does not tell how many processes listen. There, the wait ends after `least_wait` if no consumer is missing.
 
     After `within`, and 7 s more on SQS, it returns what it has read. `TimeoutError`: that is nothing.
+    The time begins anew when the processes are asked, as a database needs dozens of round trips up to then.
     """
     survey = _Survey(mq, sources, least_wait)
     try:
-        async with asyncio.timeout(None if within is None else within.total_seconds() + extra_seconds_of(mq)):
-            await survey.read(min(max(wait, timedelta.resolution), sources.answer_wait or ANSWER_WAIT))
+        async with asyncio.timeout(None) as limit:
+
+            def set_limit() -> None:
+                if within is not None and not limit.expired():
+                    limit.reschedule(asyncio.get_running_loop().time() + within.total_seconds() + extra_seconds_of(mq))
+
+            set_limit()
+            await survey.read(min(max(wait, timedelta.resolution), sources.answer_wait or ANSWER_WAIT), set_limit)
     except TimeoutError:
         if not survey.has_answer:
             raise
@@ -91,9 +99,9 @@ class _Survey:
         self._tasks: list[asyncio.Task[None]] = []
         self.has_answer = False
 
-    async def read(self, wait: timedelta) -> None:
+    async def read(self, wait: timedelta, on_asked: Callable[[], None]) -> None:
         try:
-            self._start(self._ask_processes(wait))
+            self._start(self._ask_processes(wait, on_asked))
             self._add(self._named)
             await self._finish()
             consumed = consumers_by_queue(self._processes)
@@ -125,13 +133,15 @@ class _Survey:
         while not all(task.done() for task in self._tasks):
             await asyncio.gather(*self._tasks)
 
-    async def _ask_processes(self, wait: timedelta) -> None:
+    async def _ask_processes(self, wait: timedelta, on_asked: Callable[[], None]) -> None:
         least, asked_at, note = self._least_wait, inf, None
 
         def is_enough(processes: Processes) -> bool:
             nonlocal asked_at, note
             self._take(processes)
-            asked_at = min(asked_at, self._loop.time())
+            if asked_at == inf:
+                asked_at = self._loop.time()
+                on_asked()
             if least and least < wait and self._loop.time() - asked_at >= least.total_seconds() and self._has_all():
                 note = (
                     f"Processes had {least.total_seconds():.2g} s to answer, as no consumer of a known queue was "
@@ -140,7 +150,7 @@ class _Survey:
             return note is not None
 
         try:
-            self._take(await read_processes(self._mq, wait=wait, until=is_enough))
+            self._take(await read_processes(self._mq, wait=wait, until=is_enough, deletes_later=True))
         except AcemqError as error:  # for example a user who may declare no queue
             if _is_lost(error):
                 raise
@@ -191,7 +201,7 @@ class _Survey:
         except AcemqError as error:
             if _is_lost(error) and not isinstance(error.__cause__, QueueUnavailable | TimedOut):
                 raise
-            if not (isinstance(error, TransportError) and error.code == _LOCKED):
+            if not any(isinstance(each, TransportError) and each.code == _LOCKED for each in (error, error.__cause__)):
                 return
             self._missing.add(name)
         self._unread.remove(name)

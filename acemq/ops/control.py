@@ -1,6 +1,6 @@
 """Asks running processes for their consumers and halted partitions, and has them pause, resume or skip.
 
-A process answers if `control=` is on. The broker cannot tell how many there are, so each call waits for answers.
+A process answers if `control=` is on. RabbitMQ and SQS cannot tell how many there are, so each call waits for answers.
 """
 
 from __future__ import annotations
@@ -18,11 +18,12 @@ from msgspec.structs import replace
 
 from acemq._util.aio import run_to_end
 from acemq._util.checks import check_range
+from acemq._util.inspection import implements
 from acemq.core.clock import Duration, check_duration
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.publishing.public_errors import publish_error
 from acemq.core.topology import check_name
-from acemq.core.transport import ApplyMode, Delivery, Nacked, Published, Settlement, Transport, Verb
+from acemq.core.transport import ApplyMode, Delivery, KnowsBindings, Nacked, Published, Settlement, Transport, Verb
 from acemq.errors import AcemqError
 from acemq.jobs.values import Acted, Actor
 from acemq.ops.audit import audit_act
@@ -42,6 +43,8 @@ NO_ANSWER_TEXT = (
 )
 MAX_ANSWERS_PER_PULL = 100
 LAST_PULL_SECONDS = 0.5
+SHORT_PULL_SECONDS = 0.05
+"""Between two checks of `until`, where nothing else ends the wait early."""
 LAST_POLLS_SECONDS = 2
 """On a broker that counts late, such as SQS, a poll lasts whole seconds, and another one follows it."""
 MAX_DELETE_SECONDS = 1.0
@@ -125,16 +128,33 @@ class ControlResult(msgspec.Struct, frozen=True):
 
 
 async def read_processes(
-    mq: Connection, *, wait: Duration = ANSWER_WAIT, until: Callable[[Processes], object] | None = None
+    mq: Connection,
+    *,
+    wait: Duration = ANSWER_WAIT,
+    until: Callable[[Processes], object] | None = None,
+    deletes_later: bool = False,
 ) -> Processes:
-    """Return the status of each process that answers within `wait`. `until`: return as soon as this is true."""
+    """Return the status of each process that answers within `wait`. `until`: return as soon as this is true.
+
+    Where the broker knows how many processes listen, it returns when all have answered. `deletes_later`: it does
+    not wait until its queue for the answers is deleted.
+    """
+    transport = runtime_of(mq).transport
     answers: dict[str, ProcessStatus] = {}
 
     def so_far() -> Processes:
         return Processes(_in_order(answers))
 
-    request = Request(token_hex(16), action="status")
-    await _ask(mq, request, ProcessStatus, answers, wait, lambda: until is not None and until(so_far()))
+    def is_enough() -> object:
+        listeners = (
+            transport.count_bound(messages.EXCHANGE, messages.REQUEST_KEY)
+            if implements(transport, KnowsBindings)
+            else 0
+        )
+        has_all = 0 < listeners <= len(answers) and all(each.health is not None for each in answers.values())
+        return (until is not None and until(so_far())) or has_all
+
+    await _ask(mq, Request(token_hex(16), action="status"), ProcessStatus, answers, wait, is_enough, deletes_later)
     return so_far()
 
 
@@ -243,6 +263,7 @@ async def _ask(
     answers: dict[str, A],
     wait: Duration,
     is_enough: Callable[[], object],
+    deletes_later: bool = False,
 ) -> None:
     """Publish a request, and put the last answer of each process into `answers`."""
     wait = check_duration("wait", wait)
@@ -262,14 +283,18 @@ async def _ask(
             raise publish_error(result, message)
         end = loop.time() + wait.total_seconds()
         while (left := end - loop.time()) > 0 and not is_enough():
-            pulled = await runtime.ask(_pull(transport, queue, left))
+            is_polled = not implements(transport, KnowsBindings) and transport.capabilities.depth != "approximate"
+            pulled = await runtime.ask(_pull(transport, queue, min(left, SHORT_PULL_SECONDS) if is_polled else left))
             for delivery in pulled:
                 with suppress(ValueError):  # any client can publish here
                     answer = messages.decode(delivery.body, kind)
                     answers[answer.process.id] = answer
             await transport.settle([Settlement(each, Verb.ACCEPT) for each in pulled])
     finally:
-        await run_to_end(_delete(transport, queue))
+        if deletes_later and transport.capabilities.depth != "approximate":
+            runtime.run_background(_delete(transport, queue), "deletes a queue of answers")  # or it ends with `mq`
+        else:
+            await run_to_end(_delete(transport, queue))
 
 
 async def _pull(transport: Transport, queue: str, seconds: float) -> Sequence[Delivery]:

@@ -12,6 +12,8 @@ from acemq.core.transport import Depth, QueueMissing
 
 MAX_CALLS = 64
 """Counts at one time. A transport ends those that have begun, also if their caller has left."""
+MAX_SQL_CALLS = 400
+"""A database counts them by one statement."""
 MISSING_KEPT_SECONDS = 60.0
 
 _missing: WeakKeyDictionary[object, dict[tuple[str, int], float]] = WeakKeyDictionary()
@@ -22,7 +24,8 @@ class DepthReader:
     """One reading of a broker. It leaves the cache of `mq.stats()` alone."""
 
     def __init__(self, mq: Connection) -> None:
-        self._runtime, self._turn = runtime_of(mq), asyncio.Semaphore(MAX_CALLS)
+        self._runtime = runtime_of(mq)
+        self._turn = asyncio.Semaphore(MAX_SQL_CALLS if mq.capabilities.transport == "sql" else MAX_CALLS)
         since, known = time.monotonic() - MISSING_KEPT_SECONDS, _missing.get(self._runtime, {})
         self._missing = _missing[self._runtime] = {key: at for key, at in known.items() if at > since}
 
@@ -53,4 +56,4 @@ class DepthReader:
                 self._missing.setdefault(key, time.monotonic())
             return None if found is None else found.ready
 
-        return await ready(dead_letter_queue_of(queue)), await ready(parked_queue_of(queue))
+        return await asyncio.gather(ready(dead_letter_queue_of(queue)), ready(parked_queue_of(queue)))

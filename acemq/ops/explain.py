@@ -21,6 +21,7 @@ from acemq.jobs import JobRecord, Jobs, JobState, JobView
 from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.stores.rules import ATTEMPTS_KEPT, storable
 from acemq.jobs.tracking import tracked_job_id
+from acemq.mq import AceMQ
 from acemq.ops.attention.broker import step_for
 from acemq.ops.attention.entries import NextStep
 from acemq.ops.broker_survey import BrokerSurvey, survey_broker
@@ -96,7 +97,7 @@ async def explain(sources: Sources, id: str, *, within: Duration = SOURCE_LIMIT)
             has_tried_job.set()
         return await _trace_of_jobs(jobs, [job] if job else await _tracked(jobs, id))
 
-    async def in_broker(connect: Callable[[], Awaitable[Connection]]) -> Trace:
+    async def in_broker(connect: Callable[[], Awaitable[AceMQ]]) -> Trace:
         mq = await connect()
         left = within - timedelta(seconds=time.monotonic() - began)
         survey = await survey_broker(mq, sources, wait=left * _SHARE_FOR_PROCESSES, within=left * _SHARE_FOR_SURVEY)

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Sequence
+from collections.abc import Awaitable, Iterable, Sequence
+from typing import TypeVar
 
 import msgspec
 
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.topology import Topology, check_name
-from acemq.core.transport import Depth
 from acemq.errors import ConfigurationError, TopologyError
+from acemq.ops.depths import DepthReader
 from acemq.patterns.ordered.builder import count_partitions
 from acemq.patterns.ordered.keys import queues_of
 from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, sources_of_partitions
+
+T = TypeVar("T")
 
 MAX_QUEUES = 1_000
 """Largest number of queues in one call."""
@@ -49,38 +52,39 @@ async def list_queues(mq: Connection, names: Sequence[str], topology: Topology |
 
     An ordered queue has a line for each partition.
     """
-    found = await asyncio.gather(*(_summarize(mq, name) for name in queue_names(names, topology)))
-    return [line for lines in found for line in lines]
+    depths = DepthReader(mq)
 
+    async def summarize(name: str) -> list[QueueSummary]:
+        if mq.capabilities.depth == "none":
+            return [QueueSummary(name, None, None, None)]
+        if (depth := await depths.of(name)) is not None:
+            return [QueueSummary(name, depth.ready, *await depths.beside(name, depth))]
+        return await _joined(summarize(each) for each in await queues_named(mq, name) if each != name)
 
-async def _summarize(mq: Connection, name: str) -> list[QueueSummary]:
-    try:
-        found = [await mq.stats(name)]
-    except TopologyError:
-        found = [await mq.stats(each) for each in await queues_named(mq, name)]
-    return [QueueSummary(each.queue, _ready(each.depth), _ready(each.dead), _ready(each.parked)) for each in found]
+    return await _joined(map(summarize, queue_names(names, topology)))
 
 
 async def list_dead_letter_queues(
     mq: Connection, names: Sequence[str], topology: Topology | None = None
 ) -> list[DeadLetterQueue]:
     """Return the existing `.dlq` and `.parked` of these queues. Their own names are accepted, too."""
-    there: list[str] = []
-    for name in queue_names(names, topology):
-        if name.endswith(DEAD_LETTER_SUFFIXES):
-            found = await queues_named(mq, name)
-        elif not (found := await _dead_letter_queues(mq, name)):
-            found = [each for queue in await queues_named(mq, name) for each in await _dead_letter_queues(mq, queue)]
-        there += [each for each in found if each not in there]
-    depths = await asyncio.gather(*(mq.depth(source) for source in there))
-    return [
-        DeadLetterQueue(source, depth.ready, source.rpartition(".")[0])
-        for source, depth in zip(there, depths, strict=True)
-    ]
+    depths = DepthReader(mq)
+
+    async def existing(source: str) -> list[DeadLetterQueue]:
+        depth = await depths.of(source)
+        return [] if depth is None else [DeadLetterQueue(source, depth.ready, source.rpartition(".")[0])]
+
+    async def of_name(name: str) -> list[DeadLetterQueue]:
+        sources = [name] if name.endswith(DEAD_LETTER_SUFFIXES) else [f"{name}.dlq", f"{name}.parked"]
+        if found := await _joined(map(existing, sources)):
+            return found
+        return await _joined(of_name(each) for each in await queues_named(mq, name) if each != name)
+
+    return list({each.source: each for each in await _joined(map(of_name, queue_names(names, topology)))}.values())
 
 
-async def _dead_letter_queues(mq: Connection, queue: str) -> list[str]:
-    return [each for each in (f"{queue}.dlq", f"{queue}.parked") if await mq.exists(each)]
+async def _joined(work: Iterable[Awaitable[list[T]]]) -> list[T]:
+    return [each for found in await asyncio.gather(*work) for each in found]
 
 
 async def queues_named(mq: Connection, name: str) -> list[str]:
@@ -125,7 +129,3 @@ def queue_names(names: Sequence[str], topology: Topology | None) -> list[str]:
 def consumed_queues(topology: Topology | None) -> list[str]:
     queues: Iterable[str] = () if topology is None else (queue.name for queue in topology.in_lanes().queues)
     return [name for name in dict.fromkeys(queues) if not name.endswith(DEAD_LETTER_SUFFIXES) and ".retry." not in name]
-
-
-def _ready(depth: Depth | None) -> int | None:
-    return None if depth is None else depth.ready

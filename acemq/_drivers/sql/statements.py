@@ -68,6 +68,11 @@ class Statements:
     def __getitem__(self, name: str) -> sa.TextClause:
         return self._clauses[name]
 
+    def union(self, name: str, parameter: str, numbers: Sequence[int]) -> sa.TextClause:
+        """Return a query that runs the statement once for each value of a parameter."""
+        parts = (self._texts[name].replace(f":{parameter}", f"{number:d}") for number in numbers)
+        return sa.text("\nUNION ALL\n".join(parts))
+
     def text_parameter(self, text: str) -> str | bytes:
         """Return a parameter for a column of names, which are bytes on MariaDB and MySQL.
 

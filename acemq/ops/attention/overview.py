@@ -71,7 +71,8 @@ async def read_overview(
     )
     survey = None if broker is None else broker.value
     if broker is not None:
-        readings.insert(0, Reading(broker.status, survey and broker_findings(survey, sources)))
+        findings = None if survey is None else broker_findings(survey, sources)
+        readings.insert(0, Reading(broker.status, findings))
     found = [each.value or _without_findings(each.status) for each in readings]
     entries = [entry for each in found for entry in each.entries]
     entries += [Entry(name, "unknown", "", text, NextStep(_CHECKS[name])) for name, text in sources.unread]

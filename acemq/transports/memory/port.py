@@ -559,6 +559,12 @@ class MemoryTransport:
 
         return await self._call("depth", queue, count)
 
+    def count_bound(self, exchange: str, key: str) -> int:
+        assert self._broker is not None
+        with self._broker.lock:
+            found = self._broker.exchanges.get(exchange)
+            return 0 if found is None else len(found.route(key))
+
     async def exists(self, name: str, kind: Kind = "queue") -> bool:
         return await self._call(
             "exists", name, lambda link: name in (link.broker.queues if kind == "queue" else link.broker.exchanges)

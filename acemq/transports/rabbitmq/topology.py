@@ -64,6 +64,7 @@ _STARTING_PAUSES = (0.1, 0.2, 0.4, 0.8, 1.6)
 _BIND_AGAIN_SECONDS = 2.0
 _DEPTH_PATIENCE_SECONDS = 8.0
 """A queue with a long backlog may be slow to count it."""
+_MAX_COUNTS_AT_ONCE = 32
 
 _Key = tuple[str, str, str, str]
 _Method = Callable[[Channel], Awaitable[T]]
@@ -85,6 +86,10 @@ class DeclaredTopology:
         self._restoring: asyncio.Task[None] | None = None
         self._unbound: set[_Key] = set()
         """Bindings that wait for the node of their queue."""
+        self._count_turn = asyncio.Semaphore(_MAX_COUNTS_AT_ONCE)
+        self._counts = 0
+        self._spare_channels: list[Channel] = []
+        """Handed on to counts that wait for their turn, which saves two round trips of three."""
 
     # No I/O
 
@@ -269,7 +274,7 @@ class DeclaredTopology:
     async def depth(self, queue: str) -> Depth:
         async with self._broker_calls() as broker:
             try:
-                found = await broker.look_up(queue, _DEPTH_PATIENCE_SECONDS)
+                found = await self._count(broker, queue)
             except TransportError as error:
                 if error.code == NOT_FOUND:
                     raise QueueMissing(f"queue {queue!r} does not exist", code=NOT_FOUND) from None
@@ -280,6 +285,21 @@ class DeclaredTopology:
             ready=ready, held=None, delayed=None, exact=False, at=self._clock.now(),
             consumers=found.consumer_count,
         )  # fmt: skip
+
+    async def _count(self, broker: _BrokerCalls, queue: str) -> spec.Queue.DeclareOk:
+        self._counts += 1
+        try:
+            async with self._count_turn:
+                spare = self._spare_channels
+                while spare and broker.channel is None:
+                    broker.channel = None if (channel := spare.pop()).is_closed else channel
+                found = await broker.look_up(queue, _DEPTH_PATIENCE_SECONDS)
+                if self._counts > _MAX_COUNTS_AT_ONCE and broker.channel is not None:
+                    spare.append(broker.channel)
+                    broker.channel = None
+                return found
+        finally:
+            self._counts -= 1
 
     async def exists(self, name: str, kind: Kind) -> bool:
         try:
@@ -377,7 +397,7 @@ class _BrokerCalls:
     def __init__(self, connection: AmqpConnection) -> None:
         self._connection, self.version = connection, connection.version
         self.compares_topology = connection.compares_topology
-        self._channel: Channel | None = None
+        self.channel: Channel | None = None
         self.on_answer: Callable[[], None] = lambda: None
 
     async def call(self, question: _Method[T]) -> T:
@@ -394,13 +414,13 @@ class _BrokerCalls:
             await self.call(lambda channel: methods.check(channel, kind, name))
 
     async def _on_channel(self, work: _Method[T]) -> T:
-        if self._channel is None:
-            self._channel = await self._connection.open_channel()
+        if self.channel is None:
+            self.channel = await self._connection.open_channel()
         try:
-            answer = await work(self._channel)
+            answer = await work(self.channel)
         except TransportError as error:
             if isinstance(error, SilentQueue):
-                self._channel = None
+                self.channel = None
             await self._close_channel()
             self.on_answer()
             raise
@@ -414,7 +434,7 @@ class _BrokerCalls:
         await self._close_channel()
 
     async def _close_channel(self) -> None:
-        channel, self._channel = self._channel, None
+        channel, self.channel = self.channel, None
         if channel is not None:
             await close_channel(channel)
 

@@ -134,6 +134,9 @@ class RedisTransport(LifeCycle[RedisParts]):
         ready, held, delayed, _ = await self._inspect(queue)
         return Depth(ready=ready, held=held, delayed=delayed, exact=True, at=self._clock.now())
 
+    def count_bound(self, exchange: str, key: str) -> int:
+        return len(self._require_open().topology.stored.queues_for(exchange, key) or ())
+
     async def is_claimed(self, queue: str) -> bool:
         *_, has_active_consumer = await self._inspect(queue)
         return bool(has_active_consumer)

@@ -125,6 +125,10 @@ class SqlOperations:
         self.settling: Coalescer[SettleCommand, Settled] = Coalescer(
             self.settle, max_concurrent=trips, max_items=1_000, may_send=lambda: True
         )
+        self.counting: Coalescer[str, topology.DepthCounts | None] = Coalescer(
+            self._count, max_concurrent=1, max_items=400, may_send=lambda: True
+        )
+        """One connection counts for all callers. SQLite joins at most 500 queries."""
         self._has_lost_listener = False
         """The listening connection has ended. Each cleanup tries to open a new one."""
         self._channel = channel_of(database.tables)
@@ -216,6 +220,7 @@ class SqlOperations:
             await self._notifier.stop()  # unfinished work may have started it again
         self.publishing.close()
         self.settling.close()
+        self.counting.close()
 
     def kill(self) -> None:
         """End like a killed process, for tests. Closing afterwards has nothing left to do."""
@@ -403,6 +408,19 @@ class SqlOperations:
     def notify_topology_changed(self) -> None:
         if self._notifies:
             self._notify(TOPOLOGY_CHANGED)
+
+    async def _count(self, queues: list[str]) -> list[topology.DepthCounts | None]:
+        """`None` for a queue that does not exist. It does not wait for a declaration that is under way."""
+
+        def work(connection: Any) -> tuple[str, list[topology.DepthCounts | None]]:
+            routes = load_routes(connection, self.statements, self._known_routes)
+            ids = {queue: routes.queues[queue].id for queue in queues if queue in routes.queues}
+            counts = topology.depths(connection, self.now(), self.context, list(ids.values())) if ids else {}
+            return routes.version, [counts[ids[queue]] if queue in ids else None for queue in queues]
+
+        version, found = await self.reconnector.run(work, within=ANSWER_TIMEOUT_SECONDS, read_only=True)
+        self.note_version(version)
+        return found
 
     def queue_id_of(self, queue: str) -> int:
         row = self.routes.queues.get(queue)

@@ -7,7 +7,7 @@ import logging
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import timedelta
-from math import ceil
+from math import ceil, inf
 from typing import Any
 
 from msgspec.structs import replace
@@ -30,6 +30,7 @@ from acemq.core.transport import (
     Phase,
     Published,
     PublishResult,
+    QueueMissing,
     Renewal,
     Settled,
     Settlement,
@@ -194,13 +195,12 @@ class SqlTransport(LifeCycle[SqlOperations]):
 
     async def depth(self, queue: str) -> Depth:
         operations = self._require_open()
-        await operations.refresh_topology()
-        queue_id = operations.queue_id_of(queue)
-        counts = await operations.reconnector.run(
-            lambda connection: tables.depth(connection, operations.now(), operations.context, queue_id),
-            within=ANSWER_TIMEOUT_SECONDS,
-            read_only=True,
-        )
+        (counts,) = await operations.counting.submit([queue], inf).future
+        if counts is None and any(each.name == queue for each in operations.applied.queues):
+            await operations.refresh_topology()  # declares again what the database has lost
+            (counts,) = await operations.counting.submit([queue], inf).future
+        if counts is None:
+            raise QueueMissing(f"there is no queue {queue!r}")
         return Depth(
             ready=counts.ready, held=counts.held, delayed=counts.delayed, exact=counts.exact, at=self._clock.now()
         )
@@ -209,6 +209,9 @@ class SqlTransport(LifeCycle[SqlOperations]):
         operations = self._require_open()
         await operations.refresh_topology()
         return name in (operations.routes.queues if kind == "queue" else operations.routes.exchanges)
+
+    def count_bound(self, exchange: str, key: str) -> int:
+        return len(self._require_open().routes.queues_for(exchange, key) or ())
 
     async def is_claimed(self, queue: str) -> bool:
         operations = self._require_open()

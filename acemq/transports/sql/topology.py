@@ -244,17 +244,18 @@ class DepthCounts(msgspec.Struct, frozen=True):
     exact: bool
 
 
-def depth(connection: sa.Connection, now: int, context: TopologyContext, number: int) -> DepthCounts:
-    context.statements.use_indexes(connection)
-    parameters = {"queue": number, "now": now, "most": MAX_EXACT_DEPTH + 1}
-    ready: int = connection.execute(context.statements["count_ready"], parameters).scalar_one()
-    waiting: dict[tuple[int, int], int] = {
-        (state, due): count for state, due, count in connection.execute(context.statements["count_waiting"], parameters)
-    }
-    over = ready > MAX_EXACT_DEPTH or sum(waiting.values()) > MAX_EXACT_DEPTH
+def depths(connection: sa.Connection, now: int, context: TopologyContext, numbers: list[int]) -> dict[int, DepthCounts]:
+    """Count these queues by one statement."""
+    statements = context.statements
+    statements.use_indexes(connection)
+    has_arrays = connection.dialect.name == "postgresql"
+    query = statements["count_queues"] if has_arrays else statements.union("count_queue", "queue", numbers)
+    rows = connection.execute(query, {"queues": numbers, "now": now, "most": MAX_EXACT_DEPTH + 1})
     # Messages whose lease or delay has ended are ready for any consumer.
-    ready += sum(count for (_, due), count in waiting.items() if due)
-    return DepthCounts(ready, waiting.get((1, 0), 0), waiting.get((2, 0), 0), not over)
+    return {
+        number: DepthCounts(ready + due, held, waiting - due - held, max(ready, waiting) <= MAX_EXACT_DEPTH)
+        for number, ready, waiting, due, held in rows
+    }
 
 
 def purge_some(connection: sa.Connection, now: int, context: TopologyContext, number: int) -> int:

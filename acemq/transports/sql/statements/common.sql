@@ -138,14 +138,15 @@ properties, body)
 SELECT :dead_letter_queue, 0, 0, {now}, NULL, {now}, exchange, routing_key, headers, properties, body
 FROM {t}message WHERE seq IN :seqs ORDER BY seq
 
--- count_ready
-SELECT count(*) FROM (SELECT 1 AS one FROM {t}message WHERE queue_id = :queue AND state = 0 LIMIT :most) AS counted
+-- is_waiting
+state <> 0
 
--- count_waiting
-SELECT state, due, count(*) FROM (
-  SELECT state, CASE WHEN visible_at <= {now} THEN 1 ELSE 0 END AS due
-  FROM {t}message WHERE queue_id = :queue AND state <> 0 LIMIT :most) AS counted
-GROUP BY state, due
+-- count_queue
+-- The id, and the numbers of ready, waiting, due and leased messages.
+SELECT :queue,
+  (SELECT count(*) FROM (SELECT 1 AS one FROM {t}message WHERE queue_id = :queue AND state = 0 LIMIT :most) AS ready),
+  count(*), count(CASE WHEN visible_at <= {now} THEN 1 END), count(CASE WHEN visible_at > {now} AND state = 1 THEN 1 END)
+FROM (SELECT state, visible_at FROM {t}message WHERE queue_id = :queue AND {is_waiting} LIMIT :most) AS waiting
 
 -- some_ready
 -- In the order of the index. With `seq` alone, the planner would read the messages of other queues.

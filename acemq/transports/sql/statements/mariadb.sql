@@ -60,11 +60,8 @@ UPDATE {t}message FORCE INDEX (PRIMARY) SET visible_at = {now} + :lease WHERE se
 -- some_ready
 SELECT seq FROM {t}message WHERE queue_id = :queue AND state = 0 ORDER BY rank_key, seq LIMIT :most FOR UPDATE SKIP LOCKED
 
--- count_waiting
-SELECT state, due, count(*) FROM (
-  SELECT state, CASE WHEN visible_at <= {now} THEN 1 ELSE 0 END AS due
-  FROM {t}message WHERE queue_id = :queue AND state IN (1, 2) LIMIT :most) AS counted
-GROUP BY state, due
+-- is_waiting
+state IN (1, 2)
 
 -- some_due
 SELECT seq FROM {t}message WHERE queue_id = :queue AND state = 2 AND visible_at <= {now}

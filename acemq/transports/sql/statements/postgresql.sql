@@ -112,6 +112,17 @@ INSERT INTO {t}message (queue_id, state, rank_key, visible_at, expires_at, enque
 SELECT CAST(:dead_letter_queue AS integer), 0, 0, {now}, NULL, {now}, exchange, routing_key, headers, properties, body
 FROM gone WHERE CAST(:dead_letter_queue AS integer) IS NOT NULL ORDER BY seq
 
+-- count_queues
+-- As `count_queue`.
+SELECT asked.id,
+  (SELECT count(*) FROM (
+    SELECT 1 FROM {t}message WHERE queue_id = asked.id AND state = 0 LIMIT :most) AS ready),
+  counted.*
+FROM unnest(CAST(:queues AS integer[])) AS asked (id), LATERAL (
+  SELECT count(*), count(*) FILTER (WHERE visible_at <= {now}), count(*) FILTER (WHERE visible_at > {now} AND state = 1)
+  FROM (SELECT state, visible_at FROM {t}message WHERE queue_id = asked.id AND state <> 0 LIMIT :most) AS waiting
+) AS counted
+
 -- use_indexes
 SET LOCAL enable_seqscan = off
 
