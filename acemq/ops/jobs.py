@@ -231,17 +231,17 @@ async def edit(
 async def list_queues(jobs: Jobs) -> list[QueueReport]:
     queues, now = await jobs.queues.all(), await jobs.store.now()
     trends = await queue_trends(jobs.store, now)
-    return [await _report(jobs, queue, trends, now) for queue in queues]
+    return [await report_of(jobs, queue, trends.get(queue.name, Trend()), now) for queue in queues]
 
 
 async def queue_report(jobs: Jobs, name: str) -> QueueReport:
     queue, now = await find_queue(jobs, name), await jobs.store.now()
-    return await _report(jobs, queue, await queue_trends(jobs.store, now, name), now)
+    return await report_of(jobs, queue, (await queue_trends(jobs.store, now, name)).get(name, Trend()), now)
 
 
-async def _report(jobs: Jobs, queue: QueueView, trends: Mapping[str, Trend], now: datetime) -> QueueReport:
+async def report_of(jobs: Jobs, queue: QueueView, trend: Trend, now: datetime) -> QueueReport:
     dead = await jobs.read.count(Place.DEAD, JobFilter(queue=queue.name, since=now - timedelta(days=1)))
-    return QueueReport(queue, lag_of(queue, now), dead, trends.get(queue.name, Trend()))
+    return QueueReport(queue, lag_of(queue, now), dead, trend)
 
 
 async def cap_queue(jobs: Jobs, name: str, most: int | None, *, by: Actor) -> int:

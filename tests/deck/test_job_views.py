@@ -50,6 +50,10 @@ async def test_a_queue_shows_its_retries_its_day_and_its_tasks(fleet, amy):
     text = (await amy.open("queues/jobs/default")).text
     for part in ("Retrying 6", "sms: ConnectionError", "last hour peak 6", "last day peak 7", "mail 7 0", "sms 6 6"):
         assert part.replace(" ", "") in text.replace(" ", "")
+    for wait, row in ((0, "mail81"), (1, "mail92")):  # the hours that the Deck keeps hide no later run
+        await fleet.clock.advance(wait * HOUR)
+        await run(fleet, "mail", retry(), 1)
+        assert row in (await amy.open("queues/jobs/default")).text.replace(" ", "")
 
 
 async def test_run_again_keeps_the_lock_and_the_tags(fleet, amy):

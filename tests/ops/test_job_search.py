@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from acemq import Dedupe, JobFilter, Jobs, MemoryJobStore, Place
+from acemq import Dedupe, EncryptedCodec, JobFilter, Jobs, JsonCodec, Keyring, MemoryJobStore, Place
 from acemq.jobs import Actor
 from acemq.ops import job_search
 from acemq.ops import jobs as ops
@@ -62,6 +62,14 @@ async def test_a_search_does_not_tell_a_redacted_value_from_a_wrong_guess(fleet,
             assert await find(jobs, text) == ([], None, 3)
         assert "s3cret" not in repr(found := await find(jobs, "id=1"))
         assert len(found.rows) == 3
+
+
+async def test_a_search_in_encrypted_arguments_finds_only_what_is_not_redacted():
+    codec = EncryptedCodec(JsonCodec(), Keyring({"k": bytes(32)}, current="k"))
+    async with Jobs(store := MemoryJobStore(), codec=codec) as jobs:
+        await pay_task(jobs).enqueue(Order(1, []), {"pin": "s3cret"})
+        assert [len((await find(jobs, text)).rows) for text in ("id=1", "s3cret")] == [1, 0]
+        assert (await find(Jobs(store), "id=1")).rows == []
 
 
 @EVERY_STORE

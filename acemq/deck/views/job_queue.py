@@ -2,34 +2,48 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterable
 from datetime import datetime, timedelta
+from weakref import WeakKeyDictionary
 
+from msgspec.structs import replace
 from starlette.responses import Response
 
 from acemq.deck.charts import BarChart, ChartBar
+from acemq.deck.readings import SharedReadings
 from acemq.deck.visit import Visit
 from acemq.jobs import Point
 from acemq.jobs.jobs import opened_store
+from acemq.ops.attention.entries import Entry
 from acemq.ops.attention.failing_jobs import failing_entries, newest_retrying
 from acemq.ops.attention.jobs import live_workers, queue_entries
 from acemq.ops.job_runs import MINUTE, first_step, read_runs, runs_by_task, trend_of
-from acemq.ops.jobs import queue_report
+from acemq.ops.job_search import FoundJobs
+from acemq.ops.jobs import find_queue, report_of
 
 HOUR = timedelta(hours=1)
 MINUTES_SHOWN, HOURS_SHOWN = 60, 24
 
+_ended_hours = WeakKeyDictionary[SharedReadings, dict[tuple[str, datetime], list[Point]]]()
+"""Of each Deck, by queue and current hour. They take the longest to read, and no longer change."""
+
 
 async def show(visit: Visit, name: str) -> Response:
-    report, store = await queue_report(visit.jobs, name), await opened_store(visit.jobs)
+    queue, store = await find_queue(visit.jobs, name), await opened_store(visit.jobs)
     now = await store.now()
-    workers, retrying = await live_workers(store, now), await newest_retrying(visit.jobs, name)
-    hour = await read_runs(store, first_step(now, MINUTE, MINUTES_SHOWN), MINUTE, name)
-    day = await read_runs(store, first_step(now, HOUR, HOURS_SHOWN), HOUR, name)
+    this_hour = first_step(now, HOUR, 1)
+    earlier, (retrying, failing), hour = await asyncio.gather(
+        _hours_before(this_hour, visit, name),
+        _retries(visit, name, now),
+        read_runs(store, first_step(now, MINUTE, MINUTES_SHOWN), MINUTE, name),
+    )
+    day = [*earlier, *(replace(each, at=this_hour) for each in hour if each.at >= this_hour)]
+    report, workers = await report_of(visit.jobs, queue, trend_of(hour, now), now), await live_workers(store, now)
     return visit.page(
         "job_queue.html",
         report=report,
-        entries=[*queue_entries(report.queue, workers, now), *await failing_entries(store, retrying, now, name)],
+        entries=[*queue_entries(queue, workers, now), *failing],
         retrying=retrying,
         hour=_chart(hour, now, MINUTE, MINUTES_SHOWN),
         day=_chart(day, now, HOUR, HOURS_SHOWN),
@@ -38,6 +52,20 @@ async def show(visit: Visit, name: str) -> Response:
         groups=await visit.jobs.queues.groups(name) if store.capabilities.groups else [],
         store_now=now,
     )
+
+
+async def _retries(visit: Visit, name: str, now: datetime) -> tuple[FoundJobs, list[Entry]]:
+    retrying = await newest_retrying(visit.jobs, name)
+    return retrying, await failing_entries(visit.jobs.store, retrying, now, name)
+
+
+async def _hours_before(hour: datetime, visit: Visit, name: str) -> list[Point]:
+    kept = {key: points for key, points in _ended_hours.get(visit.readings, {}).items() if key[1] == hour}
+    if (name, hour) not in kept:
+        points = await read_runs(visit.jobs.store, first_step(hour, HOUR, HOURS_SHOWN), HOUR, name)
+        kept[name, hour] = [each for each in points if each.at < hour]
+        _ended_hours[visit.readings] = kept
+    return kept[name, hour]
 
 
 def _chart(points: Iterable[Point], now: datetime, step: timedelta, steps: int) -> BarChart:
