@@ -87,6 +87,7 @@ async def test_in_memory_each_trouble_is_listed_within_two_minutes(name, caplog)
         end = time.monotonic() + WATCHED_SECONDS - 5
         while time.monotonic() < end:
             assert await listed(healthy) == set()
+            await asyncio.sleep(3)
         async with doomed.lifespan(consume=False):
             found = set().union(*await asyncio.gather(listed(sick), listed(doomed)))
     assert {row for row in found if row[0] != "unhealthy"} == {row[:2] for row in troubles_with(streams=False).values()}

@@ -11,6 +11,7 @@ from typing import Protocol, TypeVar
 from acemq._util.aio.deadline import Deadline
 from acemq.core.consuming.any_consumer import AnyConsumer
 from acemq.core.consuming.consumer import Consumer
+from acemq.core.consuming.internal import InternalConsumer
 from acemq.core.consuming.outcomes import ConsumerCounters
 from acemq.core.consuming.shutdown import DrainResult, Stage
 from acemq.errors import ClosedError
@@ -57,6 +58,8 @@ class ConsumerRegistry:
         if self._stage is not None and consumer.stage <= self._stage:
             raise ClosedError("the connection is closed; connect again")
         self._open[consumer] = None
+        if not isinstance(consumer, InternalConsumer):
+            consumer.settler.telemetry.consumer_started(consumer.queue)
         if self.on_add is not None:
             self.on_add(consumer)
 

@@ -557,7 +557,7 @@ class Settler:
                     },
                 )
         if outcome.diagnostic:
-            if self.telemetry.metering and outcome.case is not Case.REJECTED:
+            if self.telemetry.metering:
                 self.telemetry.dead_lettered(delivery.queue, envelope.type, outcome.counter)
             if self.telemetry.tracing:
                 trace.get_current_span().add_event(

@@ -9,19 +9,10 @@ from typing import TypeAlias
 import msgspec
 from opentelemetry.metrics import MeterProvider, Observation
 
+from acemq.core.telemetry.help_texts import HELP_TEXTS
 from acemq.core.telemetry.per_provider import PerProvider
 from acemq.core.telemetry.spans import SCOPE
 from acemq.core.transport import Depth
-
-GAUGE_HELP_TEXTS = {
-    "acemq.transport.connected": "1 while connected; the worst of several connections to one kind of broker",
-    "acemq.transport.blocked": "1 while the broker takes no publishes",
-    "acemq.publish.outstanding": "publishes that wait for their confirm",
-    "acemq.queue.depth": "messages in each consumed queue, or entries that a reader is behind; at most 60 s old",
-    "acemq.queue.lag": "time that the oldest message has waited, or that a handler without a time limit has run",
-    "acemq.ordered.halted": "1 while a partition is halted, or the reader of a stream has stopped",
-    "acemq.outbox.oldest": "age of the oldest record that is still tried",
-}
 
 
 class GaugeSnapshot(msgspec.Struct, frozen=True):
@@ -55,7 +46,7 @@ class Gauges:
         meter = provider.get_meter(SCOPE)
 
         def gauge(name: str, read: Callable[[], Iterable[Observation]], unit: str = "") -> None:
-            meter.create_observable_gauge(name, [lambda _: read()], unit, GAUGE_HELP_TEXTS[name])
+            meter.create_observable_gauge(name, [lambda _: read()], unit, HELP_TEXTS[name])
 
         gauge("acemq.transport.connected", partial(self._each, min, "connected"))
         gauge("acemq.transport.blocked", partial(self._each, max, "blocked"))
