@@ -75,7 +75,7 @@ class SourceFinder:
 
     def broker_url(self, *, creates_tables: bool = False) -> str:
         """Raises `ConfigurationError` if no broker is named."""
-        return settings.broker_url(self.url or self.default_url, creates_tables=creates_tables)
+        return settings.broker_url(self.url or self.default_url, creates_tables=creates_tables, flags="--url or --app")
 
     def connect_options(self, *more: str) -> dict[str, Any]:
         """Return the options with which the `App` logs in and writes messages, and `more` of them."""

@@ -33,15 +33,14 @@ def named_database_url() -> str | None:
     return read_variable(DATABASE_VARIABLE) or _project_setting("database")
 
 
-def broker_url(url: str | None, *, creates_tables: bool = False) -> str:
+def broker_url(given: str | None, *, creates_tables: bool = False, flags: str = "--url") -> str:
     """Return the URL with which a command connects. Raises `ConfigurationError` if there is none.
 
     A database gets no tables from a command, unless `creates_tables`.
     """
-    if not url:
+    if not (url := given or named_broker_url()):
         raise ConfigurationError(
-            f"no broker is named; give --url or --app, set {URL_VARIABLE}, or write url under [tool.acemq] in "
-            "pyproject.toml"
+            f"no broker is named; give {flags}, set {URL_VARIABLE}, or write url under [tool.acemq] in pyproject.toml"
         )
     if creates_tables or not is_database(url):
         return url
