@@ -11,6 +11,7 @@ from tests.cli.test_jobs import run
 from tests.waiting import until_async
 
 
+@pytest.mark.full
 async def test_ls_finds_retrying_jobs_and_arguments_and_goes_on(jobs):
     @jobs.task("send", redact=["token"])
     async def send(order_id: int, token: str):

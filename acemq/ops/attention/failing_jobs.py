@@ -18,7 +18,7 @@ from acemq.jobs.stores import JobStore
 from acemq.jobs.stores.rules import PAGE_LIMIT
 from acemq.ops.attention.entries import Entry, NextStep
 from acemq.ops.job_runs import MINUTE, TREND_MINUTES, first_step, grouped, trend_of
-from acemq.ops.job_search import FoundJobs, JobSearch, failed_attempts, is_retrying, search_jobs
+from acemq.ops.job_search import FoundJobs, JobQuery, failed_attempts, is_retrying, search_jobs
 from acemq.ops.trend import ENOUGH_RUNS, MIN_FAILED_RUNS, Trend
 from acemq.ops.wording import quoted
 
@@ -30,7 +30,8 @@ MAX_SEARCHES = 5
 OLDER_STEP = timedelta(minutes=TREND_MINUTES / 2)
 MAX_OLDER_POINTS = 30_000
 """By the minute. The more tasks are busy, the less of the day is read."""
-_RETRIED_FOR = (DeadReason.TRANSIENT, DeadReason.TIMEOUT, DeadReason.THROTTLED)
+_RETRIED_FOR = (DeadReason.TRANSIENT, None, DeadReason.TIMEOUT, DeadReason.THROTTLED)
+"""The most likely first, as a database has no index for these reads. `None`: any."""
 
 
 class Failing(NamedTuple):
@@ -40,7 +41,7 @@ class Failing(NamedTuple):
 
 
 async def newest_retrying(jobs: Jobs, queue: str | None = None) -> FoundJobs:
-    match, search = JobFilter(queue=queue), JobSearch(retrying=True)
+    match, search = JobFilter(queue=queue), JobQuery(retrying=True)
     return await search_jobs(jobs, Place.ACTIVE, match, search, most=MAX_ACTIVE_JOBS, among=MAX_ACTIVE_JOBS)
 
 
@@ -133,7 +134,7 @@ def _mostly_failing(trends: Mapping[Route, Trend]) -> Iterator[Failing]:
 
 async def _behind_newer_jobs(store: JobStore, match: JobFilter) -> Sequence[JobRecord]:
     found: dict[str, JobRecord] = {}
-    for reason in (None, *_RETRIED_FOR):
+    for reason in _RETRIED_FOR:
         page = await store.page(Place.ACTIVE, replace(match, reason=reason), None, PAGE_LIMIT)
         found |= {job.id: job for job in page.rows if is_retrying(job)}
         if (reason is None and page.next is None) or len(found) >= MIN_FAILED_RUNS:
