@@ -77,7 +77,7 @@ def explain_id(
     check_any_source(any(each.state != "absent" for each in found.sources))
     looked = [place for trace in found.traces for place in trace.looked]
     steps = [access.command_line(trace.source, step) for trace in found.traces for step in trace.next_steps]
-    gaps = [*found.gaps, *access.notes]
+    gaps = [*found.gaps, *access.notes, *access.unread]
     output.json_items("explain", found.events, id=id, looked=looked, gaps=gaps, next_steps=steps, sources=found.sources)
     if found.events:
         rows = [(each.at, each.kind, each.where, each.attempt, each.by, each.detail) for each in found.events]

@@ -120,7 +120,8 @@ class SourcesAccess(Access):
         if not (self.finder.url or self.finder.default_url):
             return None
         # The margin lets the transport say why it cannot connect.
-        options = self.finder.connect_options() | {"name": "acemq-cli", "connect_timeout": self.timeout * 0.9}
+        options = self.finder.connect_options()
+        options |= {"name": "acemq-cli", "connect_timeout": self.timeout * 0.9}
         url, turn, opened = self.finder.broker_url(), asyncio.Lock(), list[AceMQ]()
         connect(url, **options).drop()  # a wrong URL is wrong usage, and is found here
 

@@ -117,7 +117,7 @@ class SharedReadings:
 
         notes, asked_at = list[str](), datetime.now(UTC)
         overview, queues = await asyncio.gather(
-            read_overview(sources, check_schedules=self._check_schedules), job_queues()
+            read_overview(sources, check_schedules=self._check_schedules, waits_in_full=True), job_queues()
         )
         found = Snapshot(overview, queues, time.monotonic(), asked_at)
         if found.silence_of("job store"):

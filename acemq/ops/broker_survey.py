@@ -134,20 +134,15 @@ class _Survey:
             await asyncio.gather(*self._tasks)
 
     async def _ask_processes(self, wait: timedelta, on_asked: Callable[[], None]) -> None:
-        least, asked_at, note = self._least_wait, inf, None
+        least, asked_at = self._least_wait, inf
 
         def is_enough(processes: Processes) -> bool:
-            nonlocal asked_at, note
+            nonlocal asked_at
             self._take(processes)
             if asked_at == inf:
                 asked_at = self._loop.time()
                 on_asked()
-            if least and least < wait and self._loop.time() - asked_at >= least.total_seconds() and self._has_all():
-                note = (
-                    f"Processes had {least.total_seconds():.2g} s to answer, as no consumer of a known queue was "
-                    "missing; a longer --timeout waits for slower ones."
-                )
-            return note is not None
+            return least is not None and self._loop.time() - asked_at >= least.total_seconds() and self._has_all()
 
         try:
             self._take(await read_processes(self._mq, wait=wait, until=is_enough, deletes_later=True))
@@ -157,7 +152,7 @@ class _Survey:
             self._note = f"Processes cannot be asked, so halts and pauses are unknown: {reason_of(error)}"
         else:
             silence = "No process has answered, so halts and pauses are unknown; see control=."
-            self._note = note if self._processes.answers else silence
+            self._note = None if self._processes.answers else silence
 
     def _take(self, processes: Processes) -> None:
         self._processes, self.has_answer = processes, True

@@ -73,8 +73,8 @@ class Processes(msgspec.Struct, frozen=True):
 
     @property
     def queues(self) -> list[str]:
-        """Names of the queues that they consume."""
-        return sorted({consumer.queue for each in self.answers for consumer in each.consumers})
+        """Names of the queues that they consume, with their priority lanes."""
+        return sorted({name for each in self.answers for one in each.consumers for name in (one.queue, *one.lanes)})
 
     @property
     def partitions(self) -> list[PartitionStatus]:

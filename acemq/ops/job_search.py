@@ -19,7 +19,7 @@ MAX_CHARACTERS = 16_000_000
 _NAMED = re.compile(r"([\w.-]+)=(.*)", re.DOTALL)
 
 
-class JobSearch(NamedTuple):
+class JobQuery(NamedTuple):
     retrying: bool = False
     argument: str = ""
     """`NAME=VALUE`, where the name may be nested as in `order.id`, or any text."""
@@ -43,7 +43,7 @@ class FoundJobs(NamedTuple):
     looked_at: int
 
 
-EVERY_JOB = JobSearch()
+EVERY_JOB = JobQuery()
 
 
 def failed_attempts(job: JobRecord) -> int:
@@ -59,7 +59,7 @@ async def search_jobs(
     jobs: Jobs,
     place: Place,
     match: JobFilter,
-    search: JobSearch = EVERY_JOB,
+    search: JobQuery = EVERY_JOB,
     after: Cursor | None = None,
     *,
     most: int,

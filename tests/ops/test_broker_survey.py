@@ -168,7 +168,7 @@ async def test_rabbitmq_counts_on_few_channels_and_is_not_asked_again_for_missin
 
 @pytest.mark.full
 @pytest.mark.parametrize("url", ["rabbit"], indirect=True)
-async def test_rabbitmq_waits_for_a_counted_consumer_and_says_when_it_waits_less(url, mq, name, monkeypatch):
+async def test_rabbitmq_waits_for_a_counted_consumer_and_no_longer(url, mq, name, monkeypatch):
     sources, report = await declared(mq, name), Listener._report
 
     async def late(self, request):
@@ -184,4 +184,4 @@ async def test_rabbitmq_waits_for_a_counted_consumer_and_says_when_it_waits_less
             await asyncio.sleep(0.05)
         survey = await survey_broker(mq, sources, wait=HOUR, least_wait=SECOND / 100)
     assert len(survey.processes.answers) == 2
-    assert survey.notes[0].startswith("Processes had 0.01 s to answer")
+    assert survey.notes == ()

@@ -10,7 +10,7 @@ from acemq.jobs.values import Bury, FailureText, Heartbeat, JobFetchRequest, Ret
 from acemq.ops import jobs as ops
 from acemq.ops.attention import failing_jobs
 from acemq.ops.attention.overview import read_overview
-from acemq.ops.job_search import JobSearch, search_jobs
+from acemq.ops.job_search import JobQuery, search_jobs
 from acemq.ops.sources import Sources
 from tests.jobs.schedules.conftest import fleet as fleet
 from tests.jobs.schedules.fleet import DAY, HOUR, MINUTE, on
@@ -137,7 +137,7 @@ async def test_retries_are_found_behind_many_newer_jobs(fleet, monkeypatch):
     await run(fleet, "sms", None, 6, delay=DAY)
     (entry,) = await entries(fleet)
     match = JobFilter(reason=DeadReason(entry.next_step.options["--reason"]))
-    assert (await search_jobs(fleet.jobs, Place.ACTIVE, match, JobSearch(retrying=True), most=9, among=3)).rows
+    assert (await search_jobs(fleet.jobs, Place.ACTIVE, match, JobQuery(retrying=True), most=9, among=3)).rows
 
     monkeypatch.setattr(failing_jobs, "MAX_SEARCHES", 0)
     assert await kinds(fleet) == ["unknown"]

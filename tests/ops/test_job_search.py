@@ -8,7 +8,7 @@ from acemq import Dedupe, EncryptedCodec, JobFilter, Jobs, JsonCodec, Keyring, M
 from acemq.jobs import Actor
 from acemq.ops import job_search
 from acemq.ops import jobs as ops
-from acemq.ops.job_search import JobSearch, search_jobs
+from acemq.ops.job_search import JobQuery, search_jobs
 from tests.jobs.schedules.conftest import fleet as fleet
 from tests.jobs.schedules.fleet import DAY, HOUR, MINUTE, on
 
@@ -29,7 +29,7 @@ def pay_task(jobs):
 
 
 async def find(jobs, text, place=Place.ACTIVE, after=None, most=9, **bound):
-    return await search_jobs(jobs, place, JobFilter(), JobSearch(argument=text), after, most=most, **bound)
+    return await search_jobs(jobs, place, JobFilter(), JobQuery(argument=text), after, most=most, **bound)
 
 
 @pytest.mark.parametrize(

@@ -22,7 +22,6 @@ from tests.ops.troubled import fail, handle, hang
 from tests.waiting import LIMIT
 
 
-
 @pytest.fixture
 async def mq(name):
     async with acemq.connect(f"memory://{name[-8:]}", control="resume") as mq:

@@ -14,7 +14,7 @@ from acemq.jobs.deaths import error_line
 from acemq.jobs.values import Cursor, DeadReason, JobFilter, JobRecord, Place
 from acemq.ops import jobs as ops
 from acemq.ops.facts import job_facts, state_of
-from acemq.ops.job_search import EVERY_JOB, JobSearch, arguments_text, search_jobs
+from acemq.ops.job_search import EVERY_JOB, JobQuery, arguments_text, search_jobs
 from acemq.ops.wording import counted
 
 MAX_LOOKED_AT = 10_000
@@ -58,7 +58,7 @@ def list_jobs(
         raise ConfigurationError("--dead, --reason and --fault select dead jobs; leave out --done")
     place = Place.DEAD if dead else Place.ARCHIVE if done else Place.ACTIVE
     match = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault)
-    search, start = JobSearch(retrying, arg), None if after is None else _cursor(after)
+    search, start = JobQuery(retrying, arg), None if after is None else _cursor(after)
     found = store.run(lambda jobs: search_jobs(jobs, place, match, search, start, most=limit, among=MAX_LOOKED_AT))
     position = found.next and f"{found.next.at.astimezone(UTC):%Y-%m-%dT%H:%M:%S.%fZ},{found.next.id}"
     output.json_items("jobs", found.rows, more=position is not None, next=position, looked_at=found.looked_at)

@@ -11,7 +11,7 @@ from acemq.jobs.jobs import opened_store, tasks_of
 from acemq.jobs.values import DeadReason, JobState, Place
 from acemq.ops import jobs as ops
 from acemq.ops.facts import job_facts
-from acemq.ops.job_search import EVERY_JOB, JobSearch, arguments_text, search_jobs
+from acemq.ops.job_search import EVERY_JOB, JobQuery, arguments_text, search_jobs
 
 SEARCH_FIELDS = ("retrying", "arg")
 _PLACES = {JobState.DEAD: Place.DEAD, JobState.SUCCEEDED: Place.ARCHIVE}
@@ -39,7 +39,7 @@ async def show_details(visit: Visit, details: ops.JobDetails) -> Response:
 
 async def _page(visit: Visit, place: Place, details: ops.JobDetails | None) -> Response:
     jobs, match = visit.jobs, visit.fields.job_filter()
-    search = JobSearch(bool(visit.fields.text("retrying")), (visit.fields.text("arg") or "").strip())
+    search = JobQuery(bool(visit.fields.text("retrying")), (visit.fields.text("arg") or "").strip())
     return visit.page(
         "jobs.html",
         **_form(visit, place),

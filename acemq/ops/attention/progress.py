@@ -58,8 +58,9 @@ def progress_findings(survey: BrokerSurvey, expected: Expected) -> Findings:
     ordered = {queue: each.name for one in survey.processes.answers for each in one.ordered for queue in each.queues}
     entries, unmeasured = list[Entry](), list[str]()
     for name in survey.processes.queues:
-        consumers = [each for each in by_queue[name] if each.queue == name]
-        entries += _as_reported(name, ordered.get(name, name), consumers, counts.get(name))
+        if consumers := [each for each in by_queue[name] if each.queue == name]:
+            ready = sum(counts[each].ready or 0 for each in (name, *consumers[0].lanes) if each in counts)
+            entries += _as_reported(name, ordered.get(name, name), consumers, ready)
     for name, queue in counts.items():
         consumers = by_queue.get(name, [])
         if any(each.lag is not None or each.state in _LISTED_ELSEWHERE for each in consumers):
@@ -77,9 +78,7 @@ def progress_findings(survey: BrokerSurvey, expected: Expected) -> Findings:
     return Findings(tuple(entries), (note,) if unmeasured and survey.processes.answers else ())
 
 
-def _as_reported(
-    name: str, subject: str, consumers: Sequence[ConsumerStatus], counts: BrokerQueue | None
-) -> Iterator[Entry]:
+def _as_reported(name: str, subject: str, consumers: Sequence[ConsumerStatus], ready: int) -> Iterator[Entry]:
     working = [each for each in consumers if each.state not in _LISTED_ELSEWHERE]
     activity = activity_of(working)
     runs = sorted(((run, to) for each in working for to, run in each.last_runs.items()), key=lambda pair: pair[0].at)
@@ -92,8 +91,7 @@ def _as_reported(
     if timedelta(seconds=max(each.longest_run for each in working)) > LATE_AFTER:
         detail = f"{name} has a handler that does not end; if it needs that long, give it a handler_timeout"
     else:
-        # The lanes of a queue, and the entries of a stream, have no count here.
-        waiting = sum(each.held for each in working) + (counts.ready or 0 if counts else 0)
+        waiting = ready + sum(each.held for each in working)  # a stream has no count of ready entries
         detail = f"{name} has at least {counted(waiting, 'waiting message')}, and {activity.running:,} running"
     yield Entry("broker", "late", subject, detail, _CONSUMERS, activity.lag)
 

@@ -98,6 +98,8 @@ class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):
     held: int
     counters: Mapping[str, int]
     """The fields of `ConsumerCounters`."""
+    lanes: tuple[str, ...] = ()
+    """Names of its priority lanes beside `queue`."""
     lag: float | None = None
     """Seconds for which the oldest message has waited. `None`: on standby, or a version that does not measure it."""
     runs: tuple[int, ...] = ()

@@ -75,6 +75,7 @@ def _consumer_status(consumer: AnyConsumer) -> ConsumerStatus:
         in_flight=consumer.in_flight,
         held=consumer.held,
         counters=asdict(consumer.counters),
+        lanes=tuple(each for each in consumer.queues if each != consumer.queue),
         lag=None if state == "standby" or subscription is None else round(consumer.lag.seconds, 1),
         runs=runs,
         failed=failed,
