@@ -80,7 +80,7 @@ class SourceFinder:
     def connect_options(self, *more: str) -> dict[str, Any]:
         """Return the options with which the `App` logs in and writes messages, and `more` of them."""
         wanted = ("codec", "interop", *more, *(() if self.url else _LOGIN_OPTIONS))
-        return {name: value for name, value in (self.program.options if self.program else {}).items() if name in wanted}
+        return {name: value for name, value in self.program.options.items() if name in wanted} if self.program else {}
 
     def find_topology(self) -> Topology | None:
         return settings.find_topology(self.topology) if self.topology or not self.program else self.program.topology

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
@@ -84,10 +84,6 @@ class QueueReport(msgspec.Struct, frozen=True):
     """Jobs that have died in the last 24 hours."""
     trend: Trend = Trend()
     """Its runs of the last 30 minutes."""
-
-    def __iter__(self) -> Iterator[Any]:
-        """`acemq jobs queues` unpacks a report."""
-        return iter((self.queue, self.lag, self.dead))
 
 
 def address_of(store: JobStore) -> str | None:

@@ -11,11 +11,11 @@ def one_process(monkeypatch):
     """The Deck waits for answers until its time is over. With one process, a test can end at that one's answer."""
     ask = control._ask
 
-    async def until_answered(mq, request, kind, answers, wait, is_enough):
+    async def until_answered(mq, request, kind, answers, wait, is_enough, *more, **options):
         def has_ended():
             return any(getattr(each, "outcome", "") != "begun" for each in answers.values())
 
-        await ask(mq, request, kind, answers, timedelta(seconds=30), has_ended)
+        await ask(mq, request, kind, answers, timedelta(seconds=30), has_ended, *more, **options)
 
     monkeypatch.setattr(control, "_ask", until_answered)
 

@@ -28,7 +28,9 @@ QueueName = Annotated[str, typer.Argument(metavar="QUEUE", help="Name of a queue
 def list_queues(store: StoreAccess) -> None:
     """List the queues with their lag, their counts and their pauses. It ends with 1 at a lag of over 60 s."""
     output, reports = store.output, store.run(ops.list_queues)
-    output.json_items("jobs.queues", [{**asdict(queue), "lag": lag, "dead_24h": dead} for queue, lag, dead in reports])
+    output.json_items(
+        "jobs.queues", [{**asdict(each.queue), "lag": each.lag, "dead_24h": each.dead} for each in reports]
+    )
     if not reports:
         output.line("There are no queues. The first job or worker creates one.")
         return
