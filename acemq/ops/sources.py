@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
+from contextvars import ContextVar
 from datetime import timedelta
 from typing import TYPE_CHECKING, Generic, Literal, TypeAlias, TypeVar
 
@@ -29,6 +30,9 @@ SourceName: TypeAlias = Literal["broker", "job store", "outbox"]
 SOURCE_LIMIT = timedelta(seconds=3)
 LATE_BROKER_SECONDS = 7
 """A broker that counts late, such as SQS, takes a second to create a queue, and one to say that a queue is empty."""
+
+_limit: ContextVar[tuple[asyncio.Timeout, float]] = ContextVar("acemq limit of a source")
+"""The time limit of the current reader, and its length in seconds."""
 
 
 class Sources(msgspec.Struct, frozen=True, kw_only=True):
@@ -78,6 +82,7 @@ async def read_each(
         extra = 0
         try:
             async with asyncio.timeout(seconds) as limit:
+                _limit.set((limit, seconds))
                 if name == "broker" and sources.broker is not None:
                     extra = extra_seconds_of(await sources.broker())
                     limit.reschedule((limit.when() or 0) + extra)
@@ -90,12 +95,35 @@ async def read_each(
     return list(await asyncio.gather(*map(read, readers)))
 
 
+async def read_parts(parts: Mapping[str, Awaitable[T]]) -> tuple[list[T], dict[str, str]]:
+    """Read the parts of a source at the same time. Returns those that were read, and why each other one was not.
+
+    As the last step of a reader of `read_each`, it gives the parts the whole limit again: opening a database takes
+    dozens of round trips. Raises if no part was read.
+    """
+    tasks = {name: asyncio.ensure_future(part) for name, part in parts.items()}
+    limit, seconds = _limit.get((None, None))
+    try:
+        if limit is not None:
+            limit.reschedule(None)
+        done, _ = await asyncio.wait(tasks.values(), timeout=seconds)
+    finally:
+        for task in tasks.values():
+            task.cancel()
+        await asyncio.gather(*tasks.values(), return_exceptions=True)
+    errors = {name: error for name, task in tasks.items() if task in done and (error := task.exception())}
+    if not (read := [task.result() for name, task in tasks.items() if task in done and name not in errors]):
+        raise next(iter(errors.values()), TimeoutError())
+    late = {name: "the time was over" for name, task in tasks.items() if task not in done}
+    return read, late | {name: reason_of(error) for name, error in errors.items()}
+
+
 def extra_seconds_of(mq: AceMQ) -> int:
     """Return the time that a reading of this broker gets beyond its limit."""
     return LATE_BROKER_SECONDS if mq.capabilities.depth == "approximate" else 0
 
 
-def reason_of(error: Exception, seconds: float | None = None) -> str:
+def reason_of(error: BaseException, seconds: float | None = None) -> str:
     """Return the text of an error without secrets, and without the statement that SQLAlchemy adds."""
     text = redact_user(without_secrets(text_of(getattr(error, "orig", None) or error)))
     is_late = isinstance(error, TimeoutError) and seconds is not None

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
+from itertools import starmap
 
 from acemq._util.inspection import implements
 from acemq.jobs import Jobs, Place
@@ -18,7 +20,8 @@ from acemq.jobs.values.schedules import ScheduleRecord
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.attention.failing_jobs import failing_entries, newest_retrying
-from acemq.ops.attention.schedules import ScheduleCheck, check_schedule
+from acemq.ops.attention.schedules import CONCURRENT_READS, ScheduleCheck, check_schedule
+from acemq.ops.sources import read_parts
 from acemq.ops.wording import counted, quoted
 
 RECENT = timedelta(hours=24)
@@ -32,24 +35,39 @@ MAX_CHECKED_JOBS = 50
 
 
 async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
+    """A part that fails, or is not read in time, is named in an entry `unknown`."""
     store = await opened_store(jobs)
     await store.check()
-    now, queues, breakers = await store.now(), await store.queues(), await store.breakers()
-    workers = await live_workers(store, now)
-    listed: set[tuple[str, str | None]] = {(each.task, None) for each in breakers if each.state == "open"}
-    parts = (
-        await saga_findings(jobs, now),
-        await _dead_jobs(store, now, listed),
-        await check_schedules(jobs, workers, now - RECENT, now),
+    now, listed = await store.now(), set[tuple[str, str | None]]()
+
+    async def schedules() -> Findings:
+        return await check_schedules(jobs, await live_workers(store, now), now - RECENT, now)
+
+    async def retries() -> Findings:
+        newest = await newest_retrying(jobs)
+        await asyncio.wait((dead, breakers))  # they fill `listed`
+        return Findings(tuple(await failing_entries(store, newest, now, listed=listed)))
+
+    async def queues() -> Findings:
+        found, workers = await store.queues(), await live_workers(store, now)
+        return Findings(tuple(entry for queue in found for entry in queue_entries(queue, workers, now)))
+
+    dead, breakers = asyncio.create_task(_dead_jobs(store, now, listed)), asyncio.create_task(_breakers(store, listed))
+    parts, unread = await read_parts(
+        {
+            "job queues": queues(),
+            "dead jobs": dead,
+            "retrying jobs": retries(),
+            "schedules": schedules(),
+            "sagas": saga_findings(jobs, now),
+            "circuit breakers": breakers,
+        }
     )
-    followers = {follower_of(each.task) for each in breakers if each.forced_by}
-    entries = (
-        *(entry for part in parts for entry in part.entries),
-        *await failing_entries(store, await newest_retrying(jobs), now, listed=listed),
-        *(entry for queue in queues for entry in queue_entries(queue, workers, now)),
-        *(_breaker_entry(each) for each in breakers if each.state == "open" and each.forced_by not in followers),
-    )
-    return Findings(entries, tuple(note for part in parts for note in part.notes))
+    entries = [entry for part in parts for entry in part.entries]
+    for reason in dict.fromkeys(unread.values()):
+        detail = f"the job store's {', '.join(name for name in unread if unread[name] == reason)} were not read"
+        entries.append(Entry("job store", "unknown", "", f"{detail}: {quoted(reason)}", NextStep("jobs check")))
+    return Findings(tuple(entries), tuple(note for part in parts for note in part.notes))
 
 
 async def schedule_entries(jobs: Jobs, record: ScheduleRecord) -> list[Entry]:
@@ -69,12 +87,20 @@ async def live_workers(store: JobStore, now: datetime) -> list[WorkerRecord]:
 
 async def _dead_jobs(store: JobStore, now: datetime, listed: set[tuple[str, str | None]]) -> Findings:
     """Adds the task and the type of error of each entry to `listed`."""
-    # By reason, so that many cancelled jobs do not hide one that has failed before them.
-    reasons = (reason for reason in DeadReason if reason not in _NO_FAULTS)
-    groups = [await store.faults(JobFilter(since=now - RECENT, reason=each), MAX_GROUPED_JOBS) for each in reasons]
+    recent = await store.faults(JobFilter(since=now - RECENT), MAX_GROUPED_JOBS)
+    groups = [[each for each in recent if each.reason not in _NO_FAULTS]]
+    if _is_cut(recent):  # by reason, so that many cancelled jobs do not hide one that has failed before them
+        reasons = (reason for reason in DeadReason if reason not in _NO_FAULTS)
+        groups = [await store.faults(JobFilter(since=now - RECENT, reason=each), MAX_GROUPED_JOBS) for each in reasons]
     faults = [(each, _is_cut(group)) for group in groups for each in group]
     faults.sort(key=lambda pair: -pair[0].count)
-    entries = [await _fault_entry(store, fault, is_cut, now, listed) for fault, is_cut in faults[:MAX_FAULT_ENTRIES]]
+    turns = asyncio.Semaphore(CONCURRENT_READS)
+
+    async def entry(fault: Fault, is_cut: bool) -> Entry:
+        async with turns:
+            return await _fault_entry(store, fault, is_cut, now, listed)
+
+    entries = await asyncio.gather(*starmap(entry, faults[:MAX_FAULT_ENTRIES]))
     if others := faults[MAX_FAULT_ENTRIES:]:
         detail = f"{sum(fault.count for fault, _ in others):,} more with {counted(len(others), 'other fault')}"
         entries.append(Entry("job store", "dead jobs", "", detail, NextStep("jobs faults")))
@@ -116,6 +142,15 @@ def queue_entries(queue: QueueView, workers: Sequence[WorkerRecord], now: dateti
     elif lag > LATE_AFTER:
         detail = f"job queue {name} has {pending}, and {taken:,} running"
         yield Entry("job store", "late", name, detail, NextStep("jobs ls", options={"--queue": name}), lag)
+
+
+async def _breakers(store: JobStore, listed: set[tuple[str, str | None]]) -> Findings:
+    """Adds the task of each open breaker to `listed`."""
+    breakers = await store.breakers()
+    opened = [each for each in breakers if each.state == "open"]
+    listed.update((each.task, None) for each in opened)
+    followers = {follower_of(each.task) for each in breakers if each.forced_by}
+    return Findings(tuple(_breaker_entry(each) for each in opened if each.forced_by not in followers))
 
 
 def _breaker_entry(breaker: BreakerState) -> Entry:
