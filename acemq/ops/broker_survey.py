@@ -12,9 +12,10 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
-from acemq.core.connection import Connection, runtime_of
+from acemq.core.connection import runtime_of
 from acemq.core.transport import QueueUnavailable, TimedOut, TransportError
 from acemq.errors import AcemqError, AuthenticationError, ClosedError, ConnectionFailedError
+from acemq.jobs.lag import LATE_AFTER
 from acemq.mq import AceMQ
 from acemq.ops.control import ANSWER_WAIT, Processes, read_processes
 from acemq.ops.depths import DepthReader
@@ -85,7 +86,7 @@ async def survey_broker(
 
 
 class _Survey:
-    def __init__(self, mq: Connection, sources: Sources, least_wait: timedelta | None) -> None:
+    def __init__(self, mq: AceMQ, sources: Sources, least_wait: timedelta | None) -> None:
         self._least_wait = least_wait
         self._mq, self._depths, self._loop = mq, DepthReader(mq), asyncio.get_running_loop()
         self._named = list(dict.fromkeys((*consumed_queues(sources.topology), *sources.queues)))
@@ -202,16 +203,25 @@ class _Survey:
         self._unread.remove(name)
 
     async def _count_again(self, first: BrokerQueue) -> None:
-        """Tells a queue that nothing serves from one whose consumers do not answer."""
-        name, at = first.queue, self._counted_at[first.queue]
+        """Tells a queue that nothing serves from one whose consumers do not answer.
+
+        On SQS, processes do not answer by default. So a consumed queue has some seconds to show a falling count.
+        """
+        name, at, peak = first.queue, self._counted_at[first.queue], first.ready or 0
         await asyncio.sleep(at + RECOUNT_SECONDS - self._loop.time())
-        with suppress(AcemqError):  # the first count stands
-            if (depth := await self._depths.of(name)) is not None:
-                fallen, seconds = (first.ready or 0) - depth.ready, self._loop.time() - at
-                drains_in = timedelta(seconds=depth.ready * seconds / fallen) if fallen > 0 else None
+        end = self._loop.time() + extra_seconds_of(self._mq) - 2
+        with suppress(AcemqError):  # the last count stands
+            while (depth := await self._depths.of(name)) is not None:
+                now, fallen = self._loop.time(), peak - depth.ready
+                drains_in = timedelta(seconds=depth.ready * (now - at) / fallen) if fallen > 0 else None
                 self._queues[name] = replace(
                     first, ready=depth.ready, consumers=depth.consumers, held=depth.held, drains_in=drains_in
                 )
+                if now > end or not (first.held or depth.held) or (drains_in is not None and drains_in <= LATE_AFTER):
+                    return
+                if fallen < 0:
+                    at, peak = now, depth.ready
+                await asyncio.sleep(1)
 
 
 def _is_lost(error: AcemqError) -> bool:

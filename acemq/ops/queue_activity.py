@@ -22,11 +22,16 @@ class QueueActivity(msgspec.Struct, frozen=True, kw_only=True):
     trend: Trend
 
 
+def is_older(consumer: ConsumerStatus) -> bool:
+    """Whether it is active, in a version that measures no lag."""
+    return consumer.lag is None and consumer.state == "running"
+
+
 def consumers_by_queue(processes: Processes) -> dict[str, list[ConsumerStatus]]:
-    """A consumer is also listed under the priority lanes that its queue may have."""
+    """A consumer is also listed under its priority lanes. For an older version, these are all that it may have."""
     found: dict[str, list[ConsumerStatus]] = {}
     for consumer in (each for answer in processes.answers for each in answer.consumers):
-        for queue in {consumer.queue, *lane_queues_of(consumer.queue)}:
+        for queue in {consumer.queue, *(lane_queues_of(consumer.queue) if is_older(consumer) else consumer.lanes)}:
             found.setdefault(queue, []).append(consumer)
     return found
 

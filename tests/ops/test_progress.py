@@ -18,6 +18,7 @@ from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
 from acemq.ops.control import Processes
 from acemq.ops.sources import Sources
 from acemq.ops.trend import Trend
+from acemq.patterns.control.messages import ConsumerStatus, Process, ProcessStatus
 from tests.ops.troubled import fail, handle, hang
 from tests.waiting import LIMIT
 
@@ -44,11 +45,11 @@ async def send(mq, count, headers=None):
     await runtime_of(mq).transport.publish([message] * count, within=LIMIT)
 
 
-async def entries(mq):
+async def entries(mq, *more):
     async def connected():
         return mq
 
-    return (await read_overview(Sources(broker=connected, queues=("orders",)), within=LIMIT)).entries
+    return (await read_overview(Sources(broker=connected, queues=("orders", *more)), within=LIMIT)).entries
 
 
 def lasting(seconds):
@@ -86,6 +87,52 @@ async def test_a_steady_flow_of_messages_that_look_old_has_no_lag(mq, monkeypatc
         await live(mq, 1, lambda: send(mq, 10, {h.FIRST_SEEN: 1}))
         lags.append(consumer.lag.seconds)
     assert max(lags) <= 2
+
+
+@pytest.mark.virtual_time
+async def test_new_messages_of_one_priority_lane_hide_no_backlog_of_another(mq):
+    await mq.declare(Topology().queue("lanes", priorities="lanes"))
+    await asyncio.gather(*(mq.send("lanes", 1, priority=0) for _ in range(1_000)))
+    await asyncio.sleep(100)
+    consumer = await mq.consume("lanes", int, lasting(0.1), concurrency=1)
+    await live(mq, 20, lambda: mq.send("lanes", 1, priority=2))
+    assert consumer.lag.seconds == pytest.approx(120, abs=2)
+
+
+@pytest.mark.virtual_time
+async def test_a_consumer_does_not_stand_for_a_queue_that_is_named_like_its_lane(mq):
+    await mq.declare(Topology().queue("orders.high"))
+    await mq.consume("orders", int, handle)
+    await mq.send("orders.high", 1)
+    assert [(each.what, each.subject) for each in await entries(mq, "orders.high")] == [("unserved", "orders.high")]
+
+
+def answer(app, **consumer):
+    process = Process(id=app, name=app, host="h", pid=1, version="1", control="resume")
+    status = ConsumerStatus(**{"name": "c", "state": "running", "in_flight": 0, "held": 0, "counters": {}, **consumer})
+    return ProcessStatus(process=process, health=(), consumers=(status,), ordered=(), halts=())
+
+
+def found_by(app, queue, *answers):
+    survey = BrokerSurvey(datetime.now(UTC), Processes(answers), (BrokerQueue(queue, 0, 0, 0, 2),), ())
+    return [each.what for each in broker_findings(survey, Sources(queues=(queue,), program=program_of(app))).entries]
+
+
+def test_the_reader_of_another_program_does_not_stand_for_a_dead_one():
+    app = App(name="billing")
+    app.stream("events", int).read()(handle)
+    others = (
+        answer("search", queue="events", handler="handle", lag=0),
+        answer("billing", queue="events", handler="x", lag=0),
+    )
+    assert found_by(app, "events", *others) == ["unserved"]
+    assert found_by(app, "events", *others, answer("billing", queue="events", handler="handle", lag=0)) == []
+
+
+def test_a_new_process_does_not_answer_for_an_older_one():
+    app = App()
+    app.consume("orders", int)(handle)
+    assert found_by(app, "orders", answer("new", queue="orders", lag=0), answer("old", queue="orders")) == ["unknown"]
 
 
 @pytest.mark.virtual_time

@@ -183,15 +183,15 @@ class Statistics:
         """Update the history and the lag of each consumer, once a second."""
         self._sampled_at = time.monotonic()
         for consumer in self._consumers:
-            if not isinstance(consumer, InternalConsumer) and consumer.sample():
-                run_background(self._count_ready(consumer), f"counts the backlog of {consumer.queue}")
+            for queue in () if isinstance(consumer, InternalConsumer) else consumer.sample():
+                run_background(self._count_ready(consumer, queue), f"counts the backlog of {queue}")
 
-    async def _count_ready(self, consumer: AnyConsumer) -> None:
+    async def _count_ready(self, consumer: AnyConsumer, queue: str) -> None:
         ready = None
         with suppress(Exception):  # the health of the connection reports it
             async with asyncio.timeout(GAUGE_REFRESH.total_seconds()):
-                ready = await consumer.count_ready(self.depths.of)
-        consumer.lag.note_ready(ready)
+                ready = await consumer.count_ready(queue, self.depths.of)
+        consumer.lag.note_ready(queue, ready)
 
     async def refresh(self) -> None:
         """Keep the depths of consumed queues fresh enough for the gauges. Runs only if an SDK reads them."""

@@ -80,27 +80,28 @@ class AnyConsumer(Closable):
     @abstractmethod
     def held(self) -> int: ...
 
-    def sample(self) -> bool:
-        """Update the history and the lag, once a second. Return whether the lag needs `count_ready`."""
+    def sample(self) -> list[str]:
+        """Update the history and the lag, once a second. Return the queues for which the lag needs `count_ready`."""
         subscriber, subscription, runs = self._subscriber, self.subscription, self.settler.history.sample()
-        newest, subscriber.newest = subscriber.newest, None
-        is_busy = newest is not None or self.in_flight or self.held or self.halted is not None
+        arrived, subscriber.newest = subscriber.newest, {}
+        is_busy = arrived or self.in_flight or self.held or self.halted is not None
         if subscription is None or subscription.phase is SubscriptionPhase.WAITING:
             self.lag.note_standby()
         elif self.state is ConsumerState.RUNNING and not is_busy:
             self.lag.note_idle()
         else:
+            newest = {queue: arrived.get(queue) for queue in self.queues}
             return self.lag.sample(newest, subscriber.buffer.ready, self._without_time_limit(), runs)
-        return False
+        return []
 
     def _without_time_limit(self) -> Iterable[Delivery]:
         """Return the deliveries whose handlers run, and might never end."""
         return ()
 
-    async def count_ready(self, depth_of: Callable[[str], Awaitable[Depth | None]]) -> int:
-        """Return the number of messages that wait for it in the broker."""
-        depths = [await depth_of(queue) for queue in self.queues]
-        return sum(each.ready for each in depths if each is not None)
+    async def count_ready(self, queue: str, depth_of: Callable[[str], Awaitable[Depth | None]]) -> int:
+        """Return the number of messages that wait for it in one of its queues."""
+        depth = await depth_of(queue)
+        return 0 if depth is None else depth.ready
 
     @abstractmethod
     async def start(self) -> Self: ...

@@ -1,8 +1,8 @@
 """Measures for how long the oldest message of a queue has waited. No broker tells that.
 
 The time in a message is not enough. A delayed message, a retry and a late step of a pipeline all look old, and have
-not waited for this consumer. So the meter keeps one instant, before which no message that is still in the broker has
-become ready. Two facts move it forward:
+not waited for this consumer. So the meter keeps one instant for the queue, or for each of its priority lanes. No
+message that is still in the broker has become ready before it. Two facts move it forward:
 
 - A delivery arrives that was sent later. A queue keeps its order, so the messages behind it are younger.
 - The consumer is idle, or the broker has hardly any ready message.
@@ -13,8 +13,10 @@ The broker is asked only when that instant is some seconds old, and the handling
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from math import inf
+
+import msgspec
 
 from acemq.core import headers as h
 from acemq.core.clock import Clock
@@ -22,6 +24,13 @@ from acemq.core.transport import Delivery
 
 CAUGHT_UP_SECONDS = 5
 """A consumer is not behind if it has handled more within this time than the broker has ready."""
+
+
+class _Backlog(msgspec.Struct):
+    since: float
+    ready: int = 0
+    """0 unless the consumer is behind."""
+    next_count: float = -inf
 
 
 class LagMeter:
@@ -35,8 +44,8 @@ class LagMeter:
         self.ran = 0.0
         """Seconds for which the oldest handler without a time limit has run."""
         self._clock = clock
-        self._ready_since: float | None = None
-        self._next_count = -inf
+        self._idle_at: float | None = None
+        self._backlogs: dict[str, _Backlog] = {}
         self._waiting: dict[Delivery, float] = {}
         self._running: dict[Delivery, float] = {}
         self._runs = deque[int](maxlen=CAUGHT_UP_SECONDS)
@@ -46,35 +55,40 @@ class LagMeter:
         return max(self.waited, self.ran)
 
     def sample(
-        self, newest: Delivery | None, waiting: Iterable[Delivery], running: Iterable[Delivery], runs: int
-    ) -> bool:
-        """`newest` has arrived, and `runs` have ended, since the last sample.
+        self, newest: Mapping[str, Delivery | None], waiting: Iterable[Delivery], running: Iterable[Delivery], runs: int
+    ) -> list[str]:
+        """Since the last sample, `newest` has arrived from each queue, and `runs` have ended.
 
-        Returns whether the caller should count the ready messages, and pass their number to `note_ready`.
+        Returns the queues whose ready messages the caller should count, and pass to `note_ready`.
         """
-        now = self._clock.monotonic()
-        sent = None if newest is None else self._sent_at(newest, now)
-        since = self._ready_since = max((each for each in (sent, self._ready_since) if each is not None), default=now)
-        if is_recent := now - since < CAUGHT_UP_SECONDS:
-            self.backlog = 0
-        head = since if self.backlog else now
-        self._waiting = {each: self._waiting.get(each, head) for each in waiting}
+        now, heads, to_count = self._clock.monotonic(), dict[str, float](), list[str]()
+        for queue, delivery in newest.items():
+            backlog = self._advance(queue, None if delivery is None else self._sent_at(delivery, now), now)
+            if now - backlog.since < CAUGHT_UP_SECONDS:
+                backlog.ready = 0
+            elif now >= backlog.next_count:
+                backlog.next_count = inf
+                to_count.append(queue)
+            if backlog.ready:
+                heads[queue] = backlog.since
+        self._waiting = {each: self._waiting.get(each, heads.get(each.queue, now)) for each in waiting}
         self._running = {each: self._running.get(each, now) for each in running}
-        self.waited = now - min((head, *self._waiting.values()))
+        self.backlog = sum(each.ready for each in self._backlogs.values())
+        self.waited = now - min((now, *heads.values(), *self._waiting.values()))
         self.ran = now - min(self._running.values(), default=now)
         self._runs.append(runs)
-        if is_recent or now < self._next_count:
-            return False
-        self._next_count = inf
-        return True
+        return to_count
 
-    def note_ready(self, ready: int | None) -> None:
+    def note_ready(self, queue: str, ready: int | None) -> None:
         """`None`: the broker has not answered."""
-        self._next_count = self._clock.monotonic() + CAUGHT_UP_SECONDS
+        if (backlog := self._backlogs.get(queue)) is None:
+            return  # the consumer has become idle meanwhile
+        now = self._clock.monotonic()
+        backlog.next_count = now + CAUGHT_UP_SECONDS
         if ready is not None and ready > sum(self._runs):
-            self.backlog = ready
+            backlog.ready = ready
         elif ready is not None:
-            self.backlog, self._ready_since = 0, self._clock.monotonic()
+            backlog.ready, backlog.since = 0, now
 
     def note_idle(self) -> None:
         self._reset(self._clock.monotonic())
@@ -83,10 +97,18 @@ class LagMeter:
         """Another consumer has the messages. How old they are shows when this one takes over."""
         self._reset(None)
 
-    def _reset(self, ready_since: float | None) -> None:
-        self.backlog, self.waited, self.ran, self._ready_since = 0, 0.0, 0.0, ready_since
-        self._waiting, self._running = {}, {}
+    def _reset(self, idle_at: float | None) -> None:
+        self.backlog, self.waited, self.ran, self._idle_at = 0, 0.0, 0.0, idle_at
+        self._backlogs, self._waiting, self._running = {}, {}, {}
         self._runs.clear()
+
+    def _advance(self, queue: str, sent: float | None, now: float) -> _Backlog:
+        backlog = self._backlogs.get(queue)
+        known = (sent, self._idle_at if backlog is None else backlog.since)
+        since = max((each for each in known if each is not None), default=now)
+        backlog = self._backlogs.setdefault(queue, _Backlog(since))
+        backlog.since = since
+        return backlog
 
     def _sent_at(self, delivery: Delivery, now: float) -> float | None:
         """Return the latest instant at which the message is known not to have been ready yet."""

@@ -82,8 +82,8 @@ class Subscriber:
         self.last_error: str | None = None
         self.fetched_at = settler.clock.monotonic()
         """When deliveries last arrived, by the connection's clock."""
-        self.newest: Delivery | None = None
-        """The last delivery since the lag was sampled."""
+        self.newest: dict[str, Delivery] = {}
+        """The last delivery from each of `queues` since the lag was sampled."""
         self.subscription: Subscription | None = None
         """`None`: the consumer has not started."""
         self.buffer = PrefetchBuffer(
@@ -198,7 +198,7 @@ class Subscriber:
         if self._settler.leases is not None:
             self._settler.leases.track(batch, self.lost)
         if batch:
-            self.newest = batch[-1]
+            self.newest[self.queue if self._lanes is None else batch[-1].queue] = batch[-1]
         self.count_resets.add(batch)
 
     def lost(self, batch: Sequence[Delivery], by: LostBy, /) -> None:

@@ -10,11 +10,12 @@ from datetime import timedelta
 
 import msgspec
 
+from acemq.core.message import callable_name
 from acemq.core.topology import Topology
 from acemq.jobs.lag import LATE_AFTER
 from acemq.ops.attention.entries import Entry, Findings, NextStep
 from acemq.ops.broker_survey import BrokerQueue, BrokerSurvey
-from acemq.ops.queue_activity import activity_of, consumers_by_queue
+from acemq.ops.queue_activity import activity_of, consumers_by_queue, is_older
 from acemq.ops.sources import Sources
 from acemq.ops.wording import counted, quoted
 from acemq.patterns.control.messages import ConsumerStatus
@@ -29,8 +30,8 @@ class Expected(msgspec.Struct, frozen=True):
 
     answering: frozenset[str]
     """Queues whose consumers answer while they live."""
-    read: frozenset[str]
-    """Streams that have a reader."""
+    readers: tuple[tuple[str, str, str], ...]
+    """For each reader: its stream, the name of its `App`, and that of its handler. Other programs read beside it."""
     unconsumed: frozenset[str]
     """Queues whose messages wait for no consumer."""
 
@@ -40,9 +41,11 @@ class Expected(msgspec.Struct, frozen=True):
         inputs = () if program is None else [each for each in program.handlers if not each.is_private]
         queues = (queues_of(each.source, each.partitions) if each.partitions else [each.source] for each in inputs)
         has_control = program is not None and program.answers_on(transport)
-        read = frozenset(each.source for each in inputs if each.is_stream)
+        name = "" if program is None else program.name
+        readers = tuple((each.source, name, callable_name(each.handler)) for each in inputs if each.is_stream)
         answering = frozenset(name for names in queues for name in names if has_control)
-        return Expected(answering, read, read.union(_needing_no_consumer(sources.topology)))
+        unconsumed = frozenset((*(stream for stream, *_ in readers), *_needing_no_consumer(sources.topology)))
+        return Expected(answering, readers, unconsumed)
 
 
 def _needing_no_consumer(topology: Topology | None) -> Iterator[str]:
@@ -61,21 +64,31 @@ def progress_findings(survey: BrokerSurvey, expected: Expected) -> Findings:
         if consumers := [each for each in by_queue[name] if each.queue == name]:
             ready = sum(counts[each].ready or 0 for each in (name, *consumers[0].lanes) if each in counts)
             entries += _as_reported(name, ordered.get(name, name), consumers, ready)
+    unread = dict(_without_reader(survey, expected))
+    entries += unread.values()
     for name, queue in counts.items():
         consumers = by_queue.get(name, [])
-        if any(each.lag is not None or each.state in _LISTED_ELSEWHERE for each in consumers):
+        is_reported = any(each.lag is not None or each.state in _LISTED_ELSEWHERE for each in consumers)
+        if name in unread or (is_reported and not any(map(is_older, consumers))):
             continue
         is_consumed = bool(queue.consumers or queue.held) or any(each.state != "standby" for each in consumers)
-        # RabbitMQ counts the readers of a stream for minutes after their end.
-        if name in expected.read and not consumers and (queue.consumers == 0 or name in expected.answering):
-            detail = f"stream {name} has no reader{'' if queue.consumers == 0 else ' that answers'}"
-            entries.append(Entry("broker", "unserved", name, detail, NextStep("run", (name,))))
-        elif entry := _as_counted(queue, ordered.get(name, name), expected, is_consumed=is_consumed):
+        if entry := _as_counted(queue, ordered.get(name, name), expected, is_consumed=is_consumed):
             entries.append(entry)
         elif is_consumed or (queue.ready is None and name not in expected.unconsumed):
             unmeasured.append(name)
     note = f"No process reports the lag and the failures of {listed(unmeasured)}; see control=."
     return Findings(tuple(entries), (note,) if unmeasured and survey.processes.answers else ())
+
+
+def _without_reader(survey: BrokerSurvey, expected: Expected) -> Iterator[tuple[str, Entry]]:
+    """RabbitMQ counts the readers of all programs, and that for minutes after their end. So answers count first."""
+    answered = {(c.queue, one.process.name, c.handler) for one in survey.processes.answers for c in one.consumers}
+    consumers = {each.queue: each.consumers for each in survey.queues}
+    for stream, app, handler in expected.readers:
+        is_known = stream in consumers and (stream in expected.answering or consumers[stream] == 0)
+        if is_known and answered.isdisjoint({(stream, app, handler), (stream, app, "")}):
+            detail = f"the reader {quoted(handler)} of stream {stream} does not run, or does not answer"
+            yield stream, Entry("broker", "unserved", stream, detail, NextStep("run", (stream,)))
 
 
 def _as_reported(name: str, subject: str, consumers: Sequence[ConsumerStatus], ready: int) -> Iterator[Entry]:
@@ -102,7 +115,7 @@ def _as_counted(queue: BrokerQueue, subject: str, expected: Expected, *, is_cons
     if queue.ready and not is_draining and name not in expected.unconsumed:
         has = f"{name} has {counted(queue.ready, 'ready message')}"
         if is_consumed or queue.drains_in is not None:
-            detail = f"{has}, and no consumer reports for how long: its process hangs, or has no control="
+            detail = f"{has}, and a consumer that reports no lag: its process hangs, or has no control="
             return Entry("broker", "unknown", subject, detail, _CONSUMERS)
         if queue.consumers == 0:
             return Entry("broker", "unserved", subject, f"{has} and no consumer", start)

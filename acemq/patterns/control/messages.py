@@ -98,6 +98,7 @@ class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):
     held: int
     counters: Mapping[str, int]
     """The fields of `ConsumerCounters`."""
+    handler: str = ""
     lanes: tuple[str, ...] = ()
     """Names of its priority lanes beside `queue`."""
     lag: float | None = None

@@ -8,7 +8,7 @@ from msgspec.structs import asdict, replace
 
 from acemq._util.urls import without_secrets
 from acemq.core.connection import Health, HealthPart
-from acemq.core.consuming import AnyConsumer, ConsumerRegistry, ConsumerState, InternalConsumer
+from acemq.core.consuming import AnyConsumer, Consumer, ConsumerRegistry, ConsumerState, InternalConsumer
 from acemq.core.transport import SubscriptionPhase
 from acemq.patterns.control.messages import ConsumerStatus, HaltStatus, OrderedStatus, Process, ProcessStatus, plain
 from acemq.patterns.ordered.consumer import PartitionConsumer
@@ -75,6 +75,7 @@ def _consumer_status(consumer: AnyConsumer) -> ConsumerStatus:
         in_flight=consumer.in_flight,
         held=consumer.held,
         counters=asdict(consumer.counters),
+        handler=plain(consumer.handler) if isinstance(consumer, Consumer) else "",
         lanes=tuple(each for each in consumer.queues if each != consumer.queue),
         lag=None if state == "standby" or subscription is None else round(consumer.lag.seconds, 1),
         runs=runs,

@@ -48,7 +48,7 @@ class StreamConsumer(Consumer):
     def degraded_by(self) -> str | None:
         return None if self.entries.saver is None else self.entries.saver.failure
 
-    async def count_ready(self, depth_of: Callable[[str], Awaitable[Depth | None]]) -> int:
+    async def count_ready(self, queue: str, depth_of: Callable[[str], Awaitable[Depth | None]]) -> int:
         return max(await self.entries.count_unread() - self.in_flight - self.held, 0)
 
 
