@@ -1,5 +1,7 @@
 """The entry `failing` and the trend of job queues. The tests play the worker, so that each run ends as they say."""
 
+import asyncio
+
 import pytest
 
 from acemq import JobFilter, Place
@@ -131,6 +133,7 @@ async def test_the_entry_of_dead_jobs_or_of_a_breaker_is_not_repeated(fleet):
 
 async def test_retries_are_found_behind_many_newer_jobs(fleet, monkeypatch):
     monkeypatch.setattr(failing_jobs, "MAX_ACTIVE_JOBS", 3)
+    monkeypatch.setattr(failing_jobs, "SEARCH_SECONDS", LIMIT.total_seconds())
     monkeypatch.setattr("acemq.ops.job_search.PAGE_LIMIT", 3)
     await run(fleet, "sms", retry(), 6)
     await fleet.clock.advance(2 * HOUR)
@@ -139,7 +142,8 @@ async def test_retries_are_found_behind_many_newer_jobs(fleet, monkeypatch):
     match = JobFilter(reason=DeadReason(entry.next_step.options["--reason"]))
     assert (await search_jobs(fleet.jobs, Place.ACTIVE, match, JobQuery(retrying=True), most=9, among=3)).rows
 
-    monkeypatch.setattr(failing_jobs, "MAX_SEARCHES", 0)
+    monkeypatch.setattr(failing_jobs, "SEARCH_SECONDS", 0)
+    monkeypatch.setattr(failing_jobs, "_behind_newer_jobs", lambda *_: asyncio.Event().wait())
     assert await kinds(fleet) == ["unknown"]
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from weakref import WeakKeyDictionary
@@ -15,11 +14,9 @@ from acemq.deck.readings import SharedReadings
 from acemq.deck.visit import Visit
 from acemq.jobs import Point
 from acemq.jobs.jobs import opened_store
-from acemq.ops.attention.entries import Entry
 from acemq.ops.attention.failing_jobs import failing_entries, newest_retrying
 from acemq.ops.attention.jobs import live_workers, queue_entries
 from acemq.ops.job_runs import MINUTE, first_step, read_runs, runs_by_task, trend_of
-from acemq.ops.job_search import FoundJobs
 from acemq.ops.jobs import find_queue, report_of
 
 HOUR = timedelta(hours=1)
@@ -33,17 +30,15 @@ async def show(visit: Visit, name: str) -> Response:
     queue, store = await find_queue(visit.jobs, name), await opened_store(visit.jobs)
     now = await store.now()
     this_hour = first_step(now, HOUR, 1)
-    earlier, (retrying, failing), hour = await asyncio.gather(
-        _hours_before(this_hour, visit, name),
-        _retries(visit, name, now),
-        read_runs(store, first_step(now, MINUTE, MINUTES_SHOWN), MINUTE, name),
-    )
+    earlier = await _hours_before(this_hour, visit, name)  # alone, so that it is kept even if the page is late
+    hour = await read_runs(store, first_step(now, MINUTE, MINUTES_SHOWN), MINUTE, name)
+    retrying = await newest_retrying(visit.jobs, name)
     day = [*earlier, *(replace(each, at=this_hour) for each in hour if each.at >= this_hour)]
     report, workers = await report_of(visit.jobs, queue, trend_of(hour, now), now), await live_workers(store, now)
     return visit.page(
         "job_queue.html",
         report=report,
-        entries=[*queue_entries(queue, workers, now), *failing],
+        entries=[*queue_entries(queue, workers, now), *await failing_entries(store, retrying, now, name)],
         retrying=retrying,
         hour=_chart(hour, now, MINUTE, MINUTES_SHOWN),
         day=_chart(day, now, HOUR, HOURS_SHOWN),
@@ -52,11 +47,6 @@ async def show(visit: Visit, name: str) -> Response:
         groups=await visit.jobs.queues.groups(name) if store.capabilities.groups else [],
         store_now=now,
     )
-
-
-async def _retries(visit: Visit, name: str, now: datetime) -> tuple[FoundJobs, list[Entry]]:
-    retrying = await newest_retrying(visit.jobs, name)
-    return retrying, await failing_entries(visit.jobs.store, retrying, now, name)
 
 
 async def _hours_before(hour: datetime, visit: Visit, name: str) -> list[Point]:

@@ -5,8 +5,9 @@ Only retries count as failures here. A job that has ended is either no failure, 
 
 from __future__ import annotations
 
+import asyncio
 from collections import Counter
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping
 from datetime import datetime, timedelta
 from typing import NamedTuple, TypeAlias
 
@@ -26,12 +27,13 @@ Route: TypeAlias = tuple[str, str]
 """A queue and a task."""
 
 MAX_ACTIVE_JOBS = 1_000
-MAX_SEARCHES = 5
+SEARCH_SECONDS = 1.0
+"""For the retrying jobs behind those, which no store has an index of."""
 OLDER_STEP = timedelta(minutes=TREND_MINUTES / 2)
 MAX_OLDER_POINTS = 30_000
 """By the minute. The more tasks are busy, the less of the day is read."""
 _RETRIED_FOR = (DeadReason.TRANSIENT, None, DeadReason.TIMEOUT, DeadReason.THROTTLED)
-"""The most likely first, as a database has no index for these reads. `None`: any."""
+"""The most likely first, as each read may pass many jobs. `None`: any."""
 
 
 class Failing(NamedTuple):
@@ -57,10 +59,13 @@ async def failing_entries(
         return []
     retrying, entries = {job.id: job for job in newest.rows}, list[Entry]()
     trends = await _trends(store, newest, now, queue)
-    suspects = list(_mostly_failing(trends)) if newest.next else []
-    for each in suspects[:MAX_SEARCHES]:
-        retrying |= {job.id: job for job in await _behind_newer_jobs(store, each.match)}
-    if left := suspects[MAX_SEARCHES:]:
+    left = list(_mostly_failing(trends)) if newest.next else []
+    try:
+        async with asyncio.timeout(SEARCH_SECONDS):
+            while left:
+                retrying |= await _behind_newer_jobs(store, left[0].match)
+                del left[0]
+    except TimeoutError:
         names = quoted(", ".join(each.match.task or str(each.match.queue) for each in left))
         detail = f"most recent runs have failed, and jobs may still retry, of: {names}"
         step = NextStep("jobs ls", options={"--retrying": None})
@@ -132,11 +137,11 @@ def _mostly_failing(trends: Mapping[Route, Trend]) -> Iterator[Failing]:
                 yield Failing(JobFilter(queue=queue, task=task), *part)
 
 
-async def _behind_newer_jobs(store: JobStore, match: JobFilter) -> Sequence[JobRecord]:
+async def _behind_newer_jobs(store: JobStore, match: JobFilter) -> dict[str, JobRecord]:
     found: dict[str, JobRecord] = {}
     for reason in _RETRIED_FOR:
         page = await store.page(Place.ACTIVE, replace(match, reason=reason), None, PAGE_LIMIT)
         found |= {job.id: job for job in page.rows if is_retrying(job)}
         if (reason is None and page.next is None) or len(found) >= MIN_FAILED_RUNS:
             break
-    return list(found.values())
+    return found

@@ -106,8 +106,8 @@ def _select_outside(tables: JobTables, names: tuple[str, ...]) -> sa.Executable:
 
 
 def largest(tx: JobTransaction, queue: str, most: int) -> list[GroupView]:
-    """It reads all unfinished jobs."""
-    if not find_groups(tx):
+    """If the queue has groups, it reads all unfinished jobs."""
+    if not find_groups(tx) or not _has_groups(tx, queue):
         return []
     c, size = tx.tables.jobs.c, sa.func.count()
     running = sa.func.count(sa.case((c.state > PENDING, 1)))
@@ -118,3 +118,11 @@ def largest(tx: JobTransaction, queue: str, most: int) -> list[GroupView]:
         for row in rows
     )
     return sorted(views, key=lambda each: (-each.pending - each.running, each.name))
+
+
+def _has_groups(tx: JobTransaction, queue: str) -> bool:
+    c, zero = tx.tables.jobs.c, sa.literal_column("0", sa.Integer)
+    in_indexes = (*tx.tables.conditions.values(), (c.state > zero,), (c.state < zero,))
+    return any(
+        tx.first(sa.select(c.id).where(*each, c.queue == queue, c.turn > UNGROUPED).limit(1)) for each in in_indexes
+    )

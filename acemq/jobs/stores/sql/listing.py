@@ -48,6 +48,8 @@ from acemq.jobs.values import (
 
 MAX_COUNTED_JOBS = 10_000
 """Of one queue. Health checks and metrics read the queues every few seconds."""
+_REASONS_OF_RUNS = (DeadReason.TRANSIENT, DeadReason.TIMEOUT, DeadReason.THROTTLED)
+"""A job has one of these only with the record of that attempt."""
 
 _IN_INDEX_ORDER = sa.text(
     "SELECT set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),"
@@ -60,7 +62,7 @@ _IN_INDEX_ORDER = sa.text(
 def page(tx: JobTransaction, place: Place, match: JobFilter, after: Cursor | None, most: int) -> Page[JobRecord]:
     check_page(most)
     table, at = _place(tx, place)
-    _stop_at_limit(tx, place)
+    _stop_at_limit(tx)
     found = sa.select(table).where(*_matching(tx, place, match))
     if place is Place.ACTIVE:  # ids grow with the time at which they were made
         found = found.where(table.c.id < after.id) if after else found
@@ -75,7 +77,7 @@ def page(tx: JobTransaction, place: Place, match: JobFilter, after: Cursor | Non
 
 def count(tx: JobTransaction, place: Place, match: JobFilter, ceiling: int) -> Count:
     table, _ = _place(tx, place)
-    _stop_at_limit(tx, place)
+    _stop_at_limit(tx)
     some = sa.select(table.c.id).where(*_matching(tx, place, match)).limit(ceiling + 1).subquery()
     found = tx.connection.execute(sa.select(sa.func.count()).select_from(some)).scalar_one()
     return Count(min(found, ceiling), found <= ceiling)
@@ -83,7 +85,7 @@ def count(tx: JobTransaction, place: Place, match: JobFilter, ceiling: int) -> C
 
 def faults(tx: JobTransaction, match: JobFilter, newest: int) -> list[Fault]:
     d = tx.tables.dead
-    _stop_at_limit(tx, Place.DEAD)
+    _stop_at_limit(tx)
     columns = (d.c.fault, d.c.reason, d.c.error_type, d.c.dead_at, d.c.id)
     found = sa.select(*columns).where(*_matching(tx, Place.DEAD, match)).order_by(d.c.dead_at.desc(), d.c.id.desc())
     grouped = group_faults(
@@ -96,9 +98,9 @@ def faults(tx: JobTransaction, match: JobFilter, newest: int) -> list[Fault]:
     return [replace(fault, text=texts.get(fault.sample)) for fault in grouped]
 
 
-def _stop_at_limit(tx: JobTransaction, place: Place) -> None:
-    """With statistics from before a burst, PostgreSQL would read all ended jobs that match, and then sort them."""
-    if tx.dialect == "postgresql" and place is not Place.ACTIVE:
+def _stop_at_limit(tx: JobTransaction) -> None:
+    """With statistics from before a burst, PostgreSQL would read all jobs that match, and then sort them."""
+    if tx.dialect == "postgresql":
         tx.connection.execute(_IN_INDEX_ORDER)
 
 
@@ -134,7 +136,29 @@ def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.Col
         found.append(at < to_microseconds(match.until))
     if match.state is not None:
         found.append(_has_state(table, place, match.state))
+    if place is Place.ACTIVE and (ids := _candidates(tx, match)) is not None:
+        found.append(table.c.id.in_(ids))
     return found
+
+
+def _candidates(tx: JobTransaction, match: JobFilter) -> sa.Select[Any] | None:
+    """Return ids that include all active jobs of the filter, so that a read need not pass a backlog of others."""
+    c, runs, zero = tx.tables.jobs.c, tx.tables.attempts.c, sa.literal_column("0", sa.Integer)
+    if match.state in (JobState.FETCHED, JobState.RUNNING):
+        return sa.select(c.id).where(c.state > zero)
+    if match.queue or match.task:
+        known = sa.select(tx.tables.subqueue_rows.c.queue).distinct()  # the indexes begin with the queue
+        names = [match.queue] if match.queue else tx.connection.scalars(known).all()
+        of_route = sa.select(c.id).where(c.queue.in_(names))
+        of_route = of_route.where(c.task == match.task) if match.task else of_route
+        ids = sa.union_all(*(of_route.where(each) for each in (c.state == zero, c.state > zero, c.state < zero)))
+        some = ids.limit(MAX_COUNTED_JOBS).subquery()
+        if tx.connection.execute(sa.select(sa.func.count()).select_from(some)).scalar_one() < MAX_COUNTED_JOBS:
+            return sa.select(some)
+    if match.reason in _REASONS_OF_RUNS:
+        oldest = sa.select(sa.func.min(c.id)).correlate(None).scalar_subquery()
+        return sa.select(runs.job_id).where(runs.reason == match.reason, runs.job_id >= oldest)
+    return None
 
 
 def _has_reason(dead: sa.Table, reason: DeadReason) -> Iterator[sa.ColumnElement[bool]]:
@@ -165,6 +189,7 @@ def _is_before(at: sa.Column[Any], id_: sa.Column[Any], cursor: Cursor) -> sa.Co
 
 def queues(tx: JobTransaction) -> list[QueueView]:
     j, q = tx.tables.jobs, tx.tables.queues
+    _stop_at_limit(tx)
     counts: defaultdict[str, dict[int, int]] = defaultdict(dict)
     taken = sa.select(j.c.queue, j.c.state, sa.func.count()).where(j.c.state > sa.literal_column("0"))
     for queue, state, found in tx.connection.execute(taken.group_by(j.c.queue, j.c.state)):
@@ -232,15 +257,15 @@ def _oldest(tx: JobTransaction) -> tuple[dict[str, datetime], dict[str, datetime
     held: dict[str, datetime] = {}
     for chunk in chunks(tx.all(sa.select(s)), SUBQUEUES_PER_STATEMENT):
         first = [
-            sa.select(
-                sa.literal_column(str(number), sa.Integer).label("number"), sa.func.min(j.c.due_at).label("due_at")
-            )
+            sa.select(sa.literal_column(str(number), sa.Integer).label("number"), j.c.due_at)
             .where(j.c.state == sa.literal_column(str(PENDING)), *(j.c[name] == value for name, value in each.items()))
+            .order_by(j.c.due_at)  # for `min`, PostgreSQL reads all jobs of a sub-queue that it takes to be small
+            .limit(1)
             .subquery()
             for number, each in enumerate(chunk)
         ]
         for row in tx.all(sa.union_all(*(sa.select(each) for each in first))):
-            if row["due_at"] is not None and row["due_at"] <= tx.now:
+            if row["due_at"] <= tx.now:
                 subqueue = chunk[int(row["number"])]
                 due_at = to_time(row["due_at"])
                 runnable = runnable_from(holds, subqueue["queue"], subqueue["task"], due_at)
@@ -251,13 +276,12 @@ def _oldest(tx: JobTransaction) -> tuple[dict[str, datetime], dict[str, datetime
 
 def series(tx: JobTransaction, since: datetime, step: timedelta, queue: str | None) -> list[Point]:
     t = tx.tables.series
-    at = t.c.minute * sa.literal_column(str(MINUTE))
     names = t.c["queue", "task", "outcome"]
     sums = (sa.func.sum(t.c.n).label("n"), sa.func.sum(t.c.total_us).label("total_us"))
     found = (
         sa.select(*names, *sums, sa.func.min(t.c.minute).label("minute"), sa.func.max(t.c.max_us).label("max_us"))
         .where(t.c.minute >= -(-to_microseconds(since) // MINUTE))
-        .group_by(at - at % sa.literal(to_microseconds(step), sa.BigInteger), *names)
+        .group_by(t.c.minute - t.c.minute % (to_microseconds(step) // MINUTE), *names)
     )
     minutes = (
         Point(

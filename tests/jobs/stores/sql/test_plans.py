@@ -1,4 +1,4 @@
-"""The steps of workers and operators use indexes. Counting or filtering unfinished jobs reads all of them."""
+"""The steps of workers and operators use indexes. Some filters of unfinished jobs read all of them."""
 
 import re
 
