@@ -59,7 +59,8 @@ def list_consumers(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
         (
             *(each.queue, each.state, each.in_flight, each.held),
             None if each.lag is None else timedelta(seconds=each.lag),
-            *(each.counters.get(name) for name in ("acked", "retried", "dead_lettered")),
+            *(each.counters.get(name) for name in ("acked", "retried")),
+            each.dead_lettered,
             answer.process,
         )
         for answer in found.answers

@@ -152,7 +152,7 @@ class _Survey:
                 raise
             self._note = f"Processes cannot be asked, so halts and pauses are unknown: {reason_of(error)}"
         else:
-            silence = "No process has answered, so halts and pauses are unknown; see control=."
+            silence = "No process has answered, so lag and halts are unknown: none runs, or none has control=."
             self._note = None if self._processes.answers else silence
 
     def _take(self, processes: Processes) -> None:

@@ -6,7 +6,7 @@ The consumers measure lag and failures. A queue for which none answers is judged
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from datetime import timedelta
+from operator import attrgetter
 
 import msgspec
 
@@ -101,8 +101,10 @@ def _as_reported(name: str, subject: str, consumers: Sequence[ConsumerStatus], r
         yield Entry("broker", "failing", subject, detail, _CONSUMERS)
     if activity.lag is None or activity.lag <= LATE_AFTER:
         return
-    if timedelta(seconds=max(each.longest_run for each in working)) > LATE_AFTER:
-        detail = f"{name} has a handler that does not end; if it needs that long, give it a handler_timeout"
+    slowest = max(working, key=attrgetter("longest_run"))
+    if slowest.longest_run > LATE_AFTER.total_seconds():
+        where = f"{quoted(slowest.handler)} of {quoted(slowest.name)}"
+        detail = f"{name}: the handler {where} does not end; restart its process, or give it a handler_timeout"
     else:
         waiting = ready + sum(each.held for each in working)  # a stream has no count of ready entries
         detail = f"{name} has at least {counted(waiting, 'waiting message')}, and {activity.running:,} running"

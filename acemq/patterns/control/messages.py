@@ -111,6 +111,11 @@ class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):
     last_runs: Mapping[str, LastRun] = {}
     """See `RunHistory.last`."""
 
+    @property
+    def dead_lettered(self) -> int:
+        """With those that its handler has rejected."""
+        return self.counters.get("dead_lettered", 0) + self.counters.get("rejected", 0)
+
 
 class HaltStatus(msgspec.Struct, frozen=True, kw_only=True):
     """A `Halt`, with the name of its ordered queue."""
