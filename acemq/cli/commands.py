@@ -5,9 +5,11 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from datetime import timedelta
-from typing import Annotated
+from functools import partial
+from typing import TYPE_CHECKING, Annotated
 
 import typer
+from msgspec.structs import replace
 
 from acemq import __version__
 from acemq._util.checks import check_range
@@ -31,7 +33,7 @@ from acemq.core.topology import Declaration, Plan, Topology
 from acemq.core.transport import SchemaMissing
 from acemq.errors import AcemqError, ConfigurationError, ConnectionFailedError, ReplayError
 from acemq.mq import AceMQ
-from acemq.ops import dead_letters, filters, message_search, queues, replays
+from acemq.ops import dead_letters, filters, looks, queues, replays
 from acemq.ops import doctor as doctors
 from acemq.ops.apply_outcome import outcome_between
 from acemq.ops.bulk import MAX_ITEMS
@@ -40,6 +42,9 @@ from acemq.ops.facts import format_body, message_facts
 from acemq.ops.replays import ReplayRequest
 from acemq.patterns.replay import ReplayResult, ReplayStopReason, name_counts, name_targets
 from acemq.patterns.replay.definition import DEAD_LETTER_SUFFIXES
+
+if TYPE_CHECKING:
+    from acemq.jobs import Jobs
 
 app = typer.Typer(
     name="acemq",
@@ -153,14 +158,17 @@ def show_dead_letters(
         output.json_items("dlq.message", [found])
         _show_dead_letter(found, output)
         return
-    read = broker.run(lambda mq: message_search.search(mq, source, wanted, limit))
-    messages, extent = read.messages, f"Looked at all messages ({read.waiting:,})."
-    if read.looked_at < read.waiting:
-        extent = f"Looked at the first {read.looked_at:,} of {read.waiting:,} messages."
-    output.json_items("dlq.messages", messages, looked_at=read.looked_at, waiting=read.waiting)
+    scan = broker.run(lambda mq: dead_letters.search(mq, source, wanted, limit))
+    messages, read = scan.messages, scan.extent
+    extent = f"Looked at all messages ({read.total:,})."
+    if read.hidden:
+        extent = f"Looked at {read.read:,} of {read.total:,} messages. As for the others, {looks.HIDDEN}."
+    elif read.unread:
+        extent = f"Looked at the first {read.read:,} of {read.total:,} messages."
+    output.json_items("dlq.messages", messages, looked_at=read.read, waiting=read.total)
     if not messages:
         advice = "" if source.endswith(DEAD_LETTER_SUFFIXES) else f" `acemq dlq ls {source}` counts its dead letters."
-        output.hint(f"No message matches. {extent}" if read.looked_at else f"{source} is empty.{advice}")
+        output.hint(f"No message matches. {extent}" if read.total else f"{source} is empty.{advice}")
         return
     output.table(
         ("#", "ID", "TYPE", "ATTEMPT", "REPLAYS", "FAILED AT", "HOW", "ERROR"),
@@ -180,7 +188,7 @@ def show_dead_letters(
         right=("#", "ATTEMPT", "REPLAYS"),
         one_line_each=True,
     )
-    if where or read.looked_at < read.waiting:
+    if where or read.unread:
         output.line(extent)
 
 
@@ -257,13 +265,19 @@ def replay(
     )
     if broker.finder.topology:  # only checked: the broker knows the partitions, also where the program is not installed
         broker.finder.find_topology()
+    results, missed = list[ReplayResult](), 0
+
+    async def preview(mq: AceMQ) -> replays.ReplayPreview:
+        found = await replays.preview(mq, request)
+        waiting = await looks.count(mq, source, found.waiting)
+        return replace(found, waiting=waiting, total=waiting if limit is None else min(waiting, limit))
+
     # The preview has a connection of its own, so that none stays open while the operator decides.
-    before = broker.run(lambda mq: replays.preview(mq, request))
+    before = broker.run(preview)
     if before.note:
         output.line(f"Note: {before.note}.")
     if not dry_run and before.waiting:
         confirm(_replay_question(request, before), yes=yes)
-    results: list[ReplayResult] = []
     code = ExitCode.DONE
     try:
         with progress_bar(f"{source} → {request.target}", before.total, output) as update:
@@ -272,8 +286,12 @@ def replay(
                 results[:] = [result]
                 update(result.looked_at, result.put_back)
 
+            async def act(mq: AceMQ, jobs: Jobs | None) -> tuple[ReplayResult, int]:
+                run = partial(replays.run, mq, request, progress, by=actor, jobs=jobs)
+                return await looks.run_and_count_missed(mq, source, run, known=before.waiting)
+
             options = {"interop": True} if interop else {}
-            broker.run_audited(lambda mq, jobs: replays.run(mq, request, progress, by=actor, jobs=jobs), **options)
+            _, missed = broker.run_audited(act, **options)
     except KeyboardInterrupt:
         if not results:
             raise
@@ -282,14 +300,17 @@ def replay(
         output.error(type(error).__name__, str(error))
         code = ExitCode.PARTLY
     result = results[-1]
-    output.json_result(result.replayed, skipped=replays.skipped(result), took=result.took, replay=result)
+    skipped = replays.skipped(result) | ({"not_reached": missed} if missed else {})
+    output.json_result(result.replayed, skipped=skipped, took=result.took, replay=result)
     output.line(_replay_summary(result))
+    if missed:
+        output.line(f"{missed:,} not reached: {looks.HIDDEN}. Run the command again.")
     if result.missing_targets:
         output.line(f"These stay, as their queue is gone: {name_counts(result.missing_targets)}.")
         output.line("To put them into another queue, add --where queue=NAME --into QUEUE.")
     if dry_run and rate is not None:
         output.line("A dry run puts nothing back, so --rate did not slow it down.")
-    if code or result.missing_targets or result.stopped is ReplayStopReason.HELD:
+    if code or missed or result.missing_targets or result.stopped is ReplayStopReason.HELD:
         raise typer.Exit(ExitCode.PARTLY)
     if request.names_an_id and result.looked_at and not result.replayed:
         output.hint("id= takes a whole id, which `acemq dlq show --wide` prints. For a part of one, write id~TEXT.")

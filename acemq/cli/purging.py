@@ -12,7 +12,7 @@ from acemq.cli.bulk import DryRun
 from acemq.cli.command import command
 from acemq.cli.finder import operator
 from acemq.cli.options import SOURCE_HELP, By, Where, Yes
-from acemq.ops import bulk_messages
+from acemq.ops import bulk_messages, looks
 from acemq.ops.bulk import BulkResult, Pace
 
 commands = typer.Typer()
@@ -39,6 +39,8 @@ def purge_messages(
     # This connection is closed before the question, so that none stays open while the operator decides.
     preview = broker.run(lambda mq: bulk_messages.preview(mq, "purge", selection))
     rows = [(output.listed_id(each.id), each.type, each.error) for each in preview.examples]
+    if preview.hidden:
+        output.line(f"{preview.hidden:,} not read: {looks.HIDDEN}.")
     bulk.agree(output, preview, "message", ("ID", "TYPE", "ERROR"), rows, dry_run=dry_run, yes=yes)
 
     def act(pace: Pace) -> BulkResult:
@@ -47,4 +49,5 @@ def purge_messages(
         )
 
     result = bulk.carry_out(output, f"purge {source}", preview.scope.most, broker.timeout, act)
-    bulk.report(output, result, "message", "deleted", {"gone": "no longer in the queue"}, more=preview.more)
+    reasons = {**bulk_messages.SKIP_REASONS, "gone": "no longer in the queue"}
+    bulk.report(output, result, "message", "deleted", reasons, more=preview.more)

@@ -52,7 +52,7 @@ class BulkResult(msgspec.Struct, frozen=True, kw_only=True):
 class BulkScope(msgspec.Struct, frozen=True, kw_only=True):
     """Limits of an act: at most `most` items, and none that was created or has failed at `before` or later.
 
-    It has only plain values, so that another process can begin or continue the act.
+    But for `covered`, it has only plain values, so that another process can begin or continue the act.
     """
 
     most: int
@@ -61,6 +61,8 @@ class BulkScope(msgspec.Struct, frozen=True, kw_only=True):
     """Where the earlier slices of the act have ended."""
     affected: int = 0
     """Items that the earlier slices have changed."""
+    covered: frozenset[int] | None = None
+    """Hashes of the messages that the preview has counted, as a queue can change its order. Valid in its process."""
 
     def __post_init__(self) -> None:
         check_range("most", self.most, 0, MAX_ITEMS)
@@ -82,6 +84,8 @@ class Preview(msgspec.Struct, Generic[T], frozen=True, kw_only=True):
     examples: Sequence[T]
     more: bool
     """Whether there are items beyond those that one act reads."""
+    hidden: int = 0
+    """Messages that the broker has counted, and has not given to the preview."""
     ids: tuple[str, ...] = ()
     """The ticked rows that it has counted, if the scope cannot tell them from the other ticked rows."""
 

@@ -3,27 +3,29 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from datetime import datetime
 from functools import partial
 from typing import TYPE_CHECKING, Literal
 
 import msgspec
 
 from acemq.core.connection import runtime_of
+from acemq.core.envelope import message_id_in
 from acemq.core.message import Message
 from acemq.errors import ConfigurationError
 from acemq.jobs.values import Acted, Actor
 from acemq.mq import AceMQ
-from acemq.ops import filters
+from acemq.ops import filters, looks
 from acemq.ops.audit import audit_act
-from acemq.ops.bulk import MAX_EXAMPLES, MAX_ITEMS, UNLIMITED, BulkResult, BulkScope, Pace, Preview, Tally
-from acemq.ops.dead_letters import DeadLetter, dead_letter_of, run_without_copies
+from acemq.ops.bulk import MAX_EXAMPLES, UNLIMITED, BulkResult, BulkScope, Pace, Preview, Tally
+from acemq.ops.dead_letters import DeadLetter, dead_letter_of
+from acemq.ops.looks import run_without_copies
 from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, Replay, ReplayResult, ReplayStopReason, target_of
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs
 
 MESSAGES_PER_CALL = 100
+SKIP_REASONS = {"not_reached": f"{looks.HIDDEN}, or 10,000 others lie before them; look again"}
 
 
 class MessageSelection(msgspec.Struct, frozen=True):
@@ -46,33 +48,41 @@ class MessageSelection(msgspec.Struct, frozen=True):
             if text.partition("~")[1:] == ("~", "") and "=" not in text:  # a shell variable that is not set
                 raise ConfigurationError(f"filter {text!r} matches every message; give a text, or leave it out")
 
-    def reader(self, mq: AceMQ, before: datetime) -> Replay:
-        reader = mq.replay(self.source).in_batches(MESSAGES_PER_CALL).where(filters.failed_before(before))
-        for text in self.where:
-            reader = reader.where(filters.parse(text))
-        return reader.where(lambda message: message.id in self.ids) if self.ids else reader
+    def accepts(self, scope: BulkScope) -> filters.MessageFilter:
+        tests = [filters.failed_before(scope.before), *map(filters.parse, self.where)]
+        return lambda message: (
+            (not self.ids or message.id in self.ids)
+            and (scope.covered is None or _hash_of(message) in scope.covered)
+            and all(test(message) for test in tests)
+        )
+
+    def reader(self, mq: AceMQ, scope: BulkScope) -> Replay:
+        return mq.replay(self.source).in_batches(MESSAGES_PER_CALL).where(self.accepts(scope))
 
 
-async def preview(mq: AceMQ, verb: Literal["purge", "replay"], selection: MessageSelection) -> Preview[DeadLetter]:
-    """Count the matches among the first 10,000 messages. They are fetched, then requeued to their places."""
-    now, examples, place = runtime_of(mq).clock.now(), list[DeadLetter](), 0
+def _hash_of(message: Message[bytes]) -> int:
+    """Not of the id alone: another library may send none, and a message can fail in several queues."""
+    id = message_id_in(message.wire_headers, message.delivery.message_id)
+    return hash((id, message.body, message.failure and (message.failure.queue, message.failure.at)))
 
-    def count(message: Message[bytes]) -> bool:
-        nonlocal place
-        place += 1
-        return True
 
-    def keep(message: Message[bytes]) -> bool:
-        if len(examples) < MAX_EXAMPLES:
-            examples.append(dead_letter_of(place, message))
-        return True
+async def preview(
+    mq: AceMQ, verb: Literal["purge", "replay"], selection: MessageSelection, *, known: int = 0
+) -> Preview[DeadLetter]:
+    """Count the matches among the messages that `look` reads. The scope binds the act to them."""
+    scope = BulkScope(most=0, before=runtime_of(mq).clock.now())
+    accepts, examples, covered = selection.accepts(scope), list[DeadLetter](), list[int]()
 
-    reader = selection.reader(mq, now)
-    reader = msgspec.structs.replace(reader, filters=(count, *reader.filters, keep))
-    waiting = await reader.pending()
-    found = await run_without_copies(reader, MAX_ITEMS, dry=True)
-    more = found.stopped is not ReplayStopReason.DRAINED and found.looked_at < waiting
-    return Preview(verb=verb, scope=BulkScope(most=found.replayed, before=now), examples=examples, more=more)
+    def see(place: int, message: Message[bytes]) -> None:
+        if accepts(message):
+            covered.append(_hash_of(message))
+            if len(examples) < MAX_EXAMPLES:
+                examples.append(dead_letter_of(place, message))
+
+    extent = await looks.look(mq, selection.source, see, known=known)
+    scope = msgspec.structs.replace(scope, most=len(covered), covered=frozenset(covered))
+    hidden = extent.unread if extent.hidden else 0
+    return Preview(verb=verb, scope=scope, examples=examples, more=extent.unread > 0, hidden=hidden)
 
 
 async def purge(
@@ -87,9 +97,7 @@ async def purge(
     """Acknowledge the messages, which deletes them. The others keep their places. `jobs` keep the audit record."""
     tally = Tally(scope.most, pace)
     try:
-        await _change(
-            selection.reader(mq, scope.before), tally, pace, partial(run_without_copies, most=scope.most, dry=False)
-        )
+        await _change(selection.reader(mq, scope), tally, pace, partial(run_without_copies, most=scope.most, dry=False))
     finally:
         detail = " and ".join(selection.where)
         await audit_act(by, "purge_messages", selection.source, tally.result.acted, detail=detail, jobs=jobs)
@@ -107,7 +115,7 @@ async def replay(
     jobs: Jobs | None = None,
 ) -> BulkResult:
     """Replay the messages into the queues that they failed in, at most `rate` a second."""
-    tally, reader = Tally(scope.most, pace), selection.reader(mq, scope.before)
+    tally, reader = Tally(scope.most, pace), selection.reader(mq, scope)
     reader = reader if rate is None else reader.at_rate(rate)
     try:
         await _change(reader, tally, pace, lambda each: each.run(scope.most))
@@ -130,10 +138,15 @@ async def _change(reader: Replay, tally: Tally, pace: Pace, run: Callable[[Repla
         tally.add(Acted(affected=sure - done, sample=tuple(chosen[done:sure])), in_doubt=so_far.in_doubt)
 
     reader = reader.where(note).reporting(report, every=1)
+    reader = reader if pace.within is None else reader.until(pace.within)
     try:
-        ended = await run(reader if pace.within is None else reader.until(pace.within))
+        ended, missed = await looks.run_and_count_missed(
+            reader.connection, reader.queue, partial(run, reader), known=tally.result.asked
+        )
     finally:  # so that the next overview does not list what is gone
         runtime_of(reader.connection).statistics.depths.forget(reader.queue)
     if ended.stopped is not ReplayStopReason.DEADLINE:
         tally.add(Acted(skipped={"missing_target": min(sum(ended.missing_targets.values()), tally.result.left)}))
+        missed = tally.result.left if ended.stopped is ReplayStopReason.HELD else min(missed, tally.result.left)
+        tally.add(Acted(skipped={"not_reached": missed}))
         tally.no_more_found()

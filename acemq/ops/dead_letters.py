@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import itertools
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 
 import msgspec
@@ -14,11 +13,10 @@ from acemq.core.connection import Connection, runtime_of
 from acemq.core.headers import HeaderValue
 from acemq.core.message import Message
 from acemq.core.transport import Settlement, Verb
-from acemq.errors import ConfigurationError, ConnectionFailedError, ReplayError, TopologyError
-from acemq.ops.bulk import MAX_ITEMS
-from acemq.ops.queues import queues_named
-from acemq.patterns.replay import DEAD_LETTER_SUFFIXES, Replay, ReplayResult, ReplayStopReason, replay_count
-from acemq.patterns.replay.run import ReplayRun
+from acemq.errors import ConfigurationError, TopologyError
+from acemq.ops.filters import MessageFilter
+from acemq.ops.looks import HIDDEN, Extent, look, queues_to_read
+from acemq.patterns.replay import replay_count
 
 MAX_MESSAGES = 1_000
 """Largest number of messages or records that one call reads or changes."""
@@ -65,13 +63,11 @@ class MessageFault(msgspec.Struct, frozen=True):
 
 
 class QueueScan(msgspec.Struct, frozen=True):
-    """The part of a queue that was read."""
+    """Messages of a queue, and how far it was read for them."""
 
     source: str
     messages: tuple[DeadLetter, ...]
-    """Without their headers and bodies."""
-    unread: int
-    """Number of messages behind them."""
+    extent: Extent
 
 
 def faults_of(source: str, messages: Iterable[DeadLetter]) -> list[MessageFault]:
@@ -98,10 +94,7 @@ async def peek(mq: Connection, source: str, *, limit: int = 20) -> list[DeadLett
     try:
         return await _peek(mq, source, limit, 1)
     except TopologyError:
-        # Not the partitions themselves: a message that is fetched there could be passed by a later one.
-        if not source.endswith(DEAD_LETTER_SUFFIXES) and await queues_named(mq, source) != [source]:
-            raise TopologyError(f"{source!r} is an ordered queue", advice=f"Name {source}.dlq") from None
-        queues = await queues_named(mq, source)
+        queues = await queues_to_read(mq, source)
     found: list[DeadLetter] = []
     for queue in queues:
         if len(found) < limit:
@@ -118,58 +111,47 @@ async def _peek(mq: Connection, queue: str, limit: int, first_place: int) -> lis
         await runtime_of(mq).pulling.settler.settle([Settlement(each.delivery, Verb.REQUEUE) for each in fetched])
 
 
-async def scan(mq: Connection, source: str, *, within: timedelta | None = None) -> QueueScan:
-    """Read the first 10,000 messages as a preview does, for at most `within`. They are fetched, then requeued."""
+async def scan(mq: Connection, source: str, *, within: timedelta | None = None, known: int = 0) -> QueueScan:
+    """Return the messages that `look` reads, without their headers and bodies."""
     found = list[DeadLetter]()
-    unread = await _look(mq, source, lambda each: found.append(replace(each, headers={}, body=b"")), within)
-    return QueueScan(source, tuple(found), unread)
+
+    def see(place: int, message: Message[bytes]) -> None:
+        found.append(replace(dead_letter_of(place, message), headers={}, body=b""))
+
+    extent = await look(mq, source, see, within=within, known=known)
+    return QueueScan(source, tuple(found), extent)
 
 
-async def _look(mq: Connection, source: str, see: Callable[[DeadLetter], None], within: timedelta | None) -> int:
-    """Return the number of messages that were not read."""
-    places = itertools.count(1)
+async def search(mq: Connection, source: str, where: Sequence[MessageFilter], limit: int) -> QueueScan:
+    """Return the first `limit` messages that pass all filters, among the first 10,000."""
+    found = list[DeadLetter]()
 
-    def refuse(message: Message[bytes]) -> bool:
-        see(dead_letter_of(next(places), message))
-        return False
+    def see(place: int, message: Message[bytes]) -> bool:
+        if all(accepts(message) for accepts in where):
+            found.append(dead_letter_of(place, message))
+        return len(found) == limit
 
-    reader = Replay(mq, source, filters=(refuse,), hold=MAX_ITEMS, deadline=within)
-    waiting = await reader.pending()
-    ended = await run_without_copies(reader, None, dry=True)
-    return 0 if ended.stopped is ReplayStopReason.DRAINED else max(waiting - ended.looked_at, 0)
-
-
-async def run_without_copies(reader: Replay, most: int | None, *, dry: bool) -> ReplayResult:
-    """Read as a replay does. Unless the run is `dry`, the messages that pass its filters are deleted."""
-    try:
-        return await ReplayRun(reader, reader.queue, most, dry, copies=False).go()
-    except ReplayError as error:  # whose text speaks of copies
-        raise ConnectionFailedError(error.result.last_error) from error
+    extent = await (look(mq, source, see) if where else look(mq, source, see, most=limit))
+    return QueueScan(source, tuple(found), extent)
 
 
-async def find(mq: Connection, source: str, id: str, *, within: timedelta | None = None) -> DeadLetter:
-    """Return the message with this id among the first 10,000. The beginning of an id is enough if it is unique.
+async def find(mq: Connection, source: str, id: str, *, within: timedelta | None = None, known: int = 0) -> DeadLetter:
+    """Return the first message with this id among the first 10,000. A unique beginning of an id is enough."""
+    found = list[DeadLetter]()
 
-    `within` limits the search behind the first 1,000.
-    """
-    first = await peek(mq, source, limit=MAX_MESSAGES)
-    read, found = len(first), [each for each in first if each.id.startswith(id)]
-
-    def see(message: DeadLetter) -> None:
-        nonlocal read
-        read = message.place
+    def see(place: int, message: Message[bytes]) -> bool:
         if message.id.startswith(id):
-            found.append(message)
+            found.append(dead_letter_of(place, message))
+        return message.id == id
 
-    if read == MAX_MESSAGES and all(each.id != id for each in found):
-        found.clear()
-        await _look(mq, source, see, within)
+    extent = await look(mq, source, see, within=within, known=known)
     found = [each for each in found if each.id == id] or found
     if len(found) == 1:
         return found[0]
     if found:
         raise ConfigurationError(f"{len(found)} messages of {source} begin with {id!r}; give more of the id")
-    raise ConfigurationError(f"no message {id!r} is among the first {read:,} of {source}")
+    rest = f"; {extent.unread:,} were not read: {HIDDEN}" if extent.hidden else ""
+    raise ConfigurationError(f"no message {id!r} is among the first {extent.read:,} of {source}{rest}")
 
 
 def dead_letter_of(place: int, message: Message[bytes]) -> DeadLetter:

@@ -223,7 +223,7 @@ def test_an_option_wins_over_the_app_and_stays_in_the_steps(as_module, tmp_path)
     assert StepWriter(own).complete(hint) == "see `acemq replay q.dlq --app shop:app`, or: acemq jobs ls --app shop:app"
     assert StepWriter(other).complete(hint) == (
         f"see `acemq replay q.dlq --app shop:app --url memory://other --jobs {database}`, "
-        f"or: acemq jobs ls --app shop:app --jobs {database}"
+        f"or: acemq jobs ls --jobs {database}"
     )
 
 
@@ -267,5 +267,5 @@ async def test_dlq_show_filters_and_says_how_far_it_has_looked(run, mq, acemq_ur
     assert len((await show("--limit", "10000", "--json")).json["items"]) == 1_100
     assert (await show("--where", "type=none")).out == "No message matches. Looked at all messages (1,100).\n"
     assert [(await show(*words)).code for words in (("--where", "what"), ("o-1", "--where", "type=new"))] == [2, 2]
-    monkeypatch.setattr("acemq.ops.message_search.MAX_ITEMS", 500)
+    monkeypatch.setattr("acemq.ops.looks.MAX_ITEMS", 500)
     assert (await show("--where", "type=new")).out == "No message matches. Looked at the first 500 of 1,100 messages.\n"

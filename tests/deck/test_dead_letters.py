@@ -5,10 +5,11 @@ from datetime import timedelta
 import pytest
 
 from acemq import App, ConnectionFailedError, FatalError, Topology
-from acemq.deck import Deck
+from acemq.deck import Deck, kept_looks
 from acemq.deck.views import dead
-from acemq.ops import bulk_messages, dead_letters
+from acemq.ops import dead_letters, looks
 from tests.deck.shop import Visitor, by_header
+from tests.ops.test_looks import holding
 from tests.waiting import until_async
 
 
@@ -21,7 +22,7 @@ class CarrierDown(FatalError):
 
 
 @pytest.fixture
-async def amy(url, one_process):
+async def app(url, one_process):
     """`orders.dlq` has 205 messages of an old fault, then 15 of a new one. `returns.dlq` has one."""
     app = App(url)
     app.declare(Topology().queue("orders", dead_letter=True).queue("returns", dead_letter=True))
@@ -38,11 +39,15 @@ async def amy(url, one_process):
             await app.mq.send("orders", number, message_id=f"m-{number}")
         await app.mq.send("returns.dlq", 0)
         await until_async(have_failed)
-        yield Visitor(Deck(app, authorize=by_header))
+        yield app
 
 
-async def test_a_new_fault_behind_old_ones_is_listed_and_its_messages_are_reached(amy, monkeypatch):
-    monkeypatch.setattr(dead_letters, "MAX_MESSAGES", 100)
+@pytest.fixture
+def amy(app):
+    return Visitor(Deck(app, authorize=by_header))
+
+
+async def test_a_new_fault_behind_old_ones_is_listed_and_its_messages_are_reached(amy):
     faults = await amy.open("dead")
     assert "221 dead, 3 causes" in faults.text
     fault = await amy.press(faults, "CarrierDown")
@@ -53,8 +58,7 @@ async def test_a_new_fault_behind_old_ones_is_listed_and_its_messages_are_reache
 
 
 async def test_the_unread_rest_has_a_row_and_acts_say_what_they_cover(amy, monkeypatch):
-    for module in (dead_letters, bulk_messages):
-        monkeypatch.setattr(module, "MAX_ITEMS", 200)
+    monkeypatch.setattr(looks, "MAX_ITEMS", 200)
     faults = await amy.open("dead")
     assert "221 dead, at least 2 causes, 20 not read" in faults.text
     queue = await amy.press(faults, "orders.dlq")
@@ -81,3 +85,41 @@ async def test_a_queue_that_fails_leaves_the_faults_of_the_others(amy, monkeypat
     monkeypatch.setattr(dead_letters, "scan", fail_once)
     text = (await amy.open("dead")).text
     assert all(each in text for each in ("CarrierDown", "1 not read", "for returns.dlq: its node is down"))
+
+
+async def test_a_queue_that_another_process_holds_is_not_called_empty(app, amy):
+    async with holding(app.mq, 1, "returns.dlq"):
+        text = (await amy.open("dead", source="returns.dlq")).text
+    assert ("1 not read" in text, "Another process is reading" in text, "empty" in text) == (True, True, False)
+    assert "1 message." in (await amy.open("dead", source="returns.dlq")).text
+
+
+async def test_pages_share_a_look_until_the_depth_changes_or_it_is_old(app, amy, monkeypatch):
+    scanned = []
+
+    async def counted(mq, source, scan=dead_letters.scan, **options):
+        scanned.append(source)
+        return await scan(mq, source, **options)
+
+    async def looks_after_a_page():
+        await amy.open("dead", source="orders.dlq")
+        return scanned.count("orders.dlq")
+
+    monkeypatch.setattr(dead_letters, "scan", counted)
+    monkeypatch.setattr(kept_looks, "KEPT_SECONDS", 600)
+    await amy.open("dead")
+    assert [await looks_after_a_page() for _ in range(2)] == [1, 1]
+    await app.mq.send("orders.dlq", 0)
+    assert await looks_after_a_page() == 2
+    monkeypatch.setattr(kept_looks, "KEPT_SECONDS", 0)
+    assert await looks_after_a_page() == 3
+
+
+async def test_only_the_deck_that_has_previewed_a_part_purges_it(app, amy):
+    async with holding(app.mq, 20):
+        preview = await amy.open("acts/purge-messages", source="orders.dlq", all=1)
+    other = Visitor(Deck(app, authorize=by_header))
+    assert "does not know which" in (await other.press(preview, "Purge 200", confirm="purge 200")).text
+    assert "200 purged" in (await amy.press(preview, "Purge 200", confirm="purge 200")).text
+    left = await dead_letters.peek(app.mq, "orders.dlq", limit=100)
+    assert [each.id for each in left] == [f"m-{number}" for number in range(20)]

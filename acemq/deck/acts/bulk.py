@@ -18,6 +18,7 @@ from acemq.deck.fields import FormFields, WrongField
 from acemq.deck.problems import Trouble, trouble_of
 from acemq.deck.responses import redirect
 from acemq.deck.visit import Visit
+from acemq.ops import bulk_messages
 from acemq.ops.bulk import MAX_ITEMS, BulkResult, BulkScope, Pace, Preview
 from acemq.ops.jobs import SKIP_REASONS
 from acemq.ops.wording import counted
@@ -28,6 +29,7 @@ PER_CALL = timedelta(seconds=5)
 
 REASONS = {
     **SKIP_REASONS,
+    **bulk_messages.SKIP_REASONS,
     "gone": "no longer there, or changed since the preview",
     "needs_inspection": "the work may be half done; check its effects, then requeue with “inspected”",
     "missing_target": "the queue that they failed in is gone",

@@ -5,12 +5,14 @@ from __future__ import annotations
 from functools import partial
 from typing import Literal
 
+from msgspec.structs import replace
 from starlette.exceptions import HTTPException
 
 from acemq.deck.acts.bulk import BulkAct
 from acemq.deck.acts.single import FormInput
 from acemq.deck.addresses import address
 from acemq.deck.fields import FormFields
+from acemq.deck.kept_looks import kept_looks, known_depth
 from acemq.deck.views.dead import CAUSE_FIELDS, cause_of
 from acemq.deck.visit import Visit
 from acemq.ops import bulk_messages
@@ -18,7 +20,9 @@ from acemq.ops.bulk import BulkResult, BulkScope, Pace, Preview
 from acemq.ops.bulk_messages import MessageSelection
 from acemq.ops.dead_letters import DeadLetter
 
-_UNREAD = "An act reads only the first 10,000 messages. Those behind them stay, and may match"
+_UNREAD = (
+    "A preview reads the first 10,000 messages that no other process is reading. Those behind them stay, and may match"
+)
 
 
 def _selection(fields: FormFields) -> MessageSelection:
@@ -29,24 +33,27 @@ def _selection(fields: FormFields) -> MessageSelection:
 
 
 async def _preview(verb: Literal["purge", "replay"], visit: Visit) -> Preview[DeadLetter]:
-    async with visit.readings.turn("fetch"):
-        return await bulk_messages.preview(await visit.mq(), verb, _selection(visit.fields))
-
-
-async def _replay(visit: Visit, scope: BulkScope, pace: Pace) -> BulkResult:
-    selection, rate = _selection(visit.fields), visit.fields.number("rate", 1)
-    async with visit.readings.turn("fetch"):  # messages that a view has fetched would count as gone
-        return await bulk_messages.replay(
-            await visit.mq(), selection, scope, rate=rate, by=visit.actor, pace=pace, jobs=visit.audit_jobs
-        )
-
-
-async def _purge(visit: Visit, scope: BulkScope, pace: Pace) -> BulkResult:
     selection = _selection(visit.fields)
     async with visit.readings.turn("fetch"):
-        return await bulk_messages.purge(
-            await visit.mq(), selection, scope, by=visit.actor, pace=pace, jobs=visit.audit_jobs
+        known = known_depth(visit, selection.source)
+        preview = await bulk_messages.preview(await visit.mq(), verb, selection, known=known)
+    kept_looks(visit).previews[selection, preview.scope.before] = preview.scope.covered
+    return preview
+
+
+async def _act(verb: Literal["purge", "replay"], visit: Visit, scope: BulkScope, pace: Pace) -> BulkResult:
+    selection, rate = _selection(visit.fields), visit.fields.number("rate", 1)
+    scope = replace(scope, covered=kept_looks(visit).previews.get((selection, scope.before)))
+    if verb == "purge" and scope.covered is None and visit.fields.text("more") and not selection.ids:
+        raise HTTPException(
+            409,
+            "The preview has read only a part of the queue, and this process of the Deck does not know which. "
+            "Confirm a new preview, or use `acemq dlq purge`.",
         )
+    run = bulk_messages.purge if verb == "purge" else partial(bulk_messages.replay, rate=rate)
+    async with visit.readings.turn("fetch"):  # messages that a view has fetched would not be reached
+        kept_looks(visit).scans.clear()  # of all sources, as `ledger.dlq` stands for those of its partitions
+        return await run(await visit.mq(), selection, scope, by=visit.actor, pace=pace, jobs=visit.audit_jobs)
 
 
 def _back(fields: FormFields) -> str:
@@ -63,7 +70,7 @@ BULK_ACTS = {
         inputs=[FormInput("rate", "Messages per second", "number", hint="Empty: as fast as possible.")],
         more=_UNREAD,
         preview=partial(_preview, "replay"),
-        run=_replay,
+        run=partial(_act, "replay"),
         back=_back,
     ),
     "purge-messages": BulkAct(
@@ -75,7 +82,7 @@ BULK_ACTS = {
         selected_by=("source", *CAUSE_FIELDS, "all"),
         more=_UNREAD,
         preview=partial(_preview, "purge"),
-        run=_purge,
+        run=partial(_act, "purge"),
         back=_back,
     ),
 }

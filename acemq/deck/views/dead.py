@@ -13,7 +13,7 @@ from datetime import timedelta
 from starlette.exceptions import HTTPException
 from starlette.responses import Response
 
-from acemq.core.topology import dead_letter_queue_of, parked_queue_of
+from acemq.deck import kept_looks
 from acemq.deck.fields import FILTER_FIELDS
 from acemq.deck.visit import PAGE_ROWS, Visit
 from acemq.errors import AcemqError
@@ -22,6 +22,7 @@ from acemq.ops import dead_letters
 from acemq.ops.bulk_messages import MessageSelection
 from acemq.ops.dead_letters import DeadLetter, QueueScan, faults_of
 from acemq.ops.facts import format_body, message_facts
+from acemq.ops.looks import Extent
 from acemq.ops.sources import SOURCE_LIMIT, SourceName, extra_seconds_of, read_each, reason_of
 
 LIST_TIME, QUEUE_TIME, MESSAGE_TIME = (timedelta(seconds=each) for each in (4, 8, 11))
@@ -54,7 +55,7 @@ async def _show_faults(visit: Visit) -> Response:
 
     async def scan(source: str) -> None:
         try:
-            scans[source] = await dead_letters.scan(await visit.mq(), source, within=LIST_TIME)
+            scans[source] = await kept_looks.scan(visit, source, LIST_TIME)
         except AcemqError as error:  # the other queues are still shown
             silent.append(f"broker, for {source}: {reason_of(error)}")
 
@@ -73,9 +74,7 @@ async def _show_faults(visit: Visit) -> Response:
                 return
             notes.extend(found.overview.broker.notes)
             uncounted.extend(found.overview.broker.unread)
-            for queue, each in found.broker_queues.items():
-                counts = {dead_letter_queue_of(queue): each.dead, parked_queue_of(queue): each.parked}
-                depths.update({source: count for source, count in counts.items() if count})
+            depths.update(kept_looks.depths_in(found))
         async with visit.readings.turn("fetch") if name == "broker" and depths else nullcontext():
             (reading,) = await read_each(visit.sources, {name: reader}, limit)
         if reading.status.state == "no answer":
@@ -83,14 +82,14 @@ async def _show_faults(visit: Visit) -> Response:
 
     _refuse_refresh(visit)
     await asyncio.gather(read("broker", read_messages, FETCH_LIMIT), read("job store", read_jobs, SOURCE_LIMIT))
-    parts = [scans.get(source) or QueueScan(source, (), depth) for source, depth in depths.items()]
+    parts = [scans.get(source) or QueueScan(source, (), Extent(0, depth)) for source, depth in depths.items()]
     dead_jobs = sum(each.count for each in of_jobs)
     return visit.page(
         "dead.html",
         faults=visit.window([*(fault for each in parts for fault in faults_of(each.source, each.messages)), *of_jobs]),
         dead_jobs=dead_jobs,
-        depths={each.source: count for each in parts if (count := len(each.messages) + each.unread)},
-        unread={each.source: each.unread for each in parts if each.unread},
+        depths={each.source: each.extent.total for each in parts if each.extent.total},
+        unread={each.source: each.extent for each in parts if each.extent.unread},
         uncounted=uncounted,
         notes=notes,
         silent=silent,
@@ -108,7 +107,7 @@ async def _show_job_fault(visit: Visit) -> Response:
 async def _show_source(visit: Visit, source: str) -> Response:
     _check_fetch(visit, source)
     async with visit.readings.turn("fetch"), asyncio.timeout(await _fetch_seconds(visit, source)):
-        found = await dead_letters.scan(await visit.mq(), source, within=QUEUE_TIME)
+        found = await kept_looks.scan(visit, source, QUEUE_TIME)
     cause = cause_of(visit.fields.given)
     matching = [each for each in found.messages if _has_cause(cause, each)]
     return visit.page(
@@ -118,15 +117,15 @@ async def _show_source(visit: Visit, source: str) -> Response:
         faults=visit.window(faults_of(source, matching), "faults_from", FAULTS_SHOWN),
         messages=visit.window(matching),
         replayed=sum(each.replays > 0 for each in matching),
-        read=len(found.messages),
-        unread=found.unread,
+        extent=found.extent,
     )
 
 
 async def show_message(visit: Visit, source: str, id: str) -> Response:
     _check_fetch(visit, source)
     async with visit.readings.turn("fetch"), asyncio.timeout(await _fetch_seconds(visit, source)):
-        message = await dead_letters.find(await visit.mq(), source, id, within=MESSAGE_TIME)
+        known = kept_looks.known_depth(visit, source)
+        message = await dead_letters.find(await visit.mq(), source, id, within=MESSAGE_TIME, known=known)
     body = format_body(message.body) if visit.operator.may("operate") else None
     return visit.page("message.html", source=source, message=message, facts=message_facts(message), body=body)
 
