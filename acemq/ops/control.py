@@ -48,6 +48,8 @@ SHORT_PULL_SECONDS = 0.05
 LAST_POLLS_SECONDS = 2
 """On a broker that counts late, such as SQS, a poll lasts whole seconds, and another one follows it."""
 MAX_DELETE_SECONDS = 1.0
+LATER_SECONDS = 0.5
+"""A command closes its connection meanwhile, which also deletes the queue. A database would do the work twice."""
 
 
 class PartitionStatus(msgspec.Struct, frozen=True, kw_only=True):
@@ -292,7 +294,7 @@ async def _ask(
             await transport.settle([Settlement(each, Verb.ACCEPT) for each in pulled])
     finally:
         if deletes_later and transport.capabilities.depth != "approximate":
-            runtime.run_background(_delete(transport, queue), "deletes a queue of answers")  # or it ends with `mq`
+            runtime.run_background(_delete(transport, queue, LATER_SECONDS), "deletes a queue of answers")
         else:
             await run_to_end(_delete(transport, queue))
 
@@ -305,7 +307,8 @@ async def _pull(transport: Transport, queue: str, seconds: float) -> Sequence[De
     return ()
 
 
-async def _delete(transport: Transport, queue: str) -> None:
+async def _delete(transport: Transport, queue: str, after: float = 0) -> None:
+    await asyncio.sleep(after)
     with suppress(AcemqError, TimeoutError):  # then it ends with the connection
         async with asyncio.timeout(MAX_DELETE_SECONDS):
             await transport.delete(queue)

@@ -23,18 +23,16 @@ class ServerInfo(msgspec.Struct, frozen=True):
 
 def read_server_info(connection: sa.Connection) -> ServerInfo:
     """Ask the server. Raises `ServerTooOld` if a feature is missing or switched off."""
-
-    def ask(sql: str) -> str:
-        return decode_text(connection.exec_driver_sql(sql).scalar())
-
     dialect = find_dialect(connection.dialect.name)
     if dialect.kind == "mysql":
-        found = ask("SELECT VERSION()")
+        row = connection.exec_driver_sql("SELECT VERSION(), @@log_bin, @@max_allowed_packet").one()
+        found, log_bin, max_packet = map(decode_text, row)
         # MySQL warns of `@@binlog_format`, which it is going to remove. Only the format ROW is left then.
         binlog = connection.exec_driver_sql("SHOW VARIABLES LIKE 'binlog_format'").first()
-        dialect = check_mysql_server(found, ask("SELECT @@log_bin"), decode_text(binlog[1]) if binlog else "ROW")
-        return ServerInfo(dialect, found, int(ask("SELECT @@max_allowed_packet")))
-    found = ask("SELECT sqlite_version()" if dialect.kind == "sqlite" else "SHOW server_version")
+        dialect = check_mysql_server(found, log_bin, decode_text(binlog[1]) if binlog else "ROW")
+        return ServerInfo(dialect, found, int(max_packet))
+    question = "SELECT sqlite_version()" if dialect.kind == "sqlite" else "SHOW server_version"
+    found = decode_text(connection.exec_driver_sql(question).scalar())
     dialect.check_version(found)
     return ServerInfo(dialect, found)
 

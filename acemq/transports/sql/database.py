@@ -242,9 +242,7 @@ class ServerDatabase(Database):
 
     def listener_engine(self) -> AsyncEngine:
         """Return an engine for LISTEN, which need not wait for the transport's own pool."""
-        if self._given is not None:
-            return with_own_pool(self._given)
-        return self._login.engine(keeps_session=True, poolclass=sa.NullPool)
+        return with_own_pool(self._spare)  # a new engine would ask the server about itself again
 
     def has_open_connection(self) -> bool:
         return not all(is_ended_by_server(raw) for raw in self._driver_connections)

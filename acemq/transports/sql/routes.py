@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Mapping
 from datetime import timedelta
+from operator import itemgetter
 from typing import cast
 
 import msgspec
@@ -72,24 +74,18 @@ def microseconds(length: timedelta) -> int:
 
 
 def load_routes(connection: sa.Connection, statements: Statements, known: RoutingTable | None = None) -> RoutingTable:
-    """Load the routes within one transaction. Returns `known` if it is still current."""
-    for _ in range(10):
-        version = topology_version(connection, statements)
-        if known is not None and version == known.version:
-            return known
-        queues = {
-            decode_text(name): _queue_row(number, decode_text(name), decode_text(spec))
-            for number, name, spec in connection.execute(statements["queues"])
-        }
-        kinds = {decode_text(name): decode_text(kind) for name, kind in connection.execute(statements["exchanges"])}
-        bindings = tuple(
-            (decode_text(exchange), decode_text(pattern), queue)
-            for exchange, pattern, queue in connection.execute(statements["bindings"])
-        )
-        # At READ COMMITTED each statement may have seen another version.
-        if topology_version(connection, statements) == version:
-            return RoutingTable(version, queues, cast("dict[str, ExchangeKind]", kinds), bindings)
-    raise TimeoutError("the topology changes faster than it can be read")
+    """Load the routes. Returns `known` if it is still current."""
+    if known is not None and known.version != NO_TOPOLOGY and topology_version(connection, statements) == known.version:
+        return known
+    rows = defaultdict[str, list[tuple[str, str, int]]](list)
+    for table, name, value, number in connection.execute(statements["routes"]):
+        rows[decode_text(table)].append((decode_text(name), decode_text(value), number))
+    version = next((value for _, value, _ in rows["topology"]), NO_TOPOLOGY)
+    if known is not None and version == known.version:
+        return known
+    queues = {name: _queue_row(number, name, spec) for name, spec, number in rows["queue"]}
+    kinds = {name: cast("ExchangeKind", kind) for name, kind, _ in rows["exchange"]}
+    return RoutingTable(version, queues, kinds, tuple(sorted(rows["binding"], key=itemgetter(0, 2, 1))))
 
 
 def topology_version(connection: sa.Connection, statements: Statements) -> str:

@@ -15,7 +15,7 @@ from acemq.core.topology import Finding, Queue, Topology, check_drift
 from acemq.core.transport import AccessDenied, ApplyMode, Capabilities
 from acemq.transports.base.topology import as_created, check_bindings, encode_queue, find_differences, is_private
 
-from .routes import QueueRow, RoutingTable, load_routes, topology_version
+from .routes import NO_TOPOLOGY, QueueRow, RoutingTable, load_routes
 
 OWNER_LEASE = timedelta(seconds=60)
 """How long a private queue stays after its owner has stopped renewing it."""
@@ -48,9 +48,7 @@ def apply(
     everything as it was."""
     statements, clock = context.statements, {"now": now}
     creating = mode is ApplyMode.CREATE
-    if creating:
-        connection.execute(statements["lock_topology"])
-    routes = load_routes(connection, statements, known)
+    routes = _lock_routes(connection, context, known) if creating else load_routes(connection, statements, known)
     for queue in topology.queues:
         row = routes.queues.get(queue.name)
         if row is not None and row.queue.exclusive:
@@ -80,7 +78,7 @@ def apply(
             connection.execute(
                 statements["add_binding"], {each: statements.text_parameter(name) for each, name in ends.items()}
             )
-    _change_version(connection, context)
+    _change_version(connection, context, routes.version)
     routes = load_routes(connection, statements)
     _register_owner(connection, context, routes, topology, clock)
     return as_created(findings), routes
@@ -101,8 +99,18 @@ def _add_queue(connection: sa.Connection, statements: Statements, queue: Queue) 
         connection.execute(statements["delete_queue"], {"queue": used})
 
 
-def _change_version(connection: sa.Connection, context: TopologyContext) -> None:
-    epoch, _, number = topology_version(connection, context.statements).partition(":")
+def _lock(connection: sa.Connection, context: TopologyContext) -> str:
+    """Keep others from changing the topology until the transaction ends, and return its version."""
+    return decode_text(connection.scalar(context.statements["lock_topology"]) or NO_TOPOLOGY)
+
+
+def _lock_routes(connection: sa.Connection, context: TopologyContext, known: RoutingTable | None) -> RoutingTable:
+    version = _lock(connection, context)
+    return known if known is not None and known.version == version else load_routes(connection, context.statements)
+
+
+def _change_version(connection: sa.Connection, context: TopologyContext, locked: str) -> None:
+    epoch, _, number = locked.partition(":")
     # Add a random number: after a restore, two histories continue from one version, and must not reach the same one
     # again.
     value = f"{epoch or new_id()[:8]}:{int(number or 0) + randrange(1, 2**32)}"
@@ -115,8 +123,7 @@ def _change_version(connection: sa.Connection, context: TopologyContext) -> None
 def write_marker(connection: sa.Connection, now: int, context: TopologyContext, routes: RoutingTable) -> str:
     """Write a new marker in the transaction of a declaration. A database restored to an earlier time lacks it."""
     value = f"{now}:{routes.epoch}:{new_id()}"
-    delete_marker(connection, context)
-    connection.execute(context.statements["add_meta"], {"name": _MARKER_PREFIX + context.instance_id, "value": value})
+    connection.execute(context.statements["set_meta"], {"name": _MARKER_PREFIX + context.instance_id, "value": value})
     return value
 
 
@@ -162,8 +169,7 @@ def _register_owner(
             "holder": context.instance_id,
             "lease": OWNER_LEASE // timedelta(microseconds=1),
         }
-        connection.execute(context.statements["delete_owner"], owned)
-        connection.execute(context.statements["add_owner"], owned)
+        connection.execute(context.statements["set_owner"], owned)
 
 
 def check_owner(connection: sa.Connection, context: TopologyContext, row: QueueRow, now: int) -> None:
@@ -179,13 +185,14 @@ def release_private_queues(connection: sa.Connection, now: int, context: Topolog
     owned = [row[0] for row in connection.execute(context.statements["owner_queues"], {"holder": context.instance_id})]
     if not owned:
         return
-    connection.execute(context.statements["lock_topology"])
+    version = _lock(connection, context)
     for number in owned:
-        connection.execute(context.statements["delete_owner"], {"queue": number, "holder": context.instance_id})
-        owners = connection.execute(context.statements["owners"], {"queue": number, "now": now})
-        if not any(left > 0 for _, left in owners):
+        owners = connection.execute(context.statements["owners"], {"queue": number, "now": now}).all()
+        if any(left > 0 and decode_text(holder) != context.instance_id for holder, left in owners):
+            connection.execute(context.statements["delete_owner"], {"queue": number, "holder": context.instance_id})
+        else:
             remove_queue(connection, now, context, number)
-    _change_version(connection, context)
+    _change_version(connection, context, version)
 
 
 def renew_owner(connection: sa.Connection, now: int, context: TopologyContext) -> None:
@@ -199,8 +206,8 @@ def renew_owner(connection: sa.Connection, now: int, context: TopologyContext) -
 def delete_queue(
     connection: sa.Connection, now: int, context: TopologyContext, known: RoutingTable, name: str, only_if_empty: bool
 ) -> bool:
-    connection.execute(context.statements["lock_topology"])
-    row = load_routes(connection, context.statements, known).queues.get(name)
+    routes = _lock_routes(connection, context, known)
+    row = routes.queues.get(name)
     if row is None:
         return False
     if only_if_empty:
@@ -208,32 +215,32 @@ def delete_queue(
         if connection.execute(context.statements["some_of"], {"queues": [row.id], "most": 1}).first() is not None:
             return False
     remove_queue(connection, now, context, row.id)
-    _change_version(connection, context)
+    _change_version(connection, context, routes.version)
     return True
 
 
 def remove_queue(connection: sa.Connection, now: int, context: TopologyContext, number: int) -> None:
     """Delete a queue. The cleanup removes its messages, so that a large queue is gone as quickly as a small one."""
-    for each in ("delete_queue", "delete_queue_bindings", "delete_queue_exclusive", "delete_queue_owners"):
-        connection.execute(context.statements[each], {"queue": number})
-    connection.execute(context.statements["add_meta"], {"name": f"gone:{number}", "value": str(now)})
+    steps = ("delete_queue", "delete_queue_bindings", "delete_queue_exclusive", "delete_queue_owners", "add_meta")
+    for each in ("delete_whole_queue",) if connection.dialect.name == "postgresql" else steps:
+        connection.execute(context.statements[each], {"queue": number, "name": f"gone:{number}", "value": str(now)})
 
 
 def remove_queues(connection: sa.Connection, now: int, context: TopologyContext, numbers: list[int]) -> None:
     """Delete private queues whose owners are gone."""
-    connection.execute(context.statements["lock_topology"])
+    version = _lock(connection, context)
     for number in numbers:
         remove_queue(connection, now, context, number)
-    _change_version(connection, context)
+    _change_version(connection, context, version)
 
 
 def delete_exchange(connection: sa.Connection, context: TopologyContext, name: str) -> bool:
-    connection.execute(context.statements["lock_topology"])
+    version = _lock(connection, context)
     named = {"name": context.statements.text_parameter(name)}
     if not connection.execute(context.statements["delete_exchange"], named).rowcount:
         return False
     connection.execute(context.statements["delete_exchange_bindings"], named)
-    _change_version(connection, context)
+    _change_version(connection, context, version)
     return True
 
 

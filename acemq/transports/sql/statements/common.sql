@@ -10,14 +10,12 @@ SELECT value FROM {t}meta WHERE name = 'topology' FOR UPDATE
 -- set_topology
 UPDATE {t}meta SET value = :value WHERE name = 'topology'
 
--- exchanges
-SELECT name, kind FROM {t}exchange
-
--- queues
-SELECT id, name, spec FROM {t}queue
-
--- bindings
-SELECT exchange, pattern, queue_id FROM {t}binding ORDER BY exchange, queue_id, pattern
+-- routes
+-- One statement sees one version of the topology, also at READ COMMITTED.
+SELECT 'topology', name, value, 0 FROM {t}meta WHERE name = 'topology'
+UNION ALL SELECT 'queue', name, spec, id FROM {t}queue
+UNION ALL SELECT 'exchange', name, kind, 0 FROM {t}exchange
+UNION ALL SELECT 'binding', exchange, pattern, queue_id FROM {t}binding
 
 -- add_exchange
 INSERT INTO {t}exchange (name, kind) VALUES (:name, :kind)
@@ -61,6 +59,9 @@ SELECT name, value FROM {t}meta WHERE name LIKE 'declared:%'
 -- add_meta
 INSERT INTO {t}meta (name, value) VALUES (:name, :value)
 
+-- set_meta
+{add_meta} ON CONFLICT (name) DO UPDATE SET value = :value
+
 -- deleted_queues
 SELECT name, value FROM {t}meta WHERE name LIKE 'gone:%'
 
@@ -78,6 +79,9 @@ SELECT queue_id, holder, until_at - {now} FROM {t}owner
 
 -- add_owner
 INSERT INTO {t}owner (queue_id, holder, until_at) VALUES (:queue, :holder, {now} + :lease)
+
+-- set_owner
+{add_owner} ON CONFLICT (queue_id, holder) DO UPDATE SET until_at = excluded.until_at
 
 -- renew_owner
 UPDATE {t}owner SET until_at = {now} + :lease WHERE holder = :holder

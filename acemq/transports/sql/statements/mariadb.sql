@@ -12,6 +12,12 @@ SELECT CASE WHEN EXISTS (SELECT 1 FROM {t}message WHERE queue_id = :queue AND st
        ), 9223372036854775807) - {now},
        (SELECT value FROM {t}meta WHERE name = 'topology')
 
+-- set_meta
+{add_meta} ON DUPLICATE KEY UPDATE value = :value
+
+-- set_owner
+{add_owner} ON DUPLICATE KEY UPDATE until_at = {now} + :lease
+
 -- clock
 SELECT {now}, (SELECT value FROM {t}meta WHERE name = 'topology')
 

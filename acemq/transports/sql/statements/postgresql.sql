@@ -123,6 +123,11 @@ FROM unnest(CAST(:queues AS integer[])) AS asked (id), LATERAL (
   FROM (SELECT state, visible_at FROM {t}message WHERE queue_id = asked.id AND state <> 0 LIMIT :most) AS waiting
 ) AS counted
 
+-- delete_whole_queue
+WITH queues AS ({delete_queue}), bindings AS ({delete_queue_bindings}), leases AS ({delete_queue_exclusive}),
+ owners AS ({delete_queue_owners})
+{add_meta}
+
 -- use_indexes
 SET LOCAL enable_seqscan = off
 

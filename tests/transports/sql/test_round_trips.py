@@ -1,0 +1,42 @@
+"""A command asks the processes with few statements, as each costs a distant database one or two round trips."""
+
+from __future__ import annotations
+
+import sqlalchemy as sa
+
+import acemq
+from acemq import Topology
+from acemq.core.connection import runtime_of
+from acemq.core.transport import ApplyMode
+from acemq.ops.control import read_processes
+from acemq.patterns.control import messages
+from acemq.transports.sql.routes import load_routes
+from tests.transports.sql.test_living import operations_of
+
+
+async def test_the_routes_are_loaded_by_one_statement(mq: acemq.AceMQ) -> None:
+    operations, sent = operations_of(mq), list[object]()
+
+    def load(connection: sa.Connection) -> int:
+        sa.event.listen(connection, "before_cursor_execute", lambda *statement: sent.append(statement))
+        return len(load_routes(connection, operations.statements).queues_for("x", "") or ())
+
+    assert (await operations.reconnector.run_now(load), len(sent)) == (2, 1)
+
+
+async def test_a_command_deletes_its_queue_of_answers_once(url: str) -> None:
+    sent: list[str] = []
+
+    def note(connection: object, cursor: object, statement: str, *rest: object) -> None:
+        sent.append(statement)
+
+    sa.event.listen(sa.Engine, "before_cursor_execute", note)
+    try:
+        async with acemq.connect(url) as mq:
+            await runtime_of(mq).transport.apply(Topology().exchange(messages.EXCHANGE, "topic"), ApplyMode.CREATE)
+            await read_processes(mq, deletes_later=True)
+    finally:
+        sa.event.remove(sa.Engine, "before_cursor_execute", note)
+    assert sum("DELETE FROM acemq_queue" in each for each in sent) == 1
+    async with acemq.connect(url) as mq:
+        assert not operations_of(mq).routes.queues
