@@ -13,9 +13,9 @@ from acemq.cli.finder import SourceFinder, close_outbox
 from acemq.cli.output import Output
 from acemq.cli.settings import unnamed_database
 from acemq.cli.steps import StepWriter
+from acemq.errors import ConfigurationError
 from acemq.mq import AceMQ, connect
 from acemq.ops.databases import reaching
-from acemq.stores import MAX_ATTEMPTS
 
 if TYPE_CHECKING:
     from acemq.jobs import Jobs
@@ -49,6 +49,7 @@ class BrokerAccess(Access):
 
     def run(self, work: Callable[[AceMQ], Awaitable[T]], *, creates_tables: bool = False, **options: Any) -> T:
         """Run `work` with an open connection. Ctrl-C and SIGTERM cancel it, so that it cleans up."""
+        self.finder.refuse_ignored(uses_schema=not self.finder.own_jobs)
         url, options = self.finder.broker_url(creates_tables=creates_tables), self.finder.connect_options() | options
 
         async def run() -> T:
@@ -72,9 +73,9 @@ class OutboxAccess(Access):
         self,
         app: o.ProgramName = None,
         database: o.DatabaseUrl = None,
-        table: o.Table = o.OUTBOX_TABLE,
+        table: o.Table = None,
         schema: o.Schema = None,
-        max_attempts: o.Ceiling = MAX_ATTEMPTS,
+        max_attempts: o.Ceiling = None,
         jobs: o.AuditUrl = None,
         prefix: o.Prefix = o.PREFIX,
         timeout: o.Timeout = o.TEN_SECONDS,
@@ -86,11 +87,26 @@ class OutboxAccess(Access):
 
     @cached_property
     def store(self) -> DbOutboxStore:
-        if (found := self.finder.find_outbox()) is None:
+        finder = self.finder
+        found = finder.find_outbox() if finder.app is None or finder.database or finder.relayed else None
+        if found is None and finder.app:
+            raise ConfigurationError(
+                f"{finder.app} relays no outbox of a database; leave out --app, or give --database"
+            )
+        if found is None:
             raise unnamed_database("--database or an --app that relays this outbox")
-        for sentence in self.finder.unread.values():
+        finder.refuse_ignored(uses_schema=not finder.own_outboxes)
+        for sentence in finder.unread.values():
             self.output.line(sentence)
         return found
+
+    def require_one(self) -> None:
+        """Refuse an act that could mean several outboxes."""
+        if len(stores := self.finder.own_outboxes) > 1:
+            tables = ", ".join(each.name for each in stores)
+            raise ConfigurationError(
+                f"{self.finder.app} relays several outboxes: {tables}; name one with --table or --database"
+            )
 
     def run(self, work: Callable[[DbOutboxStore], Awaitable[T]]) -> T:
         """Run `work` with the store and return its result. Ctrl-C cancels it. The table must exist and fit.

@@ -49,9 +49,9 @@ class SourceFinder:
     jobs: str | None = None
     database: str | None = None
     prefix: str = PREFIX
-    table: str = OUTBOX_TABLE
+    table: str | None = None
     schema: str | None = None
-    max_attempts: int = MAX_ATTEMPTS
+    max_attempts: int | None = None
     expected: Literal["App", "Jobs"] = "App"
     """What the error lists if `app` is neither."""
     unread: dict[SourceName, str] = field(default_factory=dict[SourceName, str])
@@ -65,6 +65,16 @@ class SourceFinder:
     def program(self) -> Program | None:
         return None if isinstance(self.named, Jobs) else self.named
 
+    def refuse_ignored(self, *, uses_schema: bool) -> None:
+        """Raise `ConfigurationError` for options that describe a store which `--app` brings along."""
+        ignored = {
+            "--prefix": self.prefix != PREFIX and self.own_jobs,
+            "--schema": self.schema is not None and not uses_schema,
+            "--max-attempts": self.max_attempts is not None and self.own_outboxes,
+        }
+        if flags := [flag for flag, is_ignored in ignored.items() if is_ignored]:
+            raise ConfigurationError(f"{self.app} has its own store; leave out {' and '.join(flags)}")
+
     # The broker
 
     @property
@@ -75,6 +85,8 @@ class SourceFinder:
 
     def broker_url(self, *, creates_tables: bool = False) -> str:
         """Raises `ConfigurationError` if no broker is named."""
+        if not self.url and self.program and self.program.url == NO_BROKER_URL:
+            raise ConfigurationError(f"the App {self.app} has no broker; leave out --app, or give --url")
         return settings.broker_url(self.url or self.default_url, creates_tables=creates_tables, flags="--url or --app")
 
     def connect_options(self, *more: str) -> dict[str, Any]:
@@ -147,6 +159,8 @@ class SourceFinder:
         """Return the outbox, which `close_outbox` closes. Among those of an `App`, `--table` selects one."""
         if self.own_outboxes:
             return self._first(self.own_outboxes, "outbox", "--table or --database")
+        if tables := ", ".join(each.name for each in self.relayed):
+            raise ConfigurationError(f"{self.app} relays no outbox {self.table!r}; its outboxes are: {tables}")
         if not (url := self.database or settings.named_database_url()):
             return None
         check_database_url(url)
@@ -155,15 +169,21 @@ class SourceFinder:
 
         # The application may have made its engine with any driver, and have installed no other.
         source = EngineSource(url, None, None, lenient=True, schema=self.schema)
-        name = source.table_name(self.table, "outbox")
-        return DbOutboxStore(source.engine, name, schema=source.options["schema"], max_attempts=self.max_attempts)
+        name = source.table_name(OUTBOX_TABLE if self.table is None else self.table, "outbox")
+        attempts = MAX_ATTEMPTS if self.max_attempts is None else self.max_attempts
+        return DbOutboxStore(source.engine, name, schema=source.options["schema"], max_attempts=attempts)
 
     @property
     def own_outboxes(self) -> list[DbOutboxStore]:
+        """Those of the `App` that `--table` selects."""
+        return [each for each in self.relayed if self.table in (None, each.name)]
+
+    @property
+    def relayed(self) -> list[DbOutboxStore]:
         """Those that the `App` relays from a database, unless `--database` is given."""
-        relayed = dict.fromkeys(self.program.outbox_stores if self.program and not self.database else ())
-        kept: list[Any] = [each for each in relayed if implements(each, OutboxKeeper) and hasattr(each, "location")]
-        return [each for each in kept if self.table in (OUTBOX_TABLE, each.name)]
+        stores = dict.fromkeys(self.program.outbox_stores if self.program and not self.database else ())
+        kept: list[Any] = [each for each in stores if implements(each, OutboxKeeper) and hasattr(each, "location")]
+        return kept
 
     def _first(self, stores: Sequence[T], kind: SourceName, option: str) -> T | None:
         if len(stores) > 1:

@@ -8,6 +8,8 @@ from typing import Annotated
 
 import typer
 
+from acemq.stores import MAX_ATTEMPTS
+
 
 def duration(text: str | timedelta) -> timedelta:
     if isinstance(text, timedelta):  # typer passes defaults through this function, too
@@ -60,11 +62,15 @@ DatabaseUrl = Annotated[
 ]
 Prefix = Annotated[str, typer.Option("--prefix", metavar="TEXT", help="Prefix of the tables, or of the keys in Redis.")]
 Schema = Annotated[str | None, typer.Option("--schema", metavar="NAME", help="Schema of the tables, on PostgreSQL.")]
-Table = Annotated[str, typer.Option("--table", metavar="NAME", help="Table of the outbox.")]
+Table = Annotated[
+    str | None, typer.Option("--table", metavar="NAME", help="Table of the outbox. Default: acemq_outbox.")
+]
 Ceiling = Annotated[
-    int,
+    int | None,
     typer.Option(
-        "--max-attempts", help="Failures after which a record is retired. Give the max_attempts of your DbOutboxStore."
+        "--max-attempts",
+        help="Failures after which a record is retired. Give the max_attempts of your DbOutboxStore. "
+        f"Default: {MAX_ATTEMPTS}.",
     ),
 ]
 By = Annotated[

@@ -125,6 +125,7 @@ def release_records(
     """Publish retired or failing records again, from attempt 1. Correct the cause first, or they will fail again."""
     if bool(ids) is everything:
         raise ConfigurationError("name the records to release, or give --all; not both")
+    access.require_one()
     # This connection is closed before the question, so that none stays open while the operator decides.
     named = access.run(outboxes.all_retired_ids if everything else lambda store: outboxes.whole_ids(store, ids or ()))
     if named:
@@ -149,6 +150,7 @@ def discard_records(
     """Give up retired or failing records. They are never published, and no longer hold back later records."""
     if not reason.strip():
         raise ConfigurationError("--reason is empty; say why, as it is kept with the record")
+    access.require_one()
     named = access.run(lambda store: outboxes.whole_ids(store, ids))
     confirm(f"Discard {_count_of(named)} of {access.store.name}, never to be published?", yes=yes)
     _act(access, "discarded", named, partial(outboxes.discard, reason=reason, by=operator(by)))

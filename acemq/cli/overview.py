@@ -7,6 +7,7 @@ from functools import partial
 from typing import Annotated
 
 import typer
+from msgspec.structs import replace
 
 from acemq.cli.command import command
 from acemq.cli.exit_codes import ExitCode
@@ -25,7 +26,7 @@ def show_overview(access: SourcesAccess) -> None:
     """List what needs attention, with next steps. It reads the broker, the job store and the outbox."""
     output, found = access.output, access.run(partial(read_overview, within=access.timeout))
     check_any_source(any(each.state != "absent" for each in found.sources))
-    steps = [(entry, access.command_line(entry.source, entry.next_step)) for entry in found.entries]
+    steps = [(_with_options(entry, access), access.command_line(entry.next_step)) for entry in found.entries]
     notes = [*found.notes, *access.notes]
     items = [{"level": entry.level, **to_json(entry), "next_step": step} for entry, step in steps]
     output.json_items("overview", items, sources=found.sources, notes=notes)
@@ -44,6 +45,13 @@ def show_overview(access: SourcesAccess) -> None:
         output.line(note)
     if steps:
         raise typer.Exit(ExitCode.ATTENTION)
+
+
+def _with_options(entry: Entry, access: SourcesAccess) -> Entry:
+    """Other details quote the errors of handlers, which stay as they are."""
+    if entry.what != "no answer":
+        return entry
+    return replace(entry, detail=access.steps.complete(entry.detail, entry.source))
 
 
 def _detail(entry: Entry) -> str:
@@ -76,8 +84,12 @@ def explain_id(
     output, found = access.output, access.run(lambda sources: explain(sources, id, within=access.timeout))
     check_any_source(any(each.state != "absent" for each in found.sources))
     looked = [place for trace in found.traces for place in trace.looked]
-    steps = [access.command_line(trace.source, step) for trace in found.traces for step in trace.next_steps]
-    gaps = [*found.gaps, *access.notes, *access.unread]
+    steps = [access.command_line(step) for trace in found.traces for step in trace.next_steps]
+    gaps = list(found.gaps)
+    for source in found.sources:
+        if source.state == "no answer" and source.detail:
+            gaps = [gap.replace(source.detail, access.steps.complete(source.detail, source.name)) for gap in gaps]
+    gaps += [*access.notes, *access.unread]
     output.json_items("explain", found.events, id=id, looked=looked, gaps=gaps, next_steps=steps, sources=found.sources)
     if found.events:
         rows = [(each.at, each.kind, each.where, each.attempt, each.by, each.detail) for each in found.events]

@@ -20,7 +20,6 @@ from acemq.ops.attention.entries import NextStep
 from acemq.ops.attention.overview import Overview
 from acemq.ops.explain import Explanation
 from acemq.ops.sources import SOURCE_LIMIT, SourceName, Sources
-from acemq.stores import MAX_ATTEMPTS
 
 T = TypeVar("T")
 
@@ -53,9 +52,9 @@ class SourcesAccess(Access):
         jobs: JobsUrl = None,
         database: o.DatabaseUrl = None,
         prefix: o.Prefix = o.PREFIX,
-        table: o.Table = o.OUTBOX_TABLE,
+        table: o.Table = None,
         schema: o.Schema = None,
-        max_attempts: o.Ceiling = MAX_ATTEMPTS,
+        max_attempts: o.Ceiling = None,
         timeout: SourceLimit = SOURCE_LIMIT,
         as_json: o.Json = False,
         wide: o.Wide = False,
@@ -85,7 +84,7 @@ class SourcesAccess(Access):
         self.steps.has_job_store = not any(each.name == "job store" and each.state == "absent" for each in read)
         return found
 
-    def command_line(self, source: SourceName, step: NextStep) -> str:
+    def command_line(self, step: NextStep) -> str:
         """Return a step as a line for a shell, with the options that name its sources. It has no password."""
         return self.steps.line(step)
 
@@ -101,9 +100,12 @@ class SourcesAccess(Access):
                 "no broker, job store or database is named; give --app, --url, --jobs or --database, "
                 f"or set {settings.URL_VARIABLE}, {settings.JOBS_VARIABLE} or {settings.DATABASE_VARIABLE}"
             )
+        if finder.own_jobs or finder.own_outboxes:
+            has_other_outbox = outbox is not None and not finder.own_outboxes
+            finder.refuse_ignored(uses_schema=has_other_outbox or finder.job_store_url is not None)
         if finder.may_lack_jobs:
             if_present.add("job store")
-        if outbox is not None and not finder.own_outboxes and finder.table == o.OUTBOX_TABLE:
+        if outbox is not None and not finder.own_outboxes and finder.table in (None, o.OUTBOX_TABLE):
             if_present.add("outbox")
         return Sources(
             broker=broker,

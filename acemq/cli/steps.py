@@ -8,23 +8,20 @@ from collections.abc import Collection
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from acemq.cli.command import SHARED_OPTIONS
+from acemq.cli.command import NO_AUDIT, SHARED_OPTIONS
 from acemq.cli.finder import SourceFinder
-from acemq.cli.options import OUTBOX_TABLE, PREFIX
+from acemq.cli.options import PREFIX
 from acemq.cli.programs import name_beside
 from acemq.core.topology.names import lane_queues_of, ordered_queue_of
 from acemq.errors import ConfigurationError
 from acemq.jobs.stores.registry import backend_of
-from acemq.stores import MAX_ATTEMPTS
 
 if TYPE_CHECKING:
     from acemq.ops.attention.entries import NextStep
+    from acemq.ops.sources import SourceName
 
 _HINT = re.compile(r"(?<=`)acemq [^`]+(?=`)|(?:^|(?<=: ))acemq .+$")
-_PASSWORDS = (
-    re.compile(r"(//[^/:\s]*:)\S*(?=@)"),
-    re.compile(r"(?i)([?&][\w.-]*(?:password|secret|token)[\w.-]*=)[^&]*"),
-)
+_URL_OPTIONS = ("url", "database", "jobs")
 
 
 class StepWriter:
@@ -47,34 +44,77 @@ class StepWriter:
         rest = (*options, "--", *step.arguments) if is_like_option else (*step.arguments, *options)
         return f"acemq {step.command} {shlex.join(rest)}".rstrip()
 
-    def complete(self, text: str) -> str:
-        """Add the options to each command in a text: between backticks, or at its end after a colon."""
+    def complete(self, text: str, source: SourceName | None = None) -> str:
+        """Add the options to each command in a text: between backticks, or at its end after a colon.
+
+        `source`: the one that the text is about, if the command has several.
+        """
 
         def completed(found: re.Match[str]) -> str:
             command = next((each for each in SHARED_OPTIONS if f"{found[0]} ".startswith(f"acemq {each} ")), None)
-            return f"{found[0]} {shlex.join(self._sources_for(command))}".rstrip() if command else found[0]
+            return f"{found[0]} {shlex.join(self._sources_for(command, source))}".rstrip() if command else found[0]
 
         with suppress(ConfigurationError):  # the text may be the error of an App that cannot be imported
             return _HINT.sub(completed, text)
         return text
 
-    def _sources_for(self, command: str) -> list[str]:
+    def _sources_for(self, command: str, source: SourceName | None = None) -> list[str]:
         finder, takes = self._finder, SHARED_OPTIONS[command]
-        if command.startswith("tables") and (finder.url or finder.jobs):  # which it cannot be given
-            return []
         given = {
             "app": finder.app,
             "url": finder.url if finder.url and finder.url != finder.default_url else None,
             "topology": finder.topology,
             "database": finder.database,
-            "table": None if finder.table == OUTBOX_TABLE else finder.table,
-            "max_attempts": None if finder.max_attempts == MAX_ATTEMPTS else str(finder.max_attempts),
-            **(self._job_store_for(takes) if "jobs" in takes else {}),
+            "table": finder.table,
+            "max_attempts": None if finder.max_attempts is None else str(finder.max_attempts),
+            **(self._job_store_for(takes) if "jobs" in takes or "schema" in takes else {}),
         }
-        if command.startswith(("jobs", "schedules")) and finder.app and len(finder.own_jobs) > 1:
-            given["app"] = name_beside(finder.app, finder.own_jobs[0]) or finder.app
-        options = [(f"--{name.replace('_', '-')}", value) for name, value in given.items() if value and name in takes]
-        return [word for flag, value in options for word in (flag, self._without_password(value))]
+        if command.startswith("tables"):
+            given = self._for_tables(source)
+        elif command.startswith(("jobs", "schedules")):
+            given["app"] = self._name_of_jobs()
+        elif command.startswith("outbox"):
+            given |= self._for_outbox()
+        options = {name: value for name, value in given.items() if value and name in takes}
+        shown = {name: self._without_password(each) if name in _URL_OPTIONS else each for name, each in options.items()}
+        return [word for name, value in shown.items() for word in (f"--{name.replace('_', '-')}", value)]
+
+    def _for_tables(self, source: SourceName | None) -> dict[str, str | None]:
+        """These commands take neither `--url` nor `--jobs`, and know only the stores of an `--app`."""
+        finder = self._finder
+        match source:
+            case None:
+                if finder.url or finder.jobs:
+                    return {}
+                return {"database": finder.database} if finder.database else {"app": finder.app}
+            case "broker":
+                return {"app": finder.app} if finder.program and not finder.url else {}
+            case "job store" if finder.jobs:
+                return {}
+            case _:
+                is_own = finder.own_jobs if source == "job store" else finder.own_outboxes
+                return {"app": finder.app} if is_own else {"database": finder.database}
+
+    def _name_of_jobs(self) -> str | None:
+        """A job store of an option or a setting is not found with `--app`."""
+        app, own = self._finder.app, self._finder.own_jobs
+        if not (app and own):
+            return None
+        return (len(own) > 1 and name_beside(app, own[0])) or app
+
+    def _for_outbox(self) -> dict[str, str | None]:
+        """Name the outbox that was read, and no other."""
+        finder = self._finder
+        if not (own := finder.own_outboxes):
+            return {} if finder.database else {"app": None}
+        first, *others = own
+        if any(each.name == first.name for each in others):
+            url, schema, table, _ = first.location
+            database = url.render_as_string(hide_password=False)
+            return {"database": database, "table": table, "schema": schema, "max_attempts": str(first.max_attempts)}
+        # The schema is that of a job store, and would be refused as that of the outbox.
+        without_audit = dict.fromkeys(NO_AUDIT if finder.schema else ())
+        return {"table": first.name if others else finder.table, **without_audit}
 
     def _job_store_for(self, takes: Collection[str]) -> dict[str, str | None]:
         finder = self._finder
@@ -106,13 +146,13 @@ class StepWriter:
             return f"acemq jobs work {shlex.join((name, *['--'] * queue.startswith('-'), queue))}"
         return self.complete("acemq jobs workers")
 
-    def _without_password(self, word: str) -> str:
-        shown = word
-        for pattern in _PASSWORDS if "://" in word else ():
-            shown = pattern.sub(r"\1***", shown)
-        if shown != word:
-            self._note("Replace *** by the password. With --app, or a variable such as ACEMQ_URL, a step needs no URL.")
-        return shown
+    def _without_password(self, url: str) -> str:
+        """Return a placeholder for a URL that may have a password, as no pattern knows where each one ends."""
+        login = url.split("://", 1)[-1].rpartition("@")[0]
+        if ":" not in login and "=" not in url:
+            return url
+        self._note("Replace URL by the one that you gave. With --app, or a variable such as ACEMQ_URL, none is needed.")
+        return "URL"
 
     def _note(self, note: str) -> None:
         if note not in self.notes:

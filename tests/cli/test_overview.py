@@ -196,8 +196,8 @@ async def test_a_silent_source_is_shown_beside_the_others_without_its_password(r
     found = [(each["what"], each["source"]) for each in ended.json["items"]]
     assert found == [("no answer", "broker"), ("no answer", "outbox"), ("breaker open", "job store")]
     assert "hunter2" not in ended.out + ended.err
-    assert "amy:***@" in ended.json["items"][0]["next_step"]
-    assert "Replace ***" in ended.json["notes"][-1]
+    assert ended.json["items"][0]["next_step"] == "acemq doctor --url URL"
+    assert "Replace URL" in ended.json["notes"][-1]
 
 
 @pytest.mark.full

@@ -176,7 +176,8 @@ async def test_a_detail_that_does_not_fit_is_broken_into_lines_and_not_cut(termi
         (line,) = [number for number, line in enumerate(shown.output.splitlines()) if "cli-shop.long" in line]
         detail = shown.output.splitlines()[line:]
         assert ("creates it" in detail[0]) == bool(more)
-        assert "is missing; `acemq topology apply` creates it" in " ".join(" ".join(detail).split())
+        hint = "`acemq topology apply --topology tests.cli.shop:long`"
+        assert f"is missing; {hint} creates it" in " ".join(" ".join(detail).split())
 
 
 @pytest.mark.full

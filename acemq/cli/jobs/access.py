@@ -84,10 +84,11 @@ class StoreAccess(Access):
     def _jobs(self, may_be_new: bool) -> Jobs:
         """Refuse options that these commands would ignore, as they have only one source."""
         finder = self.finder
-        if len(finder.own_jobs) > 1:
+        if finder.app and finder.jobs:
+            raise ConfigurationError("--app and --jobs both name a job store; leave out one of them")
+        if finder.app and len(finder.own_jobs) != 1:
             raise ConfigurationError(f"the App {finder.app} has workers of {len(finder.own_jobs)} Jobs; name one Jobs")
-        if finder.own_jobs and (finder.prefix, finder.schema) != (PREFIX, None):
-            raise ConfigurationError("--app has its own job store; leave out --prefix and --schema")
+        finder.refuse_ignored(uses_schema=not finder.app)
         if finder.schema is not None and (found := finder.job_store_url) and backend_of(found.url) != "sql":
             raise ConfigurationError("Redis has no schemas; leave out --schema")
         if (jobs := finder.find_jobs(may_be_new=may_be_new)) is None:
