@@ -100,9 +100,6 @@ class SourcesAccess(Access):
                 "no broker, job store or database is named; give --app, --url, --jobs or --database, "
                 f"or set {settings.URL_VARIABLE}, {settings.JOBS_VARIABLE} or {settings.DATABASE_VARIABLE}"
             )
-        if finder.own_jobs or finder.own_outboxes:
-            has_other_outbox = outbox is not None and not finder.own_outboxes
-            finder.refuse_ignored(uses_schema=has_other_outbox or finder.job_store_url is not None)
         if finder.may_lack_jobs:
             if_present.add("job store")
         if outbox is not None and not finder.own_outboxes and finder.table in (None, o.OUTBOX_TABLE):

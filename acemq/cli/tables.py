@@ -54,7 +54,7 @@ class TablesAccess(Access):
         as_json: Json = False,
         wide: Wide = False,
     ) -> None:
-        super().__init__(SourceFinder(None if database else app, database=database), timeout, as_json, wide)
+        super().__init__(SourceFinder(app, database=database), timeout, as_json, wide)
         self._only = only or []
 
     def parts(self) -> list[Part]:
@@ -62,6 +62,8 @@ class TablesAccess(Access):
             from acemq.ops.tables import parts_among, parts_at
         names = [each.name for each in PartName if each in self._only or not self._only]
         finder = self.finder
+        if finder.app and finder.database:
+            raise ConfigurationError("--app has its own databases; leave out --database")
         if finder.app is None:
             job_store = finder.job_store_url if names == ["jobs"] else None
             if not (url := finder.database or (job_store.url if job_store else named_database_url())):

@@ -7,10 +7,9 @@ from datetime import datetime, timedelta
 
 import msgspec
 
+from acemq.ops.job_runs import MINUTE, TREND_MINUTES, first_step
 from acemq.ops.trend import Trend
 
-MINUTE = timedelta(minutes=1)
-TREND_MINUTES = 30
 HEIGHT = 100
 
 
@@ -41,11 +40,7 @@ class BarChart(msgspec.Struct, frozen=True):
         return "".join(f"M{left} {HEIGHT}v-{height}h8V{HEIGHT}z" for left, height in tops)
 
 
-def trend_chart(trend: Trend, now: datetime) -> BarChart:
-    minute, runs, failed = (
-        now.replace(second=0, microsecond=0),
-        dict(enumerate(trend.runs)),
-        dict(enumerate(trend.failed)),
-    )
-    bars = [ChartBar(minute - ago * MINUTE, runs.get(ago, 0), failed.get(ago, 0)) for ago in range(TREND_MINUTES)]
-    return BarChart(bars[::-1], TREND_MINUTES)
+def trend_chart(trend: Trend, now: datetime, step: timedelta = MINUTE, steps: int = TREND_MINUTES) -> BarChart:
+    last, runs, failed = first_step(now, step, 1), dict(enumerate(trend.runs)), dict(enumerate(trend.failed))
+    bars = [ChartBar(last - ago * step, runs.get(ago, 0), failed.get(ago, 0)) for ago in range(steps)]
+    return BarChart(bars[::-1], steps)

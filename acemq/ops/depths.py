@@ -43,7 +43,7 @@ class DepthReader:
             return await self._runtime.ask(count())
 
     async def beside(self, queue: str, depth: Depth) -> tuple[int | None, int | None]:
-        """Return the ready messages of the queue's `.dlq` and `.parked`.
+        """Count the messages of the queue's `.dlq` and `.parked`.
 
         RabbitMQ logs an error for each question about a missing queue. So that is repeated only after a minute, or when
         the number of consumers has changed, as a consumer creates the two.
@@ -54,6 +54,6 @@ class DepthReader:
             found = None if key in self._missing else await self.of(name)
             if found is None and depth.consumers is not None:
                 self._missing.setdefault(key, time.monotonic())
-            return None if found is None else found.ready
+            return None if found is None else found.ready + (found.held or 0)  # a look holds them for some seconds
 
         return await asyncio.gather(ready(dead_letter_queue_of(queue)), ready(parked_queue_of(queue)))

@@ -31,9 +31,11 @@ class JobQuery(NamedTuple):
         if not self.argument:
             return True
         job = with_plain_arguments(job)
-        if (named := _NAMED.fullmatch(self.argument)) is None:
-            return self.argument.casefold() in arguments_text(job).casefold()
-        return any(named[2] in (value, _as_json(value)) for value in _values_named(named[1], job.arguments))
+        named = _NAMED.fullmatch(self.argument)
+        if named and (values := list(_values_named(named[1], job.arguments or _decoded(job.payload)))):
+            return any(named[2] in (value, _as_json(value)) for value in values)
+        shown, escaped = arguments_text(job).casefold(), _as_json(self.argument)[1:-1]
+        return self.argument.casefold() in shown or escaped.casefold() in shown
 
 
 class FoundJobs(NamedTuple):
@@ -91,6 +93,14 @@ def with_plain_arguments(job: JobRecord) -> JobRecord:
 def arguments_text(job: JobRecord) -> str:
     """Return plain arguments in one line."""
     return job.payload if job.arguments is None else _as_json(job.arguments)
+
+
+def _decoded(payload: str) -> object:
+    """For arguments that no longer fit their task."""
+    try:
+        return msgspec.json.decode(payload)
+    except (msgspec.DecodeError, RecursionError):
+        return None
 
 
 def _as_json(value: object) -> str:

@@ -171,7 +171,7 @@ async def enqueue(
         advice = f"the tasks are: {known}" if known else "name its Jobs with --app MODULE:NAME"
         raise ConfigurationError(f"there is no task {name!r} in this program; {advice}")
     earlier = None if like is None else await _find_job(jobs, like)
-    configured = await _as_before(jobs, task, earlier, delay) if earlier and tasks.get(earlier.task) is task else task
+    configured = _as_before(task, earlier, delay) if earlier and tasks.get(earlier.task) is task else task
     try:
         call = configured.options(queue=queue, priority=priority, delay=delay, group=group, created_by=by.by).call(
             **arguments
@@ -183,16 +183,12 @@ async def enqueue(
     return EnqueuedJob(handle.id, handle.queue)
 
 
-async def _as_before(
-    jobs: Jobs, task: ConfiguredTask[..., Any], job: JobRecord, delay: Duration | None
-) -> ConfiguredTask[..., Any]:
-    """Leave out what would refuse the new job or end it at once: the dedupe key, `expires_at`, deleted dependencies."""
-    after, start_within = [id for id in job.after if await jobs.store.get(id)], start_within_of(job.headers)
+def _as_before(task: ConfiguredTask[..., Any], job: JobRecord, delay: Duration | None) -> ConfiguredTask[..., Any]:
+    """Leave out what would refuse the new job or end it at once: the dedupe key, `expires_at`, dependencies."""
+    start_within = start_within_of(job.headers)
     return task.options(
         lock=job.lock,
         tags=job.tags,
-        after=after or None,
-        after_end=job.after_end if after else None,
         timeout=timeout_of(job.headers),
         expires_in=start_within and start_within + check_span("delay", delay or 0, zero=True),
         headers={name: value for name, value in job.headers.items() if not is_reserved(name)},

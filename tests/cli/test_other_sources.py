@@ -120,7 +120,6 @@ async def test_a_step_tells_outboxes_of_one_name_apart_by_their_database(run, ap
         "outbox release --all --yes --prefix other_",
         "jobs ls --schema other",
         "replay orders.dlq --yes --schema other",
-        "overview --schema other",
     ],
 )
 async def test_an_option_for_a_store_that_the_app_has_is_refused(run, app, database, line):

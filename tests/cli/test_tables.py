@@ -134,7 +134,7 @@ async def test_a_program_gets_its_own_tables_in_its_own_databases(run, program, 
     [
         ("--database amqp://amy:secret@127.0.0.1", ExitCode.USAGE, "which is a broker"),
         ("--database postgres://amy:secret@127.0.0.1:{port}/shop?shema=mq", ExitCode.USAGE, "you mean schema?"),
-        ("--database amqp://127.0.0.1 --app shop:app", ExitCode.USAGE, "which is a broker"),
+        ("--database sqlite:///shop.db --app shop:app", ExitCode.USAGE, "leave out --database"),
         ("", ExitCode.USAGE, "give --database or --app"),
         ("--app acemq:app_", ExitCode.USAGE, "has no 'app_'"),
         ("--database sqlite:///shop.db --only queues", ExitCode.USAGE, "'queues'"),

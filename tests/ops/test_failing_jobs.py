@@ -153,3 +153,12 @@ async def test_a_queue_is_unserved_if_a_lost_worker_has_taken_all_its_jobs(fleet
     await fleet.clock.advance(2 * MINUTE)
     (entry,) = await entries(fleet)
     assert (entry.what, "2 that lost workers have taken" in entry.detail) == ("unserved", True)
+
+
+async def test_successes_shortly_before_the_failures_do_not_end_the_entry_later(fleet):
+    await fleet.go_to("01-01T01:00")
+    await run(fleet, "sms", succeed, 100)
+    await fleet.clock.advance(5 * MINUTE)
+    await run(fleet, "sms", retry(), 30)
+    await fleet.clock.advance(HOUR)
+    assert await kinds(fleet) == ["failing"]

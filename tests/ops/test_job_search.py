@@ -42,13 +42,29 @@ async def find(jobs, text, place=Place.ACTIVE, after=None, most=9, **bound):
         ("note=a=b ü", [4]),
         ("B Ü", [4]),
         ("4", [42, 4]),
+        ("a=b", [4]),
+        ("C:\\tmp", [42]),
     ],
 )
 async def test_a_search_finds_a_named_value_or_a_text(text, ids):
     async with Jobs(MemoryJobStore()) as jobs:
         pay = pay_task(jobs)
-        await jobs.enqueue_many([pay.call(Order(4, []), {}, "a=b ü"), pay.call(Order(42, ["a", "b"]), {})])
+        await jobs.enqueue_many([pay.call(Order(4, []), {}, "a=b ü"), pay.call(Order(42, ["a", "b"]), {}, "C:\\tmp")])
         assert [job.arguments["order"]["id"] for job in (await find(jobs, text)).rows] == ids
+
+
+async def test_a_search_finds_arguments_that_no_longer_fit_their_task():
+    async with Jobs(store := MemoryJobStore()) as old, Jobs(store) as new:
+
+        @old.task("pay")
+        async def plain(order_id: int) -> None: ...
+
+        await plain.enqueue(order_id=4)
+
+        @new.task("pay")
+        async def pay(invoice: str) -> None: ...
+
+        assert len((await find(new, "order_id=4")).rows) == 1
 
 
 @EVERY_STORE
@@ -105,5 +121,5 @@ async def test_a_job_that_is_run_again_keeps_its_options_but_not_its_key(fleet):
     await jobs.dead.purge([deleted.id], by="amy")
     again = await ops.enqueue(jobs, "note", {}, by=Actor(by="amy"), delay=DAY, like=old.id)
     job = await jobs.get(again.id)
-    assert (job.lock, job.tags, job.after, job.after_end, job.dedupe_key) == ("l", ("t",), (first.id,), True, None)
+    assert (job.lock, job.tags, job.after, job.dedupe_key) == ("l", ("t",), (), None)
     assert job.headers == (await jobs.get(old.id)).headers

@@ -42,10 +42,11 @@ async def _enqueue_form(visit: Visit) -> ActForm:
         raise HTTPException(404, "This Deck knows no task. Give it the Jobs that has your tasks.")
     like = visit.fields.text("like")
     job = None if like is None else (await ops.details(visit.jobs, like)).job
+    lock = f"the lock “{job.lock}”, " if job and job.lock else ""
     return ActForm(
         heading="Enqueue a job" if job is None else f"Run {job.task} again",
         lead="The task checks the arguments. The new job names you as its creator."
-        + ("" if job is None else " It keeps lock, tags, headers, time limits and dependencies, but no dedupe key."),
+        + ("" if job is None else f" It keeps {lock}tags, headers and time limits, also with other arguments."),
         button="Enqueue",
         to=address("acts", "enqueue", like=job and job.id),
         back="jobs" if job is None else address("jobs", job.id),

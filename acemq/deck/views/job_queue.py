@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from datetime import datetime, timedelta
 from weakref import WeakKeyDictionary
 
 from msgspec.structs import replace
 from starlette.responses import Response
 
-from acemq.deck.charts import BarChart, ChartBar
+from acemq.deck.charts import trend_chart
 from acemq.deck.readings import SharedReadings
 from acemq.deck.visit import Visit
 from acemq.jobs import Point
@@ -40,8 +39,8 @@ async def show(visit: Visit, name: str) -> Response:
         report=report,
         entries=[*queue_entries(queue, workers, now), *await failing_entries(store, retrying, now, name)],
         retrying=retrying,
-        hour=_chart(hour, now, MINUTE, MINUTES_SHOWN),
-        day=_chart(day, now, HOUR, HOURS_SHOWN),
+        hour=trend_chart(trend_of(hour, now, MINUTE, MINUTES_SHOWN), now, MINUTE, MINUTES_SHOWN),
+        day=trend_chart(trend_of(day, now, HOUR, HOURS_SHOWN), now, HOUR, HOURS_SHOWN),
         tasks=visit.window(runs_by_task(day), "tasks_from"),
         workers=visit.window([each for each in workers if name in each.queues]),
         groups=await visit.jobs.queues.groups(name) if store.capabilities.groups else [],
@@ -56,8 +55,3 @@ async def _hours_before(hour: datetime, visit: Visit, name: str) -> list[Point]:
         kept[name, hour] = [each for each in points if each.at < hour]
         _ended_hours[visit.readings] = kept
     return kept[name, hour]
-
-
-def _chart(points: Iterable[Point], now: datetime, step: timedelta, steps: int) -> BarChart:
-    trend, since = trend_of(points, now, step, steps), first_step(now, step, steps)
-    return BarChart([ChartBar(since + n * step, trend.runs[~n], trend.failed[~n]) for n in range(steps)], steps)

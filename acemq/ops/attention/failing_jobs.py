@@ -121,7 +121,10 @@ async def _trends(store: JobStore, newest: FoundJobs, now: datetime, queue: str 
     for route, points in (await read(first_step(now, OLDER_STEP, steps), OLDER_STEP)).items():
         older = trend_of((each for each in points if each.at < since), now, OLDER_STEP, steps)
         recent = trends.get(route) or trend_of((), now)
-        trends[route] = Trend(recent.runs + older.runs, recent.failed + older.failed)
+        # The successes of a long step may have come before its failures, so they do not outweigh enough of these.
+        pairs = zip(older.runs, older.failed, strict=True)
+        runs = tuple(failed if failed >= ENOUGH_RUNS else ended for ended, failed in pairs)
+        trends[route] = Trend(recent.runs + runs, recent.failed + older.failed)
     return trends
 
 

@@ -84,7 +84,7 @@ def load_routes(connection: sa.Connection, statements: Statements, known: Routin
     if known is not None and version == known.version:
         return known
     queues = {name: _queue_row(number, name, spec) for name, spec, number in rows["queue"]}
-    kinds = {name: cast("ExchangeKind", kind) for name, kind, _ in rows["exchange"]}
+    kinds = cast("dict[str, ExchangeKind]", {name: kind for name, kind, _ in rows["exchange"]})
     return RoutingTable(version, queues, kinds, tuple(sorted(rows["binding"], key=itemgetter(0, 2, 1))))
 
 
