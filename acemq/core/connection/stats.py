@@ -158,14 +158,14 @@ class Statistics:
     def reading(self) -> GaugeSnapshot:
         """Return the values for the gauges. No I/O."""
         state, depths = self._transport.state, self.depths.known(GAUGE_MAX_AGE)
-        lags, halted = dict[str, float](), dict[str, bool]()
+        lags, halted = dict[str, float](), dict[str, int]()
         # A blocked event loop takes no samples and handles no messages, while the exporter's thread goes on.
         blocked = max(time.monotonic() - self._sampled_at - MAX_SAMPLE_AGE_SECONDS, 0.0)
         for each in self._consumers:
             if not isinstance(each, InternalConsumer):
                 lags[each.queue] = max(lags.get(each.queue, 0.0), each.lag.seconds + blocked)
             if each.halts:
-                halted[each.queue] = halted.get(each.queue, False) or each.halted is not None
+                halted[each.queue] = max(halted.get(each.queue, 0), int(each.halted is not None))
             if each.is_reader and (depth := depths.get(each.queue)) is not None:
                 depths[each.queue] = replace(depth, ready=max(depth.ready, each.lag.backlog))
         return GaugeSnapshot(

@@ -23,8 +23,8 @@ class GaugeSnapshot(msgspec.Struct, frozen=True):
     blocked: bool
     outstanding: int
     depths: Mapping[str, Depth]
-    halted: Mapping[str, bool]
-    """Whether each partition or reader of a stream is halted, by its queue."""
+    halted: Mapping[str, int]
+    """1 for each partition or reader of a stream that is halted, by its queue."""
     oldest: float | None = None
     """Seconds that the oldest record of an outbox has waited; `None` without a relay."""
     lags: Mapping[str, float] = {}
