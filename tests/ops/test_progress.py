@@ -64,7 +64,7 @@ async def test_the_lag_is_the_wait_of_the_oldest_message_in_the_broker(mq):
     consumer = await mq.consume("orders", int, lasting(0.5), prefetch=1, concurrency=1)
     await live(mq, 100, lambda: send(mq, 4))
     assert consumer.lag.seconds == pytest.approx(50, abs=2)
-    await live(mq, 105)
+    await live(mq, 112)
     assert consumer.lag.seconds == 0
 
 
@@ -76,6 +76,16 @@ async def test_a_new_consumer_sees_how_old_the_backlog_of_an_outage_is(mq):
     await live(mq, 3)
     ((what, age),) = [(each.what, each.age.total_seconds()) for each in await entries(mq)]
     assert (what, age) == ("late", pytest.approx(3_603, abs=1))
+
+
+@pytest.mark.virtual_time
+async def test_a_slow_fetch_does_not_end_a_backlog(mq):
+    await send(mq, 500)
+    consumer = await mq.consume("orders", int, lasting(1), prefetch=2, concurrency=1)
+    await live(mq, 70)
+    consumer._subscriber.subscription.pause()
+    await live(mq, 5)
+    assert (consumer.in_flight, consumer.held, consumer.lag.seconds) == (0, 0, pytest.approx(75, abs=1))
 
 
 @pytest.mark.virtual_time

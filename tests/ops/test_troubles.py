@@ -4,6 +4,7 @@ import asyncio
 import json
 import logging
 import os
+import subprocess
 import sys
 import time
 from contextlib import AsyncExitStack
@@ -105,7 +106,9 @@ def url(request, monkeypatch):
     elif request.param == "redis":
         yield request.getfixturevalue("redis_url")
     else:
-        yield new_database(request, request.param)
+        url = new_database(request, request.param)
+        subprocess.run([sys.executable, "-m", "acemq", "tables", "create", "--database", url], check=True)
+        yield url
 
 
 @pytest.mark.slow

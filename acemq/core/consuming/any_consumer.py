@@ -84,7 +84,8 @@ class AnyConsumer(Closable):
         """Update the history and the lag, once a second. Return the queues for which the lag needs `count_ready`."""
         subscriber, subscription, runs = self._subscriber, self.subscription, self.settler.history.sample()
         arrived, subscriber.newest = subscriber.newest, {}
-        is_busy = arrived or self.in_flight or self.held or self.halted is not None
+        # A slow fetch can leave a consumer without work for a second, so only a count ends a backlog.
+        is_busy = arrived or self.in_flight or self.held or self.halted is not None or self.lag.backlog
         if subscription is None or subscription.phase is SubscriptionPhase.WAITING:
             self.lag.note_standby()
         elif self.state is ConsumerState.RUNNING and not is_busy:
