@@ -12,8 +12,8 @@ from acemq.core.transport import Depth, QueueMissing
 
 MAX_CALLS = 64
 """Counts at one time. A transport ends those that have begun, also if their caller has left."""
-MAX_SQL_CALLS = 400
-"""A database counts them by one statement."""
+MAX_DATABASE_CALLS = 400
+"""For a transport with transactions, which counts them by one statement."""
 MISSING_KEPT_SECONDS = 60.0
 
 _missing: WeakKeyDictionary[object, dict[tuple[str, int], float]] = WeakKeyDictionary()
@@ -25,7 +25,7 @@ class DepthReader:
 
     def __init__(self, mq: Connection) -> None:
         self._runtime = runtime_of(mq)
-        self._turn = asyncio.Semaphore(MAX_SQL_CALLS if mq.capabilities.transport == "sql" else MAX_CALLS)
+        self._turn = asyncio.Semaphore(MAX_DATABASE_CALLS if mq.capabilities.transactions else MAX_CALLS)
         since, known = time.monotonic() - MISSING_KEPT_SECONDS, _missing.get(self._runtime, {})
         self._missing = _missing[self._runtime] = {key: at for key, at in known.items() if at > since}
 
