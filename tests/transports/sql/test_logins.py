@@ -16,6 +16,7 @@ import pytest
 import acemq
 from acemq import AuthenticationError, ConfigurationError, DbJobStore, DbOutboxStore, Jobs, Tls, Topology
 from acemq._drivers.sql import asyncmy_driver
+from acemq.core.connection import runtime_of
 from acemq.core.transport import Phase
 from acemq.transports.base import reconnecting
 from acemq.transports.sql import transport
@@ -220,7 +221,7 @@ async def test_busy_connections_outlast_refused_logins(postgresql, postgres_url,
         await mq.declare(Topology().queue("q"))
         await asyncio.to_thread(postgresql.execute, f"ALTER ROLE {role} NOLOGIN")
         for _ in range(20):
-            await asyncio.gather(*(mq.depth("q") for _ in range(4)), return_exceptions=True)
+            await asyncio.gather(*(runtime_of(mq).transport.is_claimed("q") for _ in range(4)), return_exceptions=True)
             assert mq.state.phase is Phase.CONNECTED
         assert "not permitted to log in" in mq.state.last_error
 
@@ -232,7 +233,7 @@ async def test_open_connections_outlast_a_change_of_the_password(url, user, mari
         await asyncio.to_thread(mariadb.execute, f"ALTER USER {user} IDENTIFIED BY 'another-one'")
 
         async def is_refused():
-            await asyncio.gather(*(mq.depth("q") for _ in range(10)), return_exceptions=True)
+            await asyncio.gather(*(runtime_of(mq).transport.is_claimed("q") for _ in range(10)), return_exceptions=True)
             return "Access denied" in (mq.state.last_error or "")
 
         await until_async(is_refused)
