@@ -159,7 +159,7 @@ async def test_a_megabyte_goes_through_retry_dead_letter_and_replay_as_39_bytes(
     assert seen == [(1, 39, len(BIG)), (2, 39, len(BIG)), (3, 39, len(BIG)), (1, 39, len(BIG))]
     ((key, kept),) = store.kept.items()
     assert dead == STORED + key.encode()
-    assert (b"xxxx" in kept) is not encrypted
+    assert (b"x" * 16 in kept) is not encrypted
     if encrypted:
         assert EncryptedCodec.key_id_of(kept) == "k-1"
 
