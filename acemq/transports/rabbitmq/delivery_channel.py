@@ -123,7 +123,7 @@ class DeliveryChannel(ABC):
     def _deliveries(self, headers: Headers) -> int | None:
         if self._counts_deliveries is False:
             return None
-        if self._tag > 1 and not self._redelivered:  # only redeliveries have a count: this saves a search
+        if self._tag > 1 and not self._redelivered:  # only redeliveries have a count
             return 1 if self._counts_deliveries else None
         count = headers.get(ACQUIRED_COUNT, headers.get(DELIVERY_COUNT))
         # On a first delivery, any other count comes from another queue that the message was in.

@@ -9,21 +9,19 @@ type that RabbitMQ knows is read.
 
 from __future__ import annotations
 
-from collections.abc import Callable, ItemsView, Iterator, KeysView, Mapping, ValuesView
+from collections.abc import Callable, Mapping
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from functools import lru_cache
 from math import isfinite
 from struct import Struct
 from struct import error as StructError
-from typing import TypeVar, cast, overload
+from typing import cast
 
 from acemq.core import headers as h
 from acemq.core.headers import Headers, HeaderValue, check
 from acemq.core.transport import BadHeader
 from acemq.errors import ConfigurationError
-
-D = TypeVar("D")
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MAX_TIMESTAMP_SECONDS = 253_402_300_799
@@ -203,87 +201,50 @@ def _header_error(name: object, value: object, error: Exception) -> BadHeader:
 
 # Reading
 
-_ID_HEAD = _encode_text_head(h.ID, 0)[:-1]
-"""How an id of up to 255 bytes begins. The last byte of its length follows."""
-_ID_LENGTH_AT = len(_ID_HEAD)
+
+class _Layout:
+    """Reads tables that have the names and the lengths of a given one, and only texts and integers, in one step."""
+
+    __slots__ = ("_heads", "_names", "_struct", "_texts")
+
+    def __init__(self, like: Mapping[str, HeaderValue]) -> None:
+        sizes = {name: len(value.encode()) for name, value in like.items() if type(value) is str}
+        self._names, self._texts = tuple(like), tuple(sizes)
+        self._heads = tuple(
+            _encode_text_head(name, sizes[name]) if name in sizes else _encode_name(name) + b"l" for name in like
+        )
+        """All bytes that are not values. A table that has them in the same places has this layout."""
+        values = (f"{sizes[name]}s" if name in sizes else "q" for name in like)
+        self._struct = Struct(">" + "".join(map("{}s{}".format, map(len, self._heads), values)))
+
+    def read(self, raw: bytes) -> dict[str, HeaderValue] | None:
+        """Return `None` for a table with another layout."""
+        try:
+            parts = self._struct.unpack(raw)
+            if parts[::2] != self._heads:
+                return None
+            entries = dict(zip(self._names, parts[1::2]))  # noqa: B905 (the keyword takes as long as the rest)
+            for name in self._texts:
+                entries[name] = entries[name].decode()
+        except (StructError, UnicodeDecodeError):
+            return None
+        return entries
 
 
-class FieldTable(Mapping[str, HeaderValue]):
-    """Headers of a delivery, decoded at the first request for a header that they may contain.
-
-    A delivery whose headers are not used costs nothing. A missing header costs one search for its name. Entries after a
-    malformed one are lost.
-    """
-
-    __slots__ = ("_entries", "_raw")
-
-    def __init__(self, raw: bytes) -> None:
-        """`raw`: the table without its length."""
-        self._raw = raw
-        self._entries: dict[str, HeaderValue] | None = None
-
-    def _decoded(self) -> dict[str, HeaderValue]:
-        if self._entries is None:
-            self._entries = decode(self._raw)
-        return self._entries
-
-    def __getitem__(self, name: str) -> HeaderValue:
-        if name not in self:
-            raise KeyError(name)
-        return self._decoded()[name]
-
-    @overload
-    def get(self, name: str, /) -> HeaderValue: ...
-    @overload
-    def get(self, name: str, /, default: HeaderValue | D) -> HeaderValue | D: ...
-    def get(self, name: str, /, default: object = None) -> object:
-        if self._entries is not None:
-            return self._entries.get(name, default)
-        raw = self._raw
-        found_at = raw.rfind(_name_to_search(name)) if type(name) is str else -1
-        if found_at < 0:
-            return default
-        # Most handlers ask for the id alone, which stands first in what acemq writes. Others need the whole table.
-        if found_at == 0 and raw[:_ID_LENGTH_AT] == _ID_HEAD and len(raw) > _ID_LENGTH_AT:
-            end = _ID_LENGTH_AT + 1 + raw[_ID_LENGTH_AT]
-            if end <= len(raw):
-                return _decode_string(raw[_ID_LENGTH_AT + 1 : end])
-        return self._decoded().get(name, default)
-
-    def __contains__(self, name: object) -> bool:
-        # The bytes of the name may also occur in a value. Only their absence proves something.
-        if self._entries is None and (type(name) is not str or self._raw.find(_name_to_search(name)) < 0):
-            return False
-        return name in self._decoded()
-
-    # The mixins of Mapping would look up every name separately.
-
-    def items(self) -> ItemsView[str, HeaderValue]:
-        return self._decoded().items()
-
-    def keys(self) -> KeysView[str]:
-        return self._decoded().keys()
-
-    def values(self) -> ValuesView[HeaderValue]:
-        return self._decoded().values()
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._decoded())
-
-    def __len__(self) -> int:
-        return len(self._decoded())
-
-    def __repr__(self) -> str:
-        return repr(self._decoded())
+_MAX_LAYOUT_BYTES = 1_024
+_layouts: dict[int, _Layout] = {}
+"""Layout of the first table of each size. It is never replaced: making one takes longer than `decode`."""
 
 
-NO_HEADERS: Headers = FieldTable(b"")
-
-
-@lru_cache(1024)
-def _name_to_search(name: str) -> bytes:
-    text = name.encode(errors="surrogatepass")
-    return bytes((len(text) & 255,)) + text
+def read_headers(raw: bytes) -> dict[str, HeaderValue]:
+    """Like `decode`, and quicker for the messages of one sender, whose tables mostly differ in their values only."""
+    layout = _layouts.get(len(raw))
+    if layout is not None:
+        return layout.read(raw) or decode(raw)
+    entries = decode(raw)
+    if len(raw) <= _MAX_LAYOUT_BYTES:
+        _layouts[len(raw)] = _Layout(entries)
+    return entries
 
 
 def decode(raw: bytes, depth: int = 0) -> dict[str, HeaderValue]:

@@ -12,7 +12,7 @@ from struct import Struct
 
 import msgspec
 
-from acemq.core.headers import ID, Headers
+from acemq.core.headers import ID, NONE, Headers
 from acemq.core.security import redact_user
 from acemq.core.transport import AmqpProperties, MessageTooLarge, Outgoing, TransportError, Unroutable
 from acemq.errors import AcemqError, CapabilityError
@@ -270,7 +270,7 @@ class MessageProperties(msgspec.Struct, frozen=True):
     amqp: AmqpProperties | None
 
 
-NO_PROPERTIES = MessageProperties(None, field_table.NO_HEADERS, None, None, None, None, None)
+NO_PROPERTIES = MessageProperties(None, NONE, None, None, None, None, None)
 _USUAL_FLAGS = 0xB080
 """Content type, headers, delivery mode and message id: what acemq sends without options."""
 
@@ -284,13 +284,13 @@ def read_properties(raw: bytes) -> MessageProperties:
         table_end = type_end + 4 + u32_at(raw, type_end)[0]
         usual_id = raw[table_end + 2 :]
         if len(usual_id) == raw[table_end + 1] and usual_id.isascii():
-            table = field_table.FieldTable(raw[type_end + 4 : table_end])
+            table = field_table.read_headers(raw[type_end + 4 : table_end])
             return MessageProperties(cached_text(raw[3:type_end]), table, None, None, None, usual_id.decode(), None)
     if not flags & 0xEFE8:
         return NO_PROPERTIES
     at = 2
     content_type = reply_to = expiration = message_id = encoding = correlation_id = None
-    headers, priority = field_table.NO_HEADERS, None
+    headers, priority = NONE, None
     if flags & 0x8000:
         end = at + 1 + raw[at]
         content_type = cached_text(raw[at + 1 : end])
@@ -301,7 +301,7 @@ def read_properties(raw: bytes) -> MessageProperties:
         at = end
     if flags & 0x2000:
         end = at + 4 + u32_at(raw, at)[0]
-        headers = field_table.FieldTable(raw[at + 4 : end])
+        headers = field_table.read_headers(raw[at + 4 : end])
         at = end
     if flags & 0x1000:  # delivery mode
         at += 1

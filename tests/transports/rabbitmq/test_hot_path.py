@@ -15,7 +15,6 @@ import pytest
 import acemq
 from acemq import AceMQ, Consumer, Message
 from acemq.core.consuming.poison import PoisonDetector
-from acemq.transports.rabbitmq.field_table import FieldTable
 from acemq.transports.rabbitmq.unacked import DeliveryHandle
 from tests.proxy import Proxy
 from tests.transports.rabbitmq.conftest import Declare
@@ -148,17 +147,15 @@ async def test_what_was_pulled_and_accepted_out_of_turn_is_not_lost_by_closing_a
         await until_async(lambda: has_ready(mq, queue, 99))
 
 
-async def test_neither_envelope_nor_headers_are_read_unless_somebody_asks(rabbit_url: str, declare: Declare) -> None:
+async def test_the_envelope_is_made_when_a_handler_asks_for_it(rabbit_url: str, declare: Declare) -> None:
     queue = await declare()
     read: list[bool] = []
 
     async def note(message: Message[Order]) -> None:
-        table = message.delivery.headers
-        assert isinstance(table, FieldTable)
-        read.append(table._entries is not None or message._envelope is not None)
+        read.append(message._envelope is not None)
         assert message.payload.id == 7
         if message.envelope.id and message.headers == {"tenant": "t"}:
-            read.append(table._entries is not None and message._envelope is not None)
+            read.append(message._envelope is not None)
 
     async with acemq.connect(rabbit_url) as mq, mq.consume(queue, Order, note) as consumer:
         await mq.send(queue, Order(7), headers={"tenant": "t"})

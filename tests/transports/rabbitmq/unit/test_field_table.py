@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 from decimal import Decimal
 from importlib.metadata import version
 from typing import Any, cast
+from unittest.mock import patch
 
 import pamqp.decode
 import pamqp.encode
@@ -18,7 +19,7 @@ from hypothesis import strategies as st
 
 from acemq.core.headers import Headers, HeaderValue
 from acemq.core.transport import BadHeader
-from acemq.transports.rabbitmq.field_table import NO_HEADERS, FieldTable, decode, encode
+from acemq.transports.rabbitmq.field_table import decode, encode, read_headers
 
 HAS_PAMQP_3 = version("pamqp").startswith("3.")
 
@@ -192,37 +193,17 @@ def test_a_name_that_would_be_cut_is_refused(name: str) -> None:
         encode({name: 1})
 
 
-@given(tables, texts)
-def test_a_lazy_table_is_the_dict_it_stands_for(headers: dict[str, HeaderValue], other: str) -> None:
+@given(tables)
+def test_a_table_is_read_the_same_when_it_comes_again(headers: dict[str, HeaderValue]) -> None:
     raw = encode(headers)[4:]
-    for name in [*headers, other]:
-        table = FieldTable(raw)
-        assert (name in table) == (name in headers)
-        assert with_types(FieldTable(raw).get(name, "none")) == with_types(headers.get(name, "none"))
-        if name in headers:
-            assert with_types(FieldTable(raw)[name]) == with_types(headers[name])
-        else:
-            with pytest.raises(KeyError):
-                FieldTable(raw)[name]
-    assert FieldTable(raw) == headers
-    assert list(FieldTable(raw)) == list(headers)
-    assert len(FieldTable(raw)) == len(headers)
-    assert repr(FieldTable(raw)) == repr(headers)
+    with patch.dict("acemq.transports.rabbitmq.field_table._layouts", clear=True):
+        for _ in range(2):
+            assert with_types(read_headers(raw)) == with_types(headers)
 
 
-def test_asking_for_what_is_absent_takes_nothing_apart() -> None:
-    table = FieldTable(b"\x04name" + b"?")  # broken behind the name
-    assert "other" not in table
-    assert table.get("other", 1) == 1
-    assert cast("Any", 5) not in table
-    assert len(NO_HEADERS) == 0
-
-
-def test_of_a_name_that_stands_there_twice_the_last_entry_counts_also_before_the_others_are_read() -> None:
+def test_of_a_name_that_stands_there_twice_the_last_entry_counts() -> None:
     raw = encode({"id": "first", "type": "order"})[4:] + encode({"id": "last"})[4:]
-    assert FieldTable(raw).get("id") == FieldTable(raw)["id"] == "last"
-    assert FieldTable(encode({"id": "first", "type": "id"})[4:]).get("id") == "first"
-    assert FieldTable(b"\x02idS\x00\x00\x00\x09short").get("id", "none") == "none"
+    assert read_headers(raw) == read_headers(raw) == {"id": "last", "type": "order"}
 
 
 def test_entries_before_a_broken_one_are_there() -> None:

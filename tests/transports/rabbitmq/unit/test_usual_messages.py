@@ -52,7 +52,26 @@ def test_usual_properties_are_read_like_others(message_id):
         assert read(usual + variant) == read(with_unused_flag + variant)
 
 
-@pytest.mark.parametrize("message_id", [*IDS, "x" * 256, b"\xff", 7])
-def test_the_id_alone_is_that_of_the_whole_table(message_id):
-    for raw in variants(field_table.encode({ID: message_id, "n": 1})[4:]):
-        assert field_table.FieldTable(raw).get(ID, "none") == field_table.decode(raw).get(ID, "none")
+@pytest.fixture
+def layouts(monkeypatch):
+    monkeypatch.setattr(field_table, "_layouts", known := {})
+    return known
+
+
+@pytest.mark.parametrize("message_id", [*IDS, "x" * 256, b"\xff", 7, True, None, [1]])
+def test_a_table_is_read_by_a_known_layout_like_without(message_id, layouts):
+    for raw in variants(field_table.encode({"a": "b", ID: message_id, "n": 1})[4:]):
+        assert repr(field_table.read_headers(raw)) == repr(field_table.decode(raw))
+
+
+def test_tables_that_differ_in_their_values_only_are_not_decoded_entry_by_entry(layouts, monkeypatch):
+    field_table.read_headers(field_table.encode({"attempt": 1, ID: "m-1", "città": "Zürich"})[4:])
+    monkeypatch.delattr(field_table, "decode")
+    other = {"attempt": -2, ID: "m-2", "città": "Münche"}
+    assert field_table.read_headers(field_table.encode(other)[4:]) == other
+
+
+def test_tables_of_all_sizes_leave_a_limited_number_of_layouts(layouts):
+    for size in range(3_000):
+        field_table.read_headers(field_table.encode({"text": "x" * size})[4:])
+    assert 0 < len(layouts) <= 1_024
