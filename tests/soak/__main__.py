@@ -30,7 +30,7 @@ def parse_options():
     add("--broker", choices=(*DURABLE_BROKERS, WITHOUT_DISK), help="run only on this one; the last one must fail")
     add("--minutes", type=positive, default=10, help="time of sending and killing, on each broker (default: 10)")
     add("--seed", type=int, default=secrets.randbelow(10**9), help="draws the kills (default: at random)")
-    add("--rate", type=positive, default=500, help="messages a second that the senders offer (default: 500)")
+    add("--rate", type=positive, default=100, help="messages a second that the senders offer (default: 100)")
     add("--kills", type=positive, default=10, help="kills a minute (default: 10)")
     add("--store", action="store_true", help="store the results, also of a failed run, by broker and seed")
     add("--table", action="store_true", help="print the table of the stored results, and run nothing")

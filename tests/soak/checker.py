@@ -9,10 +9,19 @@ after the one before it is accepted. So a number that was sent and is no longer 
 | `handled` | by the handler of a message, as its last act; `step:{n}` by a step of a pipeline |
 | `began` | by a run of a job, with its fencing token |
 | `call:{name}` | by a run of a job or saga, with its token, just before acemq records that call |
+| `part:{name}` | as a step of a workflow or a member of a group begins, with the token of its run |
+| `done:{name}` | by a workflow after acemq has recorded the step; by a member as its last act |
+| `offered:{value}` | by the child job of a workflow, before it sends a signal |
+| `signal:{value}` | by the child and by the workflow: the signal that counts, as acemq tells each, or `timeout` |
+| `asleep`, `awake` | by a workflow, around its sleep |
+| `joined:{results}` | by the job that follows the members of a group, with their results |
 | `ended:{outcome}` | by the job that waits for it, with the token in its stored result |
+| `delayed:{seconds}` | by each worker, for a job that the store holds back so much longer before its next attempt |
 | `occurrence` | by a job of the schedule, as `{second}/{job id}` |
-| `memory` | by each worker: the blocks of Python's allocator, and the MB that `malloc` has given out |
+| `memory` | by each worker: the blocks of Python's allocator, the MB that `malloc` has given out, and those in gaps |
 | `killed`, `due` | by the runner: the sender that it has killed, and the seconds in which the schedule was due |
+| `fault:begins`, `fault:ends` | by the runner, as `{victim}/{text}`. The victim is a server or a sender |
+| `tick` | by the runner, twice a second, so that time passes although no worker writes |
 
 All processes append to one file, so the order of the lines is that of time.
 """
@@ -23,8 +32,20 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 
 MESSAGE_FLOWS = ("outbox", "ordered", "pipeline")
-FLOWS = (*MESSAGE_FLOWS, "job", "saga")
+JOB_FLOWS = ("job", "saga", "workflow", "group")
+FLOWS = (*MESSAGE_FLOWS, *JOB_FLOWS)
+ORDERED_FLOWS = ("outbox", "ordered", "job")
+SERVERS = ("broker", "database")
 PIPELINE_STEPS = 3
+WORKFLOW_CALLS = {"prepare", "ship", "finish"}
+SLEEP_SECONDS = 1
+CLOCK_TOLERANCE_SECONDS = 0.01
+"""A store counts whole milliseconds, on another clock than the history."""
+GROUP_MEMBERS = 4
+GROUP_CAP = 2
+MAX_STANDSTILL_SECONDS = 60
+MAX_DELAY_SECONDS = 1440
+"""The longest that a store delays a recovered job."""
 SAGA_CALLS = {
     "succeeded": ["pay", "reserve", "book"],
     "compensated": ["pay", "reserve", "fail", "release", "refund"],
@@ -48,8 +69,17 @@ RULES = {
         'jobs/sagas.md: "Steps are undone in reverse order."',
         'jobs/sagas.md: "A recorded step or undo does not run again."',
     ),
+    "recorded steps run again": ('jobs/waiting.md: "and waits then return at once."',),
+    "wrong signals": (
+        'jobs/waiting.md: "Of several with one name, the first counts"',
+        'jobs/waiting.md: "exactly one of them counts, and the sender learns which."',
+    ),
+    "sleeps that ended early": ('jobs/waiting.md: "after the duration, or at once if that is negative"',),
+    "incomplete groups": ('jobs/order.md: "runs when the named jobs, its **dependencies**, have succeeded."',),
+    "groups above their cap": ('jobs/groups.md: "limits the running jobs of each of its groups, on all workers"',),
     "missed occurrences": ('jobs/schedules.md: "`Misfire.ALL` runs all within `window`"',),
     "doubled occurrences": ('jobs/schedules.md: "Any number of workers makes at most one job for an occurrence"',),
+    "standstills": (),
     "senders that never recovered": (),
     "workers that crashed": (),
 }
@@ -66,6 +96,19 @@ class _Work:
     fence: int = 0
     """The highest fencing token under which it has run."""
     calls: list[str] = field(default_factory=list)
+    still_seconds: float = 0.0
+    """Since it last came further. To repeat a step is no progress."""
+    due_at: int = 0
+    seen: dict[str, dict[int, int]] = field(default_factory=dict)
+    """Of a workflow or group: by kind of line and fencing token, the time of the first such line."""
+
+    def remember(self, line):
+        if line.what not in self.seen:
+            self.still_seconds = 0.0
+        self.seen.setdefault(line.what, {}).setdefault(line.attempt, line.at)
+
+    def fences(self, what):
+        return self.seen.get(what, {})
 
 
 class Checker:
@@ -75,6 +118,11 @@ class Checker:
         self.violations = Counter()
         self.examples = defaultdict(list)
         self.longest_wait_seconds = 0.0
+        self.longest_standstill = (0.0, "")
+        """The seconds, and the id of the work."""
+        self.longest_delay_seconds = 0.0
+        self.last_due_at = 0
+        """When the last of the delayed jobs is due."""
         self.ready = set()
         self._open = {flow: {} for flow in FLOWS}
         self._sent = {}
@@ -85,6 +133,10 @@ class Checker:
         """Runs that have tried to write after a later run had begun. Only a lost lease adds one."""
         self._occurrences = {}
         self._due = range(0)
+        self._schedule = _Work(0)
+        self._faults = Counter()
+        """By victim, how many are under way."""
+        self._ticked_at = None
 
     def read(self, lines):
         for line in lines:
@@ -105,7 +157,7 @@ class Checker:
             for id, work in works.items():
                 if flow == "saga" and work.calls:
                     owed.append(("half-done sagas", flow, id))
-                elif work.is_accepted or work.steps or work.fence:
+                elif _has_arrived(work):
                     owed.append(("lost", flow, id))
                 elif not self._is_in_doubt(id, work):
                     owed.append(("senders that never recovered", flow, id))
@@ -135,7 +187,7 @@ class Checker:
         flow = _flow(line.id)
         self.counts[flow]["accepted"] += 1
         if work := self._open[flow].get(line.id):
-            work.is_accepted = True
+            work.is_accepted, work.still_seconds = True, 0.0
 
     def _on_ready(self, line, _):
         self.ready.add(line.pid)
@@ -148,10 +200,47 @@ class Checker:
     def _on_due(self, line, _):
         self._due = range(*map(int, line.id.split("/")))
 
-    def _on_fault(self, line, _):
+    def _on_memory(self, line, _):
         """Only for the person who reads the history."""
 
-    _on_memory = _on_fault
+    _on_halted = _on_memory
+
+    # Standstills
+
+    def _on_fault(self, line, edge):
+        self._on_tick(line, "")
+        self._faults[line.id.partition("/")[0]] += 1 if edge == "begins" else -1
+
+    def _on_delayed(self, line, text):
+        self.longest_delay_seconds = max(self.longest_delay_seconds, seconds := float(text))
+        if seconds <= MAX_DELAY_SECONDS:
+            due_at = line.at + int(seconds * 1e9)
+            self.last_due_at = max(self.last_due_at, due_at)
+            if work := self._open.get(_flow(line.id), {}).get(line.id):
+                work.due_at = max(work.due_at, due_at)
+
+    def _on_tick(self, line, _):
+        """Each piece of work has its own clock, so that the progress of others cannot hide it.
+
+        Faults overlap, so a clock that each of them resets would never reach the limit. Only the outage of a server
+        stops the clocks, and it resets none. During any other fault, the remaining workers must take over.
+        """
+        before, self._ticked_at = self._ticked_at, line.at
+        if before is None or any(self._faults[server] for server in SERVERS):
+            return
+        seconds = (line.at - before) / 1e9
+        due = [(id, work) for works in self._open.values() for id, work in works.items() if self._can_move(id, work)]
+        for id, work in [*due, ("schedule", self._schedule)] if self._occurrences else due:
+            if work.still_seconds < MAX_STANDSTILL_SECONDS <= work.still_seconds + seconds:
+                self.violate("standstills", id)
+            work.still_seconds += seconds
+            self.longest_standstill = max(self.longest_standstill, (work.still_seconds, id))
+
+    def _can_move(self, id, work):
+        """Not while it waits for its due time or for earlier work of its key, or only a sender with a fault has it."""
+        if work.due_at > self._ticked_at or (_flow(id) in ORDERED_FLOWS and self._work_before(id)):
+            return False
+        return _has_arrived(work) or not (self._is_in_doubt(id, work) or self._faults[_sender_of(id)])
 
     # Messages
 
@@ -170,7 +259,7 @@ class Checker:
             return
         if step > work.steps + 1:
             self.violate("out of order", line.id)
-        work.steps = step
+        work.steps, work.still_seconds = step, 0.0
         if step == PIPELINE_STEPS:
             self._close(line)
 
@@ -194,6 +283,7 @@ class Checker:
             self._note_run(line, work)
         if work.calls[-1:] != [name]:
             work.calls.append(name)
+            work.still_seconds = 0.0
 
     def _on_ended(self, line, outcome):
         flow = _flow(line.id)
@@ -208,6 +298,8 @@ class Checker:
             return
         elif line.attempt != work.fence:
             self.violate("writes without a lease", f"{line.id} has the result of an earlier run")
+        elif flow == "workflow" and set(work.calls) != WORKFLOW_CALLS:
+            self.violate("lost", f"{line.id} has succeeded after {', '.join(work.calls)}", flow)
         self._close(line)
 
     def _on_occurrence(self, line, _):
@@ -216,15 +308,64 @@ class Checker:
         if first is None:
             self._occurrences[int(second)] = job
             counts["handled"] += 1
+            self._schedule.still_seconds = 0.0
         elif first == job:
             counts["doubled"] += 1
         else:
             self.violate("doubled occurrences", line.id)
 
     def _note_run(self, line, work):
-        if work.fence:
+        if work.fence and _flow(line.id) != "workflow":  # that runs again after each wait
             self.counts[_flow(line.id)]["doubled"] += 1
         work.fence = max(work.fence, line.attempt)
+
+    # Workflows and groups
+
+    def _remember(self, line, _=""):
+        """Return the work, if it is open. A run that has lost its lease can write after the end."""
+        if work := self._open[_flow(line.id)].get(line.id):
+            work.remember(line)
+        return work
+
+    _on_done = _on_offered = _on_asleep = _remember
+
+    def _on_part(self, line, name):
+        if not (work := self._work_of(line)):
+            return
+        flow = _flow(line.id)
+        if work.fences(line.what):
+            self.counts[flow]["doubled"] += 1
+        if flow == "workflow" and any(fence <= line.attempt for fence in work.fences(f"done:{name}")):
+            self.violate("recorded steps run again", f"{name} of {line.id}")
+        work.remember(line)
+
+    def _on_signal(self, line, value):
+        if work := self._remember(line):
+            told = [each for each in work.seen if each.startswith("signal:")]
+            if len(told) > 1 or (value != "timeout" and not work.fences(f"offered:{value}")):
+                self.violate("wrong signals", f"{line.id} has {', '.join(told)}")
+
+    def _on_awake(self, line, _):
+        if work := self._remember(line):
+            slept = (line.at - min(work.fences("asleep").values())) / 1e9
+            if slept < SLEEP_SECONDS - CLOCK_TOLERANCE_SECONDS:
+                self.violate("sleeps that ended early", f"{line.id} after {slept:.2f} s")
+
+    def _on_joined(self, line, results):
+        """A member returns `{its number}.{its token}`."""
+        if not (work := self._work_of(line)):
+            return
+        runs = [tuple(map(int, each.split("."))) for each in results.split("+") if each]
+        if [number for number, fence in runs if fence in work.fences(f"done:{number}")] != [*range(GROUP_MEMBERS)]:
+            self.violate("incomplete groups", f"{line.id} has the results {results}")
+        elif any(fence < max(work.fences(f"part:{number}")) for number, fence in runs):
+            self.violate("writes without a lease", f"{line.id} has the result of an earlier run")
+        else:
+            # Only the runs whose results are stored have surely had their leases all the time.
+            spans = [(work.seen[f"part:{number}"][fence], work.seen[f"done:{number}"][fence]) for number, fence in runs]
+            if any(sum(began <= at < done for began, done in spans) > GROUP_CAP for at, _ in spans):
+                self.violate("groups above their cap", line.id)
+        self._close(line)
 
     # Open work
 
@@ -252,6 +393,10 @@ class Checker:
         work = self._open[flow].pop(line.id)
         self.counts[flow]["handled"] += 1
         self.longest_wait_seconds = max(self.longest_wait_seconds, (line.at - work.sent_at) / 1e9)
+
+
+def _has_arrived(work):
+    return bool(work.is_accepted or work.steps or work.fence or work.seen)
 
 
 def _parts(id):

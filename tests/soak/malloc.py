@@ -9,10 +9,10 @@ class _Info(ctypes.Structure):
     _fields_ = tuple((name, ctypes.c_size_t) for name in _FIELDS)
 
 
-def megabytes_in_use():
-    """0 with another C library."""
+def heap_megabytes():
+    """Return what is in use, and the gaps between it. Both are 0 with another C library."""
     if (ask := getattr(ctypes.CDLL(None), "mallinfo2", None)) is None:
-        return 0
+        return 0, 0
     ask.restype = _Info
     info = ask()
-    return (info.uordblks + info.hblkhd) / 2**20
+    return (info.uordblks + info.hblkhd) / 2**20, (info.fordblks - info.keepcost) / 2**20

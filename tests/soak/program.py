@@ -9,8 +9,9 @@ import random
 import sys
 import threading
 import time
+import zlib
 from contextlib import AsyncExitStack, suppress
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
 
@@ -18,12 +19,34 @@ import msgspec
 from sqlalchemy.ext.asyncio import create_async_engine
 
 import acemq
-from acemq import Backoff, ConfigurationError, DbOutboxStore, FatalError, Message, PartitionFailure, RetryPolicy, Saga
-from acemq.jobs import Dedupe, JobContext, Jobs, JobState, Misfire, Overlap, Retention, current_job
+from acemq import (
+    Backoff,
+    ConfigurationError,
+    DbOutboxStore,
+    FatalError,
+    Message,
+    NotWaitingError,
+    PartitionFailure,
+    RetryPolicy,
+    Saga,
+)
+from acemq.jobs import (
+    Dedupe,
+    JobContext,
+    JobFilter,
+    Jobs,
+    JobState,
+    JobView,
+    Misfire,
+    Overlap,
+    Place,
+    Retention,
+    current_job,
+)
 from tests.crash.recording import Recorder
 from tests.crash.worker import end_with_stdin
-from tests.soak.checker import PIPELINE_STEPS
-from tests.soak.malloc import megabytes_in_use
+from tests.soak.checker import GROUP_CAP, GROUP_MEMBERS, PIPELINE_STEPS, SLEEP_SECONDS
+from tests.soak.malloc import heap_megabytes
 
 log = logging.getLogger("soak")
 
@@ -35,10 +58,18 @@ KEPT = 600 * SECOND
 RETRY = RetryPolicy.fixed(100, SECOND / 10)
 WORKERS = 3
 PARTITIONS = 8
-KEYS = {"outbox": 10, "ordered": 20, "pipeline": 40, "job": 4, "saga": 2}
+KEYS = {"outbox": 10, "ordered": 20, "pipeline": 40, "job": 4, "saga": 2, "workflow": 2, "group": 2}
 """Keys of each sender. It sends one number of all its keys at once."""
-SHARES = {"outbox": 0.15, "ordered": 0.3, "pipeline": 0.55, "job": 0.01, "saga": 0.005}
-"""Of the rate. Jobs and sagas come on top of the messages."""
+SHARES = {
+    "outbox": 0.15,
+    "ordered": 0.3,
+    "pipeline": 0.55,
+    "job": 0.01,
+    "saga": 0.005,
+    "workflow": 0.005,
+    "group": 0.003,
+}
+"""Of the rate. The flows of jobs come on top of the messages."""
 CATCH_UP_SECONDS = 20
 """After an outage, a sender makes up for this much time."""
 FAILURE_SHARE = 0.002
@@ -60,6 +91,17 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
     seed: int
 
 
+class Reply(msgspec.Struct, frozen=True):
+    """The signal that a workflow gets from its child job."""
+
+    text: str
+    number: int
+    share: float
+
+    def __str__(self):
+        return f"{zlib.crc32(repr(self).encode()):x}"
+
+
 def hold_file(record, flow):
     """While this file exists, senders begin nothing of the flow."""
     return Path(record).with_name(f"hold-{flow}")
@@ -67,6 +109,10 @@ def hold_file(record, flow):
 
 def key_of(id):
     return id.rpartition("/")[0]
+
+
+def number_of(id):
+    return int(id.rpartition("/")[2])
 
 
 async def repeat(call, *arguments):
@@ -101,10 +147,13 @@ class Program:
                 ("pipeline", partial(self._send_each, self._pipeline.send)),
                 ("job", partial(self._enqueue, self._job)),
                 ("saga", partial(self._enqueue, self._saga)),
+                ("workflow", partial(self._enqueue, self._workflow)),
+                ("group", self._enqueue_groups),
             ):
                 tasks.create_task(self._send(flow, send))
             tasks.create_task(self._resume_partitions())
             tasks.create_task(self._note_memory())
+            tasks.create_task(self._note_delays())
 
     async def _open(self, enter):
         reconnect = Backoff(ceiling=2 * SECOND)
@@ -125,11 +174,13 @@ class Program:
         self._outbox = mq.outbox(DbOutboxStore(self._engine, lease=LEASE, keep=60 * SECOND))
         await enter(self._outbox.relay)
         times = {"heartbeat": SECOND, "heartbeat_timeout": LEASE, "fetch_lease": LEASE, "recovery_interval": SECOND}
-        await enter(lambda: self._jobs.work("default", concurrency=20, **times))
+        await enter(lambda: self._jobs.work("default", "groups", concurrency=20, **times))
+        await repeat(self._jobs.queues.cap_groups, "groups", GROUP_CAP)
 
     async def _note_memory(self):
         while True:
-            self._note("memory", f"{sys.getallocatedblocks()}/{megabytes_in_use():.1f}")
+            used, gaps = heap_megabytes()
+            self._note("memory", f"{sys.getallocatedblocks()}/{used:.1f}/{gaps:.1f}")
             await asyncio.sleep(5)
 
     # Sending
@@ -179,6 +230,19 @@ class Program:
             once = Dedupe(id, until=KEPT)  # an enqueue that has failed may have stored its jobs
             calls.append(task.options(dedupe=once, lock=key_of(id) if task is self._job else None).call(id))
             calls.append(self._witness.options(dedupe=once, after=[len(calls) - 1], after_end=True).call(id))
+        await self._store(calls, ids)
+
+    async def _enqueue_groups(self, ids):
+        calls = []
+        for id in ids:
+            for number in range(GROUP_MEMBERS):
+                once = Dedupe(f"{id}/{number}", until=KEPT)
+                calls.append(self._member.options(dedupe=once, group=key_of(id)).call(id, number))
+            members = list(range(len(calls) - GROUP_MEMBERS, len(calls)))
+            calls.append(self._join.options(dedupe=Dedupe(id, until=KEPT), after=members).call(id))
+        await self._store(calls, ids)
+
+    async def _store(self, calls, ids):
         await repeat(self._jobs.enqueue_many, calls)
         for id in ids:
             self._note("accepted", id)
@@ -204,7 +268,7 @@ class Program:
         while True:
             await asyncio.sleep(1)
             for number, halt in self._ordered.halted_partitions.items():
-                self._note("fault", f"halted-{number}")
+                self._note("halted", str(number))
                 log.warning("resuming %s", halt)
                 self._ordered.resume(number)
 
@@ -214,6 +278,10 @@ class Program:
         jobs = self._jobs
         self._job = jobs.task("work", retry_after_crash=True, keep_result=KEPT)(self._work)
         self._witness = jobs.task("witness", retry_after_crash=True)(self._note_end)
+        self._workflow = jobs.task("workflow", retry_after_crash=True, keep_result=KEPT)(self._wait)
+        self._child = jobs.task("child", retry_after_crash=True)(self._reply)
+        self._member = jobs.task("member", queue="groups", retry_after_crash=True, keep_result=KEPT)(self._take_part)
+        self._join = jobs.task("join", retry_after_crash=True)(self._note_results)
         tick = jobs.task("tick", retry_after_crash=True)(self._tick)
         jobs.schedule("tick", "@every 1s", tick.call(), misfire=Misfire.ALL, overlap=Overlap.ALLOW)
         self._saga = jobs.saga(
@@ -235,18 +303,21 @@ class Program:
         return job.fence
 
     async def _call(self, name: str, id: str) -> None:
+        await self._take_a_while()
+        self._note(f"call:{name}", id, current_job().fence)
+
+    async def _take_a_while(self):
         # At a lower rate calls take longer, so that as many of them run at a time.
-        seconds = self._random.uniform(0, min(self._interval_of("job") / 3, MAX_CALL_SECONDS))
+        seconds = self._random.uniform(0, min(self._interval_of("job") / 6, MAX_CALL_SECONDS))
         # Like a plain function, it cannot be cancelled. Or a worker that has lost a job would never try to write.
         with suppress(asyncio.CancelledError):
             await asyncio.sleep(seconds)
-        self._note(f"call:{name}", id, current_job().fence)
 
     async def _undo(self, name: str, id: str, result: None) -> None:
         await self._call(name, id)
 
     async def _book(self, id: str) -> None:
-        fails = int(id.rpartition("/")[2]) % 3 == 1
+        fails = number_of(id) % 3 == 1
         await self._call("fail" if fails else "book", id)
         if fails:
             raise FatalError("a failure of the step, on purpose")
@@ -259,8 +330,68 @@ class Program:
         outcome = "missing" if record is None else record.reason if record.state is JobState.DEAD else record.state
         self._note(f"ended:{outcome}", id, job.results.get(other) or 0)
 
+    async def _note_delays(self):
+        """A store delays a job that it has recovered, by more with each attempt."""
+        after = None
+        while True:
+            page = await repeat(self._jobs.read.page, Place.ACTIVE, JobFilter(state=JobState.PENDING), after)
+            for job in page.rows:
+                if job.view is JobView.RETRYING and (left := job.due_at - datetime.now(UTC)) > SECOND:
+                    self._note(f"delayed:{left.total_seconds():.1f}", job.arguments.get("id", "schedule"))
+            if (after := page.next) is None:
+                await asyncio.sleep(3)
+
     async def _tick(self, job: JobContext) -> None:
         self._note("occurrence", f"{job.scheduled_for.timestamp():.0f}/{job.id}")
+
+    # Workflows and groups
+
+    async def _wait(self, job: JobContext, id: str) -> int:
+        await self._recorded(job, "prepare", id)
+        await job.step("child", self._child.enqueue, id, job.id)
+        # A timeout races with the signal. Without one, a lost signal leaves the workflow standing.
+        timeout = 2 * SECOND if number_of(id) % 3 == 1 else None
+        try:
+            self._note(f"signal:{await job.wait_for('reply', Reply, timeout=timeout)}", id)
+        except TimeoutError:
+            self._note("signal:timeout", id)
+        self._note("asleep", id)
+        await job.sleep("pause", SLEEP_SECONDS * SECOND)
+        self._note("awake", id)
+        await self._recorded(job, "ship", id)
+        self._note("call:finish", id, job.fence)
+        return job.fence
+
+    async def _recorded(self, job, name, id):
+        async def step() -> None:
+            self._note(f"part:{name}", id, job.fence)
+            await self._call(name, id)
+
+        await job.step(name, step)
+        self._note(f"done:{name}", id, job.fence)
+
+    async def _reply(self, id: str, parent: str) -> None:
+        """Send two signals, of which at most the first may count. Some come before the wait."""
+        if number_of(id) % 3:
+            await self._take_a_while()
+        for _ in range(2):
+            reply = Reply(f'"{id}" für 5 €\n', self._random.getrandbits(63), self._random.random())
+            self._note(f"offered:{reply}", id)
+            try:
+                if await self._jobs.signal(parent, "reply", reply):
+                    self._note(f"signal:{reply}", id)
+            except NotWaitingError as error:
+                if not error.is_repeat:
+                    self._note("signal:timeout", id)
+
+    async def _take_part(self, job: JobContext, id: str, number: int) -> str:
+        self._note(f"part:{number}", id, job.fence)
+        await self._take_a_while()
+        self._note(f"done:{number}", id, job.fence)
+        return f"{number}.{job.fence}"
+
+    async def _note_results(self, job: JobContext, id: str) -> None:
+        self._note("joined:" + "+".join(job.results.get(each, "") for each in job.after), id)
 
 
 if __name__ == "__main__":

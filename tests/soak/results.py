@@ -8,7 +8,7 @@ from statistics import median
 import msgspec
 
 from benches.page import table
-from tests.soak.checker import MESSAGE_FLOWS, RULES
+from tests.soak.checker import JOB_FLOWS, MESSAGE_FLOWS, RULES
 
 STORED = Path(__file__).with_name("stored")
 
@@ -50,9 +50,14 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
     late_writes: int
     """Writes that a run of a job tried after its next run had begun. Without any, the fencing was not tested."""
     longest_wait_seconds: float
+    longest_standstill_seconds: float | None = None
+    longest_standstill_of: str = ""
+    longest_delay_seconds: float | None = None
+    rate: float | None = None
+    """Messages a second that the senders offer."""
+    paused_seconds: float | None = None
+    """The time in which the senders of any flow paused, because its backlog was full."""
     megabytes: Growth
-    mmap_threshold: int | None = None
-    """`MALLOC_MMAP_THRESHOLD_` of the workers."""
     files: Growth
     megabytes_on_disk: int
 
@@ -69,7 +74,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
         return found
 
     def count(self, what, flows=MESSAGE_FLOWS):
-        return sum(self.counts[flow].get(what, 0) for flow in flows)
+        return sum(self.counts.get(flow, {}).get(what, 0) for flow in flows)
 
     def store(self, folder=STORED):
         folder.mkdir(exist_ok=True)
@@ -81,6 +86,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
         head = f"{self.broker}, seed {self.seed}: {self.count('accepted') / self.seconds:,.0f} messages a second"
         rows = [f"  {name:44}{cell([self]):>12}" for name, cell in _rows([self])]
         notes = [f"  {'servers on disk, MB':44}{self.megabytes_on_disk:>12,}"]
+        notes.append(f"The longest standstill was that of {self.longest_standstill_of}.")
         if self.seconds < MIN_GROWTH_SECONDS:
             notes.append(f"Growth is judged only in runs of {MIN_GROWTH_SECONDS // 60} minutes or more.")
         return "\n".join([head, *rows, *notes, *([f"FAILED: {each}" for each in self.failures] or ["passed"])])
@@ -100,37 +106,42 @@ def stored_table(folder=STORED):
 def _rows(results):
     """Return the name of each row, and the function that makes its cell from some runs."""
 
-    def total(figure):
-        return lambda runs: f"{sum(map(figure, runs)):,.0f}"
+    def total(figure, combine=sum):
+        return lambda runs: "–" if None in map(figure, runs) else f"{combine(map(figure, runs)):,.0f}"
+
+    def violations(kind):
+        return total(lambda run: None if kind == "standstills" and not run.rate else run.violations.get(kind, 0))
 
     def count(what, *flows):
         return total(lambda run: run.count(what, flows))
 
-    def steepest(growth, among=lambda run: True):
-        return lambda runs: str(
-            max(map(growth, filter(among, runs)), key=lambda each: each.late - each.early, default="–")
-        )
-
-    def memory(*, is_fixed):
-        return steepest(lambda run: run.megabytes, lambda run: (run.mmap_threshold is not None) is is_fixed)
+    def steepest(growth):
+        return lambda runs: str(max(map(growth, runs), key=lambda each: each.late - each.early))
 
     kinds = sorted({kind for run in results for kind in run.kills})
     return [
         ("minutes", total(lambda run: run.seconds / 60)),
         ("kills", total(lambda run: sum(run.kills.values()))),
         *((f"· {kind}", total(lambda run, kind=kind: run.kills.get(kind, 0))) for kind in kinds),
+        ("messages offered a second", total(lambda run: run.rate, max)),
+        ("senders paused, s", total(lambda run: run.paused_seconds)),
         ("messages accepted", count("accepted", *MESSAGE_FLOWS)),
         *((f"· {flow}", count("accepted", flow)) for flow in MESSAGE_FLOWS),
         ("messages handled", count("handled", *MESSAGE_FLOWS)),
         ("messages or their steps handled again", count("doubled", *MESSAGE_FLOWS)),
         ("jobs", count("handled", "job")),
         ("sagas", count("handled", "saga")),
+        ("workflows that wait", count("handled", "workflow")),
+        ("groups of jobs", count("handled", "group")),
         ("occurrences of a schedule", count("handled", "schedule")),
-        ("jobs and sagas begun again", count("doubled", "job", "saga", "schedule")),
+        ("jobs or their steps begun again", count("doubled", *JOB_FLOWS, "schedule")),
+        ("· in workflows", count("doubled", "workflow")),
+        ("· in groups", count("doubled", "group")),
         ("writes tried without a lease", total(lambda run: run.late_writes)),
-        *((kind, total(lambda run, kind=kind: run.violations.get(kind, 0))) for kind in RULES),
-        ("longest wait, s", lambda runs: f"{max(run.longest_wait_seconds for run in runs):.0f}"),
-        ("memory of the surviving worker, MB", memory(is_fixed=True)),
-        ("· without `MALLOC_MMAP_THRESHOLD_`", memory(is_fixed=False)),
+        *((kind, violations(kind)) for kind in RULES),
+        ("longest wait, s", total(lambda run: run.longest_wait_seconds, max)),
+        ("longest delay of a recovered job, s", total(lambda run: run.longest_delay_seconds, max)),
+        ("longest standstill, s", total(lambda run: run.longest_standstill_seconds, max)),
+        ("memory of the surviving worker, MB", steepest(lambda run: run.megabytes)),
         ("its file handles", steepest(lambda run: run.files)),
     ]

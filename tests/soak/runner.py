@@ -18,7 +18,7 @@ from tests.crash.recording import Recorder
 from tests.proxy import WAYS, Proxy
 from tests.services import RIPE
 from tests.services.server import LOOPBACK
-from tests.soak.checker import FLOWS, MESSAGE_FLOWS, Checker
+from tests.soak.checker import FLOWS, MESSAGE_FLOWS, SERVERS, Checker
 from tests.soak.kills import SURVIVOR, draw_kills
 from tests.soak.program import SHARES, WORKERS, Plan, hold_file
 from tests.soak.results import Growth, Result
@@ -29,11 +29,9 @@ PROGRESS_SECONDS = 60
 MAX_BACKLOG_SECONDS = 60
 """Senders pause while a flow has the work of so many seconds open. This bounds the queues and the checker."""
 PATIENCE_SECONDS = 60
-"""After the last kill, work counts as lost when none has ended for this long."""
+"""After the last kill, work counts as lost when none has ended or become due for this long."""
 MAX_START_SECONDS = 300
 MAX_SERVER_STARTS = 30
-MMAP_THRESHOLD = 131072
-"""As docs/operations/deployment.md advises. With glibc's default, the gaps in the heap would hide a small leak."""
 
 
 class Soak:
@@ -48,13 +46,14 @@ class Soak:
         """A victim suffers one kill at a time."""
         self._kills, self._megabytes, self._files = Counter(), [], []
         self._is_sending = False
+        self._paused_seconds, self._looked_at = 0.0, time.monotonic()
 
     async def run(self):
         titles = title_of(self._servers.broker), title_of(self._servers.database)
         commit = current_commit()
         await self._servers.create_tables()
         async with AsyncExitStack() as stack:
-            for number, server in itertools.product(range(WORKERS), ("broker", "database")):
+            for number, server in itertools.product(range(WORKERS), SERVERS):
                 self._proxies[number, server] = {
                     node.port: await stack.enter_async_context(Proxy(LOOPBACK, node.port))
                     for node in self._servers.nodes(server)
@@ -83,7 +82,7 @@ class Soak:
 
     async def _await_the_rest(self):
         fewest, since = None, time.monotonic()
-        while time.monotonic() - since < PATIENCE_SECONDS:
+        while time.monotonic() - max(since, self._checker.last_due_at / 1e9) < PATIENCE_SECONDS:
             await asyncio.sleep(2 * LOOK_SECONDS)
             self._look()
             if not (left := len(self._checker.unfinished())):
@@ -109,10 +108,14 @@ class Soak:
                 self._print_progress()
 
     def _look(self):
+        self._history.note("tick")
         self._checker.read(self._history.take_new())
+        full = [flow for flow in FLOWS if self._checker.backlog(flow) > MAX_BACKLOG_SECONDS * self._rate * SHARES[flow]]
+        before, self._looked_at = self._looked_at, time.monotonic()
+        if full and self._is_sending:
+            self._paused_seconds += self._looked_at - before
         for flow in FLOWS:
-            is_full = self._checker.backlog(flow) > MAX_BACKLOG_SECONDS * self._rate * SHARES[flow]
-            if is_full or not self._is_sending:
+            if flow in full or not self._is_sending:
                 hold_file(self._record, flow).touch()
             else:
                 hold_file(self._record, flow).unlink(missing_ok=True)
@@ -147,7 +150,10 @@ class Soak:
             if not self._is_sending or (victim in self._workers and not self._workers[victim].is_running):
                 return
             self._kills[kill.kind] += 1
-            label = f"{datetime.now():%T} {kill.kind} {victim}".replace(" ", "_")  # the time of the workers' logs
+            name = victim if victim in SERVERS else self._names[kill.worker]
+            label = f"{name}/{datetime.now():%T} {kill.kind} {victim}".replace(
+                " ", "_"
+            )  # the time of the workers' logs
             self._history.note("fault:begins", label)
             await act(victim, kill.seconds)
             self._history.note("fault:ends", label)
@@ -200,7 +206,7 @@ class Soak:
         urls = self._servers.urls({port: proxy.port for port, proxy in proxies.items()})
         plan = Plan(name=name, record=self._record, rate=self._rate / WORKERS, seed=self._seed, **urls)
         log = self._folder / f"worker-{number}.log"
-        worker = Worker("tests.soak.program", plan, log, MALLOC_MMAP_THRESHOLD_=str(MMAP_THRESHOLD))
+        worker = Worker("tests.soak.program", plan, log)
         self._checker.ready.discard(worker.pid)  # the system reuses ids
         self._workers[number], self._names[number] = worker, name
         began = time.monotonic()
@@ -225,8 +231,12 @@ class Soak:
             examples=dict(checker.examples),
             late_writes=checker.late_writes,
             longest_wait_seconds=round(checker.longest_wait_seconds, 1),
+            longest_standstill_seconds=round(checker.longest_standstill[0], 1),
+            longest_standstill_of=checker.longest_standstill[1],
+            longest_delay_seconds=checker.longest_delay_seconds,
+            rate=self._rate,
+            paused_seconds=round(self._paused_seconds, 1),
             megabytes=Growth.of(self._megabytes),
-            mmap_threshold=MMAP_THRESHOLD,
             files=Growth.of(self._files),
             megabytes_on_disk=self._servers.megabytes_on_disk(),
         )

@@ -13,9 +13,15 @@ pytestmark = pytest.mark.full
 
 
 def lines(history):
-    """`history`: lines between commas, each as `what id`, with a fencing token where it has one."""
-    rows = [text.split() for text in history.split(",")]
-    return [Line(what, id, int(fence[0]) if fence else 0, 1, 0, 0) for what, id, *fence in rows]
+    """`history`: lines between commas, each as `what id`, with a fencing token where it has one.
+
+    A line takes a nanosecond. `tick N` comes N seconds after the line before it.
+    """
+    found, at = [], 0
+    for what, id, *fence in map(str.split, history.split(",")):
+        at += 1 + (int(id) * 10**9 if what == "tick" else 0)
+        found.append(Line(what, id, int(fence[0]) if fence else 0, 1, 0, at))
+    return found
 
 
 def checked(history):
@@ -42,6 +48,33 @@ OVERTAKEN = f"{sent(JOB)}, began {JOB} 1, began {JOB} 2"
 def whole_run(job, fence):
     return f"began {job} {fence}, {calls(job, fence, 'step', 'finish')}, ended:succeeded {job} {fence}"
 
+
+FLOW, GROUP = "workflow/w-0/0", "group/w-0/0"
+PREPARED = f"{sent(FLOW)}, part:prepare {FLOW} 1, call:prepare {FLOW} 1, done:prepare {FLOW} 1"
+SHIPPED = f"{calls(FLOW, 3, 'ship', 'finish')}, ended:succeeded {FLOW} 3"
+RESULTS = "0.1+1.1+2.1+3.1"
+
+
+def workflow(*whats):
+    return ", ".join([PREPARED, *(f"{what} {FLOW} 2" for what in whats), SHIPPED])
+
+
+def members(*batches):
+    """The members of a batch run side by side."""
+    return ", ".join(f"{what}:{number} {GROUP} 1" for batch in batches for what in ("part", "done") for number in batch)
+
+
+def fault(victim, seconds):
+    return f"fault:begins {victim}/text, tick {seconds}, fault:ends {victim}/text"
+
+
+def others_move(flow, key, what):
+    """For 70 s, under faults without a pause between them."""
+    ids = [f"{flow}/{key}/{number}" for number in range(1, 8)]
+    return ", ".join(f"{sent(id)}, {fault('w', 10)}, " + ", ".join(f"{each} {id}" for each in what) for id in ids)
+
+
+STEPS = ("step:1", "step:2", "step:3")
 
 WRONG = [
     ("lost", sent(A)),
@@ -70,6 +103,28 @@ WRONG = [
             ("pay reserve fail release refund", "unresolved"),
         )
     ),
+    ("lost", PREPARED),
+    ("lost", f"{PREPARED}, call:finish {FLOW} 2, ended:succeeded {FLOW} 2"),
+    ("lost", f"sending {GROUP}, killed w, {members('01')}"),
+    ("recorded steps run again", workflow("part:prepare")),
+    ("wrong signals", workflow("offered:a", "signal:b")),
+    ("wrong signals", workflow("offered:a", "signal:a", "offered:b", "signal:b")),
+    ("wrong signals", workflow("offered:a", "signal:a", "signal:timeout")),
+    ("sleeps that ended early", workflow("asleep", "awake")),
+    ("incomplete groups", f"{sent(GROUP)}, {members('01', '2')}, part:3 {GROUP} 1, joined:{RESULTS} {GROUP}"),
+    ("incomplete groups", f"{sent(GROUP)}, {members('01', '23')}, joined:0.1++2.1+3.1 {GROUP}"),
+    ("incomplete groups", f"{sent(GROUP)}, {members('01', '23')}, joined:1.1+0.1+2.1+3.1 {GROUP}"),
+    ("writes without a lease", f"{sent(GROUP)}, {members('01', '23')}, part:3 {GROUP} 2, joined:{RESULTS} {GROUP}"),
+    ("groups above their cap", f"{sent(GROUP)}, {members('012', '3')}, joined:{RESULTS} {GROUP}"),
+    ("standstills", f"{sent(A, B)}, tick 0, tick 61, tick 61, handled {A}, handled {B}"),
+    ("standstills", f"{sent(A)}, {others_move('ordered', 'w-1', ['handled'])}, handled {A}"),
+    ("standstills", f"{sent(RUN)}, {others_move('pipeline', 'w-0', STEPS)}, " + ", ".join(f"{s} {RUN}" for s in STEPS)),
+    ("standstills", f"{sent(A)}, tick 0, tick 40, {fault('broker', 5)}, tick 21, handled {A}"),
+    ("standstills", f"sending {A}, {fault('another', 61)}, handled {A}"),
+    ("standstills", f"{sent(JOB)}, tick 0, began {JOB} 1, tick 40, began {JOB} 2, tick 21, {whole_run(JOB, 3)}"),
+    ("standstills", f"{sent(JOB)}, delayed:30 {JOB}, tick 0, tick 29, tick 62, {whole_run(JOB, 1)}"),
+    ("standstills", f"{sent(JOB)}, delayed:9999 {JOB}, tick 0, tick 61, {whole_run(JOB, 1)}"),
+    ("standstills", "occurrence 10/a, tick 0, tick 61"),
     ("missed occurrences", "occurrence 10/a, occurrence 12/b, due 10/13"),
     ("doubled occurrences", "occurrence 10/a, occurrence 10/b"),
     ("senders that never recovered", f"sending {A}, killed another"),
@@ -87,6 +142,17 @@ ALLOWED = {
         f"{sent(SAGA)}, call:pay {SAGA} 1, {calls(SAGA, 2, 'pay', 'reserve', 'fail', 'release')}, "
         f"call:reserve {SAGA} 1, {calls(SAGA, 3, 'release', 'refund')}, ended:compensated {SAGA}"
     ),
+    "a second signal that does not count": workflow("offered:a", "offered:b", "signal:a", "signal:a"),
+    "a signal after the timeout": workflow("signal:timeout", "offered:a", "signal:timeout"),
+    "a sleep that a later run ends": f"{PREPARED}, asleep {FLOW}, tick 1, asleep {FLOW}, awake {FLOW}, {SHIPPED}",
+    "a step that runs again before it is recorded": workflow("part:ship", "part:ship", "done:ship"),
+    "a member without a lease beside a full cap": (
+        f"{sent(GROUP)}, part:3 {GROUP} 0, {members('01', '23')}, done:3 {GROUP} 0, joined:{RESULTS} {GROUP}"
+    ),
+    "a backlog of a key that moves": f"{sent(A, B)}, tick 0, tick 59, handled {A}, tick 59, handled {B}",
+    "a wait for a server": f"{sent(A)}, {fault('database', 100)}, tick 59, handled {A}",
+    "a send of a frozen or killed sender": f"sending {A}, {fault('w', 100)}, killed w, tick 100",
+    "a wait for the due time": f"{sent(JOB)}, delayed:96 {JOB}, tick 0, tick 95, tick 59, {whole_run(JOB, 1)}",
     "the job of an occurrence that runs twice": "occurrence 10/a, occurrence 10/a, due 10/11",
 }
 
@@ -114,6 +180,11 @@ def test_duplicates_are_counted_and_are_no_violation():
     assert checker.counts["ordered"] == {"accepted": 2, "handled": 2, "doubled": 1}
     assert checker.counts["pipeline"] == {"accepted": 1, "handled": 1, "doubled": 3}
     assert checker.violations == {}
+
+
+def test_it_records_the_longest_standstill():
+    checker = checked(f"{sent(A, B)}, tick 0, tick 7, handled {A}, tick 20, {fault('broker', 9)}, tick 3, handled {B}")
+    assert checker.longest_standstill == (pytest.approx(23), B)
 
 
 def test_it_keeps_nothing_of_work_that_has_ended():
@@ -156,7 +227,9 @@ RESULT = Result(
     late_writes=3,
     longest_wait_seconds=20,
     megabytes=Growth(100, 101),
-    mmap_threshold=131072,
+    longest_standstill_seconds=12,
+    rate=100,
+    paused_seconds=4,
     files=Growth(20, 22),
     megabytes_on_disk=50,
 )
@@ -176,12 +249,13 @@ def test_the_table_adds_up_the_stored_runs_and_hides_no_violation(tmp_path):
         stored_table(tmp_path)
     RESULT.store(tmp_path)
     msgspec.structs.replace(RESULT, seed=2, megabytes=Growth(90, 95)).store(tmp_path)
-    msgspec.structs.replace(RESULT, broker="RabbitMQ 4.2", violations={"lost": 4}, mmap_threshold=None).store(tmp_path)
+    msgspec.structs.replace(RESULT, broker="RabbitMQ 4.2, 3 nodes", violations={"lost": 4}).store(tmp_path)
     assert {
-        "|  | RabbitMQ 4.2 | Redis 7.0 | all |",
+        "|  | RabbitMQ 4.2, 3 nodes | Redis 7.0 | all |",
         "| kills | 100 | 200 | 300 |",
         "| messages accepted | 3,000 | 6,000 | 9,000 |",
         "| lost | 4 | 0 | 4 |",
-        "| memory of the surviving worker, MB | – | 90 → 95 | 90 → 95 |",
-        "| · without `MALLOC_MMAP_THRESHOLD_` | 100 → 101 | – | 100 → 101 |",
+        "| memory of the surviving worker, MB | 100 → 101 | 90 → 95 | 90 → 95 |",
+        "| senders paused, s | 4 | 8 | 12 |",
+        "| longest standstill, s | 12 | 12 | 12 |",
     } <= set(stored_table(tmp_path).splitlines())
