@@ -1,4 +1,4 @@
-"""Counts the functions of acemq that one publish, one delivery and one job call. The speed of a machine changes none."""
+"""Counts the functions of acemq that one publish, one delivery and one job call."""
 
 from __future__ import annotations
 
