@@ -7,13 +7,13 @@ from functools import partial
 
 from msgspec.structs import replace
 
-from benches.databases import POSTGRESQL, Places, run_on
+from benches.databases import POSTGRESQL, Places
+from benches.jobs import REDIS, run_on_store
 from benches.rounds import Measure
-from benches.running import Figures, Task, python_client, run_client
+from benches.running import Task
 from benches.targets import Target
 from tests.services import RedisServer
 
-REDIS = "Redis"
 NONE, TWO, FEW, MANY = "no groups", "2 groups", "1,000 groups", "100,000 groups"
 WORK, WORK_TEN = "work off a backlog, 200 at once", "work off a backlog, 10 at once"
 ENQUEUE, BATCHES = "enqueue one by one, 64 callers", "enqueue in batches of 100"
@@ -38,15 +38,7 @@ def measures(places: Places, redis: RedisServer, *, quick: bool = False) -> Sequ
     def some(few: int, many: int) -> int:
         return few if quick else many
 
-    def run(store: str, task: Task, groups: int) -> Figures:
-        task = replace(task, keys=groups)
-        if store == POSTGRESQL:
-            return run_on(places, store, "acemq_groups", task)
-        try:
-            return run_client(python_client("acemq_groups", replace(task, url=redis.url)), 2 * task.limit + 60)
-        finally:
-            redis.execute("FLUSHALL")
-
+    run = partial(run_on_store, places, redis, "acemq_groups")
     base = Task(job="work", queue="bench", limit=some(4, 10))
     backlog = replace(base, waiting=some(10_000, 100_000), limit=120)
     with_and_without = {NONE: 0, FEW: 1_000}
@@ -61,7 +53,7 @@ def measures(places: Places, redis: RedisServer, *, quick: bool = False) -> Sequ
     return [
         Measure(
             name=f"{store}: {name}",
-            candidates={label: partial(run, store, task, groups) for label, groups in candidates.items()},
+            candidates={label: partial(run, store, replace(task, keys=keys)) for label, keys in candidates.items()},
             most_rounds=3 if task.waiting else None,
         )
         for store in (POSTGRESQL, REDIS)

@@ -10,12 +10,13 @@ from msgspec.structs import replace
 
 from benches.databases import POSTGRESQL, SQLITE, Places, run_on
 from benches.rounds import Measure
-from benches.running import Figures, Task
+from benches.running import Figures, Task, python_client, run_client
 from benches.targets import Target
+from tests.services import RedisServer
 
 OURS, PGQUEUER, PROCRASTINATE, DBOS = "acemq", "pgqueuer", "procrastinate", "DBOS"
 BY_HAND, NOTIFY = "single INSERTs", "bare NOTIFY"
-ON_SQLITE = "acemq on SQLite"
+ON_SQLITE, REDIS = "acemq on SQLite", "Redis"
 OLD_SNAPSHOT, BURST = "acemq beside an old transaction", "acemq after a burst into empty tables"
 TEN_TASKS = "acemq with ten tasks"
 FEW_ROWS, MANY_ROWS = "1,000 of each", "1,000,000 waiting and 1,000,000 archived"
@@ -35,7 +36,7 @@ TARGETS: Sequence[Target] = (
     *(
         Target(name=f"{measure}, of {peer}", measure=measure, ours=OURS, peer=peer, at_least=least)
         for measure, peer, least in (
-            (MANY, PGQUEUER, 1.2),
+            (MANY, PGQUEUER, 2.0),
             (MANY, PROCRASTINATE, 25.0),
             (MANY, DBOS, 5.0),
             (SAGAS, DBOS, 5.0),
@@ -80,6 +81,16 @@ def left_out() -> dict[str, str]:
         for peer, module in _MODULES.items()
         if find_spec(module) is None
     }
+
+
+def run_on_store(places: Places, redis: RedisServer, client: str, store: str, task: Task) -> Figures:
+    """Run a client on an empty store: a new database, or Redis."""
+    if store != REDIS:
+        return run_on(places, store, client, task)
+    try:
+        return run_client(python_client(client, replace(task, url=redis.url)), 2 * task.limit + 60)
+    finally:
+        redis.execute("FLUSHALL")
 
 
 def measures(places: Places, *, quick: bool = False) -> Sequence[Measure]:

@@ -8,13 +8,12 @@ from functools import partial
 from msgspec.structs import replace
 
 from benches.databases import POSTGRESQL, Places, run_on
-from benches.jobs import DBOS, left_out
+from benches.jobs import DBOS, REDIS, left_out, run_on_store
 from benches.rounds import Measure
-from benches.running import Figures, Task, python_client, run_client
+from benches.running import Task
 from benches.targets import Target
 from tests.services import RedisServer
 
-REDIS = "Redis"
 SIGNAL, FETCH = "from the signal to the handler", "fetch 10 jobs beside suspended ones"
 FEW, MANY = "10,000 suspended", "1,000,000 suspended"
 
@@ -29,14 +28,7 @@ TARGETS: Sequence[Target] = tuple(
 
 
 def measures(places: Places, redis: RedisServer, *, quick: bool = False) -> Sequence[Measure]:
-    def run(store: str, task: Task) -> Figures:
-        if store == POSTGRESQL:
-            return run_on(places, store, "acemq_waits", task)
-        try:
-            return run_client(python_client("acemq_waits", replace(task, url=redis.url)), 2 * task.limit + 60)
-        finally:
-            redis.execute("FLUSHALL")
-
+    run = partial(run_on_store, places, redis, "acemq_waits")
     signalling = Task(job="signal", queue="bench", count=50, limit=60)
     fetching = Task(job="fetch", queue="bench", count=200 if quick else 1_000, limit=300)
     sizes = {FEW: 10_000, MANY: 50_000 if quick else 1_000_000}
