@@ -6,11 +6,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from benches.results import Results, Spread, read, shown
-from benches.targets import Target, Verdict
+from benches.targets import Verdict
 
 PUBLISHED = Path(__file__).parent / "results"
 
 TITLES = {
+    "service": "A whole service",
     "rabbitmq": "RabbitMQ",
     "redis": "Redis",
     "databases": "A database as the broker",
@@ -41,6 +42,7 @@ FIGURES = {
     "p50_ms": "p50, ms",
     "p99_ms": "p99, ms",
     "cpu_per_10k": "processor seconds for 10,000 messages",
+    "broker_cpu_per_10k": "those of the broker",
     "rss_mb": "peak memory, MB",
     "grown_mb": "memory growth, MB",
     "ms": "ms",
@@ -66,9 +68,9 @@ def _suite(results: Results) -> Iterator[str]:
     yield where(results)
     for candidate, why in results.left_out.items():
         yield f"**{candidate}** is left out: {why}."
-    if results.verdicts:
-        head = ("ratio or figure", "compared with", "target", "median", "lowest – highest", "met")
-        yield table(head, map(_verdict, results.verdicts))
+    if verdicts := [each for each in results.verdicts if each.target.name not in _MAIN.get(results.suite, ())]:
+        rows = ((each.target.name.removesuffix(f", of {each.target.peer}"), *_verdict(each)) for each in verdicts)
+        yield table(("ratio or figure", *_VERDICT_HEAD), rows)
     for measure, candidates in results.measures.items():
         figures = [figure for figure in FIGURES if any(figure in found for found in candidates.values())]
         if not figures:
@@ -107,15 +109,14 @@ def versions(folder: Path = PUBLISHED) -> str:
     return f"Versions: {', '.join(each)}."
 
 
+_VERDICT_HEAD = ("compared with", "target", "median", "lowest – highest", "met")
+
+
 def _verdict(verdict: Verdict) -> tuple[str, ...]:
-    kept = {True: "yes", False: "**no**", None: "–"}[verdict.met]
+    missed = "within the spread" if verdict.is_within_spread else "**no**"
+    met = {True: "yes", False: missed, None: "–"}[verdict.met]
     span = f"{shown(verdict.lowest)} – {shown(verdict.highest)}"
-    return (*_work_and_peer(verdict.target), verdict.target.wanted, shown(verdict.median), span, kept)
-
-
-def _work_and_peer(target: Target) -> tuple[str, str]:
-    peer = target.peer or ""
-    return target.name.removesuffix(f", of {peer}"), peer
+    return (verdict.target.peer or "", verdict.target.wanted, shown(verdict.median), span, met)
 
 
 def _cell(figure: str, spread: Spread | None) -> str:
@@ -126,118 +127,85 @@ def _cell(figure: str, spread: Spread | None) -> str:
     return shown(spread.median)
 
 
-def beside_peers(folder: Path = PUBLISHED) -> str:
-    """Return a table of the figures on RabbitMQ, as multiples of those of each peer."""
-    path = folder / "rabbitmq.json"
-    if not path.exists():
-        return "There are no results in `benches/results` yet. `make bench` measures and writes them."
-    results = read(path)
-    cells: dict[str, dict[str, str]] = {}
-    for each in results.verdicts:
-        work, peer = _work_and_peer(each.target)
-        if peer in _PEERS and "KiB" not in work:
-            cells.setdefault(work, {})[peer] = f"{shown(each.median)} × ({shown(each.lowest)} – {shown(each.highest)})"
-    rows = ((work, *(found.get(peer, "–") for peer in _PEERS)) for work, found in cells.items())
-    return f"{table(('', *(f'beside {peer}' for peer in _PEERS)), rows)}\n\n{where(results)}"
+_MAIN = {
+    "service": {
+        "from the commit to handled, as fast as possible, of SQLAlchemy and aio-pika": "A whole service: rate",
+        "from the commit to handled, each at half its own rate, p99": "A whole service: p99 at half its rate",
+    },
+    "rabbitmq": {
+        "publish, each awaited, of aio-pika": "RabbitMQ: publish, each awaited",
+        "publish, 256 awaiting a confirm, of aio-pika": "RabbitMQ: publish, 256 awaiting a confirm",
+        "consume and acknowledge, of aio-pika": "RabbitMQ: consume",
+        "consume and acknowledge, of FastStream": "RabbitMQ: consume",
+        "consume and acknowledge, of C": "RabbitMQ: consume",
+        "consume and acknowledge, quorum queue, of aio-pika": "RabbitMQ: consume from a quorum queue",
+        "consume and acknowledge, quorum queue, of C": "RabbitMQ: consume from a quorum queue",
+        "consume and acknowledge, with metrics, and 1 % of traces, of FastStream": (
+            "RabbitMQ: consume with metrics and 1 % of traces"
+        ),
+        "latency at 200 messages a second, p50, of aio-pika": "RabbitMQ: median latency at 200 messages/s",
+        "latency at 200 messages a second, p99, of aio-pika": "RabbitMQ: p99 of that latency",
+    },
+    "streams": {"read a stream, prefetch 100, of aio-pika": "RabbitMQ: read a stream"},
+    "redis": {
+        "publish, 64 at once, of FastStream": "Redis: publish, 64 at once",
+        "consume and acknowledge, of FastStream": "Redis: consume",
+        "latency at 200 messages/s, p50, of FastStream": "Redis: median latency at 200 messages/s",
+        "work off jobs, 200 at once, of arq": "Redis: run jobs, 200 at once",
+    },
+    "databases": {
+        "send in batches of 100, PostgreSQL, of procrastinate": "PostgreSQL: send in batches of 100",
+        "consume and acknowledge, PostgreSQL, of procrastinate": "PostgreSQL: consume",
+    },
+    "jobs": {"work off a backlog, 200 at once, of pgqueuer": "PostgreSQL: run jobs, 200 at once"},
+    "django": {
+        "work off Django tasks with one query, 2 worker processes, of Celery on Redis": "PostgreSQL: run Django tasks"
+    },
+    "telemetry": {
+        "processor time, consume and acknowledge, metrics, use_fast_metrics()": (
+            "Processor time to consume with `--metrics-port`"
+        ),
+        "processor time, send, metrics": "Processor time to send with the metrics of an unchanged SDK",
+        "processor time, send, traces, 1 % sampled": "Processor time to send with 1 % of traces",
+    },
+}
+"""Text of each row of the summary, by its suite and the name of its target. The report leaves these targets out."""
+_HEADLINE = {
+    ("A whole service: rate", "SQLAlchemy and aio-pika"),
+    ("A whole service: p99 at half its rate", "SQLAlchemy and aio-pika"),
+    ("RabbitMQ: publish, 256 awaiting a confirm", "aio-pika"),
+    ("RabbitMQ: consume", "aio-pika"),
+    ("RabbitMQ: median latency at 200 messages/s", "aio-pika"),
+    ("PostgreSQL: run jobs, 200 at once", "pgqueuer"),
+}
+"""Rows of the summary that the README shows, each with its peer."""
 
 
-_PEERS = ("aio-pika", "FastStream")
-
-
-def headline(folder: Path = PUBLISHED) -> str:
-    """Return a table with the three main measures on RabbitMQ for acemq and its peers, and how they were measured."""
-    results = read(folder / "rabbitmq.json")
-    candidates = ("acemq", *_PEERS)
-    rows = (
-        (row, *(f"{shown(results.measures[measure][candidate][figure].median)}{unit}" for candidate in candidates))
-        for row, measure, figure, unit in _HEADLINE
-    )
-    machine = results.machine
-    return (
-        f"{table(('RabbitMQ, classic queue, 256-byte JSON', *candidates), rows)}\n\n"
-        f"Medians of {results.rounds} rounds of `make bench`, measured on {results.date} with {machine.broker} and "
-        f"{machine.python}. Clients and broker share a machine with {machine.cpus} processors."
-    )
-
-
-_HEADLINE = (
-    ("publish, 256 awaiting a confirm", "publish, 256 awaiting a confirm", "rate", "/s"),
-    ("consume and acknowledge", "consume and acknowledge", "rate", "/s"),
-    ("median latency at 200 messages/s", "latency at 200 messages a second, two processes", "p50_ms", " ms"),
-)
-"""Text of the row, measure, figure and unit."""
+def _main(folder: Path) -> Iterator[tuple[str, Verdict, Results]]:
+    for suite, rows in _MAIN.items():
+        if (path := folder / f"{suite}.json").exists():
+            results = read(path)
+            verdicts = {each.target.name: each for each in results.verdicts}
+            yield from ((row, verdicts[name], results) for name, row in rows.items())
 
 
 def summary(folder: Path = PUBLISHED) -> str:
-    """Return a table of the main figures of all transports."""
-    rows: list[tuple[str, str, str]] = []
-    for row, suite, measure, candidate, peer in _SUMMARY:
-        measured = read(folder / f"{suite}.json").measures[measure]
-        figure, unit = ("p50_ms", " ms") if "p50_ms" in measured[candidate] else ("rate", "/s")
-        beside = f"{peer.partition(',')[0]}: {shown(measured[peer][figure].median)}{unit}" if peer else "–"
-        rows.append((row, f"{shown(measured[candidate][figure].median)}{unit}", beside))
-    return table(("", "acemq", "for comparison"), rows)
+    """Return a table of the main ratios."""
+    return table(("", *_VERDICT_HEAD), ((row, *_verdict(verdict)) for row, verdict, _ in _main(folder)))
 
 
 def machines(folder: Path = PUBLISHED) -> str:
     """Say where and when the suites of the summary were measured."""
-    return where(*(read(folder / f"{suite}.json") for suite in dict.fromkeys(suite for _, suite, *_ in _SUMMARY)))
+    return where(*(results for *_, results in _main(folder)))
 
 
-_SUMMARY = (
-    ("RabbitMQ: publish, each awaited", "rabbitmq", "publish, each awaited", "acemq", "aio-pika"),
-    ("RabbitMQ: publish, 256 awaiting a confirm", "rabbitmq", "publish, 256 awaiting a confirm", "acemq", "aio-pika"),
-    ("RabbitMQ: consume and acknowledge", "rabbitmq", "consume and acknowledge", "acemq", "aio-pika"),
-    (
-        "RabbitMQ: consume with metrics, and 1 % of traces",
-        "rabbitmq",
-        "consume and acknowledge, with metrics, and 1 % of traces",
-        "acemq",
-        "FastStream",
-    ),
-    ("RabbitMQ: read a stream", "streams", "read a stream, prefetch 100", "acemq", "aio-pika"),
-    (
-        "RabbitMQ: median latency at 200 messages/s",
-        "rabbitmq",
-        "latency at 200 messages a second, two processes",
-        "acemq",
-        "aio-pika",
-    ),
-    ("Redis: publish, 64 at once", "redis", "publish, 64 at once", "acemq", "FastStream"),
-    ("Redis: consume and acknowledge", "redis", "consume and acknowledge", "acemq", "FastStream"),
-    ("Redis: median latency at 200 messages/s", "redis", "latency at 200 messages/s", "acemq", "FastStream"),
-    ("PostgreSQL: send in batches of 100", "databases", "send in batches of 100, PostgreSQL", "acemq", "procrastinate"),
-    (
-        "PostgreSQL: consume and acknowledge",
-        "databases",
-        "consume and acknowledge, PostgreSQL",
-        "acemq",
-        "procrastinate",
-    ),
-    (
-        "PostgreSQL: median latency after a commit",
-        "databases",
-        "from the commit to the handler, PostgreSQL",
-        "acemq",
-        None,
-    ),
-    ("MariaDB: send in batches of 100", "databases", "send in batches of 100, MariaDB", "acemq", None),
-    ("MariaDB: consume and acknowledge", "databases", "consume and acknowledge, MariaDB", "acemq", None),
-    ("SQLite: send in batches of 100", "databases", "send in batches of 100, SQLite", "acemq", None),
-    ("SQLite: consume and acknowledge", "databases", "consume and acknowledge, SQLite", "acemq", None),
-    ("Outbox: publish from PostgreSQL to RabbitMQ", "outbox", "relay from PostgreSQL", "acemq", None),
-    ("Jobs on PostgreSQL: run, 200 at once", "jobs", "work off a backlog, 200 at once", "acemq", "pgqueuer"),
-    ("Jobs on SQLite: run, 200 at once", "jobs", "work off a backlog, 200 at once", "acemq on SQLite", None),
-    ("Jobs on Redis: run, 200 at once", "redis", "work off jobs, 200 at once", "acemq", "arq"),
-    (
-        "Django tasks on PostgreSQL: run, 2 processes",
-        "django",
-        "work off Django tasks with one query, 2 worker processes",
-        "acemq",
-        "Celery on Redis",
-    ),
-)
-"""Text of the row, suite, measure, candidate and what to compare it with."""
+def headline(folder: Path = PUBLISHED) -> str:
+    """Return a few rows of the summary for the README, and how they were measured."""
+    found = [
+        (row, verdict, results) for row, verdict, results in _main(folder) if (row, verdict.target.peer) in _HEADLINE
+    ]
+    rows = ((row, verdict.target.peer or "", f"{shown(verdict.median)} ×") for row, verdict, _ in found)
+    return f"{table(('', 'compared with', 'acemq'), rows)}\n\n{where(*(results for *_, results in found))}"
 
 
 def costs(folder: Path = PUBLISHED) -> str:

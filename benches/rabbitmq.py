@@ -18,7 +18,7 @@ from benches import c_client, filling
 from benches import replay as replays
 from benches.clients.watching import FAST_METRICS, METRICS, SOME_TRACING
 from benches.rounds import Measure
-from benches.running import Figures, Task, python_client, run_client, run_pair
+from benches.running import Figures, Task, cpu_of, python_client, run_client, run_pair
 from benches.targets import Target
 
 
@@ -112,10 +112,10 @@ TARGETS = (
     *_faster(OUTSTANDING, 1.8, 2.3, 0.8),
     *_faster(OUTSTANDING_QUORUM, 4, 4.5, 0.6),
     *_faster(OUTSTANDING, 2, None, 0.9, ours=MANY),
-    *_faster(CONSUME, 3.5, 4.5, 0.7),
-    *_faster(CONSUME_QUORUM, 3.5, 6, 0.7),
+    *_faster(CONSUME, 5, 4.5, 0.95),
+    *_faster(CONSUME_QUORUM, 7, 6, 0.9),
     *_faster(END_TO_END, 3.5, 4.5, 0.5),
-    *_less(LATENCY, "latency at 200 messages a second, p50", "p50_ms", 0.6, 0.55),
+    *_less(LATENCY, "latency at 200 messages a second, p50", "p50_ms", 0.55, 0.55),
     *_less(LATENCY, "latency at 200 messages a second, p99", "p99_ms", 0.8, 0.8),
     *_less(OUTSTANDING, "client CPU, publish", "cpu_per_10k", 0.25, 0.2),
     *_less(CONSUME, "client CPU, consume", "cpu_per_10k", 0.35, 0.2),
@@ -123,7 +123,7 @@ TARGETS = (
     *_faster(CONSUME_4K, 3 * _WITHIN_A_QUARTER, 4.5 * _WITHIN_A_QUARTER, 0.5 * _WITHIN_A_QUARTER),
     *(
         Target(name=_of(CONSUME_WATCHED, OURS, peer), measure=CONSUME_WATCHED, ours=OURS, peer=peer, at_least=ratio)
-        for peer, ratio in ((UNWATCHED_AIO_PIKA, 2.5), (FASTSTREAM, 6))
+        for peer, ratio in ((UNWATCHED_AIO_PIKA, 2.5), (FASTSTREAM, 7))
     ),
     Target(name=f"{HEADER_TABLE}, of pamqp", measure=HEADER_TABLE, ours=OURS, peer="pamqp", figure="us", at_most=0.45),
     Target(name=f"{GROWTH}, MB", measure=GROWTH, ours=OURS, figure="grown_mb", at_most=20),
@@ -131,6 +131,7 @@ TARGETS = (
     _shown(CONSUME, UVLOOP, OURS),
     _shown(CONSUME, OURS, C_BY_50),
     _shown(LATENCY, OURS, C, "p50_ms"),
+    Target(name=f"{LATENCY}, {C}, of {AIO_PIKA}", measure=LATENCY, ours=C, peer=AIO_PIKA, figure="p50_ms"),
     *replays.TARGETS,
 )
 
@@ -140,13 +141,13 @@ _SETTLING = 0.5
 """Seconds in which the broker finishes its earlier work."""
 
 
-def measures(url: str, *, quick: bool = False, c: Path | None = None) -> Sequence[Measure]:
+def measures(url: str, *, quick: bool = False, c: Path | None = None, broker_pid: int = 0) -> Sequence[Measure]:
     def some(few: int, many: int) -> int:
         return few if quick else many
 
     every = candidates(c)
     beside = (OURS, AIO_PIKA, FASTSTREAM, C)
-    base = Task(job="publish", url=url, queue=_QUEUE, prefetch=PREFETCH, limit=3 if quick else 8)
+    base = Task(job="publish", url=url, queue=_QUEUE, broker_pid=broker_pid, prefetch=PREFETCH, limit=3 if quick else 8)
     outstanding = replace(base, count=some(4_000, 16_000), window=256)
     consuming = replace(base, job="consume", count=some(6_000, 25_000))
     watched = replace(consuming, count=some(6_000, 16_000))
@@ -186,7 +187,7 @@ def measures(url: str, *, quick: bool = False, c: Path | None = None) -> Sequenc
 
 def publish(candidate: Candidate, task: Task) -> Figures:
     _make_fresh(candidate, task)
-    figures = _run(candidate, task)
+    figures = _run_beside_broker(candidate, task)
     sent = int(figures["messages"])
     filling.check_depth(task.url, task.queue, least=sent, most=sent)
     return figures
@@ -201,7 +202,7 @@ def consume(candidate: Candidate, task: Task) -> Figures:
         _run(candidate, replace(task, job="publish", count=1))
         filling.clone(task.url, task.queue, task.count)
     time.sleep(_SETTLING)
-    figures = _run(candidate, task)
+    figures = _run_beside_broker(candidate, task)
     # Only messages that were unacknowledged when the client stopped may be in the queue again.
     filling.check_depth(task.url, task.queue, most=task.count - int(figures["messages"]) + task.prefetch)
     return figures
@@ -235,6 +236,18 @@ def _grow(candidate: Candidate, task: Task) -> Figures:
 
 def _headers(task: Task) -> Figures:
     return run_client(python_client("header_table", task), patience=60)
+
+
+def _run_beside_broker(candidate: Candidate, task: Task) -> Figures:
+    """Also measure the processor time of the broker, if its process is known."""
+    if not task.broker_pid:
+        return _run(candidate, task)
+    before = cpu_of(task.broker_pid)
+    figures = _run(candidate, task)
+    return {
+        **figures,
+        "broker_cpu_per_10k": round((cpu_of(task.broker_pid) - before) / figures["messages"] * 10_000, 4),
+    }
 
 
 def _run(candidate: Candidate, task: Task) -> Figures:

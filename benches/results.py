@@ -144,7 +144,9 @@ def word(verdict: Verdict) -> str:
         return ""
     if verdict.median is None:
         return "NOT MEASURED"
-    return "met" if verdict.met else "NOT MET"
+    if verdict.met:
+        return "met"
+    return "within the spread" if verdict.is_within_spread else "NOT MET"
 
 
 def shown(value: float | None) -> str:

@@ -47,6 +47,8 @@ class Task(msgspec.Struct, frozen=True, kw_only=True):
     """SQLAlchemy URL of a database, for clients that need one beside the broker."""
     broker: str = ""
     """URL of a broker, for clients that need one beside the database."""
+    broker_pid: int = 0
+    """Process of a broker on this machine, whose processor time is measured too."""
     backend: str = ""
     """What runs the tasks of `clients/django_site`: `acemq`, `django_tasks_db` or `celery`."""
     processes: int = 1
@@ -263,6 +265,13 @@ def _status_mb(field: str) -> float | None:
     except OSError:
         return None
     return next((int(line.split()[1]) / 2**10 for line in lines if line.startswith(field)), None)
+
+
+def cpu_of(pid: int) -> float:
+    """Return the processor seconds of a process."""
+    import psutil
+
+    return sum(psutil.Process(pid).cpu_times()[:2])
 
 
 def cpu_of_children() -> float:

@@ -42,6 +42,11 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True):
     met: bool | None
     """Whether the median meets the target. `None` without a limit, and false without any value."""
 
+    @property
+    def is_within_spread(self) -> bool:
+        """Whether at least one round meets the target."""
+        return any(_holds(self.target, value) for value in self.per_round)
+
 
 def judge(target: Target, runs: Sequence[Run]) -> Verdict:
     ours, peer = _by_round(target, target.ours, runs), _by_round(target, target.peer, runs)

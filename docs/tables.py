@@ -445,7 +445,6 @@ TABLES: dict[str, Callable[[], str]] = {
     "filter-fields": filter_fields,
     "benchmarks": page.benchmarks,
     "costs": page.costs,
-    "beside-peers": page.beside_peers,
     "headline": page.headline,
     "benchmark-summary": page.summary,
     "benchmark-machines": page.machines,
