@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 from datetime import timedelta
 from functools import cache
@@ -67,11 +68,15 @@ def state(tx: JobTransaction, job_id: str) -> JobState | None:
 
 
 def attempts(tx: JobTransaction, job_id: str) -> list[AttemptRecord]:
+    return attempts_of_each(tx, [job_id])[0]
+
+
+def attempts_of_each(tx: JobTransaction, ids: Sequence[str]) -> list[list[AttemptRecord]]:
     t = tx.tables.attempts
-    rows = tx.all(sa.select(t).where(t.c.job_id == job_id).order_by(t.c.fence.desc()).limit(ATTEMPTS_KEPT))
     same = ("fence", "attempt", "worker", "outcome", "error_type", "traceback")
-    runs = (
-        AttemptRecord(
+    found: defaultdict[str, list[AttemptRecord]] = defaultdict(list)
+    for row in tx.all(sa.select(t).where(tx.by_id(t, ids, "job_id")).order_by(t.c.job_id, t.c.fence)):
+        run = AttemptRecord(
             **{name: row[name] for name in same},
             reason=row["reason"] and DeadReason(row["reason"]),
             counted=bool(row["counted"]),
@@ -80,9 +85,8 @@ def attempts(tx: JobTransaction, job_id: str) -> list[AttemptRecord]:
             text=row["error"],
             retry_at=maybe_time(row["retry_at"]),
         )
-        for row in reversed(rows)
-    )
-    return [as_read(run) for run in runs]
+        found[row["job_id"]].append(as_read(run))
+    return [found[job_id][-ATTEMPTS_KEPT:] for job_id in ids]
 
 
 def records(tx: JobTransaction, place: Place, rows: Sequence[Row]) -> list[JobRecord]:

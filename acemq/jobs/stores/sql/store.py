@@ -35,6 +35,7 @@ from acemq.jobs.stores.sql import (
     frozen,
     inserting,
     leases,
+    reading,
     retaining,
     settling,
     signals,
@@ -55,6 +56,7 @@ from acemq.jobs.stores.sql.snapshots import latest_rows
 from acemq.jobs.stores.sql.step_runner import Runner
 from acemq.jobs.stores.sql.transaction import JobTransaction
 from acemq.jobs.values import (
+    AttemptRecord,
     BreakerReport,
     BreakerState,
     EncodedResult,
@@ -156,6 +158,7 @@ class DbJobStore(SqlOperatorCalls[Runner]):
         self._insert = SharedInserts(self._insert_now)
         self._record_steps = SharedCalls(partial(self._record_steps_now, skip_locked=True), MAX_SHARED_STEPS)
         self._read_steps = SharedCalls(self._read_steps_now, MAX_SHARED_STEPS)
+        self._read_attempts = SharedCalls(self._read_attempts_now, MAX_SHARED_STEPS)
         self._notifications = self._runner.notifications
 
     # Setup
@@ -279,6 +282,12 @@ class DbJobStore(SqlOperatorCalls[Runner]):
         if (fast := self._runner.fast) is None:
             return steps_of_each(ids, await self._runner.read(partial(read_steps, ids=ids)))
         return steps_of_each(ids, await self._runner.run_fast(lambda _: fast.steps(ids)))
+
+    async def attempts(self, job_id: str) -> list[AttemptRecord]:
+        return (await self._read_attempts([job_id]))[0]  # each run of a saga reads them
+
+    async def _read_attempts_now(self, ids: Sequence[str]) -> list[list[AttemptRecord]]:
+        return await self._runner.read(partial(reading.attempts_of_each, ids=ids))
 
     async def signal(self, signal: Signal) -> bool:
         fast = self._runner.fast if signal.actor is None and signal.value != TIMED_OUT else None

@@ -132,3 +132,15 @@ async def test_later_calls_add_nothing_to_the_engines_cache_of_statements(cluste
     finally:
         sa.event.remove(sa.Engine, "before_cursor_execute", note)
     assert compiled == []
+
+
+async def test_runs_of_sagas_share_the_read_of_their_attempts(counted, opened):
+    url, trips = counted
+    bench = await opened(url)
+    await bench.add(MANY)
+    failed, *others = runs = await bench.run(MANY)
+    await bench.fail(failed)
+    before = len(trips)
+    found = await asyncio.gather(*(bench.store.attempts(run.id) for run in runs))
+    assert len(trips) - before < MANY / 2
+    assert [[each.fence for each in attempts] for attempts in found] == [[failed.fence], *([] for _ in others)]
