@@ -14,6 +14,7 @@ from redis.asyncio.connection import DefaultParser
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
+from acemq._drivers.reads import reuse_read_buffer
 from acemq.core.security import Credentials
 from acemq.errors import ConfigurationError
 
@@ -69,6 +70,7 @@ class RedisPyConnection(Connection):
         driver: Any = self
         try:
             await driver.connect()
+            reuse_read_buffer(self.stream)
             if self._context is not None and self.stream.get_extra_info("ssl_object") is None:
                 raise _unsupported("ignores the TLS context")
             if credentials is not None and (credentials.user or credentials.password):

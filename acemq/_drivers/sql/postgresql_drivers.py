@@ -11,6 +11,7 @@ from importlib.util import find_spec
 from typing import Any
 from urllib.parse import urlencode
 
+from acemq._drivers.reads import reuse_read_buffer
 from acemq.core.reasons import failure_text
 from acemq.core.security import Tls
 from acemq.errors import ConfigurationError, SecurityError
@@ -79,9 +80,11 @@ async def connect_asyncpg(parameters: dict[str, Any]) -> Any:
         dsn = parameters.get("dsn", "postgresql://")
         parameters["dsn"] = f"{dsn}{'&' if '?' in dsn else '?'}{urlencode(in_dsn)}"
     try:
-        return await import_module("asyncpg").connect(**parameters)
+        connection = await import_module("asyncpg").connect(**parameters)
     except TimeoutError as error:
         raise TimeoutError(failure_text(error, within=within)) from None
+    reuse_read_buffer(getattr(connection, "_transport", None))
+    return connection
 
 
 async def connect_psycopg(parameters: dict[str, Any], tls: Tls | None) -> Any:
