@@ -19,7 +19,7 @@ from acemq.core.envelope import Envelope
 from acemq.core.headers import Headers, HeaderValue
 from acemq.core.message import Message
 from acemq.core.telemetry.diagnostics import Reporter
-from acemq.core.telemetry.meter import SERIES_CACHE_SIZE, BufferedMeter, Record
+from acemq.core.telemetry.meter import SERIES_CACHE_SIZE, BufferedMeter, Record, Tally
 from acemq.core.telemetry.spans import SCOPE, context_of, end_span, fail_span, headers_of, is_sdk, span_context_in
 from acemq.core.telemetry.unsampled import UnsampledSpans
 from acemq.core.transport import TransportState
@@ -87,11 +87,11 @@ class Telemetry:
         self.meter_provider = meter_provider
         meter = BufferedMeter.of(meter_provider)
         self._publish_duration = meter.create_histogram("acemq.publish.duration", "s", buckets=_DURATION_BUCKETS)
-        self._publish_total = meter.create_counter("acemq.publish.total")
+        self._publish_total = meter.create_tallies("acemq.publish.total")
         self._consume_duration = meter.create_histogram("acemq.consume.duration", "s", buckets=_DURATION_BUCKETS)
-        self._consume_total = meter.create_counter("acemq.consume.total")
+        self._consume_total = meter.create_tallies("acemq.consume.total")
         self._consume_attempts = meter.create_histogram("acemq.consume.attempts", buckets=_ATTEMPT_BUCKETS)
-        self._in_flight = meter.create_up_down_counter("acemq.consume.in.flight").series({})
+        self._in_flight = meter.create_tallies("acemq.consume.in.flight", may_fall=True)({})
         self._retried = meter.create_counter("acemq.messages.retried.total")
         self._dead_lettered = meter.create_counter("acemq.messages.dead.lettered.total")
         self._dead_letters = meter.create_counter("acemq.dead.letters.total")
@@ -103,7 +103,7 @@ class Telemetry:
         self._request_duration = meter.create_histogram("acemq.request.duration", "s", buckets=_DURATION_BUCKETS)
         self._request_total = meter.create_counter("acemq.request.total")
         self._schedules = meter.create_counter("acemq.schedule.total")
-        self._settled = meter.create_counter("acemq.settle.total")
+        self._settled = meter.create_tallies("acemq.settle.total")
         self._claims = meter.create_counter("acemq.idempotency.total")
         self._renewals = meter.create_counter("acemq.lease.renewals.total")
         self._leases_lost = meter.create_counter("acemq.lease.lost.total")
@@ -120,7 +120,7 @@ class Telemetry:
             self._dead_letters.add(0, {"queue": queue})
             self._messages_lost.add(0, {"queue": queue, "reason": "deleted", "transport": self._transport})
             for outcome in ("acked", "retried"):  # the types of messages are not known yet
-                self._consume_total.add(0, {"queue": queue, "message.type": "", "outcome": outcome})
+                self._consume_total({"queue": queue, "message.type": "", "outcome": outcome}).add(0)
 
     def transport_changed(self, before: TransportState, state: TransportState) -> None:
         """Count what the broker has lost between two states."""
@@ -134,7 +134,11 @@ class Telemetry:
 
     def publish_span(self, exchange: str, routing_key: str, headers: dict[str, HeaderValue]) -> Span:
         """Open the producer's span and write its trace context into `headers`."""
-        span = self._unsampled.child_of(trace.get_current_span().get_span_context()) or self.tracer.start_span(
+        parent = trace.get_current_span().get_span_context()
+        span, tracer = (None, self.tracer) if parent.is_valid else self._unsampled.begin_trace(headers)
+        if span is not None:
+            return span
+        span = self._unsampled.child_of(parent) or tracer.start_span(
             f"{exchange or routing_key} publish",
             kind=SpanKind.PRODUCER,
             attributes={
@@ -169,18 +173,20 @@ class Telemetry:
     def published(self, exchange: str, routing_key: str, type: str, outcome: str, seconds: float) -> None:
         duration, total = self._publish_series(exchange, routing_key, type, outcome)
         duration(seconds)
-        total(1)
+        total.add()
 
-    def _find_publish_series(self, exchange: str, routing_key: str, type: str, outcome: str) -> tuple[Record, Record]:
+    def _find_publish_series(self, exchange: str, routing_key: str, type: str, outcome: str) -> tuple[Record, Tally]:
         key = self._routing_key(exchange, routing_key)
         type = self._type((exchange, key), type)
         tags = {"exchange": exchange, "routing.key": key, "message.type": type, "outcome": outcome}
-        return self._publish_duration.series(tags), self._publish_total.series(tags)
+        return self._publish_duration.series(tags), self._publish_total(tags)
 
     # Consuming
 
     def process_span(self, message: Message[object]) -> Span:
         """Open the consumer's span, child of the publish that the headers name."""
+        if (span := self._unsampled.continuing(message.delivery.headers)) is not None:
+            return span
         queue, parent = message.queue, span_context_in(message.wire_headers)
         return self._unsampled.child_of(parent) or self.tracer.start_span(
             f"{queue} process",
@@ -213,24 +219,20 @@ class Telemetry:
         )
 
     def started(self, count: int = 1) -> None:
-        self._in_flight(count)
+        self._in_flight.add(count)
 
     def ended(self, count: int = 1) -> None:
-        self._in_flight(-count)
+        self._in_flight.add(-count)
 
     def consumed(self, queue: str, type: str, outcome: str, attempt: int, seconds: float) -> None:
         duration, total, attempts = self._consume_series(queue, type, outcome)
         duration(seconds)
-        total(1)
+        total.add()
         attempts(attempt)
 
-    def _find_consume_series(self, queue: str, type: str, outcome: str) -> tuple[Record, Record, Record]:
+    def _find_consume_series(self, queue: str, type: str, outcome: str) -> tuple[Record, Tally, Record]:
         tags = {"queue": queue, "message.type": self._type(queue, type), "outcome": outcome}
-        return (
-            self._consume_duration.series(tags),
-            self._consume_total.series(tags),
-            self._consume_attempts.series(tags),
-        )
+        return self._consume_duration.series(tags), self._consume_total(tags), self._consume_attempts.series(tags)
 
     def retried(self, queue: str, type: str) -> None:
         self._retried.add(1, {"queue": queue, "message.type": self._type(queue, type)})
@@ -244,10 +246,10 @@ class Telemetry:
         self._set_aside_failed.add(1, {"queue": queue, "target": target})
 
     def settled(self, queue: str, verb: str, outcome: str) -> None:
-        self._settle_series(queue, verb, outcome)(1)
+        self._settle_series(queue, verb, outcome).add()
 
-    def _find_settle_series(self, queue: str, verb: str, outcome: str) -> Record:
-        return self._settled.series({"queue": queue, "verb": verb, "outcome": outcome, "transport": self._transport})
+    def _find_settle_series(self, queue: str, verb: str, outcome: str) -> Tally:
+        return self._settled({"queue": queue, "verb": verb, "outcome": outcome, "transport": self._transport})
 
     def rung_missing(self, queue: str, rung: str) -> None:
         self._rung_missing.add(1, {"queue": queue, "rung": rung})

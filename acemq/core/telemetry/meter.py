@@ -65,19 +65,42 @@ class SeriesBuffer:
         values = self._values
         values.append(value)
         if not self._is_waiting or len(values) > MAX_BUFFERED_VALUES:
-            with LOCK:
-                self.flush()
-                if len(self._waiting) < MAX_BUFFERED_SERIES:
-                    self._waiting.add(self)
-                    self._is_waiting = True
+            self._flush_and_wait()
+
+    def _flush_and_wait(self) -> None:
+        with LOCK:
+            self.flush()
+            if len(self._waiting) < MAX_BUFFERED_SERIES:
+                self._waiting.add(self)
+                self._is_waiting = True
 
     def flush(self) -> None:
         with LOCK:
             self._is_waiting = False
             self._waiting.discard(self)
-            if values := self._values.copy():
-                del self._values[: len(values)]  # another thread may have appended more
+            if values := self._take():
                 self._hand_over(values)
+
+    def _take(self) -> list[float]:
+        values = self._values.copy()
+        del self._values[: len(values)]  # another thread may have appended more
+        return values
+
+
+class Tally(SeriesBuffer):
+    """A series of a counter that only one thread writes. It is a number, so it never fills up between collections."""
+
+    _sum = 0
+    _taken: int | None = None
+
+    def add(self, amount: int = 1) -> None:
+        self._sum += amount
+        if not self._is_waiting:
+            self._flush_and_wait()
+
+    def _take(self) -> list[float]:
+        before, self._taken = self._taken, self._sum
+        return [self._taken - (before or 0)] if self._taken != before else []
 
 
 class Instrument:
@@ -118,8 +141,11 @@ class BufferedMeter:
     def create_counter(self, name: str) -> Instrument:
         return self._buffered(partial(_add_sum, self._meter.create_counter(name, "", HELP_TEXTS.get(name, ""))))
 
-    def create_up_down_counter(self, name: str) -> Instrument:
-        return self._buffered(partial(_add_sum, self._meter.create_up_down_counter(name, "", HELP_TEXTS.get(name, ""))))
+    def create_tallies(self, name: str, *, may_fall: bool = False) -> Callable[[Tags], Tally]:
+        """Create a counter for an event of each message. Return the call that makes a tally for one of its series."""
+        meter, text = self._meter, HELP_TEXTS.get(name, "")
+        counter = meter.create_up_down_counter(name, "", text) if may_fall else meter.create_counter(name, "", text)
+        return lambda tags: Tally(partial(_add_sum, counter, tags), self._waiting)
 
     def create_histogram(self, name: str, unit: str = "", *, buckets: Sequence[float]) -> Instrument:
         self.is_used = True

@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
+import os
+import re
+from copy import copy
 from typing import Any
 
+from opentelemetry.context import Context
 from opentelemetry.trace import NonRecordingSpan, Span, SpanContext, TraceFlags, Tracer
+
+from acemq.core.headers import Headers, HeaderValue
 
 _FOLLOWS_PARENT = (
     ",remoteParentNotSampled:AlwaysOffSampler"
@@ -14,14 +20,45 @@ _FOLLOWS_PARENT = (
 _RANDOM_TRACE_ID = 0x02
 """The one flag of W3C that such a span inherits."""
 _FLAGS = {flags: TraceFlags(flags) for flags in (0, _RANDOM_TRACE_ID)}
+_PLAIN_PARTS = ["Tracer", "sampling.TraceIdRatioBased", "id_generator.RandomIdGenerator"]
+_UNSAMPLED_TRACEPARENT = re.compile("00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-0[02]")
+
+
+class _UnreadSpan(NonRecordingSpan):
+    """A span in the trace of a `traceparent`, which is parsed only if its context is asked for. That is rare."""
+
+    def __init__(self, traceparent: str, span_id: int) -> None:
+        self._traceparent, self._span_id = traceparent, span_id
+
+    def get_span_context(self) -> SpanContext:
+        _, trace_id, _, flags = self._traceparent.split("-")
+        return SpanContext(int(trace_id, 16), self._span_id, False, _FLAGS[int(flags)])
+
+    def __repr__(self) -> str:
+        return repr(NonRecordingSpan(self.get_span_context()))
 
 
 class UnsampledSpans:
     """Makes the span that a `ParentBased` sampler would drop, in a quarter of the time. Other samplers are asked."""
 
-    def __init__(self, tracer: Tracer) -> None:
+    def __init__(self, tracer: Any) -> None:
         follows_parent = _follows_parent(getattr(tracer, "sampler", None))
         self._ids: Any = getattr(tracer, "id_generator", None) if follows_parent else None
+        self._tracer, self._ratio = tracer, None if self._ids is None else _ratio_sampler(tracer)
+        self._is_enabled = getattr(tracer, "_is_enabled", lambda: True)  # old SDKs cannot disable a tracer
+        self._root_flags = "02" if hasattr(self._ids, "is_trace_id_random") else "00"
+
+    def begin_trace(self, headers: dict[str, HeaderValue]) -> tuple[Span | None, Tracer]:
+        """Return the span of a new trace that is dropped, and name it in `headers`. `None`: the tracer starts one."""
+        if self._ratio is None or not self._is_enabled():
+            return None, self._tracer
+        trace_id, span_id = self._ids.generate_trace_id(), self._ids.generate_span_id()
+        if self._ratio.should_sample(Context(), trace_id, "").decision.is_recording():
+            tracer, ids = copy(self._tracer), copy(self._ids)
+            tracer.id_generator, ids.generate_trace_id = ids, lambda: trace_id  # a new id would be sampled again
+            return None, tracer
+        text = headers["traceparent"] = f"00-{trace_id.to_bytes(16).hex()}-{span_id:016x}-{self._root_flags}"
+        return _UnreadSpan(text, span_id), self._tracer
 
     def child_of(self, parent: SpanContext) -> Span | None:
         """Return a span that only carries the context on. `None`: the SDK must decide."""
@@ -29,6 +66,22 @@ class UnsampledSpans:
             return None
         span_id, inherited = self._ids.generate_span_id(), _FLAGS[flags & _RANDOM_TRACE_ID]
         return NonRecordingSpan(SpanContext(parent.trace_id, span_id, False, inherited, parent.trace_state))
+
+    def continuing(self, headers: Headers) -> Span | None:
+        """Like `child_of`, for headers in their usual form. `None`: they must be parsed."""
+        parent = headers.get("traceparent")
+        if self._ids is None or type(parent) is not str or "tracestate" in headers:
+            return None
+        return _UnreadSpan(parent, self._ids.generate_span_id()) if _UNSAMPLED_TRACEPARENT.fullmatch(parent) else None
+
+
+def _ratio_sampler(tracer: Any) -> Any:
+    """Return the sampler of new traces, if it looks only at their id and drops most of them."""
+    root: Any = getattr(tracer.sampler, "_root", None)
+    parts = [f"{type(each).__module__}.{type(each).__name__}" for each in (tracer, root, tracer.id_generator)]
+    is_plain = parts == [f"opentelemetry.sdk.trace.{name}" for name in _PLAIN_PARTS]
+    counts_dropped = os.environ.get("OTEL_PYTHON_SDK_INTERNAL_METRICS_ENABLED", "").strip().lower() == "true"
+    return root if is_plain and root.rate < 0.5 and not counts_dropped else None
 
 
 def _follows_parent(sampler: Any) -> bool:

@@ -224,6 +224,27 @@ def test_no_value_is_lost_while_threads_write_and_a_reader_collects(provide):
     assert sum(point.count for each in seen for point in each.get("size", ())) == 80_000
 
 
+def test_a_tally_calls_the_sdk_only_around_a_collection_and_loses_nothing(provide, sdk_calls):
+    tally = BufferedMeter.of(provide(reader := InMemoryMetricReader(DELTA))).create_tallies("total")({})
+    writer, seen = threading.Thread(target=lambda: [tally.add() for _ in range(50_000)]), []
+    interval = sys.getswitchinterval()
+    sys.setswitchinterval(1e-5)
+    try:
+        writer.start()
+        while writer.is_alive():
+            seen.append(points(reader))
+    finally:
+        sys.setswitchinterval(interval)
+    seen.append(points(reader))
+    assert sum(point.value for each in seen for point in each.get("total", ())) == 50_000
+
+    sdk_calls.clear()
+    for _ in range(1_000):
+        tally.add()
+    assert sdk_calls == ["total"]
+    assert points(reader)["total"][0].value == 1_000
+
+
 FORKED = """
 import os, signal, threading
 from opentelemetry.sdk.metrics import MeterProvider

@@ -1,9 +1,12 @@
 """A span that is not sampled carries its context on, exactly as the OpenTelemetry API reads and writes it."""
 
+from itertools import count
+
 import pytest
 from opentelemetry import trace
 from opentelemetry.context import Context
 from opentelemetry.sdk.trace import Tracer, TracerProvider
+from opentelemetry.sdk.trace.id_generator import RandomIdGenerator
 from opentelemetry.sdk.trace.sampling import (
     ALWAYS_OFF,
     ALWAYS_ON,
@@ -12,25 +15,35 @@ from opentelemetry.sdk.trace.sampling import (
     ParentBased,
     Sampler,
     SamplingResult,
+    TraceIdRatioBased,
 )
 from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
 
 import acemq
 from acemq import Topology
 from acemq.core.telemetry.spans import context_of, headers_of, span_context_in
+from acemq.core.telemetry.unsampled import UnsampledSpans
 from tests.waiting import until
 
 TRACE, SPAN = "0af7651916cd43dd8448eb211c80319c", "00ad6b7169203331"
+
+
+class SameSpanId(RandomIdGenerator):
+    def generate_span_id(self):
+        return 7
 
 
 @pytest.mark.parametrize("state", [None, "", "shop=1,other=a", "no state"])
 @pytest.mark.parametrize(
     "parent",
     [
-        *(f"00-{TRACE}-{SPAN}-{flags}" for flags in ("00", "01", "03", "ff", "0", "0G", "01-more", "01 ", "01\n")),
+        *(
+            f"00-{TRACE}-{SPAN}-{flags}"
+            for flags in ("00", "01", "02", "03", "ff", "0", "0G", "01-more", "01 ", "01\n")
+        ),
         *(f"{version}-{TRACE}-{SPAN}-01" for version in ("01", "ff", " 00")),
-        f"00-{'0' * 32}-{SPAN}-01",
-        f"00-{TRACE}-{'0' * 16}-01",
+        *(f"00-{'0' * 32}-{SPAN}-{flags}" for flags in ("00", "01")),
+        *(f"00-{TRACE}-{'0' * 16}-{flags}" for flags in ("00", "01")),
         f"00-{TRACE.upper()}-{SPAN}-01",
         "",
     ],
@@ -44,6 +57,12 @@ def test_headers_are_read_and_written_as_by_the_api(parent, state):
 
     assert repr(span.get_span_context()) == repr(trace.get_current_span(expected).get_span_context())
     assert headers_of(span) == written
+
+    tracer = TracerProvider(id_generator=SameSpanId(), shutdown_on_exit=False).get_tracer("test")
+    short = UnsampledSpans(tracer).continuing(headers)
+    assert (short is not None) == (state is None and parent in (f"00-{TRACE}-{SPAN}-00", f"00-{TRACE}-{SPAN}-02"))
+    if short is not None and (parent.endswith("00") or hasattr(trace.TraceFlags, "RANDOM_TRACE_ID")):
+        assert repr(short) == repr(tracer.start_span("of the SDK", expected))
 
 
 async def pass_on(monkeypatch, sampler):
@@ -128,3 +147,59 @@ async def test_the_sampler_decides_on_each_span_with_its_attributes(monkeypatch)
 
     assert first.attributes["messaging.message.id"] == "m-1"
     assert first.attributes["messaging.acemq.outcome"] == "acked"
+
+
+class OnlyOrders(TraceIdRatioBased):
+    def should_sample(self, parent_context, trace_id, name, *more, **named):
+        sampler = ALWAYS_ON if name == "orders publish" else ALWAYS_OFF
+        return sampler.should_sample(parent_context, trace_id, name, *more, **named)
+
+
+async def begin_traces(monkeypatch, provider):
+    """Send 100 messages outside a trace. Return their `traceparent`, and the number of spans that the SDK started."""
+    started, seen, start_span = [], [], Tracer.start_span
+    with monkeypatch.context() as patch:
+        patch.setattr(trace, "get_tracer_provider", lambda: provider)
+        patch.setattr(Tracer, "start_span", lambda *given, **named: started.append(1) or start_span(*given, **named))
+        async with acemq.connect("memory://") as mq:
+            await mq.declare(Topology().queue("orders"))
+            for number in range(100):
+                await mq.send("orders", number)
+            by_sdk = len(started)
+
+            async def handle(message):
+                seen.append(message.wire_headers.get("traceparent"))
+
+            async with mq.consume("orders", int, handle):
+                await until(lambda: len(seen) == 100)
+    return seen, by_sdk
+
+
+@pytest.mark.parametrize(
+    ("root", "ids", "counts_spans", "by_sdk"),
+    [
+        (TraceIdRatioBased(0.1), None, "", 10),
+        (TraceIdRatioBased(0.1), None, "true", 100),
+        (TraceIdRatioBased(0.1), SameSpanId(), "", 100),
+        (OnlyOrders(0.1), None, "", 100),
+    ],
+    ids=["a ratio", "with the SDK's own metrics", "other ids", "a subclass"],
+)
+async def test_new_traces_are_sampled_as_by_the_sdk(monkeypatch, root, ids, counts_spans, by_sdk):
+    monkeypatch.setenv("OTEL_PYTHON_SDK_INTERNAL_METRICS_ENABLED", counts_spans)
+    spread = (number % 100 * 0x9E3779B97F4A7C15 + 2**63 for number in count())
+    monkeypatch.setattr(RandomIdGenerator, "generate_trace_id", lambda _: next(spread))
+    monkeypatch.setattr(RandomIdGenerator, "generate_span_id", lambda _: 7)
+    provider = TracerProvider(ParentBased(root), id_generator=ids, shutdown_on_exit=False)
+    spans = [provider.get_tracer("test").start_span("orders publish") for _ in range(100)]
+
+    assert await begin_traces(monkeypatch, provider) == ([headers_of(span)["traceparent"] for span in spans], by_sdk)
+
+
+@pytest.mark.skipif(not hasattr(Tracer, "_is_enabled"), reason="this SDK cannot disable a tracer")
+async def test_a_disabled_tracer_begins_no_trace(monkeypatch):
+    monkeypatch.setattr(Tracer, "_is_enabled", lambda _: False)
+
+    seen, _ = await begin_traces(monkeypatch, TracerProvider(ParentBased(TraceIdRatioBased(0)), shutdown_on_exit=False))
+
+    assert set(seen) == {None}
