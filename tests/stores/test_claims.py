@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from sqlalchemy import event
 from sqlalchemy.exc import OperationalError
 
 from acemq import (
@@ -192,6 +193,15 @@ async def test_a_key_in_the_hands_of_another_transaction_is_in_progress(place: S
         assert (await store.claim_within("n", other)).answer == "claimed"
         await one.rollback()
         assert (await store.claim_within("m", other)).answer == "claimed"
+
+
+@pytest.mark.parametrize("place", ["postgresql", "psycopg"], indirect=True)
+async def test_a_claim_in_the_work_is_one_statement(place: Sql) -> None:
+    store, statements = await place.claims(), list[str]()
+    event.listen(place.engine.sync_engine, "after_cursor_execute", lambda c, cursor, sql, *rest: statements.append(sql))
+    async with place.session() as session:
+        assert (await store.claim_within("m", session)).answer == "claimed"
+    assert len(statements) == 1
 
 
 async def test_a_claim_beside_the_work_keeps_one_in_it_away(place: Sql) -> None:

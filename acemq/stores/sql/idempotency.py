@@ -74,7 +74,8 @@ class DbIdempotencyStore(TableStore):
         def attempt(connection: Connection) -> IdempotencyClaim | None:
             with self._engine.translate_errors(self._table):
                 keyed = {**given, "key": self._statements.key_parameter(connection, key)}
-                return self._try_claim(connection, keyed, key, self._legacy_claims.legacy_key(connection, key))
+                legacy = self._legacy_claims.legacy_key(connection, key)
+                return self._try_claim(connection, self._statements.claim, keyed, key, legacy)
 
         for _ in range(_MAX_TRIES):
             made = await retry_transaction(lambda: self._engine.run(attempt), _is_blocked)
@@ -169,12 +170,14 @@ class DbIdempotencyStore(TableStore):
                 given = {**given, "key": sql.key_parameter(connection, key)}
                 legacy = self._legacy_claims.legacy_key(connection, key)
                 if sql.try_lock is not None:
-                    for each in (key, legacy):
-                        lock = None if each is None else {"lock": stable_hash(self._table.fullname, each)}
-                        if lock is not None and not connection.execute(sql.try_lock, lock).scalar_one():
+                    given["lock"] = stable_hash(self._table.fullname, key)
+                    for each in () if legacy is None else (key, legacy):
+                        lock = {"lock": stable_hash(self._table.fullname, each)}
+                        if not connection.execute(sql.try_lock, lock).scalar_one():
                             # Another transaction is claiming it now. A committed claim can already be read.
                             return self._existing_claim(connection, given, key) or IdempotencyClaim("in_progress")
-                return self._try_claim(connection, given, key, legacy) or IdempotencyClaim("in_progress")
+                claim = self._try_claim(connection, sql.claim_within, given, key, legacy)
+                return claim or IdempotencyClaim("in_progress")
             except OperationalError as error:
                 # If the caller's transaction was rolled back, too, the caller must know.
                 if undoes_all or not is_lock_timeout(error):
@@ -182,10 +185,10 @@ class DbIdempotencyStore(TableStore):
                 return IdempotencyClaim("in_progress")
 
     def _try_claim(
-        self, connection: Connection, given: dict[str, Any], key: str, legacy: str | None
+        self, connection: Connection, taking: Upsert, given: dict[str, Any], key: str, legacy: str | None
     ) -> IdempotencyClaim | None:
         """Claim the key once. `None`: the claim that was in the way is gone; try again."""
-        token = self._upsert(connection, self._statements.claim, given)
+        token = self._upsert(connection, taking, given)
         if token is None:
             return self._existing_claim(connection, given, key)
         if legacy is None:

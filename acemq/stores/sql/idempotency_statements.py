@@ -44,8 +44,8 @@ class IdempotencyStatements:
 
         columns = "message_id, state, token, fingerprint, recorded_at, expires_at"
 
-        def taking(token: str, next_token: str) -> Upsert:
-            values = f"({columns}) VALUES (:key, :state, {token}, :fingerprint, {now}, {now} + :length)"
+        def taking(token: str, next_token: str, source: str = "VALUES ({})") -> Upsert:
+            values = f"({columns}) " + source.format(f":key, :state, {token}, :fingerprint, {now}, {now} + :length")
             if kind == "mysql":
                 return Upsert(
                     sql(f"INSERT INTO {t} {values}"),
@@ -66,7 +66,11 @@ class IdempotencyStatements:
 
         # The token is never below the time, so that it grows even if the row was purged.
         larger, known = ("MAX" if kind == "sqlite" else "GREATEST"), ("token" if kind == "mysql" else "c.token")
-        self.claim = taking(now, f"{larger}({known} + 1, {now})")
+        next_token = f"{larger}({known} + 1, {now})"
+        self.claim = self.claim_within = taking(now, next_token)
+        if kind == "postgresql":
+            # Without the lock, it would wait for the end of another transaction that is claiming the key.
+            self.claim_within = taking(now, next_token, "SELECT {} WHERE pg_try_advisory_xact_lock(:lock)")
         self.mark_legacy = taking(":token", ":token")
         self.read_token = sql(f"SELECT token FROM {t} WHERE message_id = :key")
         self.read_claim = sql(
