@@ -7,7 +7,7 @@ from functools import lru_cache
 from string import digits
 from typing import Any
 
-from sqlalchemy import BigInteger, LargeBinary, SmallInteger, String, Table, Text, TextClause, bindparam, text
+from sqlalchemy import ARRAY, BigInteger, LargeBinary, SmallInteger, String, Table, Text, TextClause, bindparam, text
 from sqlalchemy.engine import Dialect
 from sqlalchemy.types import TypeEngine
 
@@ -68,10 +68,15 @@ class OutboxStatements:
             "doublings": SmallInteger(),  # PostgreSQL shifts by an INTEGER at most
         }
 
+        lists, has_ids = {"ids", "keys", "seqs"}, "id IN :ids"
+        if kind == "postgresql":
+            # As a list, each number of ids would be another statement, which each connection prepares and plans.
+            lists, has_ids, types["ids"] = lists - {"ids"}, "id = ANY (:ids)", ARRAY(Text())
+
         def sql(statement: str) -> TextClause:
             names = dict.fromkeys(_PARAMETER.findall(statement))
             given = [
-                bindparam(each, type_=types.get(each.rstrip(digits), _DEFAULT_TYPE), expanding=each in _LIST_PARAMETERS)
+                bindparam(each, type_=types.get(each.rstrip(digits), _DEFAULT_TYPE), expanding=each in lists)
                 for each in names
             ]
             return text(statement + size.comment).bindparams(*given)
@@ -117,7 +122,7 @@ class OutboxStatements:
                     f"size AS MATERIALIZED (SELECT pg_relation_size('{t}') AS table_bytes), "
                     f"leased AS (UPDATE {t} {taken} WHERE seq = ANY (ARRAY(SELECT seq FROM due)) "
                     f"AND (SELECT table_bytes FROM size) <= {size.max_bytes} RETURNING {columns}, lease_token) "
-                    f"SELECT * FROM size LEFT JOIN leased ON true"
+                    f"SELECT *, (SELECT count(*) FROM searched) AS available FROM size LEFT JOIN leased ON true"
                 )
             case "sqlite":
                 # SQLite's single writer is the lock: no other transaction inserts before this one commits.
@@ -193,7 +198,7 @@ class OutboxStatements:
 
         is_pending = _IS_PENDING_WITHOUT_INDEX.format("")
         still = f"lease_token = :token AND {is_pending}"
-        held = f"id IN :ids AND {still}"
+        held = f"{has_ids} AND {still}"
         self.published = sql(f"UPDATE {t} SET published_at = {now}, leased_until = NULL WHERE {held}")
         self.delete_published = sql(f"DELETE FROM {t} WHERE {held}")
         self.give_back = sql(f"UPDATE {t} SET leased_until = NULL WHERE {held}")
@@ -314,13 +319,18 @@ class _DueRecords:
         first_of_each_key = self._join(self._first_of_key("keys.order_key"), self.is_available, lock)
         # SQLite would check `EXISTS` for each record of the backlog. At a limit of 0 it reads none.
         most = ":most * (SELECT count(*) FROM others)" if self._kind == "sqlite" else ":most"
-        return f"""
+        searched, oldest = "", self.oldest()
+        if self._kind == "postgresql":
+            # Searched once. Sorted before the join, which then stops at the limit and locks no other rows.
+            searched = f"searched AS MATERIALIZED (SELECT * FROM {oldest}),"
+            oldest = "(SELECT * FROM searched ORDER BY created_at, id) o"
+        return f"""{searched}
             oldest AS MATERIALIZED (
-                SELECT {columns} FROM {self.oldest()} {first_of_oldest} ORDER BY o.created_at, o.id LIMIT :most
+                SELECT {columns} FROM {oldest} {first_of_oldest} ORDER BY o.created_at, o.id LIMIT :most
             ),
             others AS MATERIALIZED (
                 SELECT 1 AS may_be
-                WHERE (SELECT count(*) FROM oldest) < :most AND (SELECT count(*) FROM {self.oldest()}) = :looked_at
+                WHERE (SELECT count(*) FROM oldest) < :most AND (SELECT count(*) FROM {oldest}) = :looked_at
             ),
             keys (order_key) AS (
                 SELECT (SELECT min(f.order_key) FROM {t} f WHERE {is_pending}) FROM others
@@ -382,7 +392,6 @@ All sessions of a server have one table of locks. A transaction that may have us
 instead. It never waits for a group, since two such transactions would deadlock; it then locks the key as before."""
 
 _PARAMETER = re.compile(r":(\w+)")
-_LIST_PARAMETERS = ("ids", "keys", "seqs")
 _DEFAULT_TYPE = BigInteger()
 
 
