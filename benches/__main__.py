@@ -33,6 +33,7 @@ from benches import (
     rabbitmq,
     redis,
     retries,
+    service,
     streams,
     telemetry,
     waiting,
@@ -56,6 +57,7 @@ SUITES = (
     "retries",
     "patterns",
     "outbox",
+    "service",
     "costs",
     "telemetry",
 )
@@ -147,6 +149,15 @@ def _outbox(rounds: int, quick: bool, only: str) -> Results:
         }
         runs = _runs(outbox.measures(server.url, databases, quick=quick), rounds, only)
     return conclude("outbox", _of(outbox.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
+
+
+def _service(rounds: int, quick: bool, only: str) -> Results:
+    with RabbitMQ.obtain() as server, PostgreSQL.obtain() as database:
+        version = database.execute("SHOW server_version").split()[0]
+        broker = f"RabbitMQ {server.ctl('version').strip()}, PostgreSQL {version}"
+        url = database.url.replace("postgresql:", "postgresql+asyncpg:")
+        runs = _runs(service.measures(server.url, url, quick=quick), rounds, only)
+    return conclude("service", _of(service.TARGETS, only), runs, rounds=rounds, quick=quick, broker=broker)
 
 
 def _jobs(rounds: int, quick: bool, only: str) -> Results:
@@ -258,6 +269,7 @@ RUN: dict[str, Suite] = {
     "import": _in_process("import", imports.measures, imports.TARGETS),
     "patterns": _on_broker("patterns", patterns.measures, patterns.TARGETS),
     "outbox": _outbox,
+    "service": _service,
     "costs": _on_broker("costs", costs.measures, costs.TARGETS),
     "ordered": _on_broker("ordered", ordered.measures, ordered.TARGETS),
     "retries": _on_broker("retries", retries.measures, retries.TARGETS),

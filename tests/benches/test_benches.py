@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import socket
 from collections.abc import Callable
 from functools import partial
@@ -29,8 +30,10 @@ from benches import (
     patterns,
     peers,
     rabbitmq,
+    service,
     telemetry,
 )
+from benches.clients.ledger import check_order
 from benches.order import SIZE, new_order, now, orders
 from benches.results import Results, conclude, read, summary, write
 from benches.rounds import Measure, Run, run_rounds
@@ -158,6 +161,7 @@ def test_every_target_speaks_of_what_is_measured() -> None:
         (costs.TARGETS, costs.measures("amqp://localhost")),
         (patterns.TARGETS, patterns.measures("amqp://localhost")),
         (outbox.TARGETS, outbox.measures("amqp://localhost", {outbox.POSTGRESQL: "", outbox.SQLITE: ""})),
+        (service.TARGETS, service.measures("amqp://localhost", "")),
         (peers.TARGETS, peers.measures("amqp://localhost")),
         (million.TARGETS, million.measures("amqp://localhost")),
         (databases.TARGETS, databases.measures(databases.Places({}, Path()))),
@@ -192,6 +196,25 @@ def test_each_step_of_the_costs_has_all_promises_of_those_before_it() -> None:
             assert {*before.promises} < {*task.promises}
         assert {task.queue_type for task in tasks if "quorum" in task.promises} == {"quorum"}
         assert tasks[-1].queue_type == "quorum"
+
+
+@pytest.mark.parametrize("ids", [(0, 1), (0, 1, 2, 2), (2, 1, 0)], ids=["lost", "twice", "passed"])
+def test_a_run_of_the_service_fails_unless_each_order_is_handled_once_and_in_its_turn(ids: tuple[int, ...]) -> None:
+    order, replace = new_order(), msgspec.structs.replace
+    placed = [replace(order, id=n, customer=replace(order.customer, id=n % 2)) for n in range(3)]
+
+    check_order(placed, [placed[1], placed[0], placed[2]])
+    with pytest.raises(SystemExit, match="an order is lost"):
+        check_order(placed, [placed[n] for n in ids])
+
+
+def test_the_service_is_loaded_with_half_of_the_rates_of_the_same_round(monkeypatch: pytest.MonkeyPatch) -> None:
+    rates = {service.OURS: 300, service.BY_HAND: 100, service.ALONE: 900}
+    monkeypatch.setattr(service, "_run", lambda name, task: {"rate": task.rate or rates[name]})
+    done = {(run.measure, run.candidate): run.figures["rate"] for run in run_rounds(service.measures("", ""), 1, print)}
+
+    assert [done[service.OWN_HALF, name] for name in (service.OURS, service.BY_HAND)] == [150, 50]
+    assert [done[service.SAME_LOAD, name] for name in (service.OURS, service.BY_HAND)] == [50, 50]
 
 
 # The client in C
@@ -248,6 +271,19 @@ def test_the_page_shows_a_target_that_is_missed_and_who_is_left_out(tmp_path: Pa
     assert "| speed | they | ≥ 0.9 | 0.8 | 0.8 – 0.8 | **no** |" in shown
     assert "| we | 80 |" in shown
     assert "**C** is left out: there is no C compiler." in shown
+
+
+def test_a_target_that_one_round_meets_is_within_the_spread(tmp_path):
+    write(conclude("memory", [OF_PEER], runs((80, 100), (80, 100), (90, 100)), rounds=5, quick=False), tmp_path)
+
+    assert "| ≥ 0.9 | 0.8 | 0.8 – 0.9 | within the spread |" in page.benchmarks(tmp_path)
+
+
+def test_each_ratio_stands_in_the_summary_or_in_the_report():
+    ratios = [re.findall(r"\| [\d.,]+ \| [\d.,]+ – [\d.,]+ \|", text) for text in (page.summary(), page.benchmarks())]
+    published = [read(path) for path in page.PUBLISHED.glob("*.json") if path.stem != "costs"]
+
+    assert sum(map(len, ratios)) == sum(len(each.verdicts) for each in published)
 
 
 def test_the_published_page_has_no_table_without_figures() -> None:
