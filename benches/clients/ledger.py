@@ -102,8 +102,9 @@ class Ledger:
             await connection.execute(insert(Account), [{"id": each} for each in range(task.keys)])
         await messaging.create()
         await asyncio.gather(*(self._connect() for _ in range(POOL_SIZE)))
-        orders = _orders(WARM_UP_ORDERS + task.count, task.keys)
-        first, measured, meter = orders[:WARM_UP_ORDERS], orders[WARM_UP_ORDERS:], Meter(task.count, task.limit)
+        warm_up = min(task.count, WARM_UP_ORDERS)
+        orders = _orders(warm_up + task.count, task.keys)
+        first, measured, meter = orders[:warm_up], orders[warm_up:], Meter(task.count, task.limit)
         async with messaging.running():
             await self._place(messaging, first, task.rate)
             await self._until_handled(len(first))
@@ -122,7 +123,7 @@ class Ledger:
         await self.engine.dispose()
         if not task.rate:
             return meter.figures()
-        waits = [at - self._placed[order.id] for order, at in self._handled[WARM_UP_ORDERS:]]
+        waits = [at - self._placed[order.id] for order, at in self._handled[warm_up:]]
         return {**meter.figures(), **percentiles(waits)}
 
     async def _connect(self) -> None:
