@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import os
 import sqlite3
 import sys
 import tempfile
@@ -42,6 +43,8 @@ from benches.results import ENOUGH, Results, conclude, summary, write
 from benches.rounds import Measure, Run, run_rounds
 from benches.targets import Target
 from tests.services import CannotBeHad, MariaDB, PostgreSQL, RabbitMQ, RedisServer
+from tests.versions.install import CannotInstall, install_program
+from tests.versions.sets import NEWEST, Program
 
 HERE = Path(__file__).parent
 Suite = Callable[[int, bool, str], Results]
@@ -65,6 +68,10 @@ ASKED_FOR = ("avro", "aws", "jobs", "groups", "waiting", "django", "million", "o
 """Suites that take long or need more packages. They run only if they are named."""
 INCLUDED = {"jobs": ("django",)}
 """Suites that also run when another is named."""
+NEWEST_SERVERS = (
+    *(each for each in NEWEST.servers if each.name in ("RabbitMQ", "PostgreSQL")),
+    Program("Redis", "8", ("redis-server",), "ACEMQ_REDIS_BIN"),
+)
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -72,6 +79,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
     options = parser.parse_args(arguments)
     if unknown := set(options.suites) - {*SUITES, *ASKED_FOR}:
         parser.error(f"unknown suite {min(unknown)!r}; known: {', '.join((*SUITES, *ASKED_FOR))}")
+    if options.newest:
+        try:
+            os.environ.update({each.variable: str(install_program(each)) for each in NEWEST_SERVERS})
+        except CannotInstall as reason:
+            parser.error(str(reason))
     rounds = options.rounds or (1 if options.quick else ENOUGH)
     # Only full runs are published. A quick one must not overwrite their results.
     is_look = options.quick or options.only or rounds < ENOUGH
@@ -107,6 +119,9 @@ def _parser() -> argparse.ArgumentParser:
         "--only", default="", metavar="TEXT", help="only measures with this in their names; not published"
     )
     parser.add_argument("--rounds", type=int, help=f"{ENOUGH} by default; fewer are not published")
+    parser.add_argument(
+        "--newest", action="store_true", help="install the newest RabbitMQ, PostgreSQL and Redis with micromamba"
+    )
     parser.add_argument("--into", type=Path, help="folder for the results")
     parser.add_argument("--check", action="store_true", help="exit with code 1 if a target is not met")
     return parser
@@ -120,7 +135,11 @@ def _rabbitmq(rounds: int, quick: bool, only: str) -> Results:
         except c_client.CannotBeBuilt as reason:
             _say(f"rabbitmq: no client in C, {reason}")
             c, left_out = None, dict.fromkeys((rabbitmq.C, rabbitmq.C_BY_50), str(reason))
-        return _on_broker("rabbitmq", partial(rabbitmq.measures, c=c), rabbitmq.TARGETS, left_out)(rounds, quick, only)
+        with RabbitMQ.obtain() as server:
+            broker, pid = f"RabbitMQ {server.ctl('version').strip()}", getattr(server, "pid", 0)
+            runs = _runs(rabbitmq.measures(server.url, quick=quick, c=c, broker_pid=pid), rounds, only)
+    targets = _of(rabbitmq.TARGETS, only)
+    return conclude("rabbitmq", targets, runs, rounds=rounds, quick=quick, broker=broker, left_out=left_out)
 
 
 def _redis(rounds: int, quick: bool, only: str) -> Results:
@@ -228,17 +247,12 @@ def _on_databases(
     return run
 
 
-def _on_broker(
-    suite: str,
-    measures: Callable[..., Sequence[Measure]],
-    targets: Sequence[Target],
-    left_out: Mapping[str, str] | None = None,
-) -> Suite:
+def _on_broker(suite: str, measures: Callable[..., Sequence[Measure]], targets: Sequence[Target]) -> Suite:
     def run(rounds: int, quick: bool, only: str) -> Results:
         with RabbitMQ.obtain() as server:
             broker = f"RabbitMQ {server.ctl('version').strip()}"
             runs = _runs(measures(server.url, quick=quick), rounds, only)
-        return conclude(suite, _of(targets, only), runs, rounds=rounds, quick=quick, broker=broker, left_out=left_out)
+        return conclude(suite, _of(targets, only), runs, rounds=rounds, quick=quick, broker=broker)
 
     return run
 
