@@ -337,7 +337,8 @@ class Program:
             page = await repeat(self._jobs.read.page, Place.ACTIVE, JobFilter(state=JobState.PENDING), after)
             for job in page.rows:
                 if job.view is JobView.RETRYING and (left := job.due_at - datetime.now(UTC)) > SECOND:
-                    self._note(f"delayed:{left.total_seconds():.1f}", job.arguments.get("id", "schedule"))
+                    id = next(iter(job.arguments.values()), "schedule")  # a saga calls it `subject`
+                    self._note(f"delayed:{left.total_seconds():.1f}", id)
             if (after := page.next) is None:
                 await asyncio.sleep(3)
 
