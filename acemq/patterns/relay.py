@@ -446,8 +446,9 @@ class OutboxRelay(Closable):
                 continue
             self.state, self.last_error = RelayState.RUNNING, None
             pauses.reset()
-            # Where commits do not wake the relay, only another fetch finds those that come during the pass.
-            self._may_have_more = batch.has_more or not was_woken
+            # Where commits do not wake the relay, only another fetch finds those that come during the pass. Behind a
+            # full batch, delayed records may be due that are not released yet, and which the store has not counted.
+            self._may_have_more = batch.has_more or not was_woken or len(batch.records) >= self._batch
             if batch.records or batch.unreadable:
                 self._start_pass(batch, lease_until)
             if len(batch.records) < self._batch:

@@ -549,6 +549,31 @@ async def test_a_commit_while_all_passes_are_busy_is_fetched_when_one_ends(mq, l
         await until(lambda: len(log.ids) == MAX_CONCURRENT_PASSES + 1)
 
 
+@POSTGRES
+async def test_delayed_records_that_fill_all_passes_are_followed_at_once_by_the_next(place: Sql, mq, log, monkeypatch):
+    store, may_mark, count = await place.outbox(), asyncio.Event(), MAX_CONCURRENT_PASSES + 1
+    due_at = runtime_of(mq).clock.now() - timedelta(seconds=1)
+    await place.add(store, *(replace(record(f"m-{number}"), due_at=due_at) for number in range(count)))
+    claim, published = store.claim, store.published
+
+    async def claim_beside_commits(most: int) -> OutboxBatch:
+        if relay.counters.sweeps < MAX_CONCURRENT_PASSES - 1:
+            relay.wake()  # as the commit of another delayed record does
+        return await claim(most)
+
+    async def published_later(ids: Any, token: int) -> int:
+        await may_mark.wait()
+        return await published(ids, token)
+
+    monkeypatch.setattr(store, "claim", claim_beside_commits)
+    monkeypatch.setattr(store, "published", published_later)
+    monkeypatch.setattr(store, "listen", lambda wake: asyncio.Event().wait())
+    async with mq.outbox(store).relay(interval=NEVER, batch=1) as relay:
+        await until(lambda: len(log.ids) == MAX_CONCURRENT_PASSES)
+        may_mark.set()
+        await until(lambda: len(log.ids) == count)
+
+
 async def listening(place: Sql) -> bool:
     return bool(await place.execute(f"SELECT 1 {LISTENING}"))
 
