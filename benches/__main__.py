@@ -79,6 +79,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     options = parser.parse_args(arguments)
     if unknown := set(options.suites) - {*SUITES, *ASKED_FOR}:
         parser.error(f"unknown suite {min(unknown)!r}; known: {', '.join((*SUITES, *ASKED_FOR))}")
+    if options.rounds is not None and options.rounds < 1:
+        parser.error(f"--rounds {options.rounds} measures nothing; give 1 or more")
     if options.newest:
         try:
             os.environ.update({each.variable: str(install_program(each)) for each in NEWEST_SERVERS})
@@ -97,6 +99,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
             results = RUN[suite](rounds, options.quick, options.only)
         except (CannotBeHad, RuntimeError, TimeoutError) as reason:  # the other suites still run
             _say(f"{suite}: not measured, {reason}")
+            missed = True
+            continue
+        if not results.runs:
+            _say(f"{suite}: not measured, no run{options.only and f' with {options.only!r} in its name'} has ended")
             missed = True
             continue
         path = write(results, folder)

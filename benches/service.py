@@ -39,7 +39,7 @@ _BOTH = (OURS, BY_HAND)
 def measures(broker: str, database: str, *, quick: bool = False) -> Sequence[Measure]:
     """Return the measures. `database` is a SQLAlchemy URL of PostgreSQL; its schema `public` is dropped."""
     task = Task(job="serve", url=broker, database=database, queue="bench-service", keys=200, limit=30)
-    count, seconds = (40, 0.5) if quick else (480, 5)
+    count, seconds = (40, 0.5) if quick else (800, 10)
     rates: dict[str, float] = {}
 
     def at_full_rate(name: str) -> Figures:

@@ -378,9 +378,9 @@ def test_the_readme_shows_a_file() -> None:
 
 
 def test_the_readme_has_the_measured_figures() -> None:
-    measured = json.loads((ROOT / "benches" / "results" / "rabbitmq.json").read_text())["measures"]
-    row = [f"{measured['consume and acknowledge'][name]['rate']['median']:,.0f}/s" for name in ("acemq", "aio-pika")]
-    assert f"| consume and acknowledge | {' | '.join(row)} |" in README.read_text()
+    verdicts = json.loads((ROOT / "benches" / "results" / "rabbitmq.json").read_text())["verdicts"]
+    (ratio,) = (each["median"] for each in verdicts if each["target"]["name"] == "consume and acknowledge, of aio-pika")
+    assert f"| RabbitMQ: consume | aio-pika | {ratio:.3g} × |" in README.read_text()
 
 
 def test_the_first_program_has_ten_lines() -> None:
