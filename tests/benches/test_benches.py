@@ -33,7 +33,6 @@ from benches import (
     service,
     telemetry,
 )
-from benches.__main__ import main
 from benches.clients.ledger import check_order
 from benches.order import SIZE, new_order, now, orders
 from benches.results import Results, conclude, read, summary, write
@@ -410,8 +409,8 @@ def test_an_unknown_suite_is_refused_before_anything_runs(capsys: pytest.Capture
 
 
 def test_a_check_that_measures_nothing_fails_and_writes_no_results(tmp_path, capsys):
-    assert main(["memory", "--only", "zzzz", "--check", "--into", str(tmp_path)]) == 1
+    assert benches.main(["memory", "--only", "zzzz", "--check", "--into", str(tmp_path)]) == 1
     assert "no run with 'zzzz' in its name" in capsys.readouterr().err
     assert list(tmp_path.iterdir()) == []
     with pytest.raises(SystemExit):
-        main(["memory", "--rounds", "0"])
+        benches.main(["memory", "--rounds", "0"])
