@@ -290,7 +290,8 @@ def read_properties(raw: bytes) -> MessageProperties:
         return NO_PROPERTIES
     at = 2
     content_type = reply_to = expiration = message_id = encoding = correlation_id = None
-    headers, priority = NONE, None
+    headers: Headers = NONE
+    priority = None
     if flags & 0x8000:
         end = at + 1 + raw[at]
         content_type = cached_text(raw[at + 1 : end])
