@@ -342,10 +342,6 @@ class OutboxRelay(Closable):
         self.name = f"outbox {getattr(store, 'name', 'relay')}"
         """Name of its part in the connection's health."""
         self._wake, self._is_waiting = asyncio.Event(), False
-        self._was_woken = False
-        """Whether `wake` was called since the last fetch began."""
-        self._may_have_more = True
-        """Whether a fetch must follow a pass, because the last one may have left records."""
         self._pace: Pace | None = None
         self._tasks: list[asyncio.Task[None]] = []
         self._passes: set[asyncio.Task[RelaySweep]] = set()
@@ -385,7 +381,6 @@ class OutboxRelay(Closable):
 
     def wake(self) -> None:
         """Fetch records now. Call it after a commit that the store cannot notice."""
-        self._was_woken = True
         self._wake.set()
 
     async def close(self, timeout: Duration | None = None) -> None:
@@ -437,7 +432,6 @@ class OutboxRelay(Closable):
             if len(self._passes) >= MAX_CONCURRENT_PASSES:
                 await self._wait(self._interval)
                 continue
-            was_woken, self._was_woken, self._may_have_more = self._was_woken, False, True
             try:
                 batch, lease_until = await self._publisher.fetch(self._batch)
             except Exception as error:
@@ -446,9 +440,6 @@ class OutboxRelay(Closable):
                 continue
             self.state, self.last_error = RelayState.RUNNING, None
             pauses.reset()
-            # Where commits do not wake the relay, only another fetch finds those that come during the pass. Behind a
-            # full batch, delayed records may be due that are not released yet, and which the store has not counted.
-            self._may_have_more = batch.has_more or not was_woken or len(batch.records) >= self._batch
             if batch.records or batch.unreadable:
                 self._start_pass(batch, lease_until)
             if len(batch.records) < self._batch:
@@ -470,9 +461,8 @@ class OutboxRelay(Closable):
             log.error(
                 "a pass of %s failed inside the library; its records are published again", self.name, exc_info=error
             )
-        elif published := task.result().published:
-            if self._may_have_more or self._was_woken or published < len(records):
-                self._wake.set()  # the next record of a key may go now
+        elif task.result().published:
+            self._wake.set()  # the next record of a key may go now
         elif task.result().failed and len(records) == self._batch and not all(record.attempts for record in records):
             # Good records may wait behind these. Mere retries do not hurry: a store without backoff would repeat them.
             self._wake.set()

@@ -153,8 +153,6 @@ class OutboxBatch(msgspec.Struct, frozen=True):
     unreadable: Sequence[OutboxRecord] = ()
     """Records that another program wrote and no relay can read. The store has retired them; `last_error` has the
     reason."""
-    has_more: bool = True
-    """False: the fetch has left no due record in the store, not even one behind another of its key."""
 
 
 @runtime_checkable

@@ -20,7 +20,7 @@ from sqlalchemy import event
 import acemq
 from acemq import AceMQ, DbOutboxStore, Diagnostic, Envelope, OutboxRecord, Topology
 from acemq.core.connection import runtime_of
-from acemq.patterns.relay import MAX_CONCURRENT_PASSES, OutboxPublisher, OutboxRelay, RelayState
+from acemq.patterns.relay import OutboxPublisher, OutboxRelay, RelayState
 from acemq.stores import OutboxBatch
 from acemq.transports.memory import MemoryBroker
 from tests.services import MariaDB
@@ -487,17 +487,6 @@ async def test_a_commit_wakes_the_relay_and_a_lost_listener_comes_back(place: Sq
 
 
 @POSTGRES
-async def test_a_fetch_says_whether_it_has_left_records_behind_their_keys(place: Sql) -> None:
-    store = await place.outbox()
-    await place.add(store, record("a", key="k"), record("b", key="k"), record("c"))
-    batch = await store.claim(100)
-    assert batch.has_more
-    await store.published(["a", "c"], batch.token)
-    batch = await store.claim(100)
-    assert ([each.id for each in batch.records], batch.has_more) == (["b"], False)
-
-
-@POSTGRES
 async def test_one_statement_marks_any_number_of_records(place: Sql) -> None:
     store, statements = await place.outbox(), set[str]()
     await place.add(store, *map(record, "abc"))
@@ -505,73 +494,6 @@ async def test_one_statement_marks_any_number_of_records(place: Sql) -> None:
     event.listen(place.engine.sync_engine, "after_cursor_execute", lambda c, cursor, sql, *rest: statements.add(sql))
     assert [await store.published(ids, token) for ids in (["a"], ["b", "c"])] == [1, 2]
     assert len(statements) == 1
-
-
-class StoreWithoutKeys:
-    """Holds records without keys, so a fetch leaves none. Its marks wait for `may_mark`."""
-
-    def __init__(self) -> None:
-        self.may_mark, self.due = asyncio.Event(), list[OutboxRecord]()
-
-    async def claim(self, most: int, /) -> OutboxBatch:
-        records, self.due = self.due, []
-        return OutboxBatch(records, has_more=False)
-
-    async def published(self, ids: Any, token: int, /) -> int:
-        await self.may_mark.wait()
-        return len(ids)
-
-    failed = give_back = pending_count = published  # a relay asks that they exist
-
-
-@pytest.mark.parametrize(("is_woken", "fetches"), [(True, 1), (False, 2)])
-async def test_no_fetch_follows_a_pass_that_took_all_unless_commits_go_unnoticed(mq, log, is_woken, fetches):
-    store = StoreWithoutKeys()
-    async with mq.outbox(store).relay() as relay:
-        await until(lambda: not relay.is_busy)
-        before, store.due = relay.counters.sweeps, [record("m")]
-        if is_woken:
-            relay.wake()
-        await until(lambda: log.ids == ["m"])
-        store.may_mark.set()
-        await until(lambda: not relay.is_busy)
-        assert relay.counters.sweeps - before == fetches
-
-
-async def test_a_commit_while_all_passes_are_busy_is_fetched_when_one_ends(mq, log):
-    store = StoreWithoutKeys()
-    async with mq.outbox(store).relay(interval=NEVER) as relay:
-        for number in range(MAX_CONCURRENT_PASSES + 1):
-            await until(lambda: len(log.ids) == number)  # noqa: B023 - awaited at once
-            store.due = [record(f"m-{number}")]
-            relay.wake()
-        store.may_mark.set()
-        await until(lambda: len(log.ids) == MAX_CONCURRENT_PASSES + 1)
-
-
-@POSTGRES
-async def test_delayed_records_that_fill_all_passes_are_followed_at_once_by_the_next(place: Sql, mq, log, monkeypatch):
-    store, may_mark, count = await place.outbox(), asyncio.Event(), MAX_CONCURRENT_PASSES + 1
-    due_at = runtime_of(mq).clock.now() - timedelta(seconds=1)
-    await place.add(store, *(replace(record(f"m-{number}"), due_at=due_at) for number in range(count)))
-    claim, published = store.claim, store.published
-
-    async def claim_beside_commits(most: int) -> OutboxBatch:
-        if relay.counters.sweeps < MAX_CONCURRENT_PASSES - 1:
-            relay.wake()  # as the commit of another delayed record does
-        return await claim(most)
-
-    async def published_later(ids: Any, token: int) -> int:
-        await may_mark.wait()
-        return await published(ids, token)
-
-    monkeypatch.setattr(store, "claim", claim_beside_commits)
-    monkeypatch.setattr(store, "published", published_later)
-    monkeypatch.setattr(store, "listen", lambda wake: asyncio.Event().wait())
-    async with mq.outbox(store).relay(interval=NEVER, batch=1) as relay:
-        await until(lambda: len(log.ids) == MAX_CONCURRENT_PASSES)
-        may_mark.set()
-        await until(lambda: len(log.ids) == count)
 
 
 async def listening(place: Sql) -> bool:

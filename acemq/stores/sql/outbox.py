@@ -228,7 +228,7 @@ class DbOutboxStore:
         While more records are due than a batch takes, those that have failed get one batch in ten.
         """
         rows: Sequence[Row[Any]] = ()
-        if may_skip_failed := self._fetches_until_retries > 0:
+        if self._fetches_until_retries:
             rows = await self._lease_rows(most, below_attempts=1)
             self._fetches_until_retries = max(self._fetches_until_retries - 1, 0) if len(rows) == most else 0
         if not rows:
@@ -236,8 +236,6 @@ class DbOutboxStore:
             if len(rows) == most and any(row.attempts for row in rows):
                 self._fetches_until_retries = _FETCHES_BETWEEN_RETRIES
         token = max((row.lease_token for row in rows), default=0)
-        # Only PostgreSQL counts the available records. It counts no failed ones in a fetch that leaves them out.
-        has_more = may_skip_failed or not rows or getattr(rows[0], "available", None) != len(rows)
         records, unreadable = list[OutboxRecord](), list[OutboxRecord]()
         if seqs := self._rows_beyond_time:
             self._rows_beyond_time, read = [], self._statements.read_leased
@@ -252,7 +250,7 @@ class DbOutboxStore:
             elif row.seq not in seqs:
                 records.append(record)
         records.sort(key=lambda each: (each.created_at, each.id))
-        return OutboxBatch(records, token, self._lease, unreadable, has_more)
+        return OutboxBatch(records, token, self._lease, unreadable)
 
     async def _lease_rows(self, most: int, *, below_attempts: int) -> Sequence[Row[Any]]:
         due = {"most": most, "ceiling": below_attempts, "lease": self._lease // _MILLISECOND, "looked_at": 4 * most}

@@ -122,7 +122,7 @@ class OutboxStatements:
                     f"size AS MATERIALIZED (SELECT pg_relation_size('{t}') AS table_bytes), "
                     f"leased AS (UPDATE {t} {taken} WHERE seq = ANY (ARRAY(SELECT seq FROM due)) "
                     f"AND (SELECT table_bytes FROM size) <= {size.max_bytes} RETURNING {columns}, lease_token) "
-                    f"SELECT *, (SELECT count(*) FROM searched) AS available FROM size LEFT JOIN leased ON true"
+                    f"SELECT * FROM size LEFT JOIN leased ON true"
                 )
             case "sqlite":
                 # SQLite's single writer is the lock: no other transaction inserts before this one commits.
@@ -319,18 +319,13 @@ class _DueRecords:
         first_of_each_key = self._join(self._first_of_key("keys.order_key"), self.is_available, lock)
         # SQLite would check `EXISTS` for each record of the backlog. At a limit of 0 it reads none.
         most = ":most * (SELECT count(*) FROM others)" if self._kind == "sqlite" else ":most"
-        searched, oldest = "", self.oldest()
-        if self._kind == "postgresql":
-            # Searched once. Sorted before the join, which then stops at the limit and locks no other rows.
-            searched = f"searched AS MATERIALIZED (SELECT * FROM {oldest}),"
-            oldest = "(SELECT * FROM searched ORDER BY created_at, id) o"
-        return f"""{searched}
+        return f"""
             oldest AS MATERIALIZED (
-                SELECT {columns} FROM {oldest} {first_of_oldest} ORDER BY o.created_at, o.id LIMIT :most
+                SELECT {columns} FROM {self.oldest()} {first_of_oldest} ORDER BY o.created_at, o.id LIMIT :most
             ),
             others AS MATERIALIZED (
                 SELECT 1 AS may_be
-                WHERE (SELECT count(*) FROM oldest) < :most AND (SELECT count(*) FROM {oldest}) = :looked_at
+                WHERE (SELECT count(*) FROM oldest) < :most AND (SELECT count(*) FROM {self.oldest()}) = :looked_at
             ),
             keys (order_key) AS (
                 SELECT (SELECT min(f.order_key) FROM {t} f WHERE {is_pending}) FROM others
