@@ -19,7 +19,7 @@ from acemq.core.envelope import Envelope
 from acemq.core.headers import Headers, HeaderValue
 from acemq.core.message import Message
 from acemq.core.telemetry.diagnostics import Reporter
-from acemq.core.telemetry.meter import SERIES_CACHE_SIZE, BufferedMeter, Record, Tally
+from acemq.core.telemetry.meter import SERIES_CACHE_SIZE, BufferedMeter, Record, SeriesCount
 from acemq.core.telemetry.spans import SCOPE, context_of, end_span, fail_span, headers_of, is_sdk, span_context_in
 from acemq.core.telemetry.unsampled import UnsampledSpans
 from acemq.core.transport import TransportState
@@ -87,11 +87,11 @@ class Telemetry:
         self.meter_provider = meter_provider
         meter = BufferedMeter.of(meter_provider)
         self._publish_duration = meter.create_histogram("acemq.publish.duration", "s", buckets=_DURATION_BUCKETS)
-        self._publish_total = meter.create_tallies("acemq.publish.total")
+        self._publish_total = meter.create_counts("acemq.publish.total")
         self._consume_duration = meter.create_histogram("acemq.consume.duration", "s", buckets=_DURATION_BUCKETS)
-        self._consume_total = meter.create_tallies("acemq.consume.total")
+        self._consume_total = meter.create_counts("acemq.consume.total")
         self._consume_attempts = meter.create_histogram("acemq.consume.attempts", buckets=_ATTEMPT_BUCKETS)
-        self._in_flight = meter.create_tallies("acemq.consume.in.flight", may_fall=True)({})
+        self._in_flight = meter.create_counts("acemq.consume.in.flight", may_fall=True)({})
         self._retried = meter.create_counter("acemq.messages.retried.total")
         self._dead_lettered = meter.create_counter("acemq.messages.dead.lettered.total")
         self._dead_letters = meter.create_counter("acemq.dead.letters.total")
@@ -103,7 +103,7 @@ class Telemetry:
         self._request_duration = meter.create_histogram("acemq.request.duration", "s", buckets=_DURATION_BUCKETS)
         self._request_total = meter.create_counter("acemq.request.total")
         self._schedules = meter.create_counter("acemq.schedule.total")
-        self._settled = meter.create_tallies("acemq.settle.total")
+        self._settled = meter.create_counts("acemq.settle.total")
         self._claims = meter.create_counter("acemq.idempotency.total")
         self._renewals = meter.create_counter("acemq.lease.renewals.total")
         self._leases_lost = meter.create_counter("acemq.lease.lost.total")
@@ -175,7 +175,9 @@ class Telemetry:
         duration(seconds)
         total.add()
 
-    def _find_publish_series(self, exchange: str, routing_key: str, type: str, outcome: str) -> tuple[Record, Tally]:
+    def _find_publish_series(
+        self, exchange: str, routing_key: str, type: str, outcome: str
+    ) -> tuple[Record, SeriesCount]:
         key = self._routing_key(exchange, routing_key)
         type = self._type((exchange, key), type)
         tags = {"exchange": exchange, "routing.key": key, "message.type": type, "outcome": outcome}
@@ -230,7 +232,7 @@ class Telemetry:
         total.add()
         attempts(attempt)
 
-    def _find_consume_series(self, queue: str, type: str, outcome: str) -> tuple[Record, Tally, Record]:
+    def _find_consume_series(self, queue: str, type: str, outcome: str) -> tuple[Record, SeriesCount, Record]:
         tags = {"queue": queue, "message.type": self._type(queue, type), "outcome": outcome}
         return self._consume_duration.series(tags), self._consume_total(tags), self._consume_attempts.series(tags)
 
@@ -248,7 +250,7 @@ class Telemetry:
     def settled(self, queue: str, verb: str, outcome: str) -> None:
         self._settle_series(queue, verb, outcome).add()
 
-    def _find_settle_series(self, queue: str, verb: str, outcome: str) -> Tally:
+    def _find_settle_series(self, queue: str, verb: str, outcome: str) -> SeriesCount:
         return self._settled({"queue": queue, "verb": verb, "outcome": outcome, "transport": self._transport})
 
     def rung_missing(self, queue: str, rung: str) -> None:

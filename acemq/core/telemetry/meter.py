@@ -87,7 +87,7 @@ class SeriesBuffer:
         return values
 
 
-class Tally(SeriesBuffer):
+class SeriesCount(SeriesBuffer):
     """A series of a counter that only one thread writes. It is a number, so it never fills up between collections."""
 
     _sum = 0
@@ -141,11 +141,11 @@ class BufferedMeter:
     def create_counter(self, name: str) -> Instrument:
         return self._buffered(partial(_add_sum, self._meter.create_counter(name, "", HELP_TEXTS.get(name, ""))))
 
-    def create_tallies(self, name: str, *, may_fall: bool = False) -> Callable[[Tags], Tally]:
-        """Create a counter for an event of each message. Return the call that makes a tally for one of its series."""
+    def create_counts(self, name: str, *, may_fall: bool = False) -> Callable[[Tags], SeriesCount]:
+        """Create a counter for an event of each message. Return the call that makes the count of one of its series."""
         meter, text = self._meter, HELP_TEXTS.get(name, "")
         counter = meter.create_up_down_counter(name, "", text) if may_fall else meter.create_counter(name, "", text)
-        return lambda tags: Tally(partial(_add_sum, counter, tags), self._waiting)
+        return lambda tags: SeriesCount(partial(_add_sum, counter, tags), self._waiting)
 
     def create_histogram(self, name: str, unit: str = "", *, buckets: Sequence[float]) -> Instrument:
         self.is_used = True

@@ -225,7 +225,7 @@ def test_no_value_is_lost_while_threads_write_and_a_reader_collects(provide):
 
 
 def test_a_tally_calls_the_sdk_only_around_a_collection_and_loses_nothing(provide, sdk_calls):
-    tally = BufferedMeter.of(provide(reader := InMemoryMetricReader(DELTA))).create_tallies("total")({})
+    tally = BufferedMeter.of(provide(reader := InMemoryMetricReader(DELTA))).create_counts("total")({})
     writer, seen = threading.Thread(target=lambda: [tally.add() for _ in range(50_000)]), []
     interval = sys.getswitchinterval()
     sys.setswitchinterval(1e-5)
