@@ -338,14 +338,14 @@ async def test_reply_that_arrives_slowly_is_not_taken_for_a_frozen_server(redis_
         await client.call("SET", "large", payload := b"x" * 16_000_000)
         shared = await client.connection_for("large")
         stream = shared._stream.get_protocol()
-        receive = stream.data_received
+        receive = stream.buffer_updated
 
-        def receive_and_let_time_pass(data):
-            receive(data)
+        def receive_and_let_time_pass(size):
+            receive(size)
             shared._timer.cancel()
             shared._check_progress()
 
-        monkeypatch.setattr(stream, "data_received", receive_and_let_time_pass)
+        monkeypatch.setattr(stream, "buffer_updated", receive_and_let_time_pass)
         assert len(await client.call("GET", "large")) == len(payload)
     finally:
         await client.close()
