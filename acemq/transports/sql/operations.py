@@ -582,6 +582,9 @@ class SqlOperations:
             return fetch_messages(connection, self.now(), dialect, statements, this_request)
 
         taken = await self.reconnector.run_now(with_idle_limit(work), autocommit=not is_retry)
+        if is_complete:
+            # Beside an old snapshot, it can take longer than the interval. Then each fetch would be a complete one.
+            last.complete_at = self.loop.time()
         if taken.rows and dialect.array_statements and known is not None and not known.levels:
             # There may be more due messages, which come before new ones.
             last.first_seq = None if taken.due_count else taken.rows[0][0]

@@ -19,7 +19,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
 import acemq
 from acemq import AceMQ, Topology
 from acemq.core.connection import runtime_of
-from acemq.transports.sql import cleanup, exclusive
+from acemq.transports.sql import cleanup, exclusive, operations
 from acemq.transports.sql.operations import SqlOperations
 from tests.transports.sql.bulk_rows import analyze, analyze_idle, fill, rows_read
 from tests.transports.sql.engines import database_of, engine_for, explain_on
@@ -180,6 +180,35 @@ async def test_under_a_report_that_forgot_to_end_claims_stay_quick_and_in_order(
         (again,) = await mq.pull_many("q", int, most=1, wait=NEVER)
     await again.accept()
     await report.close()
+
+
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+async def test_a_slow_search_for_all_messages_is_not_followed_by_another(mq, monkeypatch):
+    fetch, fetch_messages, searches = SqlOperations.fetch, operations.fetch_messages, []
+
+    class SlowSearches:
+        """A loop by whose clock each search for all messages takes a minute, and other fetches no time."""
+
+        def time(self):
+            return 60.0 * (1 + sum(searches))
+
+        def __getattr__(self, name):
+            return getattr(asyncio.get_running_loop(), name)
+
+    def fetch_by_that_clock(self, *given, **options):
+        monkeypatch.setattr(self, "loop", SlowSearches())
+        return fetch(self, *given, **options)
+
+    def noted(*given):
+        searches.append(given[-1].include_due)
+        return fetch_messages(*given)
+
+    await mq.send_many("q", range(3))
+    monkeypatch.setattr(SqlOperations, "fetch", fetch_by_that_clock)
+    monkeypatch.setattr(operations, "fetch_messages", noted)
+    for _ in range(3):
+        await (await mq.pull_many("q", int, most=1))[0].accept()
+    assert searches == [True, False, False]
 
 
 @pytest.mark.full
