@@ -1,5 +1,23 @@
 """Sets back the counts of deliveries: as they arrive near a limit, and as they are returned unhandled.
 
+A broker counts each delivery, even if no handler has seen the message. So stops, long pauses and the crashes of other
+messages could use up the deliveries of a good message. It would then be dead-lettered, or deleted by the broker.
+
+A client cannot lower the broker's count, so `Settler.set_back_counts` writes into a header how many deliveries do not
+count. Where a requeue can change headers and the broker has no limit, it requeues the message. Elsewhere it republishes
+the message to the end of its queue, and the broker counts the copy from 1.
+
+A suspect (see `poison`) may crash the process, so it starts only after this work has reached the broker. An example on
+RabbitMQ with `max_deliveries=15`, where the messages A and B both arrive for the 13th time:
+
+    1. `add` puts A, which is now on trial, at the front of the buffer, and takes B out of the buffer.
+    2. A task publishes a copy of B, waits for the confirm, and acknowledges B. A waits in `wait_until_safe`.
+    3. A round trip to the queue shows that the broker has read the acknowledgement.
+    4. A starts. If it crashes the process, the original of B is gone and is not counted again.
+
+A crash during step 2 could leave both B and its copy in the queue. The wait for steps 2 and 3 ends after 5 s, so that
+a blocked broker does not stop the consumer. If the copy fails, B returns to the buffer with its high count.
+
 `acemq.core.delivery_limit` has the rule for the limit of the broker, and `poison` the rule for `max_deliveries`.
 """
 
@@ -96,15 +114,17 @@ class CountResets:
             waiting = [each for each in poison.due_for_trial(self._buffer.ready) if each not in self._failed]
             on_trial, replaced = poison.select(waiting, self._trials.furthest_beside(poison))
             self._replace(replaced)
-            # Behind others, they would be counted for their crashes.
+            # Messages on trial go first. Behind another message, they would be counted for the crashes of that one.
             self._buffer.remove(set(on_trial))
             for each in reversed(on_trial):
                 self._buffer.ready.appendleft(each)
 
     def _has_trials(self) -> bool:
-        """Where the order is kept, the first message is the one that has failed alone, and none need leave its place.
+        """Whether this consumer selects messages for a trial, and sets back the counts of the others.
 
-        Partitions keep away from the limit of the broker by themselves.
+        Where the order is kept, the first message is the one that has failed alone, so no message must leave its place.
+        An exclusive consumer therefore has trials only if the broker has a delivery limit. A partition never selects
+        messages here: its head queue keeps them away from that limit.
         """
         has_limit = self._settler.transport.capabilities_of("queue", self._queue).delivery_limit is not None
         return not self._settler.in_place and (has_limit or not self._keeps_order)

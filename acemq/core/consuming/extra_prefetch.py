@@ -1,4 +1,22 @@
-"""Fetches more messages while others wait for a retry, so that those do not keep the rest from being handled."""
+"""Fetches more messages while others wait for a retry, so that those do not keep the rest from being handled.
+
+A message that waits in the consumer for its retry is unacknowledged, so it uses up a part of the prefetch. With a
+prefetch of 100 and 100 such messages, the broker would deliver nothing more, although every handler is free.
+
+So the consumer opens further subscriptions to the same queue, which deliver into the same buffer. Each has twice the
+prefetch of the one before, so a few are enough. With a prefetch of 100:
+
+    further subscription   its prefetch   total prefetch   fetches from   pauses again at
+    first                  200            300              26 waiting     0 waiting
+    second                 400            700              226 waiting    100 waiting
+    third                  800            1,500            626 waiting    300 waiting
+
+The next one starts when the waiting messages leave less than three quarters of the consumer's own prefetch. It pauses
+at a much lower number, so that it does not start and pause with each message. It stays open for the next time.
+
+The growth ends before the total prefetch exceeds 10,000, and while the waiting bodies have 64 MiB or more. It also ends
+while more messages than the consumer's own prefetch have failed without an acknowledgement between them.
+"""
 
 from __future__ import annotations
 
@@ -138,6 +156,7 @@ class _QueuePrefetch:
         finally:
             self._opening = None
         self._subscriptions.append(subscription)
+        # While this subscription was being opened, `remove_waiting` may have paused the one before it.
         is_needed = self._active == number
         self._active += is_needed
         if self._is_paused or not is_needed:

@@ -3,6 +3,20 @@
 When a process dies, the broker counts a delivery for every message that was fetched, not only for the one that crashed
 it. So the last deliveries before `max_deliveries` are a trial. One message at a time is on trial: it starts first and
 alone. The counts of the other messages are set back, so only a message that fails alone can reach the limit.
+
+The *count* of a message is the number of its deliveries that no retry or postponement explains. A message with a raised
+count is a *suspect*: the consumer runs no other handler beside it. The trial is needed as well, because the messages
+that wait behind a suspect in the buffer are still counted for its crashes.
+
+An example with `max_deliveries=15`. Message A crashes the process each time, and the good message B is behind it:
+
+    count of A   count of B   what the consumer does
+    1 to 12      1 to 12      It starts A, and the process dies. The broker counts a delivery for both messages.
+    13           13           It puts A on trial, sets B back to 11, and then starts A.
+    14, 15       13           The same. B was delivered again as 12 before the crash, so it returns as 13.
+    16           13           It dead-letters A without a call of the handler. B is handled afterwards.
+
+This module only decides. `count_resets` sets the counts back, and makes a suspect wait until that is done.
 """
 
 from __future__ import annotations
@@ -74,7 +88,8 @@ class PoisonDetector:
         trial_after = inf if most is None else max(most - _DELIVERIES_ON_TRIAL, earliest)
         self._can, self._trial_after = can, min(trial_after, delivery_limit.safe_deliveries(can))
         has_groups = can.lease is not None and can.ordering == "fifo"
-        # There, a copy breaks the order. So orderly stops count, and a low count says nothing about crashes.
+        # Where the order matters, a copy at the end of the queue would break it. If only a copy can set a count back,
+        # each orderly stop therefore adds to the count, and a low count says nothing about crashes.
         counts_stops = (self._keeps_order or has_groups) and not sets_back_in_place(can)
         self._set_back_from = self._trial_after if counts_stops else min(suspect_after, self._trial_after)
         # Where only a copy sets a count back, the first stop counts. So do deliveries that no consumer has seen.
@@ -145,7 +160,8 @@ class PoisonDetector:
         for each in unknown:
             if each is first:
                 continue
-            # Duplicates share their fault. If they take turns at one idempotency claim, each would set the other back.
+            # Duplicates of a message crash the process for the same reason, so they are on trial together. Otherwise,
+            # if they take turns at one idempotency claim, the trial of each would set back the count of the other.
             is_duplicate = first is not None and message_key(each) == message_key(first)
             if is_duplicate or (self._tries_in_order and self.progress(each) == self.progress(first) == 1):
                 selected.append(each)

@@ -1,4 +1,20 @@
-"""Limits the number of publishes that the broker has not answered."""
+"""Limits the number of publishes that the broker has not answered.
+
+Without a limit, a fast publisher would fill the memory with messages that wait for their confirm. So a publish takes a
+permit first, and returns it after the broker's answer. A plain semaphore is not enough: one queue that stops confirming
+would collect all permits, and block the publishes to every other queue.
+
+So the share of a destination depends on the permits that are still free. With `limit=1000` there are 1,125 permits. If
+three destinations stop confirming, one after the other:
+
+    destination   free before   it gets   free afterwards   why it gets no more
+    first         1,125         1,000     125               1,000 is not below 8 * 125
+    second        125           112       13                112 is not below 8 * 13
+    third         13            12        1                 12 is not below 8 * 1
+
+Each permit is in one of three states: free, used by a publish whose caller still waits, or *owed*. It is owed if the
+caller has stopped waiting, but the broker may not have answered yet. `_held` counts both used and owed permits.
+"""
 
 from __future__ import annotations
 
@@ -75,7 +91,8 @@ class Permits:
 
     def _take(self, most: int, destination: str) -> int:
         held = self._held[destination]
-        # Of n more, the last one is taken when held + n - 1 < share * (free - n + 1).
+        # This applies the rule of `try_take` to n permits at once. The last of them is allowed if
+        # held + n - 1 < 8 * (free - n + 1). So the largest n is (8 * free - held) / 9, rounded up.
         room = -((held - _TIMES_FREE * self._free) // (_TIMES_FREE + 1))
         taken = min(most, room, self._free)
         if taken <= 0:
@@ -110,7 +127,8 @@ class Permits:
             awaited = self._all - self._free - len(self._owed)
             still = max(self._outstanding() - awaited, 0)
             while len(self._owed) > still:
-                # The newest first: the oldest went to destinations that do not answer.
+                # The transport tells how many publishes are unanswered, but not which. The newest owed permit is
+                # freed first, because the oldest ones belong to destinations that do not answer.
                 self._free += 1
                 self._held[self._owed.pop()] -= 1
 

@@ -1,4 +1,22 @@
-"""Fetches as many due jobs as a worker can run now, and starts them."""
+"""Fetches as many due jobs as a worker can run now, and starts them.
+
+A job reaches its handler in three steps. The store *fetches* it for this worker, under a short lease. The store then
+*starts* it, which counts the attempt. Only then does the worker *begin* the run. The difference matters when a lease
+expires: a fetched job simply becomes pending again, but a started job may be half done, and can become a dead job.
+
+With a `StartPermit`, the fetch also starts the jobs, which saves one call of the store. The risk is a job that the
+store has started and that the worker never begins. So the fetcher keeps each request in `_open_fetch` until it has
+accepted the response, and it finishes an open fetch before it sends a new one. If a response is lost:
+
+    call of the worker     state of the job in the store   the worker learns
+    fetch, with the id f1  running, attempt 1              nothing: the response is lost, and f1 stays open
+    undo_starts(f1)        fetched, attempt 0              that f1 can start nothing, even if it arrives only now
+    fetched(f1)            fetched, attempt 0              which jobs f1 has taken
+    start                  running, attempt 1              that it may begin the run
+
+The fetcher takes the same path if it cannot use a response with started jobs. That happens if the worker has less room
+than it asked for, if the response is later than one heartbeat interval, or if one of the jobs cannot run.
+"""
 
 from __future__ import annotations
 
@@ -120,7 +138,11 @@ class JobFetcher:
         return await self._store.fetched(request.fetch_id)
 
     async def _give_back(self, request: JobFetchRequest) -> None:
-        """Fetched jobs return by themselves. Started ones would be dead, so it tries until the drain ends."""
+        """Release the jobs of a fetch that is still open at the stop.
+
+        Jobs that are only fetched return when their lease expires, so one try is enough. Started jobs could become
+        dead jobs. So for a fetch with a permit, it tries again during an outage, until the drain ends.
+        """
         while True:
             try:
                 return await self._release(await self._read_back(request))

@@ -1,10 +1,25 @@
 """The head queue of a partition: it keeps the first messages away from the delivery limit of the broker.
 
-A copy at the end of the partition would break the order. So a message with a high count is republished to
-`{partition}.head`, which has no such limit. The active consumer handles that queue before the partition.
+RabbitMQ 4 deletes a message of a quorum queue after 20 deliveries, and each restart of a consumer costs its prefetched
+messages one. Other consumers replace such a message by a copy at the end of its queue. In a partition, that would break
+the order. So a message with a high count is republished to `{partition}.head`, which has no such limit.
 
-Nor can a copy set the count back at a stop. So a consumer that stops in order leaves a mark in the head queue. It tells
-the next one that no crash has caused the high counts.
+Each message in the head queue is older than those that are only in the partition. So the active consumer reads the
+whole head queue before it passes on a delivery of the partition. To find the end, it publishes an empty *end mark* to
+the head queue, and reads until that mark arrives.
+
+An example with a limit of 20, where a message is republished from its 13th delivery on:
+
+    delivery of the partition   what this module does                                     the consumer gets
+    m1, for the 13th time       republishes it, and reads the head queue up to the mark   nothing yet
+    m2, for the 13th time       the same                                                  nothing yet
+    m3, for the first time      leaves it in the partition                                m1, m2, m3
+
+m1 waits until m2 is safe, because its handler may crash the process. If a copy is not confirmed, the partition waits
+and tries again: that copy may still arrive, and later messages must not pass it.
+
+At a stop, other consumers set high counts back by a copy, which a partition cannot do either. So a consumer that stops
+in order leaves a *stop mark* in the head queue. It tells the next consumer that no crash has caused the high counts.
 """
 
 from __future__ import annotations
@@ -192,7 +207,10 @@ class PartitionSubscription:
             await self._partition.close()
 
     async def _wait_for_moves(self) -> None:
-        """Otherwise short runs of a consumer would use up the deliveries of a message, one by one."""
+        """Wait until the messages that must go to the head queue are there.
+
+        Otherwise a consumer that always stops before the copy would use up the deliveries of a message, one per run.
+        """
         if self._work is not None and self._waiting and self._must_move(self._waiting[0]):
             await asyncio.wait({self._work})
         elif self._work is not None and self._head is not None:
@@ -381,7 +399,8 @@ class _HeadReader:
     def detach(self) -> Sequence[Delivery]:
         """Deliver nothing more. Return the deliveries, unless all of them are settled."""
         self._is_detached = True
-        # The partition may hear of a lost connection first. This one then holds nothing, and has yet to say so.
+        # The subscription to the partition may report a lost connection first. The subscription to the head queue then
+        # counts no unacknowledged deliveries any more, although it has not called `lost` for them yet.
         is_cut_off = self._subscription is not None and self._subscription.state.phase is SubscriptionPhase.RECOVERING
         return self._delivered if self.held or self._has_lost or is_cut_off else ()
 

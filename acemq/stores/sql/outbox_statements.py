@@ -1,4 +1,27 @@
-"""SQL statements of `DbOutboxStore`, one set for each kind of database."""
+"""SQL statements of `DbOutboxStore`, one set for each kind of database.
+
+Several relays fetch from one table, and the records of one key must be published in the order of their commits. Three
+rules achieve that:
+
+- An insert locks its key until the commit, and gets its number `seq` only then. So the numbers of a key grow in the
+  order of the commits. PostgreSQL uses an advisory lock, MySQL a row of `{table}_slots`, and SQLite its single writer.
+- A fetch takes only the first pending record of each key. A record is pending while `published_at` is null.
+- A fetch leases its records under a new, higher fencing token, `lease_token`. The relay's later writes name that token,
+  so they change nothing once another relay has fetched the record.
+
+An example of a fetch, with `max_attempts=10`:
+
+    seq   order_key   state of the pending record      fetched?
+    1     order-7     `leased_until` is in the future  no, another relay has it
+    2     order-7     free                             no, it waits behind 1
+    3     order-8     `attempts` is 10                 no, it is retired
+    4     order-8     free                             no, it waits until 3 is published or discarded
+    5     order-9     free                             yes
+    6     null        free                             yes, a record without a key waits for no other
+
+Much of the rest steers the query planners. An outbox is nearly empty most of the time, and huge after an outage. A plan
+that was chosen for the empty table would read the whole backlog at each fetch.
+"""
 
 from __future__ import annotations
 
@@ -293,7 +316,7 @@ class _DueRecords:
 
     def __init__(self, table: str, kind: DatabaseKind, by_key: str) -> None:
         self._table, self._kind, self._by_key, now = table, kind, by_key, NOW_MILLISECONDS[kind]
-        # Written as in the index of the order.
+        # The condition is written exactly as in the index `{table}_order`, so that the planner can use that index.
         self._is_pending = "{}.published_at IS NULL" if kind == "mysql" else "COALESCE({}.published_at, 0) = 0"
         self.is_free = (
             f"r.attempts < :ceiling AND (r.leased_until IS NULL OR r.leased_until <= {now}) "
@@ -304,7 +327,8 @@ class _DueRecords:
         self.is_first_of_key = f"(r.order_key IS NULL OR r.seq = {self._first_of_key('r.order_key')})"
 
     def oldest(self, index: str = "") -> str:
-        # Always true. An empty index has no statistics, and SQLite would sort the whole of a table that was small.
+        # This condition is always true, and only makes SQLite use the index by age. An empty index has no statistics,
+        # so SQLite would otherwise sort the whole of a table that was small when it was analysed.
         by_age = f" AND {self.unlikely('r.created_at > -9e999')}" if self._kind == "sqlite" else ""
         return (
             f"(SELECT r.seq, r.created_at, r.id FROM {self._table} r{index} WHERE r.published_at IS NULL{by_age} "

@@ -8,6 +8,23 @@ in. A consumer first declares one of the two, and then checks that the other has
 
 A quorum queue keeps counting a consumer whose node has crashed. So the active consumer also has the *node marker*
 `acemq.owner.{queue}:node`, a durable queue that ends with its consumer. If it is unavailable, one consumer is dead.
+
+The lock alone does not keep the order: the deliveries of the previous consumer may not be back in the queue yet. So the
+holder of the lock consumes only once the broker reports no other consumer, or the only other one is dead.
+
+An example for the quorum queue `orders`. The active consumer A uses node 1, and the standby consumer B uses node 2:
+
+    1. A has `acemq.owner.orders` and the node marker. B tries to declare the lock about every 2 s, and is refused.
+    2. Node 1 crashes. B still cannot declare the lock, but the broker now also refuses a publish to it. That proves
+       that the lock is *orphaned*: its node is down.
+    3. B declares the spare lock, and checks again that the usual lock has no live holder.
+    4. `orders` still reports one consumer, and the node marker is unavailable. B waits 5 s (65 s from RabbitMQ 4.3),
+       so that A's deliveries are back in the queue. Then B consumes.
+    5. Node 1 returns. B, which tries each second, declares the usual lock and deletes the spare one.
+
+If A was only cut off and still has the usual lock in step 5, B closes its connection and so gives way to A.
+
+The AMQP reply codes in this module are 403 (no permission), 404 (no such queue) and 405 (another connection has it).
 """
 
 from __future__ import annotations
@@ -224,7 +241,9 @@ class ExclusiveLock:
         If its holder was only cut off from the cluster, give way to it.
         """
         channel, times_held = self._channels.get(self._spare), 0
-        while times_held < 2:  # once may be a standby consumer that is about to find the spare lock
+        # The usual lock must be held at two checks in a row. At a single check, its holder may be a standby consumer
+        # that is about to find the spare lock, and then deletes the usual one again.
+        while times_held < 2:
             await asyncio.sleep(LEAVE_SPARE_SECONDS)
             async with self._changing:
                 if not self.is_held_on(connection) or self._channels.get(self._spare) is not channel:

@@ -1,7 +1,23 @@
 """Fetches messages for one consumer, and waits for them on a connection of its own.
 
 The wait and the fetch are sent together. The server runs the fetch as soon as a wake-up ends the wait, so a message
-reaches an idle consumer without another round trip.
+reaches an idle consumer without another round trip. They are two commands, because a Lua script cannot block.
+
+An example for the fetch `c:7`, the seventh of the consumer `c`. The keys are those of the queue (see `keys.py`):
+
+    1. The consumer sends `BLPOP i:c:7 b 5` and the script `fetch.lua`. Redis blocks at the first command.
+    2. A publisher adds a message, and pushes a wake-up to the list `b`.
+    3. `BLPOP` returns. The script leases the message to `c:7`, and its reply says how long the next fetch may wait.
+
+The consumer cannot take back a script that it has sent. So each fetch has its own list, here `i:c:7`, to which another
+connection can push. One item only ends the wait. Two items *withdraw* the fetch: `BLPOP` takes the first, and the
+script finds the second and leases nothing. If the script has run already, the consumer returns its messages.
+
+A lost reply would leave messages leased to a consumer that does not know them. So the next fetch names the ids of the
+last 16 fetches without a reply. The script makes their messages ready again, and does not count those deliveries.
+
+A lease begins when the script runs, which can be 5 s after it was sent, and long before a suspended process reads the
+reply. `_lease_start` estimates that moment from the server's time. Messages whose lease has ended are not delivered.
 """
 
 from __future__ import annotations
@@ -89,7 +105,7 @@ class RedisFetcher:
         self._expects_message = False
         """The last fetch found nothing, and a message is due before idle consumers fetch again."""
         self._clock_offset = 0.0
-        """The transport's clock minus the server's, in seconds, or less."""
+        """The transport's clock minus the server's, in seconds. The estimate is low, so a lease seems to end early."""
         self._connection: RedisConnection | None = None
         self._waiting_key: bytes | None = None
         self._is_withdrawn = self._has_warned = False
@@ -132,7 +148,8 @@ class RedisFetcher:
                 self.queue = await self._parts.topology.repair(queue.name)
             elif not isinstance(result, Exception):
                 fetched = await self._accept(FetchReply(*result), fetch_id, began, has_waited=connection is not None)
-                # Withdrawn too late, it may have taken the wake-up of a delayed message. An empty fetch passes that on.
+                # A fetch that was withdrawn too late may have taken the wake-up for a delayed message. No other
+                # consumer then knows when that is due. So the loop sends a fetch of 0 messages, which wakes one.
                 if not (self._is_withdrawn and most and self._expects_message) or self.is_exclusive:
                     return fetched
             connection = None  # the shared connection loads scripts, follows redirects and explains errors

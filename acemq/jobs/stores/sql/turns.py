@@ -1,7 +1,23 @@
 """Lists the due jobs of a queue and priority in the turns of their groups.
 
-Each process has its own cursors. They begin at a random turn, so that no group depends on its name. A task with a
-limit has its own, which moves only while the task has room. Otherwise other tasks would move it past the same groups.
+If workers took the oldest jobs first, one group with a million jobs would delay every other group. So a fetch takes one
+job of each group, and then goes round again. The *turn* of a group is a hash of its name (see `groups.py`), and an
+index sorts the due jobs by turn. So one short read finds the next group, and no list of the groups is needed.
+
+A *cursor* is the turn that was served last. A fetch begins behind it, and wraps around after the highest turn. An
+example with small numbers and the cursor at 40:
+
+    turn   due jobs, oldest first   their places in the list
+    10     a1, a2, a3               3, 5, 6
+    50     b1                       1
+    70     c1, c2                   2, 4
+
+A fetch of two jobs takes b1 and c1, and leaves the cursor at 70. So the next fetch begins with a1. The lists are lazy
+and lock nothing: `fetching.py` takes as many jobs from them as it needs, and then locks those.
+
+Each process has its own cursors. They begin at a random turn, so that no group gains by its name. A task with a limit
+has its own cursor, which moves only while the task has room. With a shared cursor, the other tasks would move it past
+the same groups each time that this task has no room.
 """
 
 from __future__ import annotations
@@ -50,7 +66,7 @@ class Turns:
         self._next_sweeps: dict[tuple[str, ...], float] = {}
 
     def cursor(self, *lanes: Lane) -> int:
-        """Return the one that has stood still the longest."""
+        """Return the turn of the cursor that was moved longest ago, or the random start if none was moved yet."""
         return min(filter(None, map(self.cursors.get, lanes)), default=(0, self.start))[1]
 
     def move_past(self, turn: int | None, *lanes: Lane) -> None:
@@ -140,7 +156,12 @@ def _distance(cursor: int, turn: int) -> int:
 
 @lru_cache(maxsize=16)
 def _select_turns(tables: JobTables, is_one_group: bool, skips: bool) -> sa.Executable:
-    """For a range of one turn, MariaDB would sort all jobs of the group."""
+    """Build the statement that reads due jobs of a sub-queue, from the turn `low` to the turn `high`.
+
+    `is_one_group`: compare the turn for equality. For a range of one turn, MariaDB would sort all jobs of the group.
+    `skips`: pass over the groups in `skipped`. With `NOT IN`, PostgreSQL and SQLite would read all jobs of these
+    groups. So there, a recursive query walks from one group to the next, up to the first that is not skipped.
+    """
     c, key = tables.jobs.c, {name: sa.bindparam(name, type_=tables.jobs.c[name].type) for name in SUBQUEUE_KEY}
     low: sa.ColumnElement[int] = sa.bindparam("low", type_=sa.BigInteger)
     skipped = sa.bindparam("skipped", type_=sa.BigInteger, expanding=True)
@@ -149,7 +170,7 @@ def _select_turns(tables: JobTables, is_one_group: bool, skips: bool) -> sa.Exec
     found = select_in(tables, "turns", key, *c["turn", "due_at", "created_at", "id"])
     if skips and tables.dialect in MYSQL:
         found = found.where(c.turn.not_in(skipped))
-    elif skips:  # they would read all jobs of the skipped groups, so it walks from one group to the next
+    elif skips:
         first = select_in(tables, "turns", key, c.turn).limit(1).correlate_except(tables.jobs)
         walk = sa.select(first.where(c.turn >= low).scalar_subquery().label("turn")).cte("walk", recursive=True)
         step = sa.select(first.where(c.turn > walk.c.turn).scalar_subquery()).where(walk.c.turn.in_(skipped))
