@@ -11,7 +11,7 @@ ARGS ?=
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: demo demo-jobs deck test test-quick test-full test-slow test-versions fuzz simulate soak
-.PHONY: check check-style check-pyright check-mypy check-docs bench bench-quick bench-peers docs docs-update screens clean
+.PHONY: check check-style check-pyright check-mypy check-docs bench bench-quick bench-peers docs docs-update screens dist clean
 
 # The extra with the driver that ACEMQ_URL needs, if the demo does not install it anyway.
 DEMO_URL := $(value ACEMQ_URL)
@@ -96,6 +96,11 @@ docs: $(VENV)/dev.stamp
 docs-update: $(VENV)/dev.stamp
 	@$(BIN)/python -m docs.update
 
+# The wheel and the source archive of the last commit. Their README links to REPOSITORY.
+dist: $(VENV)/release.stamp
+	rm -rf dist
+	$(BIN)/python -m docs.release "$(REPOSITORY)"
+
 # The screens of the command line, taken anew in a real terminal, and the picture of the Deck, in Chromium.
 screens: $(VENV)/dev.stamp
 	@$(BIN)/python -m tests.cli.screens docs/screens
@@ -132,6 +137,10 @@ $(VENV)/bench.stamp: pyproject.toml | $(BIN)/python
 
 $(VENV)/peers.stamp: pyproject.toml | $(BIN)/python
 	$(PIP) --editable '.[bench-peers]'
+	@touch $@
+
+$(VENV)/release.stamp: pyproject.toml | $(BIN)/python
+	$(PIP) --editable '.[release]'
 	@touch $@
 
 $(VENV)/fuzz.stamp: pyproject.toml | $(BIN)/python

@@ -13,116 +13,110 @@ exclude_docs: |
 nav:
   - Start:
       - index.md
-      - Getting started: start/getting-started.md
-      - Concepts: start/concepts.md
-      - Comparison: start/comparison.md
-  - Guide:
-      - Connecting: guide/connecting.md
-      - Publishing: guide/publishing.md
-      - Consuming: guide/consuming.md
-      - Dependencies: guide/dependencies.md
-      - Retries and dead letters: guide/retries.md
-      - Scaling consumers: guide/scaling.md
-      - Pull and receive: guide/pulling.md
-      - Topology: guide/topology.md
-      - Interceptors: guide/interceptors.md
-      - Synchronous API: guide/blocking.md
-      - Application: guide/app.md
-      - Web applications: guide/web.md
-      - Django: guide/django.md
-      - Tests in Django: guide/django-tests.md
-      - Django's admin: guide/django-admin.md
-      - Beside aio-pika: guide/aio-pika.md
-      - Moving from FastStream: guide/faststream.md
-      - Testing: guide/testing.md
-      - Example service: guide/example.md
-  - Patterns:
-      - Commands and events: patterns/commands-and-events.md
-      - Outbox: patterns/outbox.md
-      - Idempotency: patterns/idempotency.md
-      - Pipeline: patterns/pipeline.md
-      - Routing slip: patterns/routing-slip.md
-      - Ordered queue: patterns/ordered.md
-      - Streams: patterns/streams.md
-      - Replay: patterns/replay.md
-      - Delayed messages: patterns/delayed-messages.md
-      - Request and reply: patterns/request-reply.md
-      - Saga: patterns/saga.md
-      - Large payloads: patterns/claim-check.md
-      - Encryption: patterns/encryption.md
-      - Avro and schemas: patterns/avro.md
-  - Jobs:
-      - Guide: jobs/guide.md
-      - Schedules: jobs/schedules.md
-      - Locks and dependencies: jobs/order.md
-      - Job results and steps: jobs/results.md
-      - Workflows that wait: jobs/waiting.md
-      - Sagas as jobs: jobs/sagas.md
-      - Tracked messages: jobs/tracked.md
-      - Jobs in child processes: jobs/processes.md
-      - Fair shares: jobs/groups.md
-      - Job rate limits: jobs/rates.md
-      - Recipes for jobs: jobs/recipes.md
-      - Testing jobs: jobs/testing.md
-      - Example: jobs/example.md
-      - Job stores: jobs/stores.md
-      - Jobs on Redis: jobs/redis.md
-      - Operating jobs: jobs/operating.md
-      - Jobs do not run: jobs/stuck.md
-      - Moving from Celery: jobs/from-celery.md
-      - Moving from Procrastinate: jobs/from-procrastinate.md
-      - Moving from APScheduler: jobs/from-apscheduler.md
-      - Moving from arq or RQ: jobs/from-arq-and-rq.md
+      - start/install.md
+      - start/concepts.md
+      - start/comparison.md
+  - Tutorial:
+      - tutorial/handler.md
+      - tutorial/retries.md
+      - tutorial/outbox.md
+      - tutorial/ordered.md
+      - tutorial/pipeline.md
+      - tutorial/jobs.md
+      - tutorial/testing.md
+      - tutorial/deploy.md
+  - Guides:
+      - Messages:
+          - guide/app.md
+          - guide/publishing.md
+          - guide/consuming.md
+          - guide/retries.md
+          - guide/scaling.md
+          - guide/topology.md
+          - guide/connecting.md
+          - guide/dependencies.md
+          - guide/interceptors.md
+          - guide/blocking.md
+          - guide/testing.md
+      - Patterns:
+          - patterns/outbox.md
+          - patterns/idempotency.md
+          - patterns/ordered.md
+          - patterns/pipeline.md
+          - patterns/replay.md
+          - patterns/delayed-messages.md
+          - patterns/commands-and-events.md
+          - patterns/request-reply.md
+          - patterns/streams.md
+          - patterns/saga.md
+          - patterns/routing-slip.md
+          - patterns/payloads.md
+      - Jobs:
+          - jobs/guide.md
+          - jobs/schedules.md
+          - jobs/order.md
+          - jobs/results.md
+          - jobs/waiting.md
+          - jobs/sagas.md
+          - jobs/limits.md
+          - jobs/processes.md
+          - jobs/recipes.md
+          - jobs/testing.md
+          - jobs/stores.md
+      - Web frameworks:
+          - guide/web.md
+          - guide/django.md
+          - guide/django-admin.md
   - Transports:
-      - Overview: transports/index.md
-      - URLs and options: transports/options.md
-      - Databases: transports/databases.md
-      - Database URLs and tables: transports/database-urls.md
-      - SQLite: transports/sqlite.md
-      - PostgreSQL: transports/postgresql.md
-      - MariaDB and MySQL: transports/mariadb.md
-      - RabbitMQ: transports/rabbitmq.md
-      - Redis: transports/redis.md
-      - SQS and SNS: transports/aws.md
-      - Moving from boto3: transports/from-boto3.md
-  - Operations:
-      - Troubleshooting: operations/troubleshooting.md
-      - Dead letters: operations/dead-letters.md
-      - An outbox that does not empty: operations/outbox.md
-      - Monitoring: operations/monitoring.md
-      - Command line: operations/command-line.md
-      - The Deck: operations/deck.md
-      - Mounting the Deck: operations/deck-access.md
-      - Deployment: operations/deployment.md
-      - Security: operations/security.md
-      - Upgrading: operations/upgrading.md
+      - transports/index.md
+      - transports/rabbitmq.md
+      - transports/redis.md
+      - transports/aws.md
+      - transports/databases.md
+  - Operating:
+      - Set up:
+          - operations/deployment.md
+          - operations/monitoring.md
+          - operations/security.md
+          - operations/upgrading.md
+          - jobs/operating.md
+      - Tools:
+          - operations/command-line.md
+          - operations/deck.md
+      - On call:
+          - operations/troubleshooting.md
+          - operations/dead-letters.md
+          - operations/outbox.md
+          - jobs/stuck.md
+  - Moving from:
+      - moving/celery.md
+      - moving/job-queues.md
+      - moving/faststream.md
+      - moving/aio-pika.md
+      - moving/boto3.md
+  - Guarantees:
+      - Messages: guarantees/messages.md
+      - Jobs: guarantees/jobs.md
   - Reference:
-      - API reference:
-          - Overview: reference/index.md
-          - Connection: reference/connection.md
-          - Messages and outcomes: reference/messages.md
-          - Consumers: reference/consumers.md
-          - Patterns: reference/patterns.md
-          - Jobs: reference/jobs.md
-          - Stores: reference/stores.md
-          - Codecs: reference/codecs.md
-          - Errors: reference/errors.md
-          - Testing: reference/testing.md
-      - Examples: reference/examples.md
-      - Options of calls: reference/options.md
-      - Outcomes and the drain: reference/outcomes.md
-      - The outbox in each database: reference/outbox-databases.md
-      - Commands and options: reference/commands.md
-      - Error and log texts: reference/error-texts.md
-      - Message format: reference/message-format.md
-      - Tested versions: reference/versions.md
-      - Benchmarks: reference/benchmarks.md
-      - Benchmark report: reference/benchmark-report.md
-      - Soak results: reference/soak.md
-      - Conformance report: reference/conformance.md
-      - Contributing: reference/contributing.md
-      - Writing a transport: reference/own-transport.md
-      - Writing a job store: reference/own-job-store.md
+      - API:
+          - reference/index.md
+          - reference/connection.md
+          - reference/messages.md
+          - reference/consumers.md
+          - reference/patterns.md
+          - reference/jobs.md
+          - reference/stores.md
+          - reference/codecs.md
+          - reference/testing.md
+      - reference/options.md
+      - reference/errors.md
+      - reference/outcomes.md
+      - reference/message-format.md
+      - reference/versions.md
+      - reference/benchmarks.md
+      - reference/soak.md
+      - reference/conformance.md
+      - reference/extending.md
 
 theme:
   name: material

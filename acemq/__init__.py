@@ -243,7 +243,7 @@ if TYPE_CHECKING:
     from acemq.stores.s3 import S3PayloadStore
     from acemq.stores.sql import DbIdempotencyStore, DbOffsetStore, DbOutboxStore, DbSchemaRegistry, with_savepoints
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
 
 __all__ = [
     "AceMQ",

@@ -67,6 +67,15 @@ class BlockingMQ:
     """A connection with blocking methods. They do the same as the methods of `AceMQ` with these names.
 
     A `KeyboardInterrupt` in a waiting call cancels that call, lets it clean up, and leaves the connection usable.
+
+    The payloads of `send_many` are read on the connection's event loop, so a slow generator delays all other calls.
+
+    After `acemq.blocking.connect()`, log lines come from another thread, so a `logging.Handler` may publish them. With
+    `mq.blocking` they come from the program's event loop; put such a handler behind a `QueueHandler` there.
+    If more than 10,000 lines wait for that other thread, further ones are dropped. `close()` waits 5 s for the rest.
+
+    When the main thread has ended, other threads and `atexit` functions can still use the connection. But a lost
+    connection to PostgreSQL or MariaDB is not made again, because the drivers can no longer look up host names.
     """
 
     def __init__(self, mq: AceMQ, *, loop_of: Portal | None = None) -> None:

@@ -138,6 +138,13 @@ class AceMQ(Connection):
         The handler takes the payload or the message, then a `UnitOfWork`, then its dependencies. The message is
         acknowledged after the commit. Any other decision, and any exception, rolls back everything. A second delivery
         within `retention` is acknowledged without a call. Session, inbox and outbox must use one database.
+
+        After a deadlock or a serialization failure, the handler runs again at once, up to five times. Then the message
+        returns to the queue with the same attempt. Waiting for a claim does not count towards `handler_timeout`.
+
+        The dependencies of the handler end before the commit. acemq does not see errors of calls on the driver's own
+        connection. A handler that waits for a locked row looks like a slow one: on PostgreSQL, only `handler_timeout`
+        or the server's `lock_timeout` ends that wait. The metric `acemq.idempotency.total` does not count these claims.
         """
         if outbox is not None:
             outbox.check_same(inbox.engine, "inbox= is on")
@@ -190,6 +197,11 @@ class AceMQ(Connection):
         """Answer each request in `queue` with the result of `handler`. Takes the options of `consume`, except `retry`.
 
         If the handler raises, the requester gets the error, and the request is dead-lettered after this one attempt.
+
+        The reply uses the codec of the request, but a responder with an `EncryptedCodec` encrypts every reply. A
+        request without a reply address is acknowledged and counted as `unanswerable`. If the reply queue no longer
+        exists, it is acknowledged and counted as `failed`. If the node of that queue is down, the responder tries to
+        send the reply for 30 s. With `concurrency=1`, a request that the handler sends to its own queue times out.
         """
         return request_reply.responder(self._runtime, queue, payload, handler, options)
 
@@ -213,6 +225,11 @@ class AceMQ(Connection):
         Each group gets every message once: its processes share the durable queue `{exchange}.{group}`. With
         `group=None`, this instance gets every message, in a private queue that ends with the consumer. Exchange, queue
         and binding are declared as `topology=` of the connection says.
+
+        Failed messages of a private queue end in `{exchange}.{name}.dlq` or `.parked`, where `name` is that of the
+        connection. A replay returns each to the instance in which it failed, if that still runs. After a crash,
+        RabbitMQ deletes the private queue at once, and Redis and databases within about two minutes. On SQS, a later
+        instance deletes it once a day has passed.
         """
         return self._subscriptions.subscribe(exchange, pattern, payload, handler, group, options)
 
@@ -243,7 +260,9 @@ def connect(url: str, **options: Unpack[ConnectOptions]) -> Opening[AceMQ]:
     An invalid URL or option raises at once, before any I/O. The connection opens with `async with` or `await`. It tries
     every host for `connect_timeout`, then raises `ConnectionFailedError`. Refused credentials raise
     `AuthenticationError`, and an invalid certificate raises `SecurityError`, both without further attempts. With
-    `wait=False` it opens at once, and connects in the background.
+    `wait=False` it opens at once, and connects in the background. Until then, `declare()` and `consume()` return at
+    once and are carried out later. Calls that need an answer, such as `pull()`, raise `ConnectionFailedError` after
+    10 s.
 
     An open connection reconnects by itself, without a time limit. The end of its block drains the consumers and closes
     it.

@@ -21,7 +21,8 @@ SUBJECTS = {
     "connecting": "connect AceMQ Connection ConnectOptions Opening Credentials CredentialsSource Tls Backoff",
     "application": "App AppOrdered AppPipeline AppStream AppBus AppOutbox RelayOptions",
     "web": "contrib.fastapi.messaging contrib.fastapi.health_router contrib.starlette.health_routes",
-    "django": "contrib.django.publish_on_commit contrib.django.add_to_outbox contrib.django.closing_old_connections "
+    "django": "contrib.django.TaskBackend "
+    "contrib.django.publish_on_commit contrib.django.add_to_outbox contrib.django.closing_old_connections "
     "contrib.django.connection contrib.django.task_options contrib.django.with_options contrib.django.schedule "
     "contrib.django.get_jobs contrib.django.enqueue contrib.django.signal_job contrib.django.asignal_job "
     "contrib.django.cancel contrib.django.get_job contrib.django.save_schedule contrib.django.remove_schedule "

@@ -37,7 +37,7 @@ ERRORS = {
     "PublishingPausedError": "The program called `pause_publishing()`. Publishing continues after "
     "`resume_publishing()`.",
     "MessageTooLargeError": "The message is larger than the broker accepts. Keep the payload in a store: [Large "
-    "payloads](../patterns/claim-check.md).",
+    "payloads](../patterns/payloads.md#large-payloads).",
     "UnroutableError": "No queue received the message. Declare the queue and its binding, then publish again.",
     "PublishFailedError": "The message may have been delivered. Publish it again with the same `message_id`.",
     "ReplayError": "A replay stopped because a copy was not confirmed. The message is still in its queue. "
@@ -56,7 +56,7 @@ ERRORS = {
     "program that wrote it.",
     "IdempotencyConflictError": "Two different messages have the same id. Correct the sender.",
     "StreamRetryError": "A stream cannot deliver an entry again. Raise an exception in the handler, and set "
-    "`attempts=`. See [Streams](../patterns/streams.md#when-it-fails).",
+    "`attempts=`. See [Streams](../patterns/streams.md#continue-a-stopped-reader).",
     "HandlerTimeoutError": "The handler ran longer than its `handler_timeout`. The message is retried.",
     "RequestTimeoutError": "No reply arrived in time. The work may have been done.",
     "ResponderError": "The responder reported an error. The request is in its dead-letter queue.",
@@ -95,7 +95,6 @@ ERRORS = {
     "enqueue later.",
     "StoreUnavailableError": "The store of jobs or offsets did not answer or is closed. Jobs may have been stored.",
     "AcemqError": "The base class of all errors. Here it stands for an exception without a readable text.",
-    "TypeError": "A call has an argument that the function does not take. Correct the call.",
 }
 
 DIAGNOSTICS = {
@@ -262,7 +261,7 @@ DIAGNOSTICS = {
     telemetry.IDEMPOTENCY_WAITING: (
         "warning",
         "Another transaction keeps the claim on a message. See "
-        "[A frozen process](../patterns/idempotency.md#a-frozen-process).",
+        "[A frozen process](../patterns/idempotency.md#limit-open-transactions).",
     ),
     telemetry.OUTBOX_RETIRED: (
         "error",

@@ -6,8 +6,7 @@ import ast
 import inspect
 import json
 import re
-from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator
 from datetime import timedelta
 from functools import partial
 from pathlib import Path
@@ -37,10 +36,9 @@ from benches.page import table
 from docs.api import SUBJECTS, api, docstring_below, packages, paragraph_of
 from docs.explained import DIAGNOSTICS, ERRORS
 from docs.job_tables import job_numbers, job_reasons
-from docs.messages import LOG, Said, said
 from docs.metric_tables import job_metrics, metrics
 from docs.versions import versions_table
-from tests.soak.results import stored_table
+from tests.soak.results import stored_headline, stored_table
 
 ROOT = Path(__file__).parent.parent
 REPORTS = ROOT / "docs" / "reports"
@@ -255,72 +253,12 @@ def diagnostic_names() -> list[str]:
     ]
 
 
-def error_texts() -> str:
-    """Each text of an error, under the error that explains it."""
-    sections = [
-        _texts_of(name, explained, [each for each in said() if each.by == name]) for name, explained in ERRORS.items()
-    ]
-    return "\n\n".join(sections)
+def error_remedies() -> str:
+    return "\n\n".join(f"### {name}\n\n{explained}" for name, explained in ERRORS.items())
 
 
-def log_texts() -> str:
-    """Each text of the log, under its diagnostic; those without one at the end."""
-    outcomes = [Said(row.diagnostic, row.error_template, "") for row in OUTCOMES.values() if row.diagnostic]
-    texts = (*said(), *outcomes)
-    sections = [
-        _texts_of(name, f"Level: {level}. {explained}", [each for each in texts if each.by == name])
-        for name, (level, explained) in DIAGNOSTICS.items()
-    ]
-    return "\n\n".join(sections)
-
-
-def other_log_texts() -> str:
-    return _listed(each for each in said() if each.by == LOG)
-
-
-def _texts_of(name: str, explained: str, texts: Sequence[Said]) -> str:
-    """A section; a long one has a part for each room of the package."""
-    parts = [f"### {name}", explained]
-    if len(texts) < LONG:
-        return "\n\n".join((*parts, _listed(texts)))
-    for area in dict.fromkeys(AREAS.values()):
-        if found := [each for each in texts if _area(each.file) == area]:
-            parts += [f"#### {name}: {area}", _listed(found)]
-    return "\n\n".join(parts)
-
-
-LONG = 60
-"""Texts, in one section."""
-
-AREAS = {
-    "transports/rabbitmq": "RabbitMQ",
-    "transports/memory": "the memory transport",
-    "transports/sql": "databases",
-    "_sql": "databases",
-    "stores": "stores",
-    "patterns": "patterns",
-    "publishing": "publishing",
-    "consuming": "consuming",
-    "testing": "testing",
-    "cli": "command line",
-    "ops": "command line",
-    "": "values and options",
-}
-"""What a user calls the folders of the package, the last for all others."""
-
-
-def _area(file: str) -> str:
-    return next(area for folder, area in AREAS.items() if file.startswith(folder))
-
-
-def _listed(texts: Iterable[Said]) -> str:
-    return "\n".join(dict.fromkeys(f"- {_plain(each.text)}" for each in texts))
-
-
-def _plain(text: str) -> str:
-    """As Markdown shows it unchanged, with the code between backticks."""
-    words = re.sub(r"…( ?…)+", "…", " ".join(text.split())).lstrip(" .,;:")
-    return re.sub(r"(`[^`]+`)|([*<\[`]|\b_|_\b)", lambda found: found[1] or f"\\{found[2]}", words)
+def diagnostics() -> str:
+    return "\n\n".join(f"### {name}\n\nLevel: {level}. {text}" for name, (level, text) in DIAGNOSTICS.items())
 
 
 # The command line
@@ -341,30 +279,12 @@ def command_list() -> str:
     """One row for each command, with the first sentence of its help."""
     rows = (
         (
-            f"[`{words.removeprefix('acemq ')}`](#{words.replace(' ', '-')})",
+            f"`{words.removeprefix('acemq ')}`",
             paragraph_of(command.help).partition(". ")[0].removesuffix(".") + ".",
         )
         for words, command in command_tree()
     )
     return table(("command", "purpose"), rows)
-
-
-def common_options() -> str:
-    return table(("option", "meaning"), _common_options())
-
-
-def commands() -> str:
-    """Every command with its arguments and options, as its `--help` has them."""
-    common = _common_options()
-    return "\n\n".join(_command(words, command, common) for words, command in command_tree())
-
-
-def _common_options() -> list[tuple[str, str]]:
-    uses = Counter(row for _, command in command_tree() for row in _parameters(command))
-    return [row for row, count in uses.items() if count >= MIN_COMMON_USES and row[0].startswith("`--")]
-
-
-MIN_COMMON_USES = 4
 
 
 def command_tree() -> Iterator[tuple[str, Any]]:
@@ -380,45 +300,6 @@ def command_tree() -> Iterator[tuple[str, Any]]:
     yield from walk("acemq", get_command(cli))
 
 
-def _command(words: str, command: Any, common: Collection[tuple[str, str]]) -> str:
-    said = re.fullmatch(r"Example: (.+?)\.  (Exit codes: .*)", command.epilog, re.DOTALL)
-    assert said is not None, f"{words} has no example and no codes in its epilog"
-    example, codes = said.groups()
-    rows = _parameters(command)
-    own = [row for row in rows if row not in common]
-    shared = ", ".join(name for name, meaning in rows if (name, meaning) in common)
-    return "\n\n".join(
-        (
-            f"### {words}",
-            paragraph_of(command.help),
-            *([table(("argument", "meaning"), own)] if own else ()),
-            *([f"[Common options](#common-options): {shared}."] if shared else ()),
-            f"Example: `{example}`. {codes}",
-        )
-    )
-
-
-def _parameters(command: Any) -> list[tuple[str, str]]:
-    """The name and the meaning of each argument and option."""
-    return [
-        (f"`{_called(parameter)}`", " ".join(filter(None, (parameter.help, _default(parameter)))))
-        for parameter in command.params
-        if parameter.name != "help" and not getattr(parameter, "hidden", False)
-    ]
-
-
-def _called(parameter: Any) -> str:
-    if parameter.param_type_name == "argument":
-        return str(parameter.metavar or parameter.name.upper())
-    return ", ".join(parameter.opts)
-
-
-def _default(parameter: Any) -> str:
-    if parameter.required:
-        return "Required."
-    return f"Default: {parameter.default}." if parameter.default and parameter.show_default else ""
-
-
 TABLES: dict[str, Callable[[], str]] = {
     "outcomes": outcomes,
     "api-errors": error_tree,
@@ -430,17 +311,14 @@ TABLES: dict[str, Callable[[], str]] = {
     "database-options": lambda: query_options(DatabaseOptions, ACEMQ_OPTIONS),
     "aws-options": lambda: query_options(aws.AwsOptions, aws.QUERY_PARSERS),
     "redis-options": lambda: query_options(RedisOptions, QUERY_PARSERS),
-    "error-texts": error_texts,
-    "log-texts": log_texts,
-    "other-log-texts": other_log_texts,
+    "error-remedies": error_remedies,
+    "diagnostics": diagnostics,
     "metrics": metrics,
     "job-metrics": job_metrics,
     "worker-options": worker_options,
     "job-reasons": job_reasons,
     "job-numbers": job_numbers,
-    "commands": commands,
     "command-list": command_list,
-    "common-options": common_options,
     "exit-codes": exit_codes,
     "filter-fields": filter_fields,
     "benchmarks": page.benchmarks,
@@ -455,6 +333,7 @@ TABLES: dict[str, Callable[[], str]] = {
     "conformance-runs": conformance_runs,
     "tested-versions": versions_table,
     "soak": stored_table,
+    "soak-headline": stored_headline,
     "packages": packages,
     **{f"api-{subject}": partial(api, subject) for subject in SUBJECTS},
 }

@@ -7,6 +7,8 @@ A part stands between two marks, which a reader of the page does not see:
 
     <!-- from: snippets/first.py -->      a file of this repository, seen from docs/, or a table of `docs.tables`
     <!-- end -->
+
+`snippets/shop.py#outbox` shows one section of a file: the lines from the comment `# [outbox]` to the next such comment.
 """
 
 from __future__ import annotations
@@ -21,8 +23,10 @@ from docs.tables import TABLES
 
 DOCS = Path(__file__).resolve().parent
 ROOT = DOCS.parent
+PAGES = [*sorted(ROOT.glob("*.md")), *sorted(ROOT.glob("benches/*.md")), *sorted(DOCS.rglob("*.md"))]
 
 PART = re.compile(r"^<!-- from: (\S+) -->\n.*?^<!-- end -->$", re.MULTILINE | re.DOTALL)
+SECTION = re.compile(r"^# \[(\w+)\]\n", re.MULTILINE)
 LANGUAGES = {".py": "python", ".yaml": "yaml", ".json": "json"}
 
 
@@ -36,12 +40,22 @@ def updated(page: str) -> str:
 def _part(source: str) -> str:
     if source in TABLES:
         return TABLES[source]().strip()
-    file = (DOCS / source).resolve()
+    name, _, section = source.partition("#")
+    file = (DOCS / name).resolve()
     if not file.is_relative_to(ROOT):
         raise ValueError(f"{source} is outside of this repository: copy it to docs/snippets")
     if not file.is_file():
         raise ValueError(f"{source} is neither a file, seen from docs/, nor a table of docs/tables.py")
-    return f"```{LANGUAGES.get(file.suffix, 'text')}\n{file.read_text().rstrip()}\n```"
+    text = _section(file, section) if section else SECTION.sub("", file.read_text())
+    return f"```{LANGUAGES.get(file.suffix, 'text')}\n{text.rstrip()}\n```"
+
+
+def _section(file: Path, name: str) -> str:
+    _, *pieces = SECTION.split(file.read_text())
+    sections = dict(zip(pieces[::2], pieces[1::2], strict=True))
+    if name not in sections:
+        raise ValueError(f"{file.name} has no section {name!r}: add the line `# [{name}]`")
+    return sections[name].lstrip("\n")
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -49,9 +63,12 @@ def main(arguments: Sequence[str] | None = None) -> int:
         "python -m docs.update", description=__doc__, formatter_class=RawDescriptionHelpFormatter, allow_abbrev=False
     )
     parser.add_argument("--check", action="store_true", help="write nothing, and name the pages that are out of date")
-    check = parser.parse_args(arguments).check
+    parser.add_argument("pages", nargs="*", type=Path, help="only these pages; default: all")
+    given = parser.parse_args(arguments)
+    if missing := [str(page) for page in given.pages if not page.is_file()]:
+        parser.error(f"no such page: {', '.join(missing)}")
     old: dict[Path, str] = {}
-    for path in (ROOT / "README.md", *sorted(DOCS.rglob("*.md"))):
+    for path in [page.resolve() for page in given.pages] or PAGES:
         page = path.read_text()
         try:
             new = updated(page)
@@ -60,7 +77,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
             return 2
         if new != page:
             old[path] = new
-    if old and check:
+    if old and given.check:
         names = ", ".join(path.relative_to(ROOT).as_posix() for path in old)
         print(f"Out of date: {names}. To write them: make docs-update", file=sys.stderr)
         return 1

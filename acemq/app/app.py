@@ -1,4 +1,4 @@
-"""`App`: the handlers, services and topology of a program, declared at import."""
+"""`App`: the handlers, background tasks and topology of a program, declared at import."""
 
 from __future__ import annotations
 
@@ -48,15 +48,19 @@ C = TypeVar("C", bound=Callable[..., Any])
 
 
 class App:
-    """The handlers, services and topology of a program. `acemq run`, a web server or a test runs it.
+    """The handlers, background tasks and topology of a program. `acemq run`, a web server or a test runs it.
 
-    You can create it at import: it connects when it starts. After a stop it can start again.
+    You can create it at import: it connects when it starts. After a stop it can start again. If anything fails at the
+    start, it stops what it has started and raises the error.
+
+    Its patterns send while it runs, also with `consume=False`. Without the broker, they raise `PublishRefusedError`
+    after 10 s. An ordered queue or a bus without a handler only sends.
     """
 
     def __init__(self, url: str | None = None, **options: Unpack[ConnectOptions]) -> None:
         """`url` and `options` are those of `connect()`. Default URL: the variable `ACEMQ_URL`, read at each start.
 
-        An `App` that has only job workers and services needs no URL.
+        An `App` that has only job workers and background tasks needs no URL.
         """
         check_connect(options)
         self._program = Program(url, options)
@@ -200,30 +204,34 @@ class App:
         self._program.workers.append(JobWork(jobs, queues, options))
 
     def running(self, service: Callable[[AceMQ], AsyncIterator[None]]) -> Callable[[AceMQ], AsyncIterator[None]]:
-        """Decorate a service: an async generator function with one `yield`, for resources and background work.
+        """Decorate a background task: an async generator function with one `yield`, for resources and ongoing work.
 
-        The part before the `yield` runs before the handlers start, the part after it when they have ended. Services
-        start in the order of their definition, and stop in reverse order. If one raises while the `App` runs, the `App`
-        stops and raises this error.
+        The part before the `yield` runs before the handlers start, the part after it when they have ended. Background
+        tasks start in the order of their definition, and stop in reverse order. If one raises while the `App` runs, the
+        `App` stops and raises this error.
+
+        Consumers and workers that the function opens follow `consume=False` and `wait=False`. At a stop they drain with
+        all other handlers, before the function continues. A relay or scheduler that it opens runs until it closes them.
+        After the `yield` it can still publish and make requests, but the responders of this process have stopped.
         """
         name = callable_name(service)
         if not _is_generator(service):
             raise ConfigurationError(
-                f"service {name!r} must be an `async def` with one `yield`, and without @asynccontextmanager"
+                f"background task {name!r} must be an `async def` with one `yield`, and without @asynccontextmanager"
             )
-        _check_argument(f"service {name!r}", service)
-        self._program.check_open(f"service {name!r}")
+        _check_argument(f"background task {name!r}", service)
+        self._program.check_open(f"background task {name!r}")
         self._program.services.append(service)
         return service
 
     def on_start(self, call: Callable[[AceMQ], Awaitable[None]]) -> Callable[[AceMQ], Awaitable[None]]:
-        """Decorate a function to await at each start, after the topology is declared and before the services start."""
+        """Decorate a function to await at each start, after the topology is declared and before background tasks."""
         self._program.check_open(_check_hook("on_start", call))
         self._program.start_hooks.append(call)
         return call
 
     def on_stop(self, call: Callable[[AceMQ], Awaitable[None]]) -> Callable[[AceMQ], Awaitable[None]]:
-        """Decorate a function to await at each stop, after the services have ended. It may still publish.
+        """Decorate a function to await at each stop, after the background tasks have ended. It may still publish.
 
         The last one defined is called first. If an `on_start` function has raised, none is called.
         """
@@ -239,8 +247,8 @@ class App:
     async def run(self, *, until: asyncio.Event | None = None) -> DrainResult:
         """Start, wait until `until` is set, and stop. Without `until`, it runs until the call is cancelled.
 
-        It raises the error of a failed start or service. A cancelled call stops the `App`, too. It installs no signal
-        handlers.
+        It raises the error of a failed start or background task. A cancelled call stops the `App`, too. It installs no
+        signal handlers.
         """
         if until is not None and not inspect.iscoroutinefunction(getattr(until, "wait", None)):
             raise ConfigurationError(f"until={until!r} must be an asyncio.Event; call its set() to stop the App")
@@ -260,8 +268,13 @@ class App:
         """Run inside another program: `FastAPI(lifespan=app.lifespan)`, or `async with app.lifespan():`.
 
         `host` is not used. `consume=False` is for web processes beside workers: handlers, patterns and relays fetch
-        nothing, also those that services open. `wait=False` enters the block while the broker is away, and connects in
-        the background. If a service fails, the `App` stops and logs the error, and the end of the block raises it.
+        nothing, also those that background tasks open. `wait=False` enters the block while the broker is away, and
+        connects in the background. If a background task fails, the `App` stops and logs the error, and the end of the
+        block raises it.
+
+        With `consume=False`, a subscription with `group=None` that a background task opens still receives messages,
+        for example for a cache in each process. With `wait=False`, a background task or `on_start` function that needs
+        the broker waits for it without a limit, and so does all that starts after it.
         """
         check_switch("consume", consume)
         check_switch("wait", wait)
@@ -295,7 +308,7 @@ class App:
 
     def __repr__(self) -> str:
         program = self._program
-        return f"<App {program.name!r} with {len(program.handlers)} queues and {len(program.services)} services>"
+        return f"<App {program.name!r} with {len(program.handlers)} queues, {len(program.services)} background tasks>"
 
     def _register(
         self,

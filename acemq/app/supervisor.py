@@ -381,7 +381,7 @@ class _Service:
     """A service in a task of its own. What it opens is closed in the same task, as a task group requires."""
 
     def __init__(self, name: str, service: Callable[[AceMQ], AsyncIterator[None]], mq: AceMQ) -> None:
-        self.name = f"service {name!r}"
+        self.name = f"background task {name!r}"
         self.is_leaving = False
         self._leave = asyncio.Event()
         self._entered: asyncio.Future[None] = asyncio.get_running_loop().create_future()

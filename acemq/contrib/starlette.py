@@ -20,8 +20,8 @@ def health_routes(app: App, path: str = HEALTH_PATH) -> list[Route]:
     """Return the routes of three health checks: `path`, `path/live` and `path/ready`.
 
     They answer 200 or 503, with the reason as JSON. `path` is the health of the connection: 503 if that is "down". Live
-    is 503 if a service of the `App` has failed, which only a new process can repair. Ready is 503 while the `App`
-    starts or stops. Live and ready do not depend on the broker.
+    is 503 if a background task of the `App` has failed, which only a new process can repair. Ready is 503 while the
+    `App` starts or stops. Live and ready do not depend on the broker.
     """
     if not path.startswith("/") or path.endswith("/"):
         raise ConfigurationError(f"path={path!r} must begin with a slash and not end with one")

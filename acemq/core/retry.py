@@ -131,7 +131,7 @@ class RetryPolicy(msgspec.Struct, frozen=True, kw_only=True):
         return replace(self, jitter=factor)
 
     def except_for(self, *errors: type[BaseException]) -> RetryPolicy:
-        """Do not retry after these exceptions: dead-letter the message at once."""
+        """Dead-letter the message at once after these exceptions, or after an exception group that contains one."""
         return replace(self, never_for=(*self.never_for, *errors))
 
     def with_rungs(self, *delays: Duration) -> RetryPolicy:

@@ -293,7 +293,13 @@ class Capabilities(msgspec.Struct, frozen=True, kw_only=True):
     requeue_place: Literal["head", "tail", "any"] = "any"
     unroutable: Literal["told", "checked", "unknown"] = "unknown"
     publish_delay: timedelta | None = None
-    """Longest delay. `None`: the broker cannot delay; `FOREVER`: any delay."""
+    """Longest delay. `None`: the broker cannot delay; `FOREVER`: any delay.
+
+    With `requeue_delay`, a longer delay to a queue arrives early, and acemq requeues the message until it is due. That
+    counts neither as an attempt nor towards `max_deliveries`. Other long delays wait in `acemq.schedule.due` for a
+    scheduler, and refuse `priority=`, `ordering_key=`, `mandatory=False` and `persistent=False`. Such a message keeps
+    its envelope, and is parked if its destination answers `MessageRefused`.
+    """
     requeue_delay: timedelta | None = None
     requeue_rewrites: bool = False
     dead_letter_routes: bool = False
@@ -599,7 +605,7 @@ class DeadLetters(Protocol):
 
 @runtime_checkable
 class GivesBack(Protocol):
-    """Optional part of a subscription whose deliveries have a time limit (`hold_limit`)."""
+    """Optional part of a subscription whose deliveries have a time limit (`hold_limit`). Ordered queues need it."""
 
     async def give_back(self) -> None:
         """Pause, and return all unsettled deliveries to their position. An exclusive subscription stays exclusive.

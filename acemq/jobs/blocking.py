@@ -24,6 +24,9 @@ class BlockingJobs:
 
     Calls run in the event loop of a worker or of `async with jobs`, and otherwise in a background thread.
     A worker in that thread drains at the normal end of the program.
+
+    Never block that event loop while you wait for a call, and make no call while a worker imports your module.
+    In a test with a harness, call from a thread: `await asyncio.to_thread(view)`.
     """
 
     def __init__(self, jobs: Jobs) -> None:

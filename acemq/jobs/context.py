@@ -219,6 +219,10 @@ class JobContext:
 
         `name` is unique within the job. The result has at most 64 KiB, and is decoded by the return annotation of
         `call`. A plain function runs in a thread. Raises `LeaseLostError` if another worker has the job.
+
+        Steps may run side by side. If one fails, `asyncio.gather` lets the others end, but a `TaskGroup` cancels them,
+        and the next attempt repeats them. On SQLite, run no step inside your own write transaction. An edit of the
+        job's arguments keeps its steps.
         """
         with within_step(name, call):
             return await self._run.steps.run(name, partial(call, *args, **kwargs))
@@ -235,6 +239,9 @@ class JobContext:
         """Suspend the job for a time, at most ten years. It holds no worker meanwhile, and uses no attempt.
 
         After the time, the handler runs again from its beginning, and its recorded steps and waits return at once.
+        The task's `timeout` counts for each run, and `max_age` anew after each wait. A suspended job keeps its lock,
+        its idempotency key, and a dedupe key with `Until.DONE`. Branches of `asyncio.gather` or a task group that
+        wait may await only steps and waits.
         """
         await self._run.steps.wait(_check_wait(name), UNSET, duration, _SAGA_STEP.get())
 

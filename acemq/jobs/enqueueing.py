@@ -83,6 +83,14 @@ class JobHandle(Generic[R_co]):
         """Wait for the end of the job, and return what its handler has returned. The task needs `keep_result`.
 
         Raises `JobFailedError` if the job is dead, `LookupError` if the store has no result, and `TimeoutError`.
+        Raises `UnreadableResultError` if the result does not fit the return annotation; give new fields a default.
+
+        Annotate the contents too: in a `dict[str, Any]`, a date comes back as text. The call polls, so it can return
+        up to one second late.
+
+        Without an annotation, return only JSON types, or a single UUID, date, time, `Decimal` or `bytes`. An object of
+        a subclass comes back as itself if this process has imported its class. Within a list or another object it
+        cannot, so annotate it there with its own class, or with a union of tagged classes.
         """
         tasks = self._runtime.tasks
         if (task := tasks.get(self.task)) is None:

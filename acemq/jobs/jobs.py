@@ -109,7 +109,11 @@ class JobsOptions(TypedDict, total=False):
 
 
 class Jobs:
-    """Durable jobs: functions that run later, elsewhere, and again after a failure."""
+    """Durable jobs: functions that run later, elsewhere, and again after a failure.
+
+    One `Jobs` serves all event loops, threads and forked processes. Its store is open in one loop, which takes the
+    calls of the others, so never block that loop while you wait for a call. `close()` works from any loop.
+    """
 
     def __init__(
         self,
@@ -133,8 +137,10 @@ class Jobs:
         `node` is the stable name of this machine, for schedules that run on each. Default: the variable `ACEMQ_NODE`.
 
         `context` is called at each enqueue. It returns headers for the jobs, such as the tenant and the request id.
+        It runs in the caller's thread. A value of `None` leaves a header out, and `headers=` of the call wins.
 
-        `on_child_start` is called in each child process of a worker, before its first job with `process=True`.
+        `on_child_start` is called in each child process of a worker, before its first job with `process=True`. A test
+        harness has no children, and does not call it.
         """
         store = job_store_at(store) if isinstance(store, str) else store
         if not hasattr(store, "capabilities"):  # not shown: it may be a URL with a password
@@ -228,7 +234,17 @@ class Jobs:
         `process=True` runs a plain function in a child process, which a time limit, a cancel or a drain kills.
         After `soft_timeout`, an exception in that function lets it clean up first.
 
-        `on_death` is a task that workers enqueue with the id of each dead job of this one, for all causes.
+        `on_death` is a task that workers enqueue with the id of each dead job of this one, for all causes. It has its
+        own queue and retries, and the headers that you gave the dead job. It is usually enqueued within five seconds.
+
+        `classify` gets an exception, and returns a `Failure`, or `None` for the usual rule. Without `max_age`, the
+        `retry_after` of an error is at most one day. `aliases` are former names of the task: dedupe keys and the
+        breaker hold for all names, but the rate starts anew after a rename.
+
+        With `process=True`, middlewares run in the worker, so their context variables do not reach the function.
+        The child's log lines go to the worker's handlers. A child ends after 5 min without a job, and after a soft
+        timeout. Its start and imports have 60 s, which do not count toward `timeout`. It does not share a
+        `MemoryJobStore` with the worker. To record your own spans in it, set up the tracing SDK on import.
         """
         if callable(name):
             raise TaskDefinitionError(f"a task needs a name: write @jobs.task({callable_name(name)!r})")
@@ -312,6 +328,16 @@ class Jobs:
         Each step and undo function has the attempts of `retry`. After a step's last one, or after `timeout` from the
         start of the saga, the completed steps are undone. The job is then dead as `compensated`, or as `unresolved` if
         an undo has failed or the outcome of a step is unknown. `keep_result` keeps the result of the last step.
+
+        An outcome is unknown if an attempt timed out or was interrupted, and no later one has returned or raised a
+        fatal error of another kind. An error is a timeout if its class or a base has `Timeout` in its name, except
+        `ConnectTimeout` and the like. It is also unknown if a cancel or a timeout ends the wait of a step that has an
+        undo function. A requeue does not renew a wait, so an undo function that waits should catch `TimeoutError`.
+
+        Each call gets a copy of the subject. A step without its own timeout has that of `Jobs`. An undo function with
+        its own `attempts=` makes them in one run, with its `delay=` between them. A step can return `JobSnooze(delay)`
+        to run again later without using an attempt. A signal that has come before a cancel or the timeout still lets
+        its step end. The retention keeps half done sagas; purge them by id, or by their fault `half-done`.
         """
         check_kind("saga", saga, Saga)
         check_option_names("saga", options, SagaOptions.__annotations__)
@@ -343,6 +369,10 @@ class Jobs:
         Workers store it when they start, and together enqueue at most one job for each occurrence. `misfire` and
         `window` decide on occurrences that are more than `tolerance` late. Raise `version` with each change.
 
+        With `Misfire.LATEST` and `Overlap.SKIP`, a late occurrence is dropped if another one is on time. `window` and
+        `tolerance` are at most 31 days. With `Scope.NODE`, a job that waits longer than `node_timeout` is dead as
+        `node_missing`. `expires_in` of the call counts from each occurrence, and `Jobs(context=…)` adds no headers.
+
         Raises `ScheduleError` for an expression that is wrong or never due, and for an unknown zone.
         """
         record = ScheduleRecord(
@@ -357,7 +387,11 @@ class Jobs:
         self._middlewares.append(middleware)
 
     async def enqueue_many(self, calls: Iterable[Call]) -> list[JobHandle]:
-        """Store calls in one transaction, all or none: `[task.call(1), task.call(2)]`. At most 10,000."""
+        """Store calls in one transaction, all or none: `[task.call(1), task.call(2)]`. At most 10,000.
+
+        A job has at most 10,000 dependencies, and a batch 100,000. They must exist and must not form a circle, not even
+        through a lock. On Redis, a batch has at most 64 million characters of arguments and headers.
+        """
         return await self._enqueuer.enqueue_many(calls)
 
     async def get(self, job_id: str) -> JobRecord | None:
@@ -419,8 +453,11 @@ class Jobs:
     def work(self, *queues: str, **options: Unpack[WorkerOptions]) -> Opening[Worker]:
         """Run the jobs of these queues, in this process: `async with jobs.work("default"):`.
 
-        The end of the block drains the worker. Several workers may run in one process. In a service of an `App` with
-        `consume=False`, the worker does nothing.
+        The end of the block drains the worker. Several workers may run in one process. In a background task of an
+        `App` with `consume=False`, the worker does nothing. At equal priority, a worker takes from its queues in turn.
+
+        With `until_idle=True`, it deletes the jobs whose retention has ended before it stops. If a crashed worker has
+        left jobs and no other worker runs, it waits about 20 s and recovers them.
         """
         if not queues:
             raise ConfigurationError("work() needs the name of a queue; that of a task without queue= is 'default'")

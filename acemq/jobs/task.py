@@ -201,6 +201,10 @@ class ConfiguredTask(Generic[P, R_co]):
 
         No run of a job begins after `expires_at`, or later than `expires_in` after the enqueue: it is dead as
         `expired`. `timeout` replaces that of the task. The handler reads `headers` as `job.headers`.
+
+        An expired job keeps its lock and dedupe key until a worker fetches it. A job whose retry would come too late is
+        dead at once. `headers` are at most 32 texts of 1,024 characters. They are stored in clear, so keep secrets out.
+        acemq reserves the names `acemq-*`, `x-acemq-*`, `redact`, `correlation-id`, `traceparent` and `tracestate`.
         """
         if after_end is not None:
             check_kind("after_end", after_end, bool)
@@ -332,6 +336,9 @@ class Task(ConfiguredTask[P, R_co]):
 
         It acknowledges the message after the commit. A second delivery makes no second job while the first is kept.
         While the store is away, the message returns after 5 s with the same attempt.
+
+        The store has the payload in plain text, also of an encrypted message, unless `Jobs` has an encrypting codec.
+        The job's id is made from the task's name, so `tracked()` does not find earlier messages after a rename.
         """
         return tracking_handler(self, self._enqueuer)
 

@@ -73,7 +73,8 @@ class Outbox:
     async def sweep(self, most: int = 100) -> RelaySweep:
         """Publish up to `most` due records, those of one key in their order, and mark them. Each is tried once.
 
-        Raises what the store raises for a fetch.
+        To publish all due records, call it until `published` and `failed` of the result are both 0: good records can
+        wait behind `most` that fail. Raises what the store raises for a fetch.
         """
         check_range("most", most, 1, MAX_BATCH_SIZE)
         return await OutboxPublisher(runtime_of(self.connection), self.store).sweep(most)

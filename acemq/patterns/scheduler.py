@@ -80,7 +80,12 @@ class SchedulerCounters(msgspec.Struct):
 
 class Scheduler(Closable):
     """Delivers messages later. Made by `AceMQ.scheduler()`. Messages still wait after it is closed, and the next
-    scheduler delivers them."""
+    scheduler delivers them.
+
+    On RabbitMQ, the delay queues are quorum queues, which end in `acemq.schedule.due.quorum`. A message that no
+    scheduler takes from there within 5 s goes on to `acemq.schedule.due`, which schedulers of all versions and
+    languages read. Messages there without a destination or a time are dropped.
+    """
 
     def __init__(self, connection: Connection) -> None:
         can = connection.capabilities

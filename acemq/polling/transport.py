@@ -61,6 +61,11 @@ class PollingTransport(ABC):
     `NotConnected`. Methods are not interrupted when their caller is cancelled or out of time, except for `connect`, and
     at the end of `close`.
 
+    If `put` raises or is late, the publish fails, and the message may be there. If `take` raises, the subscription is
+    recovering, and tries again within 30 s. If `remove` raises, the acknowledgement fails, and `put_back` is repeated
+    until it succeeds or the transport closes. Messages that arrive after a pause, a stop or a cancelled pull are put
+    back.
+
     It has no leases, delays, priorities, expiry or exclusive consumers. Messages that a crashed process has taken stay
     taken until the broker frees them. So the broker must notice that, or end with the process. For a broker that can do
     more, implement the port itself.

@@ -60,7 +60,10 @@ class MessageHarness:
     those of `outbox`.
 
     The clock stands while a handler, step, job or relay waits for anything but the clock, such as its database. It
-    stands for `patience` of real time at most, and then moves on, so that a time limit can end the run.
+    stands for `patience` of real time at most, and then moves on, so that a time limit can end the run. The harness
+    does not wait for tasks that a handler leaves running, or for a loop over `mq.receive()`. A wait for the clock
+    within a `TaskGroup` or a thread uses up the patience first. Leases and retention in a database store follow the
+    clock of that database. `enqueue_in` on a driver's own connection needs a `JobsHarness` with `store=`.
 
     If the `App` declares a stream, or with a profile of RabbitMQ, streams are lists in memory that remove nothing.
     The readers of the `App` ignore their `offsets`, as those belong to the real streams.

@@ -37,6 +37,9 @@ class JobsHarness:
     `clock` replaces `at`, to share the clock of a `MessageHarness`. `store` replaces the memory store, for `enqueue_in`
     and `finish_in`; give it the same `clock`. The clock stands while a handler waits for anything but the clock,
     for `patience` of real time at most. Then it moves on, so that the handler's `timeout` can end it.
+
+    A `Jobs` can be in one harness at a time, and the harness replaces no other store. Enter it before your program
+    starts a worker. It deletes no old jobs, but its memory store keeps only the newest 100,000 that have succeeded.
     """
 
     def __init__(

@@ -105,6 +105,7 @@ def delivery(queue: str, stored: Stored) -> Delivery:
     )
 
 
+# [test]
 class TestLists(SmallConformance):
     label = "lists"
 

@@ -265,7 +265,7 @@ async def test_a_service_that_does_not_close_is_cancelled_at_the_time_limit(capl
     stop.set()
     drained = await app.run(until=stop)
     assert not drained.finished
-    assert "service 'endless' has not ended within the time limit" in caplog.text
+    assert "background task 'endless' has not ended within the time limit" in caplog.text
 
 
 async def test_consumers_of_a_service_share_the_time_limit_and_are_counted(events: list[str]) -> None:
@@ -439,7 +439,7 @@ async def test_a_start_that_fails_closes_what_had_started(events: list[str]) -> 
             assert events == ["first opens", "second opens", "second closes", "first closes"]
             events.clear()
         assert (await mq.depth("q")).ready == 1
-    with pytest.raises(ClosedError, match="service 'third' raised OSError: no licence"):
+    with pytest.raises(ClosedError, match="background task 'third' raised OSError: no licence"):
         app.mq  # noqa: B018
 
 
@@ -486,7 +486,7 @@ async def test_a_hook_that_is_not_async_says_so() -> None:
         await app.run()
 
 
-@pytest.mark.parametrize("kind", ["on_start function", "service"])
+@pytest.mark.parametrize("kind", ["on_start function", "background task"])
 async def test_a_start_that_awaits_a_cancelled_task_fails(events: list[str], kind: str) -> None:
     app = app_with("q")
     add_services(app, events, "pool")
@@ -496,7 +496,7 @@ async def test_a_start_that_awaits_a_cancelled_task_fails(events: list[str], kin
         task.cancel()
         await task
 
-    if kind == "service":
+    if kind == "background task":
 
         @app.running
         async def cache(mq: AceMQ) -> AsyncIterator[None]:
@@ -565,7 +565,7 @@ async def test_a_service_that_fails_in_a_web_application_is_logged_once_and_rais
     host = app.lifespan()
     await host.__aenter__()
     await until(has_ended, within=1)
-    with pytest.raises(ClosedError, match="service 'limited' raised TimeoutError"):
+    with pytest.raises(ClosedError, match="background task 'limited' raised TimeoutError"):
         await app.mq.send("q", 1)
     assert [record.levelname for record in caplog.records if record.levelno >= logging.ERROR] == ["ERROR"]
     with pytest.raises(TimeoutError):

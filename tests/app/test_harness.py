@@ -179,7 +179,7 @@ async def test_a_service_that_fails_fails_the_test(app: App) -> None:
             limit.reschedule(0)
             await ended.wait()
 
-    with pytest.raises(AssertionError, match="service 'ledger' raised TimeoutError"):
+    with pytest.raises(AssertionError, match="background task 'ledger' raised TimeoutError"):
         await fail_meanwhile()
 
 

@@ -302,12 +302,12 @@ FAILURES = {
         f"{GREETER}\n@app.running\nasync def limited(mq):\n    import asyncio\n"
         "    async with asyncio.timeout(0.1):\n        yield\n",
         ExitCode.ATTENTION,
-        "service 'limited' raised TimeoutError",
+        "background task 'limited' raised TimeoutError",
     ),
     "a service that exits": (
         f"{GREETER}\n@app.running\nasync def pool(mq):\n    raise SystemExit(0)\n    yield\n",
         ExitCode.ATTENTION,
-        "service 'pool' raised RuntimeError: sys.exit(0) was called",
+        "background task 'pool' raised RuntimeError: sys.exit(0) was called",
     ),
     "a group of errors": (
         f"{GREETER}\n@app.on_start\nasync def register(mq):\n    raise ExceptionGroup('tasks', [OSError('full')])\n",

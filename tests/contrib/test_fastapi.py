@@ -98,10 +98,10 @@ async def test_a_failed_service_makes_the_process_not_live_and_other_requests_go
             return (await shop.get(HEALTH + "/live")).status_code == 503
 
         await until_async(is_not_live)
-        assert "service 'carrier' raised" in (await shop.get(HEALTH + "/live")).json()["detail"]
+        assert "background task 'carrier' raised" in (await shop.get(HEALTH + "/live")).json()["detail"]
         assert (await shop.get("/prices")).status_code == 200
         async with asyncio.timeout(LIMIT_SECONDS):
-            with pytest.raises(ClosedError, match="service 'carrier' raised"):
+            with pytest.raises(ClosedError, match="background task 'carrier' raised"):
                 await shop.post("/orders/o-1")
     assert [record.levelname for record in caplog.records if record.levelno >= 40] == ["ERROR"]
     with pytest.raises(ExceptionGroup) as raised:
@@ -188,8 +188,8 @@ async def test_the_example_serves_while_the_broker_is_away_and_publishes_every_o
     broker = start_rabbitmq()
     await asyncio.to_thread(broker.stop)
     database = postgres_url.replace("postgresql:", "postgresql+asyncpg:")
-    snippets = ROOT / "docs" / "snippets"
-    server, address = uvicorn("web:web", modules=snippets, ACEMQ_URL=broker.url, DATABASE_URL=database)
+    program = "tests.contrib.outbox_shop:web"
+    server, address = uvicorn(program, modules=ROOT, ACEMQ_URL=broker.url, DATABASE_URL=database)
     placed = 0
     seen: list[list[int]] = []
 

@@ -66,7 +66,7 @@ async def test_the_unread_rest_has_a_row_and_acts_say_what_they_cover(amy, monke
     assert all("20 not read They can have other faults" in each.text for each in (faults, queue))
     assert "This covers every fault among the first" in queue.text
     preview = (await amy.press(queue, "Purge them")).text
-    assert ("whatever their fault" in preview, "Those behind them stay" in preview) == (True, True)
+    assert ("regardless of their fault" in preview, "Those behind them stay" in preview) == (True, True)
     unseen = await amy.open("dead", source="orders.dlq", **{"error-type": f"{__name__}.CarrierDown"})
     assert "None among the first 200, 20 not read" in unseen.text
 

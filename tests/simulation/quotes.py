@@ -1,10 +1,11 @@
-"""Compares the sentences that a checker quotes with the manual."""
+"""Compares the sentences that a checker quotes with the guarantees of the manual."""
 
 import inspect
 import re
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
+GUARANTEES = ROOT / "docs" / "guarantees"
 
 
 def missing_quotes(checker):
@@ -12,5 +13,5 @@ def missing_quotes(checker):
     folders = {Path(inspect.getfile(rule)).parent for rule in checker.RULES.values()}
     source = "".join(file.read_text() for folder in folders for file in sorted(folder.glob("*.py")))
     quotes = re.findall(r'(\S+\.md): "(.+)"', source)
-    missing = [quote for page, quote in quotes if quote not in " ".join((ROOT / "docs" / page).read_text().split())]
+    missing = [quote for page, quote in quotes if quote not in " ".join((GUARANTEES / page).read_text().split())]
     return missing + [rule.__name__ for rule in checker.RULES.values() if '.md: "' not in rule.__doc__]

@@ -92,11 +92,29 @@ class Result(msgspec.Struct, frozen=True, kw_only=True):
         return "\n".join([head, *rows, *notes, *([f"FAILED: {each}" for each in self.failures] or ["passed"])])
 
 
-def stored_table(folder=STORED):
-    """Return a column for each broker, and one for all runs."""
+def _stored(folder):
     results = [msgspec.json.decode(path.read_bytes(), type=Result) for path in sorted(folder.glob("*.json"))]
     if not results:
         raise ValueError('no run of the soak is stored; run make soak ARGS="--store"')
+    return results
+
+
+def stored_headline(folder=STORED):
+    """Return the sentence of the README."""
+    results = _stored(folder)
+    kills = sum(sum(run.kills.values()) for run in results)
+    messages = sum(run.count("accepted") for run in results)
+    broken = sum(sum(run.violations.values()) for run in results)
+    verdict = f"A guarantee was broken {broken:,} times." if broken else "None was lost or handled out of order."
+    return (
+        f"In the [soak test](docs/reference/soak.md), {messages:,} messages went through outboxes, ordered queues and\n"
+        f"pipelines while brokers, connections and workers were killed {kills:,} times. {verdict}"
+    )
+
+
+def stored_table(folder=STORED):
+    """Return a column for each broker, and one for all runs."""
+    results = _stored(folder)
     columns = {each.broker: [run for run in results if run.broker == each.broker] for each in results} | {
         "all": results
     }

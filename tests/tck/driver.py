@@ -1,6 +1,6 @@
 """Driver for the compatibility kit of the sister libraries: a line of JSON in, a line of JSON out.
 
-It uses the public API alone, and checks nothing. docs/reference/message-format.md says how to run the kit.
+It uses the public API alone, and checks nothing. README.md in this folder says how to run the kit.
 `--defaults` leaves out `interop=True` and `RetryPolicy.none()`, to show what a program without them does.
 """
 

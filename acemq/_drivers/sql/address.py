@@ -3,6 +3,13 @@
 sqlite:///relative.db, sqlite:////absolute.db, postgresql://user:password@host[:port]/database, mariadb://… and
 mysql://…
 
+If the URL names another driver of SQLAlchemy, such as `+psycopg2` or `+pymysql`, acemq uses its own. Only
+`acemq outbox` uses the named one.
+
+`tls=` and the keys `tls_…` may be combined with a driver's mode unless they weaken or contradict it, and are refused
+beside its other keys for TLS. `sslrootcert=system` trusts the system's authorities, as MariaDB and MySQL do by default.
+There, `ssl=true` means `ssl-mode=VERIFY_IDENTITY`. psycopg cannot check a `Tls(server_name=…)`.
+
 Errors never quote a text that may hold a part of the password.
 """
 

@@ -40,7 +40,7 @@ def run_app(
         declared = program_of(app)
         if declared.is_empty:
             raise ConfigurationError(
-                f"the App {program} has no handlers and no services. Import the modules that define them in "
+                f"the App {program} has no handlers and no background tasks. Import the modules that define them in "
                 f"{program.partition(':')[0]}"
             )
         given = url or declared.url

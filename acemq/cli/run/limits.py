@@ -1,4 +1,10 @@
-"""`--max-jobs` and `--max-memory`: notices when a process has reached one, and lets its work end."""
+"""`--max-jobs` and `--max-memory`: notices when a process has reached one, and lets its work end.
+
+Several processes are replaced one at a time, and work on until their turn. So `--max-jobs` is exact only for a single
+process. Meanwhile `/ready` answers 200 and `/health` says degraded, unless the process cannot work or its successor
+needs over 60 s to start. The successor takes over the metrics port and counts from 0, so what the old process does
+after that is in no metric. The limit of memory holds for each process, and for each child of a job, alone.
+"""
 
 from __future__ import annotations
 

@@ -24,6 +24,25 @@ class TaskBackend(BaseTaskBackend):
         TASKS = {"default": {"BACKEND": "acemq.contrib.django.TaskBackend"}}
 
     Within `transaction.atomic()`, a job exists once that commits. Otherwise it is committed when `enqueue` returns.
+    The tables have no migration files, so `migrate --check` does not report missing ones.
+
+    In a worker, Django's own log lines follow `LOGGING`, as in a web process. By default only `DEBUG` prints them, even
+    the errors of signal receivers. `acemq_worker -v 0` drops the two lines for each run. `current_job()` also works in
+    `task.call()`, but not under Django's immediate backend; use `eager` instead of that.
+
+    Each attempt sends `task_started` and `task_finished`, before its outcome is stored. The status is `READY` if a
+    retry follows or the task waits. A killed attempt that is retried sends no `task_finished`. A death that no run has
+    reported sends it with `FAILED`. `context.task_result` has the errors of earlier attempts only after `refresh()`.
+
+    With the option `eager`, jobs run one at a time in the thread that commits them:
+
+    - Within `atomic()`, `enqueue` returns before the task has run. Call `refresh()` on its result after the block.
+    - A task that a task enqueues runs after that one has ended, so a task cannot wait for its result.
+    - Delays, retries and `rate` do not wait, and `timezone.now()` does not move. After 100 delays in a row, a job
+      waits for a commit after its due time. A job that sleeps or waits for a signal stays suspended.
+    - A thread that runs jobs also takes those of other threads, whose calls return without waiting.
+    - While a `TaskHarness` is open, jobs run only when it asks.
+    - With a `store` outside of Django's databases, a rollback undoes an enqueue only in tests.
     """
 
     supports_defer = supports_async_task = supports_get_result = supports_priority = True

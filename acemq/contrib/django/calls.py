@@ -42,6 +42,7 @@ def enqueue(task: ConfiguredTask[P, object], /, *args: P.args, **kwargs: P.kwarg
     """Store a call of a task of `get_jobs()`, on Django's connection.
 
     Within `transaction.atomic()`, the job exists once that commits. Otherwise it is committed on return.
+    For another `Jobs` on the same database, call `task.enqueue_in_sync(connection.connection, …)` within `atomic()`.
     """
     check_kind("task", task, ConfiguredTask)
     return project_of_task(task).enqueue(task, *args, **kwargs)

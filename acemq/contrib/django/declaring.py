@@ -83,7 +83,8 @@ class DjangoScheduleOptions(TypedDict, total=False):
 def task_options(**options: Unpack[DjangoTaskOptions]) -> Callable[[F], F]:
     """Decorate a function below Django's `@task`: `@task_options(retry=RetryPolicy.fixed(3, MINUTE))`.
 
-    Other backends ignore the options.
+    `atomic=True` does not work with `async` or `process=True`. A thread cannot be killed, so a task that has ignored
+    its time limit may still run beside its `on_death` function. Other backends ignore the options.
     """
     check_option_names("task_options", options, DjangoTaskOptions.__annotations__)
     check_switch("atomic", options.get("atomic"))

@@ -44,6 +44,9 @@ def publish_on_commit(
     callbacks of the commit still run. The message is then lost, as it is if the process dies after the commit.
     `add_to_outbox` loses none.
 
+    Catch a database error only around an inner `atomic()`. Otherwise PostgreSQL rolls back at the commit, Django may
+    not notice it, and the message is published for work that does not exist.
+
     `using` is the database, by default the first. `options` are those of `Connection.publish`.
     """
     check_option_names("publish_on_commit", options, PUBLISH_OPTIONS)
@@ -76,7 +79,11 @@ def add_to_outbox(store: DbOutboxStore, record: OutboxRecord, *, using: str = DE
 
 
 def connection() -> BlockingMQ:
-    """Return the connection of this process. The first call opens it, also while the broker is away."""
+    """Return the connection of this process. The first call opens it, also while the broker is away.
+
+    If Django's PostgreSQL is the broker, `send(…, transaction=django.db.connection.connection)` joins the open
+    `atomic()`. Make a query or call `ensure_connection()` first.
+    """
     return _process.connection()
 
 

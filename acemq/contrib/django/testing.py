@@ -36,6 +36,10 @@ class TaskHarness:
     Jobs run only during `run`, `advance` and `run_until_idle`, also those enqueued before the block. Time limits
     end no task. `django.utils.timezone.now()` is the real time, plus all that these calls have added.
 
+    A task behaves as in a worker's autocommit: a failed statement undoes only itself, and the task's `on_commit`
+    functions run. It does not see the caller's context variables, and cannot wait for the result of another job. Tasks
+    with `process=True` run in the test's thread, too. In an `async` test, call the harness through `sync_to_async`.
+
     `backend` is an entry of `TASKS`. With `at`, the clock begins at that time, and only these calls move it.
     """
 

@@ -72,8 +72,8 @@ class MemoryPayloadStore:
 class FilePayloadStore:
     """Keeps each payload as a file of one folder, which several processes and machines may share.
 
-    A file has its final name only when all of it is on the disk. Nothing outside of the folder is touched, whatever key
-    a message names.
+    A file has its final name only when all of it is on the disk. Nothing outside of the folder is touched, regardless
+    of the key that a message names.
     """
 
     def __init__(self, folder: str | Path) -> None:

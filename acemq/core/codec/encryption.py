@@ -26,6 +26,9 @@ class Keyring:
 
     To rotate keys, `add` the new one in every process, then `use` it. `retire` the old one when no message encrypted
     with it is left, dead-lettered ones included.
+
+    Rotate a key before it has encrypted 2³² messages in all processes together. Nonces are random, and two messages
+    with the same one reveal their content. Up to this limit, the probability of that is below one in a billion.
     """
 
     def __init__(self, keys: Mapping[str, bytes], *, current: str) -> None:
@@ -78,7 +81,8 @@ class EncryptedCodec:
     """Encrypts the bodies that `inner` writes, and decrypts them before `inner` reads them. Headers stay readable.
 
     Needs the extra `crypto`. Every failure to decrypt is the same `DecryptError` with the key id alone, so that an
-    attacker learns nothing from it.
+    attacker learns nothing from it. The content type of the payload is not transmitted, so a consumer must know its
+    payload class.
     """
 
     content_type = ENCRYPTED

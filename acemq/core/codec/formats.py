@@ -81,7 +81,15 @@ UNREADABLE = (ValueError, TypeError, RecursionError)
 
 
 class JsonCodec:
-    """`application/json` by msgspec. Also reads `text/json`, `application/*+json` and a missing content type."""
+    """`application/json` by msgspec. Also reads `text/json`, `application/*+json` and a missing content type.
+
+    NaN and infinity raise `EncodeError`; `MsgpackCodec` can send them. To send a secret type of pydantic, give its
+    model a `field_serializer` that returns `get_secret_value()`. In a field of type `Any` or `object`, an attrs object
+    loses its private fields. With msgspec 0.21, a detached and expired `MappedAsDataclass` loses its values.
+
+    Unset fields of a pydantic model arrive as set if the model is in a `set`, if the receiver has an earlier version
+    of acemq, or if a tool has rewritten the JSON, as an operator's edit of a job's arguments does.
+    """
 
     content_type = "application/json"
 

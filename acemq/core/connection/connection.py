@@ -176,7 +176,11 @@ class Connection(ReleasedMembers, Closable):
         `None` or `Ack.accept()` acknowledges the message. An exception retries it by the policy. The documentation has
         a table of all outcomes. Opening returns when the broker has accepted the subscription, and raises
         `TopologyError` if the queue does not exist. It declares `{queue}.dlq`, `{queue}.parked` and the retry queues of
-        the policy, but never the queue itself.
+        the policy, but never the queue itself. A handler that is annotated with another payload class raises
+        `HandlerTypeError` at once.
+
+        If a handler calls `sys.exit()`, is cancelled by other code or raises a `BaseException`, only its message fails.
+        A `KeyboardInterrupt` ends the program. In a task that outlives its handler, publishes inherit no correlation.
         """
         handler = adapt_handler(handler, payload)
         return self._runtime.create_consumer(Consumer, queue, payload, handler, options, may_postpone=True)
@@ -196,6 +200,9 @@ class Connection(ReleasedMembers, Closable):
         `handler` gets a batch when it has `most` messages, or `within` after its first one. What the handler returns or
         raises applies to every message that it did not `settle`; each keeps its own attempt. `concurrency` counts
         batches (default: 1), and `handler_timeout` is for a batch. `prefetch` is raised to `most` times `concurrency`.
+
+        Undecodable, expired and refused messages are not part of a batch. A message that may crash the process gets a
+        batch of its own. At a stop, the messages of an incomplete batch are requeued.
         """
         handler = adapt_handler(handler, payload, Batch)
         within = check_duration("within", within)
@@ -346,7 +353,10 @@ class Connection(ReleasedMembers, Closable):
         return await runtime.topology.apply(topology, mode)
 
     async def plan(self, topology: Topology) -> Plan:
-        """Compare a topology with the broker, argument by argument: what is there, missing or different."""
+        """Compare a topology with the broker, argument by argument: what is there, missing or different.
+
+        On RabbitMQ, an object that the account may not configure cannot be compared. It is `present`, with a note.
+        """
         return await self.declare(topology, mode=ApplyMode.REPORT)
 
     def declared(self) -> Topology:

@@ -67,7 +67,8 @@ class ConnectOptions(TypedDict, total=False):
     threads: int
     """Most handlers without `async` that run at once, over all consumers. Default: the `concurrency` of each."""
     on_diagnostic: Callable[[Diagnostic], None]
-    """Function that receives each diagnostic. The logger `acemq` receives them, too."""
+    """Function that receives each diagnostic except `acemq.message.retried`. The logger `acemq` receives them, too, as
+    `record.acemq`."""
     error_text: bool
     """False: logs, spans and dead letters contain only the class of an exception, not its text. Default: true."""
     allowed_targets: Collection[str]

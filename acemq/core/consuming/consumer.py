@@ -165,7 +165,7 @@ class Consumer(AnyConsumer):
 
     @property
     def settled(self) -> int:
-        """Number of messages settled since the start, whatever their outcome."""
+        """Number of messages settled since the start, regardless of their outcome."""
         return self._settlements.settled
 
     @property

@@ -31,6 +31,9 @@ class ConsumeInterceptor:
     """Hooks for each handled message. Override the ones you need, as `async def`, or as a `def` that does not block.
 
     The message cannot be changed. `message.state` passes values to the handler.
+
+    The later hooks run only for interceptors whose `before_handle` has returned. The time limit of a handler does not
+    include its hooks. With `consume_batches`, the hooks run for each message, and all `before_handle` hooks run first.
     """
 
     def before_handle(self, message: Message[Any], /) -> Awaitable[None] | None:

@@ -25,6 +25,10 @@ def Depends(dependency: Callable[..., Any] | None = None, *, use_cache: bool = T
     `dependency` is a function or a generator with one `yield`, `async` or not. Default: the annotated class. It is
     called once in each run; with `use_cache=False`, again for this parameter. The code after its `yield` runs before
     the run counts as a success, and gets the error of a failed run. FastAPI's `Depends` works in its place.
+
+    A dependency can ask for the current `Message`, `Batch`, `UnitOfWork` or `JobContext` by annotation. Generators end
+    in the reverse order of their start, and a failed run stays failed even if they swallow its error. Set-up and
+    clean-up count towards the time limit. With `process=True`, a task's dependencies are called in the child process.
     """
     check_switch("use_cache", use_cache)
     return Dependency(dependency, use_cache)

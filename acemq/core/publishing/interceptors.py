@@ -20,7 +20,11 @@ from acemq.errors import ConfigurationError
 
 
 class PublishInterceptor:
-    """Hooks for each publish. Override the ones you need, as `async def`, or as a `def` that does not block."""
+    """Hooks for each publish. Override the ones you need, as `async def`, or as a `def` that does not block.
+
+    Messages that a hook publishes pass through all interceptors, so that hook must ignore them. A publish to the
+    destination of the hook's own message raises `ConfigurationError`, as does a chain of more than ten publishes.
+    """
 
     def before_publish(self, draft: Draft, /) -> Awaitable[None] | None:
         """Called before the draft is encoded, so it can still change. An error stops the publish and is raised."""

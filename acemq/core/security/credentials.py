@@ -16,7 +16,12 @@ from acemq.errors import ConfigurationError, SecurityError
 
 @dataclass(frozen=True, repr=False)
 class Credentials:
-    """A user and a password. Neither is shown in any text."""
+    """A user and a password, or on SQS an access key and its secret. Neither is shown in any text.
+
+    `credentials=` also takes a function that returns them. A plain one runs in a thread, an `async def` on your event
+    loop. If it raises, the attempt to connect fails and is repeated. If the broker refuses credentials at a reconnect,
+    acemq tries again every 5 to 30 s, because the secret may be changing. `mq.state.terminal` is true meanwhile.
+    """
 
     user: str
     password: str

@@ -20,7 +20,16 @@ from acemq.errors import ConfigurationError, SecurityError
 class Tls:
     """How to check a server's certificate, and which certificate to show. Files are read at every connect.
 
-    By default, the system's trust store decides, the host name is checked, and TLS 1.2 is the minimum.
+    By default, the system's trust store decides, the host name is checked, and TLS 1.2 is the minimum. Credentials are
+    sent only after the certificate has been checked. These settings may add to the `tls_…` keys of the URL, but not
+    differ from them. They are refused with `amqp://`, `redis://` and `memory://`.
+
+    The files are in PEM format. A URL can also use the keys of other clients: `ssl_ca_certs`, `cacertfile` or `cafile`;
+    `server_name_indication`; `ssl_certfile` or `certfile`; `ssl_keyfile` or `keyfile`; `ssl_password`; and
+    `ssl_min_version`. `ssl_cert_reqs=none`, `verify=verify_none` and `no_verify_ssl=1` turn the check off.
+
+    The certificates of acemq's own tests, whose keys are public, are refused unless
+    `ACEMQ_ALLOW_DEVELOPMENT_CERTIFICATES=1` is set.
     """
 
     ca_file: str | None = None

@@ -79,6 +79,11 @@ class Topology(msgspec.Struct, frozen=True):
         return self | Topology(exchanges=(Exchange(name, kind, durable, ordered),))
 
     def queue(self, name: str, **options: Unpack[QueueOptions]) -> Topology:
+        """Add a queue. Its name has at most 255 bytes, or 248 if it is consumed, as `{queue}.parked` must fit.
+
+        With `priorities="lanes"`, `depth`, `purge` and `delete` work on one lane, and `stats` on all three. A consumer
+        gives half of its prefetch to the high lane and a quarter to each other, even while a lane is empty.
+        """
         return self | Topology(queues=(make_queue(name, **options),))
 
     def stream(

@@ -46,7 +46,7 @@ class BulkAct(msgspec.Struct, frozen=True, kw_only=True):
     selected_by: tuple[str, ...]
     """Fields of the filter. Ticked rows come as `id`."""
     inputs: Sequence[FormInput] = ()
-    more: str = "More match: repeat the act for them"
+    more: str = "More match: repeat the action for them"
     """Shown if the preview has stopped at its limit."""
     preview: Callable[[Visit], Awaitable[Preview[Any]]]
     run: Callable[[Visit, BulkScope, Pace], Awaitable[BulkResult]]

@@ -156,7 +156,7 @@ async def _reveal(visit: Visit) -> Response:
 def _selection(fields: FormFields) -> JobSelection:
     match, ids, everything = fields.job_filter(), fields.ids(), bool(fields.text("all"))
     if fields.only(*SEARCH_FIELDS):
-        raise HTTPException(400, "A search selects no jobs for an act. Go back, and tick the rows.")
+        raise HTTPException(400, "A search selects no jobs for an action. Go back, and tick the rows.")
     if match == ALL and not (ids or everything):
         raise HTTPException(400, "No job is selected. Go back, and tick at least one row.")
     return JobSelection(match=match, ids=ids, everything=everything)

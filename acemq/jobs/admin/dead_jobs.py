@@ -76,6 +76,8 @@ class DeadJobs:
     ) -> JobRecord:
         """Replace all arguments of a dead job. It stays dead, and the store keeps its first arguments.
 
+        A redacted argument that is given as `•••` keeps its stored value.
+
         Raises `StaleRevisionError` if the job has changed since `revision`. Raises `UnknownTaskError` if this program
         lacks its task; `unchecked=True` then stores the arguments as JSON.
         """

@@ -74,7 +74,8 @@ class Queues:
     async def limit(self, name: str, rate: Rate | None, *, by: str | Actor = "code") -> bool:
         """Limit how many jobs of the queue all workers together start in a period. `None` removes the limit.
 
-        Returns `False` if the queue had this rate already. Starts before its first limit do not count.
+        Returns `False` if the queue had this rate already. Starts before its first limit do not count. To limit a new
+        queue before any job runs, open its worker with `concurrency=0`, and `resize()` it afterwards.
         """
         checked = check_job_name("queue", name), check_rate(rate), actor_of(by)
         return await (await self._runtime.opened()).limit(*checked)
@@ -91,7 +92,12 @@ class Queues:
 
 
 class Breakers:
-    """`Jobs.breakers`: the circuit breakers of tasks, which all workers share."""
+    """`Jobs.breakers`: the circuit breakers of tasks, which all workers share.
+
+    A task has a breaker for its name and one for each alias. If you open one, the others follow, so close the one that
+    you have opened. If this program does not know the aliases, the workers apply the change, and jobs of the other
+    names can start for one more second. Workers of an earlier version count a run only for the name of its job.
+    """
 
     def __init__(self, runtime: JobRuntime) -> None:
         self._runtime = runtime

@@ -67,7 +67,8 @@ class Schedules:
         """Store a schedule at run time, such as one for each customer, or replace and enable the one with this name.
 
         The options are those of `Jobs.schedule`. Every worker that knows the task runs it, until `remove()`.
-        Refuses the name of a schedule that a program has declared.
+        Refuses the name of a schedule that a program has declared. If a deploy moves the task to another queue, the
+        schedule follows it, unless the call has `options(queue=…)` or an earlier version of acemq has saved it.
 
         With `revision`, it raises `StaleRevisionError` if the schedule has changed since. 0 refuses a name in use.
         """

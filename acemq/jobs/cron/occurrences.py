@@ -25,6 +25,14 @@ _NOT_ZONES = ("localtime", "posix", "right/")
 class Cron:
     """A CRON expression in a time zone: `Cron("30 2 * * MON-FRI", "Europe/Paris")`.
 
+    The fields are minute, hour, day of the month, month, and day of the week. With six, seconds come first. As day of
+    the month, `L` is the last day, `L-3` three days before it, `15W` the weekday nearest to the 15th, and `LW` the last
+    weekday. As day of the week, `FRI#2` is the second Friday, and `5L` the last. Sunday is 0 or 7; Quartz counts
+    from 1, so write names in its expressions. A range without a step may wrap, as `22-5` does. In a day field, `?`
+    means `*`. If neither day field begins with `*` or `?`, a match in one suffices: `0 0 13 * FRI` is every 13th and
+    every Friday. The macros are `@hourly`, `@daily`, `@midnight`, `@weekly` (Sunday), `@monthly`, `@yearly` and
+    `@annually`.
+
     A fixed time of day occurs once when clocks change: at the end of a gap, or the first time in a repeated hour. An
     expression with `*` in second, minute or hour occurs whenever the local clock shows a matching time.
     `@every 90m` occurs at each multiple of its interval since 1970, in any zone.

@@ -4,6 +4,9 @@ A store keeps each accepted job in exactly one place, and each of its operations
 names the run by id and fencing token. If the job is not in the expected state under that token, the operation changes
 nothing and returns `False`. All times come from the store's clock.
 
+Several `Jobs` may share one store, and the last one that closes also closes the store. `Jobs` calls it from one event
+loop at a time, but may close it and open it in another.
+
 `acemq.testing.conformance.JobStoreConformance` checks a store.
 """
 
@@ -97,8 +100,8 @@ class JobStore(Protocol):
     async def insert(self, jobs: Sequence[NewJob], *, repeated: bool = False) -> list[Inserted]:
         """Store the jobs, all or none. Returns after the commit, with results in the order of `jobs`.
 
-        `repeated`: the outcome of an earlier call with these jobs is unknown. Those that it has stored, in whatever
-        state they are, are not stored again.
+        `repeated`: the outcome of an earlier call with these jobs is unknown. Those that it has stored are not stored
+        again, regardless of their state.
 
         With `Dedupe.replace`, a job that has the key until its start gets the payload, the headers and the due times
         of the new one, and a new revision. If it was fetched, it is pending again. From any other job, and from one
@@ -350,10 +353,10 @@ class StandbyHeartbeats(Protocol):
 
 
 class ActRecorder(Protocol):
-    """An optional method. Without it, only the log has the acts of operators on messages, outboxes and consumers."""
+    """An optional method. Without it, only the log has operators' actions on messages, outboxes and consumers."""
 
     async def record_act(self, actor: Actor, action: str, target: str, acted: Acted, detail: str = "") -> None:
-        """Add an audit record for an act outside this store, with the numbers and the sample of `acted`."""
+        """Add an audit record for an action outside this store, with the numbers and the sample of `acted`."""
         ...
 
 
@@ -388,7 +391,11 @@ class StartingFetches(Protocol):
 
 
 class SignalReceiver(Protocol):
-    """The method of stores with the capability `signals`."""
+    """The method of stores with the capability `signals`.
+
+    Such a store must also keep the idempotency key of a dead job that needs an inspection, and follow `NewJob.aliases`.
+    A signal must still wake a suspended job whose due time was edited.
+    """
 
     async def signal(self, signal: Signal) -> bool:
         """Store a signal as a step of its job, by the rules of `acemq.jobs.stores.signals`. Safe to repeat.

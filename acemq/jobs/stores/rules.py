@@ -117,7 +117,7 @@ class AuditDetails(TypedDict, total=False):
 
 
 def details_of(acted: Acted, detail: str) -> AuditDetails:
-    """Return the details of an act outside the store."""
+    """Return the details of an action outside the store."""
     sample = [storable(each) for each in acted.sample[:SAMPLE_SIZE]]
     return {"affected": sample, "count": acted.affected, "skipped": sum(acted.skipped.values()), "detail": detail}
 

@@ -34,7 +34,11 @@ class Dedupe(msgspec.Struct, frozen=True):
     until: Until | timedelta = msgspec.field()
     """When the key is free again. A duration counts from the enqueue, even if the job ends sooner."""
     replace: bool = False
-    """Debounce: the job that waits with this key gets the arguments, headers and due time of the new one."""
+    """Debounce: the job that waits with this key gets the arguments, headers and due time of the new one.
+
+    It keeps its id, queue, priority, tags and lock. Calls that never pause for `delay` put it off for ever. If the job
+    runs or is being fetched, a new one is stored; add `lock=` to keep the two apart.
+    """
 
     if TYPE_CHECKING:  # the constructor also takes seconds
 

@@ -17,7 +17,11 @@ LONGEST_RETENTION = timedelta(days=36_530)
 
 
 class Rate(msgspec.Struct, frozen=True):
-    """A rate limit: all workers together start at most `starts` jobs in any period of the length `per`."""
+    """A rate limit: all workers together start at most `starts` jobs in any period of the length `per`.
+
+    The rate of a task covers its aliases and all queues. There is no limit per argument. Held jobs that were stored
+    under an alias show as `ready`, and count as lag.
+    """
 
     starts: int
     per: timedelta
@@ -115,7 +119,10 @@ class BreakerState(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Retention(msgspec.Struct, frozen=True, kw_only=True):
-    """How long ended jobs and records about them are kept."""
+    """How long ended jobs and records about them are kept. `None` keeps them for ever.
+
+    `dead` must be at least as long as `done`. Unfinished jobs and half done sagas are never deleted.
+    """
 
     done: timedelta | None = timedelta(days=7)
     dead: timedelta | None = timedelta(days=30)

@@ -269,7 +269,7 @@ class Worker(Closable):
         return await self.drain()
 
     async def stopped(self) -> WorkerDrainResult:
-        """Return when the worker has drained, whatever has stopped it."""
+        """Return when the worker has drained, regardless of what has stopped it."""
         return await shielded(self._life)
 
     def within(self, limit: timedelta) -> None:

@@ -41,6 +41,15 @@ class Bus:
     """Sends commands, publishes events, and handles both by their class.
 
     `handle` and `fallback` return a new bus; `start` consumes for its handlers.
+
+    A bus has one consumer for each queue, and the queue of a group is `{exchange}.{group}`. An existing queue is used
+    as it is, so you can declare one with priority lanes. Two buses on one queue of a connection are refused.
+
+    The handler of a base class receives the events of all subclasses. It receives their commands only if the bus
+    already consumes the command's queue, because it would otherwise take the commands of other services.
+
+    Programs without acemq may send no type. An event is then recognised by its routing key, and a message in a queue
+    with one command is read as that command.
     """
 
     if not TYPE_CHECKING:

@@ -77,6 +77,9 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
         """Let a process serve `at_most` partitions, and more only if they are free for `take_over_after`.
 
         It offers the surplus to other processes again. Without sharing, the first process serves all partitions.
+
+        To offer a partition, the process releases it for 3 s between two messages. It tries every 5 s at first, and
+        later once a minute. It keeps a partition that is halted or retries a message, and takes none while paused.
         """
         check_range("at_most", at_most, 1)
         return replace(self, share=Sharing(at_most, check_duration("take_over_after", take_over_after)))

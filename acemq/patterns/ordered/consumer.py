@@ -143,6 +143,8 @@ class OrderedConsumer(Closable):
         """Start no more handlers in any partition, also not for a retry. Running handlers continue.
 
         The partitions stay with this process, and their messages keep their order. With `sharing`, it takes no more.
+        Except on RabbitMQ, a paused standby consumer can still take over a partition, which then waits for `resume`.
+        On RabbitMQ, fetched messages return to their position after a minute, which counts as a delivery.
         """
         self._is_paused = True
         for consumer in self._own.values():

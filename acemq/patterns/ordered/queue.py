@@ -213,6 +213,10 @@ class OrderedQueue(Generic[T]):
         worker has its claim; the default lease of claims is 30 s. A halted message is kept for `hold`, then returned to
         its place, and the partition stays halted. A connection can consume an ordered queue only once.
 
+        A `prefetch` above 1 saves time between messages, but a crash counts as a delivery of each fetched one. RabbitMQ
+        puts a returned message behind those returned earlier, so a consumer that fetches fewer than the last one and
+        then stops changes the order. Above 16, a stop can lose its last acknowledgements if the broker's disk is slow.
+
         SQS has no standby: it gives a partition's next messages to any process, once the earlier ones are settled. A
         halted message is kept there for 12 h; `hold` has no effect.
         """

@@ -30,7 +30,16 @@ _NAME = re.compile(r"[A-Za-z0-9_.-]{1,100}")
 
 @builder()
 class Pipeline(Generic[In, Out]):
-    """Definition of a pipeline. Each method returns a new one; `start` runs it."""
+    """Definition of a pipeline. Each method returns a new one; `start` runs it.
+
+    A process follows the route of the message, also to a step that it does not know. In the pipeline `orders`, the step
+    `fraud` means the queue `orders.fraud`, or the queue `fraud` if that does not exist.
+
+    If a result cannot be sent, the step keeps it, logs `acemq.move.failed`, and takes one message less meanwhile. While
+    the broker or the payload store is away, blocked or full, it sends again without a limit, after pauses of up to 4 s.
+    If the next queue is missing or an interceptor raises, it sends as often as the step's retry policy allows, after
+    pauses of up to 30 s. This uses no attempt, and does not count towards `handler_timeout`.
+    """
 
     if not TYPE_CHECKING:
         __await__ = __aenter__ = __aexit__ = described(".start()")

@@ -78,7 +78,10 @@ class Stream(Generic[T]):
         return f"<{type(self).__name__} {self.name!r}>"
 
     async def publish(self, payload: T, **options: Unpack[PublishOptions]) -> Receipt:
-        """Append an entry. Returns and raises as `Connection.send` does."""
+        """Append an entry. Returns and raises as `Connection.send` does.
+
+        It refuses `priority`, `expires_in`, and a header that is a list or dict unless its name begins with `x-`.
+        """
         self._runtime.producer.encoder.check_class(payload, self._payload, options)
         try:
             return await self._runtime.producer.publish("", self.name, payload, _for_stream(options))
@@ -109,6 +112,10 @@ class Stream(Generic[T]):
         `Ack.reject()` and `Ack.park()` copy the entry to `{stream}.dlq` or `{stream}.parked`, and reading continues.
         Opening declares these two queues. It raises `TopologyError` if the stream does not exist, and the error of
         `offsets` if the saved offset cannot be loaded, or the start cannot be saved.
+
+        A relative `start` is worked out once, at the opening, which takes half a second longer if the stream is empty.
+        A standby reader takes over about two seconds after the broker has seen the active one's connection end. A
+        reader that was replaced never lowers the offset in a `DbOffsetStore`.
         """
         handler = check_reader(handler, self._payload, options)
         runtime, store = self._runtime, options.get("offsets")

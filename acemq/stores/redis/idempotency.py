@@ -21,6 +21,10 @@ MAX_UNANSWERED_CLAIMS = 10_000
 class RedisIdempotencyStore(RedisKeyStore):
     """Idempotency claims in Redis, by the clock of the server, which also deletes the expired ones.
 
+    A claim has the key `{prefix}:idempotency:{key}`. Redis deletes a confirmed claim after the retention, and any other
+    claim an hour after its end. Because claims have a time to live, even the `volatile-*` policies would evict them.
+    While the memory of Redis is full, new messages return to their queue, and running handlers can still confirm.
+
     A call whose reply is lost is repeated once, with the result of the first if that has run.
     """
 

@@ -14,6 +14,7 @@ from acemq.stores.redis.key_store import RedisKeyOptions, RedisKeyStore, check_m
 class RedisPayloadStore(RedisKeyStore):
     """Keeps payloads in Redis.
 
+    A payload has the key `{prefix}:payload:{key}`. With `retention`, the `volatile-*` eviction policies are refused.
     A key in a message cannot refer to data outside the store's prefix.
     """
 

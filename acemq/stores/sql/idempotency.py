@@ -42,7 +42,11 @@ _MAX_TRIES = 5
 
 
 class DbIdempotencyStore(TableStore):
-    """Idempotency claims in a table of PostgreSQL, MySQL 8, MariaDB or SQLite, by the clock of that database."""
+    """Idempotency claims in a table of PostgreSQL, MySQL 8, MariaDB or SQLite, by the clock of that database.
+
+    It deletes expired keys by itself. If you use only `claim_within`, call `purge` regularly. Do not delete the row
+    `acemq: claims by message id alone`, which belongs to acemq.
+    """
 
     finds_legacy_claims = True
     """For the library: a claim here also looks for those of released versions."""

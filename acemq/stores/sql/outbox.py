@@ -72,7 +72,22 @@ class DbOutboxStore:
     """An outbox in a table of PostgreSQL, MySQL 8, MariaDB 10.6 or SQLite.
 
     `add` writes in the caller's transaction and never commits, rolls back or flushes it: the record exists if and only
-    if that transaction commits.
+    if that transaction commits. It refuses sessions in autocommit mode or on another database, and SQLite in memory.
+
+    On PostgreSQL (12 or newer), each key takes a lock from a table that all sessions share. After
+    `max_locks_per_transaction` times `max_connections` keyed records (default: 6,400), a transaction locks 64 groups of
+    keys instead, and other transactions with keys wait for its commit. Such an import must change its rows first and
+    add its records last, or it can deadlock. Two imports at once can fail with "out of shared memory": run them in
+    turn. If the table is new, or was empty at its last analysis, each fetch reads the whole backlog until autovacuum
+    analyses it.
+
+    On MariaDB and MySQL, keys are compared byte by byte, and share the locks in the table `{table}_slots`. A
+    transaction with hundreds of keys can deadlock with one that has other keys; repeat it then. That table needs 32,768
+    rows, which `create()` adds also while programs run; restart them afterwards. If 2,000 records or more wait behind a
+    retired one, each fetch becomes slower.
+
+    On SQLite, `add` waits for every other writer. Use an engine from `with_savepoints`, and call `rollback()` after a
+    `commit()` that has raised.
     """
 
     def __init__(
@@ -94,7 +109,8 @@ class DbOutboxStore:
         `backoff`: pause after the first failure, doubled with each, 5 minutes at most; zero tries again at the next
         pass. Default: 1, 4, 16, 64 and 256 seconds, then 5 minutes each, so that ten attempts span 26 minutes.
 
-        `notify`: on PostgreSQL a commit wakes the relays of all processes.
+        `notify`: on PostgreSQL a commit wakes the relays of all processes. These notifications make commits wait for
+        each other, and prevent two-phase commits.
 
         `tls` and `credentials`: those of `connect()`, if `engine` is the URL of a database.
         """

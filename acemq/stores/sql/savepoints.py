@@ -42,6 +42,10 @@ def with_savepoints(engine: E) -> E:
     transaction begins at its first statement, and waits for the lock of the file at its first savepoint, write or
     `with_for_update()`. That fails with "database is locked" if rows that it has read have changed meanwhile. Engines
     of other databases need no change and get none.
+
+    Writes of a relay or a worker do not disturb a transaction, unless it has made over 1,000 reads. To wait instead of
+    failing, take the lock first: read with `with_for_update()`, or begin with a write. Without
+    `PRAGMA journal_mode = WAL`, an open transaction that has read holds up the commits of others.
     """
     if engine.dialect.name == "sqlite":
         synchronous = engine.sync_engine if isinstance(engine, AsyncEngine) else engine

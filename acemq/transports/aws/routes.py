@@ -1,4 +1,8 @@
-"""Checks whether a topic has a subscription for a message. SNS itself accepts a message that reaches no queue."""
+"""Checks whether a topic has a subscription for a message. SNS itself accepts a message that reaches no queue.
+
+A filter on the body counts as a match, as does a rule that acemq cannot evaluate, such as `cidr`. The filters are
+cached. Until they are read again, a new subscriber misses messages whose header did not fit into the attributes.
+"""
 
 from __future__ import annotations
 

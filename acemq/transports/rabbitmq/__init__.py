@@ -2,6 +2,16 @@
 
 aiormq connects and makes the rare calls. Deliveries, publishes, confirms and acknowledgements bypass it: see
 `protocol.py`.
+
+Details that follow from the broker:
+
+- While the node of a classic queue is down, `declare`, `exists` and a starting consumer count the queue as present, and
+  do not compare its arguments. `depth`, `pull` and `delete` raise `ConnectionFailedError`.
+- `message.deliveries` is `None` at a first delivery on version 4, unless this connection has declared the queue.
+- Exclusive consumers exclude only each other. A consumer without `exclusive=True` keeps an exclusive one from starting.
+- After `max_message_size` was lowered, the broker refuses copies of larger messages. If this connection has declared
+  the queue with `dead_letter=True`, such a message goes to `.dlq` without `message.failure`. Otherwise it stays.
+- Streams are read over AMQP, without the super streams and filters of the stream plugin.
 """
 
 from __future__ import annotations

@@ -10,6 +10,7 @@ from shop.models import Order
 MINUTE = timedelta(minutes=1)
 
 
+# [death]
 def mark_failed(result: TaskResult) -> None:
     Order.objects.filter(number=result.args[0]).update(invoice="failed")
 
@@ -22,6 +23,7 @@ def render(number: str) -> int:
     return 2  # pages
 
 
+# [chord]
 @task
 def count_pages() -> int:
     job = current_job()
@@ -34,6 +36,7 @@ def render_all(numbers: list[str]) -> TaskResult:
     return with_options(count_pages, after=invoices).enqueue()
 
 
+# [cancel]
 @transaction.atomic
 def withdraw(number: str, job_id: str) -> None:
     Order.objects.filter(number=number).delete()

@@ -6,6 +6,7 @@ SECRET_KEY = "only for this example"
 ROOT_URLCONF = "shop.views"
 TIME_ZONE = "Europe/Paris"
 
+# [tasks]
 INSTALLED_APPS = ["acemq.contrib.django", "shop"]
 TASKS = {
     "default": {
@@ -15,6 +16,7 @@ TASKS = {
     }
 }
 
+# [databases]
 DATABASES = {
     "default": {
         "ENGINE": "django.db.backends.sqlite3",

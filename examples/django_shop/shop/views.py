@@ -7,6 +7,7 @@ from shop.models import Order
 from shop.tasks import ship
 
 
+# [place]
 @require_POST
 @transaction.atomic
 def place(request: HttpRequest, number: str) -> JsonResponse:
@@ -18,4 +19,5 @@ def shipment(request: HttpRequest, id: str) -> JsonResponse:
     return JsonResponse({"status": ship.get_result(id).status})
 
 
+# [rest]
 urlpatterns = [path("orders/<number>", place), path("shipments/<id>", shipment)]

@@ -27,13 +27,13 @@ def check(scenario, history):
 def each_job_ends_as_its_handler_says(scenario, history):
     """Each enqueued job is stored once, and ends as succeeded, or as dead with a true reason.
 
-    jobs/guide.md: "An enqueued job ends as succeeded, or as dead with a reason."
-    jobs/guide.md: "A job that was fetched and never started returns to its queue."
-    jobs/guide.md: "A worker that has lost a job cannot change it"
-    jobs/guide.md: "has succeeded; after a request to stop, with a note and a warning"
-    jobs/guide.md: "is retried, and is dead after the last attempt"
-    jobs/guide.md: "is dead as `zombie`, since its work may be half done; with `retry_after_crash=True` it runs again"
-    jobs/results.md: "the return value is stored together with the success of the job"
+    jobs.md: "An enqueued job ends as succeeded, or as dead with a reason."
+    jobs.md: "A job that was fetched and never started returns to its queue."
+    jobs.md: "A worker that has lost a job cannot change it"
+    jobs.md: "A job whose handler returns has succeeded, even after a request to stop."
+    jobs.md: "is retried, and is dead after the last attempt"
+    jobs.md: "is dead as `zombie`, since its work may be half done; with `retry_after_crash=True` it runs again"
+    jobs.md: "the return value is stored together with the success of the job"
     """
     for label in dict.fromkeys([*(each.job for each in history.enqueued), *history.labels()]):
         if (state := history.state_of(label)) not in ENDED:
@@ -168,12 +168,12 @@ def _elapsed(history, since, until):
 def attempts_are_counted_and_on_time(scenario, history):
     """Only a failure or a lost worker costs an attempt. No run begins before its time, or without a start in the store.
 
-    jobs/guide.md: "No crash loses it, its count of attempts or its due time."
-    operations/deployment.md: "They run again from their beginning, which costs no attempt."
-    jobs/guide.md: "The outage costs no attempt."
-    jobs/guide.md: "The job is due later, by the store's clock"
-    jobs/guide.md: "runs again after that time, if it has an attempt left"
-    jobs/operating.md: "After this time without a heartbeat, other workers recover its jobs."
+    jobs.md: "No crash loses it, its count of attempts or its due time."
+    jobs.md: "They run again from their beginning, which costs no attempt."
+    jobs.md: "The outage costs no attempt."
+    jobs.md: "A delayed job becomes due by the store's clock."
+    jobs.md: "runs again after that time, if it has an attempt left"
+    jobs.md: "without a heartbeat, other workers recover a worker's jobs"
     """
     starts = {(start.label, start.fence): start for start in history.starts()}
     for run in history.runs:
@@ -214,14 +214,14 @@ def attempts_are_counted_and_on_time(scenario, history):
 
 
 def _wrong_due_time(scenario, history, run, change, wait):
-    # jobs/guide.md: "Time limit for retries and for waits by `Ack` or `JobSnooze`, from the first due time."
+    # jobs.md: "limits retries and waits by `Ack` or `JobSnooze`, from the first due time"
     if run.cancelled:
         return
     if abs(change.due - change.store_time - wait) > SLACK_SECONDS:
         yield f"{run.label} waits {change.due - change.store_time:.3f} s from {change.at:.3f} on, and not {wait} s"
     is_requeued = any(each.call == "requeue" for each in history.changes_of(run.label))
     source = scenario.source_of(run.label)
-    # jobs/order.md: "count from the moment when a job is free to run"
+    # jobs.md: "count from the moment when a job is free to run"
     is_due_later = is_requeued or source.lock or getattr(source, "after", ()) or scenario.task_of(run.label).waits
     is_limited = scenario.task_of(run.label).has_max_age and not is_due_later
     is_old = run.ended > history.call_of(run.label, run.began).due + times.MAX_AGE_SECONDS + 1
@@ -258,13 +258,13 @@ def _may_linger(scenario, history, run):
 def locks_keep_jobs_in_order(scenario, history):
     """The jobs of a lock run one at a time, in the order of their enqueue.
 
-    jobs/order.md: "A job with a **lock** runs when the older jobs with that lock have ended."
-    jobs/order.md: "Jobs with one lock run in the order of their enqueue, whatever their priority."
-    jobs/order.md: "A job keeps its lock until it succeeds or is dead, also while it is delayed, paused, or waits"
-    jobs/order.md: "A requeued job takes its old place, behind the job that has the lock by then."
-    jobs/order.md: "A worker that is frozen or cut off from the store can still write after the next job has begun."
-    jobs/order.md: "So can a handler that ignores its cancellation."
-    jobs/order.md: "After the store's clock has stepped back, a newer job can get the lock first."
+    jobs.md: "A job with a lock runs when the older jobs with that lock have ended."
+    jobs.md: "with one lock run in the order of their enqueue, regardless of their priority"
+    jobs.md: "A job keeps its lock until it succeeds or is dead, also while it is delayed, paused, or waits"
+    jobs.md: "A requeued job takes its old place, behind the job that has the lock by then."
+    jobs.md: "A worker that is frozen or cut off from the store can still write after the next job has begun."
+    jobs.md: "So can a handler that ignores its cancellation."
+    jobs.md: "After the store's clock has stepped back, a newer job can get the lock first."
     """
     for lock in sorted({scenario.source_of(label).lock for label in history.labels()} - {None}):
         labels = [label for label in history.labels() if scenario.source_of(label).lock == lock]
@@ -290,11 +290,11 @@ def _comes_first(history, label, start):
 def dependencies_come_first(scenario, history):
     """A job runs after its dependencies and has their results. It is dead for them only while one of them is dead.
 
-    jobs/order.md: "A job with `after=` runs when the named jobs, its **dependencies**, have succeeded."
-    jobs/order.md: "With `after_end=True`, they may also be dead."
-    jobs/order.md: "If a dependency is a duplicate by its dedupe key, the job waits for the original."
-    jobs/order.md: "the jobs that wait for it, directly or through others, are dead with the reason `dependency`."
-    jobs/order.md: "Requeue the dead dependencies, and those jobs wait again, unless another job has taken their dedupe"
+    jobs.md: "A job with `after=` runs when the named jobs, its **dependencies**, have succeeded."
+    jobs.md: "With `after_end=True`, they may also be dead."
+    jobs.md: "If a dependency is a duplicate by its dedupe key, the job waits for the original."
+    jobs.md: "the jobs that wait for it, directly or through others, are dead with the reason `dependency`."
+    jobs.md: "Requeue the dead dependencies, and those jobs wait again, unless another job has taken their dedupe"
     """
     for job in scenario.jobs:
         needed = [history.job_of(label) for label in job.after]
@@ -318,12 +318,12 @@ def dependencies_come_first(scenario, history):
 def steps_are_not_repeated(scenario, history):
     """A step that is recorded does not run again, and each attempt gets its result.
 
-    jobs/results.md: "calls the function, and returns after the store has committed its result"
-    jobs/results.md: "Recorded steps outlast retries, stops, lost workers and requeues."
-    jobs/results.md: "**A step can run twice** if its worker is lost between the effect and the record."
-    jobs/results.md: "Steps are found by name, so a deploy may add, remove or reorder them."
-    jobs/results.md: "A cancelled run records the steps that have returned, and begins no others."
-    jobs/results.md: "tries again each second, until the job is cancelled or times out"
+    jobs.md: "calls the function, and returns after the store has committed its result"
+    jobs.md: "Recorded steps outlast retries, stops, lost workers and requeues."
+    jobs.md: "**A step can run twice** if its worker is lost between the effect and the record."
+    jobs.md: "Steps are found by name, so a deploy may add, remove or reorder them."
+    jobs.md: "A cancelled run records the steps that have returned, and begins no others."
+    jobs.md: "tries again each second, until the job is cancelled or times out"
     """
     for one, later in combinations(history.steps, 2):
         if (one.label, one.name) != (later.label, later.name):
@@ -346,14 +346,14 @@ def _may_lose_record(history, step):
 def one_job_of_a_key_does_the_work(scenario, history):
     """Of the jobs with one idempotency key, one succeeds. Of those with one dedupe key, one is stored at a time.
 
-    jobs/guide.md: "one job of each key does the work. The others wait, also for its retries, then succeed"
-    jobs/guide.md: "Effects outside the store's database can happen twice: after a crash or a timeout"
-    jobs/results.md: "A duplicate by idempotency key gets the first job's result, if that is still kept."
-    jobs/guide.md: "While a job of this task holds the key, nothing is stored, and the handle's `was_new` is `False`."
-    jobs/guide.md: "The key is free again at `Until.STARTED`, at `Until.DONE`, or a duration after the enqueue."
-    jobs/guide.md: "With `idempotency=`, first deploy the new name as an alias, or old workers repeat work."
-    jobs/guide.md: "they wait until you requeue or purge it"
-    jobs/guide.md: "keep the old name in `aliases=` until its jobs and idempotency keys are gone."
+    jobs.md: "one job of each key does the work. The others wait, also for its retries, then succeed"
+    jobs.md: "Effects outside the store's database can happen twice: after a crash or a timeout"
+    jobs.md: "A duplicate by idempotency key gets the first job's result, if that is still kept."
+    jobs.md: "While a job holds a dedupe key, no other job of its task is stored with that key."
+    jobs.md: "The key is free again at `Until.STARTED`, at `Until.DONE`, or a duration after the enqueue."
+    jobs.md: "With `idempotency=`, first deploy the new name as an alias, or old workers repeat work."
+    jobs.md: "they wait until you requeue or purge it"
+    jobs.md: "keep the old name in `aliases=` until its jobs and idempotency keys are gone."
     """
     for task in scenario.tasks:
         for key in sorted({job.key for job in scenario.jobs}):
@@ -429,14 +429,14 @@ def _wrong_duplicates(history, until, labels):
 def each_occurrence_is_recorded_once(scenario, history):
     """Each occurrence makes one job at its time, or is recorded as skipped or missed for a true reason.
 
-    jobs/schedules.md: "Any number of workers makes at most one job for an occurrence, also when they are killed."
-    jobs/schedules.md: "An occurrence is late after `tolerance`"
-    jobs/schedules.md: "The others are recorded as `missed`."
-    jobs/schedules.md: "`Misfire.ALL` runs all within `window`"
-    jobs/schedules.md: "an occurrence is `skipped` until the schedule's earlier job has succeeded or is dead"
-    jobs/schedules.md: "each node gets and runs its own job for each occurrence"
-    jobs/schedules.md: "A lower one is ignored with a warning, so an old build cannot undo the change."
-    jobs/schedules.md: "Other changes lose no occurrence."
+    jobs.md: "Any number of workers makes at most one job for an occurrence, also when they are killed."
+    jobs.md: "An occurrence is late after `tolerance`"
+    jobs.md: "The others are recorded as `missed`."
+    jobs.md: "`Misfire.ALL` runs all within `window`"
+    jobs.md: "an occurrence is `skipped` until the schedule's earlier job has succeeded or is dead"
+    jobs.md: "each node gets and runs its own job for each occurrence"
+    jobs.md: "A lower one is ignored with a warning, so an old build cannot undo the change."
+    jobs.md: "Other changes lose no occurrence."
     """
     for schedule in scenario.schedules:
         own = [each for each in history.occurrences if each.schedule == schedule.name]
@@ -498,7 +498,7 @@ def _wrong_outcome(scenario, history, schedule, occurrence, occurrences):
 
 
 def _wrongly_late(history, schedule, occurrence, occurrences, what):
-    # jobs/schedules.md: "It is the occurrence in UTC, also in a late run or a retry."
+    # jobs.md: "is the occurrence in UTC, also in a late run or a retry"
     for run in [run for run in history.runs if run.label == occurrence.label and run.scheduled_for != occurrence.due]:
         yield f"{what}, and its job is scheduled for {run.scheduled_for}"
     lateness, made = occurrence.recorded - occurrence.due, history.changes_of(occurrence.label)[0].at
@@ -508,8 +508,8 @@ def _wrongly_late(history, schedule, occurrence, occurrences, what):
         yield f"{what} {lateness:.1f} s late"
     if lateness < times.TOLERANCE_SECONDS + SLACK_SECONDS:
         return
-    # jobs/schedules.md: "`Misfire.SKIP` runs none."
-    # jobs/schedules.md: "runs only the newest within `window`"
+    # jobs.md: "`Misfire.SKIP` runs none."
+    # jobs.md: "runs only the newest within `window`"
     newer = [
         each for each in occurrences if occurrence.due < each.due < occurrence.recorded - times.TOLERANCE_SECONDS - 1
     ]
@@ -521,9 +521,9 @@ def _wrongly_late(history, schedule, occurrence, occurrences, what):
 def operators_are_obeyed(scenario, history):
     """A pause, a cap and a cancellation keep jobs from starting.
 
-    jobs/guide.md: "No job starts while its queue is paused or has reached its cap of running jobs."
-    jobs/guide.md: "A new cap holds from the next fetch."
-    jobs/operating.md: "a waiting job is dead at once; a running one is cancelled within about a second"
+    jobs.md: "No job starts while its queue is paused or has reached its cap of running jobs."
+    jobs.md: "A new cap holds from the next fetch."
+    jobs.md: "a waiting job is dead at once; a running one is cancelled within about a second"
     """
     for start in history.starts():
         queue = scenario.task_of(start.label).queue
@@ -550,8 +550,8 @@ def operators_are_obeyed(scenario, history):
 def stops_are_orderly(scenario, history):
     """A stop gives handlers their time, keeps its limit, and leaves no task. No error escapes from acemq.
 
-    operations/deployment.md: "The worker cancels running jobs 5 s before it."
-    operations/deployment.md: "Give a worker for jobs at least 5 s more than its limit"
+    jobs.md: "A stopping worker cancels running jobs 5 s before its time limit."
+    jobs.md: "Give a worker for jobs at least 5 s more than its limit"
     """
     yield from history.errors
     yield from history.leftovers
@@ -571,11 +571,11 @@ def stops_are_orderly(scenario, history):
 def calls_keep_their_options(scenario, history):
     """A job runs with its last call, and not after the expiry of that. Debounce loses no call.
 
-    jobs/guide.md: "A waiting job with this key gets the new arguments, headers, due time, expiry and timeout."
-    jobs/guide.md: "A running job is left alone, and a new job is stored"
-    jobs/guide.md: "No run begins after `expires_at`, or later than `expires_in` after the enqueue"
-    jobs/guide.md: "A slow response of the store can delay a run beyond that."
-    jobs/guide.md: "A requeue lifts the expiry."
+    jobs.md: "the waiting job gets the new arguments, headers, due time, expiry and timeout"
+    jobs.md: "A running job is left alone, and a new job is stored"
+    jobs.md: "No run begins after `expires_at`, or later than `expires_in` after the enqueue"
+    jobs.md: "A slow response of the store can delay a run beyond that."
+    jobs.md: "A requeue removes the expiry."
     """
     for each in history.enqueued:
         is_stored = any((call.label, call.call) == (each.job, each.label) for call in history.calls)
@@ -602,14 +602,14 @@ def calls_keep_their_options(scenario, history):
 def sagas_are_done_or_undone(scenario, history):
     """A saga does all its steps or undoes them, for a true reason. Otherwise operators see it as half done.
 
-    jobs/sagas.md: "A saga ends with all steps done, with all undone, or is shown as half done."
-    jobs/sagas.md: "Steps are undone in reverse order. Once the undoing has begun, no step runs again"
-    jobs/sagas.md: "A recorded step or undo does not run again. One that a crash or a stop has interrupted does"
-    jobs/sagas.md: "A cancel lets the running step end, and then undoes the saga."
-    jobs/sagas.md: "**The failed step is not undone.**"
-    jobs/sagas.md: "the saga ends as `unresolved`, never as `compensated`"
-    jobs/sagas.md: "Each undo function has the attempts of `retry=` too, and holds no worker between them."
-    jobs/sagas.md: "After it, the running step may end, and then the undoing begins."
+    jobs.md: "A saga ends with all steps done, with all undone, or is shown as half done."
+    jobs.md: "Steps are undone in reverse order. Once the undoing has begun, no step runs again"
+    jobs.md: "A recorded step or undo does not run again. One that a crash or a stop has interrupted does"
+    jobs.md: "A cancel lets the running step end, and then undoes the saga."
+    jobs.md: "**The failed step is not undone.**"
+    jobs.md: "the saga ends as `unresolved`, never as `compensated`"
+    jobs.md: "Each undo function has the attempts of `retry=` too, and holds no worker between them."
+    jobs.md: "After it, the running step may end, and then the undoing begins."
     """
     for label in history.labels():
         if _is_saga(scenario, label):

@@ -14,9 +14,9 @@ _DISTURBANCES = {*DEATHS, *DELAYS, *STOPS, "down", "clock_back"}
 def each_death_gets_one_hook(scenario, history):
     """A job that stays dead gets a hook. No job gets more hooks than it has had deaths.
 
-    jobs/recipes.md: "Workers enqueue that task once for each job that is dead, for all causes."
-    jobs/recipes.md: "That includes a death that another process has recorded"
-    jobs/recipes.md: "A job that an operator requeues or deletes before a worker has read its death can miss its hook."
+    jobs.md: "Workers enqueue the `on_death` task once for each dead job"
+    jobs.md: "no matter which process has recorded the death"
+    jobs.md: "A job that an operator requeues or deletes before a worker has read its death can miss its hook."
     """
     for label in dict.fromkeys([*history.labels(), *(hook.label for hook in history.hooks)]):
         deaths = _deaths(scenario, history, label)

@@ -16,11 +16,11 @@ RECORD_SECONDS = 1
 def nothing_is_lost(scenario, history):
     """Each confirmed message was handled, is dead-lettered or parked, or still waits.
 
-    patterns/pipeline.md: "Each step handles a message at least once."
-    patterns/outbox.md: "A message is published at least once if its transaction was committed"
-    patterns/outbox.md: "Otherwise it is not published."
-    patterns/replay.md: "A message leaves the source after the broker has confirmed its copy in the target."
-    patterns/delayed-messages.md: "The message is delivered at least once, at its time, while a scheduler is open."
+    messages.md: "Each step handles a message at least once."
+    messages.md: "A message is published at least once if its transaction was committed"
+    messages.md: "Otherwise it is not published."
+    messages.md: "A message leaves the source after the broker has confirmed its copy in the target."
+    messages.md: "The message is delivered at least once, at its time, while a scheduler is open."
     """
     kept = {label for label, _ in history.waiting} | {each.label for each in history.dead_letters if each.is_final}
     for label in dict.fromkeys(sent.label for sent in history.confirmed()):
@@ -42,8 +42,8 @@ def _is_handled(scenario, history, label):
 
 def _may_be_gone(scenario, history, label):
     if isinstance(flow := scenario.flow_of(label), Stream):
-        # patterns/streams.md: "pass it, without a copy"
-        # patterns/streams.md: "`start=` is `From.next()` by default"
+        # messages.md: "the reader passes it without a copy"
+        # messages.md: "`start=` is `From.next()` by default"
         opened = history.befell(flow.name, {"reader_is_open"})[0].began
         is_older = flow.start == "next" and history.copies_of(label)[0].at < opened
         return is_older or bool(history.befell(label, {"skip"}))
@@ -52,7 +52,7 @@ def _may_be_gone(scenario, history, label):
 
 def is_past_brokers_limit(history, label):
     """Whether RabbitMQ 4 has given this message up, after it had refused its copy at the last delivery."""
-    # transports/rabbitmq.md: "If it can publish no copy at all, the broker's rule applies."
+    # messages.md: "If acemq can publish no copy at all, RabbitMQ's delivery limit applies."
     for limit in history.befell(label, {"broker_limit"}):
         last = history.deliveries_of(label, limit.began)[-1]
         refusals = history.befell(label, {"refused_confirm", "slow_confirm"}, last.began, last.ended)
@@ -64,14 +64,14 @@ def is_past_brokers_limit(history, label):
 def repeats_are_explained(scenario, history):
     """A message is handled again only for what has befallen it. With idempotency, only if its record is missing.
 
-    guide/consuming.md: "A message can arrive twice: a process died between the work and the acknowledgement"
-    patterns/idempotency.md: "With `idempotency=`, one handler runs at a time for each key."
-    patterns/idempotency.md: "After a confirmed success, it does not run again"
-    patterns/pipeline.md: "A step does not run again because its result could not be sent."
+    messages.md: "A message can arrive twice: a process died between the work and the acknowledgement"
+    messages.md: "With `idempotency=`, one handler runs at a time for each key."
+    messages.md: "After a confirmed success, the handler does not run again"
+    messages.md: "A step does not run again because its result could not be sent."
     """
     for first, second in facts.pairs(history.runs, lambda run: (run.label, run.passed, run.step)):
         label, flow = first.label, scenario.flow_of(first.label)
-        # patterns/pipeline.md: "it and the steps after it run again, also with `idempotency`"
+        # messages.md: "it and the steps after it run again, also with `idempotency`"
         if isinstance(flow, Stream) or history.befell(label, {"rewind"}, until=second.began):
             continue
         has_succeeded = facts.verdict_of(scenario, history, first) == "ok"
@@ -87,26 +87,26 @@ def repeats_are_explained(scenario, history):
 
 def _record_may_be_missing(flow, history, run, until):
     recorded, delivery = run.ended + RECORD_SECONDS, history.delivery_of(run)
-    # patterns/pipeline.md: "Until the next queue has a result, only the process has it."
+    # messages.md: "Until the next queue has a result, only the process has it."
     if facts.has_next_step(history, run):
         doubts = history.befell(run.label, {"lost_confirm"}, run.ended, until)
         since = max([run.ended, *(each.ended + SLACK_SECONDS for each in doubts)])
         results = [each for each in history.copies_of(run.label, since, until, run.process) if each.stage > run.stage]
         recorded = results[0].at + RECORD_SECONDS if results else until
-        # patterns/pipeline.md: "If the process crashes in that time, loses its lease,"
+        # messages.md: "If the process crashes in that time, loses its lease,"
         has_lost_lease = delivery.end == "lease" and delivery.ended <= recorded
         if has_lost_lease or facts.may_have_lost_claim(flow, history, run, min(recorded, delivery.ended)):
             return True
-    # patterns/idempotency.md: "a claim cannot be confirmed after success."
+    # messages.md: "If a claim cannot be confirmed after success"
     return bool(history.happened({*ENDS, "store_away"}, run.ended, recorded, run.process))
 
 
 def messages_arrive_as_sent(scenario, history):
     """Id, envelope and headers reach each attempt, each step and each dead letter as they were sent.
 
-    reference/outcomes.md: "A copy keeps the body, id, type, correlation, headers and priority."
-    patterns/pipeline.md: "Id, correlation, headers and the time of the first publish stay the same in all steps."
-    patterns/outbox.md: "keeps its id and headers on every transport"
+    messages.md: "A copy keeps the body, id, type, correlation, headers and priority."
+    messages.md: "Id, correlation, headers and the time of the first publish stay the same in all steps."
+    messages.md: "keeps its id and headers on every transport"
     """
     for each in (*history.runs, *history.dead_letters):
         if facts.keeps_its_id(scenario, each.label):
@@ -127,12 +127,12 @@ def messages_arrive_as_sent(scenario, history):
 def times_are_kept(scenario, history):
     """No message is handled before its delay or after its expiry. Without events, none comes late.
 
-    patterns/delayed-messages.md: "On RabbitMQ, delivery can be about one second early or late."
-    patterns/delayed-messages.md: "Their messages are never early and keep their envelope."
-    patterns/outbox.md: "it can be one `interval` late"
-    patterns/outbox.md: "A commit wakes the relay"
-    guide/retries.md: "A message that was sent with `expires_in=` is not handled after that time"
-    guide/retries.md: "A dead-lettered, parked or replayed message has none, so it can still be handled."
+    messages.md: "On RabbitMQ, delivery can be about one second early or late."
+    messages.md: "Their messages are never early and keep their envelope."
+    messages.md: "it can be one `interval` late"
+    messages.md: "A commit wakes the relay"
+    messages.md: "A message that was sent with `expires_in=` is not handled after that time"
+    messages.md: "A dead-lettered, parked or replayed message has none, so it can still be handled."
     """
     for send in scenario.sends:
         label, flow = send.label, scenario.flow_of(send.label)
@@ -170,8 +170,8 @@ def _has_arrived(history, send, by):
 def relays_keep_their_waits(scenario, history):
     """A record that has failed is tried again after its wait. One that has met a blocked broker goes out with its end.
 
-    patterns/outbox.md: "A message that no queue accepts is tried again after 1, 4, 16, 64 and 256 s"
-    patterns/outbox.md: "While the broker is away or blocked, the relay waits. This does not count as a failure."
+    messages.md: "A message that no queue accepts is tried again after 1, 4, 16, 64 and 256 s"
+    messages.md: "While the broker is away or blocked, the relay waits. This does not count as a failure."
     """
     for send in scenario.sends:
         if not (scenario.flow_of(send.label).has_outbox and (copies := history.copies_of(send.label))):
@@ -198,11 +198,11 @@ def relays_keep_their_waits(scenario, history):
 def transactions_are_whole(scenario, history):
     """With `once`, a row and its message exist together, once, and only after a success. A relay publishes once.
 
-    patterns/idempotency.md: "With `once`, the changes in the database are made once for each key"
-    patterns/idempotency.md: "An exception, or any result other than success, rolls back everything."
-    patterns/outbox.md: "Two relays do not publish the same message"
-    patterns/outbox.md: "An id that already exists is not written again."
-    patterns/outbox.md: "Messages with the same key keep the order of their commits."
+    messages.md: "With `once`, the changes in the database are made once for each key"
+    messages.md: "An exception, or any result other than success, rolls back everything."
+    messages.md: "Two relays do not publish the same message"
+    messages.md: "An id that already exists is not written again."
+    messages.md: "Messages with the same key keep the order of their commits."
     """
     for index, run in enumerate(history.runs):
         if run.is_committed and run.result != "ok":

@@ -57,11 +57,11 @@ def verdict_of(scenario, history, run):
     `None`: the run has no result.
     """
     flow, verdict = scenario.flow_of(run.label), _VERDICTS.get(run.result)
-    # patterns/streams.md: "does the same at once, with `StreamRetryError`"
+    # messages.md: "does the same at once, with `StreamRetryError`"
     if isinstance(flow, Stream) and run.result in ("retry_later", "release", "in_progress"):
         return "fatal"
     if is_once(flow) and _has_lost_transaction(run):
-        # patterns/idempotency.md: "If that claim succeeds and the connection is lost a second time, the attempt fails."
+        # messages.md: "fails only if that claim succeeds and the connection is lost again."
         runs = [each for each in history.runs_in(history.delivery_of(run)) if each.began <= run.began]
         verdict = "retry" if sum(map(_has_lost_transaction, runs)) > 1 else None
     if verdict != "retry" or (isinstance(flow, Ordered) and flow.on_failure == "RETRY_IN_PLACE"):
@@ -85,7 +85,7 @@ def wait_after(flow, run):
     if run.result in ("retry_later", "in_progress"):
         seconds = ASKED_SECONDS
     elif run.result == "release":
-        # patterns/ordered.md: "and `Ack.release()` after 1 s"
+        # messages.md: "and 1 s after `Ack.release()`"
         return (1, 1) if keeps_places(flow) else (0, 0)
     else:
         seconds = flow.wait_after(run.attempt)
@@ -104,7 +104,7 @@ def has_next_step(history, run):
 
 
 def keeps_its_id(scenario, label):
-    # patterns/delayed-messages.md: "On RabbitMQ, the delivered message has a new id"
+    # messages.md: "On RabbitMQ, the delivered message has a new id"
     return not (passes_delay_queues(scenario, label) and scenario.send_of(label).delay)
 
 
@@ -143,13 +143,13 @@ def was_cut_short(history, delivery):
 
 def may_exist_twice(scenario, history, label, until):
     """Whether something has befallen this message that lets it, or the work on it, come twice."""
-    # guide/consuming.md: "a sender could not tell whether its publish had arrived and sent it again"
+    # messages.md: "a sender could not tell whether its publish had arrived and sent it again"
     if sum(sent.result != "refused" for sent in history.sent_of(label)) > 1 and not scenario.flow_of(label).has_outbox:
         return True
-    # reference/outcomes.md: "If the copy is not confirmed, the original goes back to its queue unchanged."
+    # messages.md: "If the copy is not confirmed, the original goes back to its queue unchanged."
     if history.befell(label, {"lost_confirm"}, until=until):
         return True
-    # guide/consuming.md: "a process died between the work and the acknowledgement"
+    # messages.md: "a process died between the work and the acknowledgement"
     for delivery in history.deliveries_of(label, until):
         has_effect = history.runs_in(delivery) or history.copies_of(label, delivery.began, until, delivery.process)
         is_unsettled = was_cut_short(history, delivery) or (
@@ -162,20 +162,20 @@ def may_exist_twice(scenario, history, label, until):
 
 def _may_be_unmarked(scenario, history, label, until):
     """Whether something has kept the relay from marking this message after it had published it."""
-    # patterns/outbox.md: "If a relay crashes, its last batch can arrive twice."
-    # patterns/outbox.md: "A message is published at least once if its transaction was committed"
+    # messages.md: "If a relay crashes, its last batch can arrive twice."
+    # messages.md: "A message is published at least once if its transaction was committed"
     first = history.copies_of(label)[0]
     if history.happened({*ENDS, *DATABASE_FAULTS}, first.at, until, first.process):
         return True
-    # patterns/idempotency.md: "On SQLite, writers wait for each other."
-    # patterns/outbox.md: "unless one was suspended for longer than its lease"
+    # messages.md: "On SQLite, writers wait for each other"
+    # messages.md: "unless one was suspended for longer than its lease"
     writers = [run for run in history.runs if is_once(scenario.flow_of(run.label))]
     locked = sum(max(min(run.ended, first.at + RELAY_LEASE_SECONDS) - max(run.began, first.at), 0) for run in writers)
     return locked > RELAY_LEASE_SECONDS / 2
 
 
 def may_have_lost_claim(flow, history, run, until):
-    # patterns/idempotency.md: "If the claim is lost while the handler runs, the handler is cancelled"
+    # messages.md: "If the claim is lost while the handler runs, the handler is cancelled"
     is_old_enough = until - run.began >= CLAIM_SECONDS - SLACK_SECONDS
     return flow.is_idempotent and is_old_enough and bool(history.happened({"store_away"}, run.began, until))
 

@@ -15,11 +15,11 @@ MAX_IDLE_SECONDS = 1
 def limits_of_consumers_hold(scenario, history):
     """A consumer keeps to its concurrency, prefetch and batch size, and starts nothing while it pauses or stops.
 
-    guide/consuming.md: "`concurrency` is the number of handlers that run at once."
-    guide/consuming.md: "limits the messages that a consumer has received and not settled"
-    guide/consuming.md: "a consumer starts no handlers and fetches no messages until you call `resume()`"
-    guide/consuming.md: "It stops fetching, waits for running handlers"
-    guide/scaling.md: "A batch ends at `most` messages"
+    messages.md: "`concurrency` is the number of handlers that run at once."
+    messages.md: "limits the messages that a consumer has received and not settled"
+    messages.md: "a consumer starts no handlers and fetches no messages until you call `resume()`"
+    messages.md: "It stops fetching, waits for running handlers"
+    messages.md: "A batch ends at `most` messages"
     """
     for (process, queue), runs in _runs_by_consumer(history).items():
         flow = scenario.flow_of(runs[0].label)
@@ -67,9 +67,9 @@ def _running(runs, at):
 def no_message_waits_for_a_free_handler(scenario, history):
     """A fetched message starts as soon as a handler is free. Only a suspect of a crash runs alone, and stops make none.
 
-    guide/consuming.md: "calls the handler for each message of a queue, several at a time"
-    guide/retries.md: "the message stays unacknowledged and does not occupy a handler"
-    guide/retries.md: "Pauses and stops do not count, even if a stop cancels the handler"
+    messages.md: "calls the handler for each message of a queue, several at a time"
+    messages.md: "the message stays unacknowledged and does not occupy a handler"
+    messages.md: "Pauses and stops do not count, even if a stop cancels the handler"
     """
     for (process, _), runs in _runs_by_consumer(history).items():
         flow = scenario.flow_of(runs[0].label)
@@ -98,11 +98,11 @@ def _is_held_up(history, process, since, until):
 
 
 def _may_be_suspect(history, delivery):
-    # guide/retries.md: "A crash counts as a delivery for every fetched message."
+    # messages.md: "A crash counts as a delivery for every fetched message."
     for each in history.deliveries_of(delivery.label, delivery.began):
         if each.is_lost or any(run.result == "release" for run in history.runs_in(each)):
             return True
-        # reference/outcomes.md: "If the copy is not confirmed, the original goes back to its queue unchanged."
+        # messages.md: "If the copy is not confirmed, the original goes back to its queue unchanged."
         faults = history.befell(each.label, {*facts.PUBLISH_FAULTS, *facts.SETTLE_FAULTS}, each.began, each.ended)
         if each.end in ("requeued", "returned") and (faults or history.happened({"block"}, each.began, each.ended)):
             return True
@@ -112,12 +112,12 @@ def _may_be_suspect(history, delivery):
 def cancellations_have_a_cause(scenario, history):
     """A handler is cancelled at its time limit, at the limit of a stop, and with its lease or claim; never otherwise.
 
-    guide/consuming.md: "`handler_timeout=` cancels a handler that runs too long."
-    guide/consuming.md: "cancels those that exceed the time limit"
-    patterns/pipeline.md: "A stop drains all steps at once, so each running step has the whole time limit."
-    patterns/idempotency.md: "If the claim is lost while the handler runs, the handler is cancelled"
-    transports/databases.md: "Its handlers are cancelled, and their results are"
-    patterns/idempotency.md: "and is renewed while the handler runs"
+    messages.md: "`handler_timeout=` cancels a handler that runs too long."
+    messages.md: "cancels those that exceed the time limit"
+    messages.md: "A stop drains all steps at once, so each running step has the whole time limit."
+    messages.md: "If the claim is lost while the handler runs, the handler is cancelled"
+    messages.md: "its handlers are cancelled, and their results are ignored"
+    messages.md: "and is renewed while the handler runs"
     """
     for key, end in history.expired_claims:
         if not history.happened({"store_away"}, end - times.CLAIM_SECONDS, end):
@@ -154,8 +154,8 @@ def _may_be_cancelled(flow, history, run):
 def everything_ends(scenario, history):
     """When the events end, everything is finished within a bound. Then no task, thread, lease or claim is left.
 
-    guide/consuming.md: "returns all other messages to the queue"
-    patterns/idempotency.md: "Success confirms the claim, everything else releases it."
+    messages.md: "returns all other messages to the queue"
+    messages.md: "Success confirms the claim, and every other outcome releases it."
     """
     for label, place in history.waiting:
         yield f"{label} still waits in {place}"

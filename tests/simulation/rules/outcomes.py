@@ -27,11 +27,11 @@ _ERROR_TYPES = {
 def deliveries_are_settled_by_their_result(scenario, history):
     """A delivery is acknowledged only after its work, or after its copy is in the right queue. Otherwise it returns.
 
-    reference/outcomes.md: "acemq publishes a copy, waits for its confirm, and then acknowledges the original"
-    patterns/pipeline.md: "It acknowledges the message after the next queue has the result."
-    patterns/pipeline.md: "A step that returns `None` ends the run."
-    patterns/idempotency.md: "The message was handled before. It is acknowledged, and the handler does not run."
-    transports/databases.md: "It holds a lease of 30 s, which the connection renews while the handler runs."
+    messages.md: "acemq publishes a copy, waits for its confirm, and then acknowledges the original"
+    messages.md: "It acknowledges the message after the next queue has the result."
+    messages.md: "A step that returns `None` ends the run."
+    messages.md: "A duplicate of a handled message is acknowledged, and the handler does not run."
+    messages.md: "It holds a lease of 30 s, which the connection renews while the handler runs."
     """
     for delivery, flow in facts.deliveries_in(scenario, history):
         what = f"{delivery.label} of {delivery.queue} is {delivery.end} at {delivery.ended:.3f}"
@@ -54,7 +54,7 @@ def deliveries_are_settled_by_their_result(scenario, history):
 
 def _is_interrupted(flow, history, run):
     """Whether a step has lost its result before it could send it."""
-    # patterns/pipeline.md: "Until the next queue has a result, only the process has it."
+    # messages.md: "Until the next queue has a result, only the process has it."
     delivery = history.delivery_of(run)
     has_lost = facts.was_cut_short(history, delivery) or facts.may_have_lost_claim(flow, history, run, delivery.ended)
     return has_lost and facts.has_next_step(history, run)
@@ -65,8 +65,8 @@ def _is_final(flow, verdict):
 
 
 def _may_lose_lease(history, delivery):
-    # transports/aws.md: "a consumer crashes, or cannot renew a lease"
-    # transports/aws.md: "The handled message returns when its lease ends."
+    # messages.md: "a consumer crashes, or cannot renew a lease"
+    # messages.md: "handled message also returns when its lease ends."
     span = delivery.began, delivery.ended
     is_cut_off = history.happened({*facts.ENDS, *facts.STOPS, *facts.DISCONNECTS}, *span, delivery.process)
     if len(history.befell(delivery.label, {"failed_renewal"}, *span)) > RENEWALS_TO_SPARE:
@@ -102,7 +102,7 @@ def _wrong_acknowledgement(scenario, history, delivery, run, verdict, copies):
 
 def _is_hindered(history, delivery, run):
     """Whether something has kept this delivery from its settlement."""
-    # reference/outcomes.md: "If the copy is not confirmed, the original goes back to its queue unchanged."
+    # messages.md: "If the copy is not confirmed, the original goes back to its queue unchanged."
     span = run.ended, delivery.ended
     has_fault = history.befell(delivery.label, {*facts.PUBLISH_FAULTS, *facts.SETTLE_FAULTS}, *span)
     needs_copy = run.result not in ("ok", "end")
@@ -113,13 +113,13 @@ def _is_hindered(history, delivery, run):
 def attempts_are_counted_and_on_time(scenario, history):
     """Each failure costs one attempt, and nothing else does. The next run comes after its wait, and not later.
 
-    guide/retries.md: "If a handler raises an exception, acemq delivers the message again after a wait."
-    guide/retries.md: "`Ack.retry(delay=…)` replaces the wait for one attempt. The limits of the policy still apply."
-    reference/outcomes.md: "The number of the attempt stays the same, except for a retry."
-    patterns/pipeline.md: "The attempt starts at 1 in each step."
-    patterns/replay.md: "The attempt of a replayed message starts at 1 again. `keeping_attempts()` prevents that."
-    patterns/ordered.md: "the count starts again at 1 in another process and after a `resume`"
-    patterns/idempotency.md: "The message returns to the queue with the same attempt."
+    messages.md: "If a handler raises an exception, acemq delivers the message again after a wait."
+    messages.md: "`Ack.retry(delay=…)` replaces the wait for one attempt. The limits of the policy still apply."
+    messages.md: "The number of the attempt stays the same, except for a retry."
+    messages.md: "The attempt starts at 1 in each step."
+    messages.md: "The attempt of a replayed message starts at 1 again. `keeping_attempts()` prevents that."
+    messages.md: "the count starts again at 1 in another process and after a `resume`"
+    messages.md: "the message returns with the same attempt."
     """
     for (label, _), runs in facts.groups(history.runs, lambda run: (run.label, run.stage)).items():
         flow, verdicts = scenario.flow_of(label), [facts.verdict_of(scenario, history, run) for run in runs]
@@ -141,7 +141,7 @@ def _wrong_sequel(scenario, history, before, verdict, run):
     label, flow, delivery = run.label, scenario.flow_of(run.label), history.delivery_of(before)
     what, span = f"{label} has attempt {run.attempt} at {run.began:.3f}", (before.ended, run.began)
     is_waiting = verdict in ("retry", "in_progress", "released")
-    # reference/outcomes.md: "They are requeued at once, as are messages that wait for a retry."
+    # messages.md: "They are requeued at once, as are messages that wait for a retry."
     is_stopped = history.happened(facts.STOPS, delivery.ended, delivery.ended, before.process)
     is_returned = delivery.end in ("requeued", "returned") and _is_hindered(history, delivery, before)
     is_interrupted = delivery.ended < run.began and bool(is_stopped or is_returned)
@@ -196,11 +196,11 @@ def _is_overdue(flow, history, before, run, due):
 def dead_letters_are_deserved(scenario, history):
     """A message is dead-lettered or parked only for its own fault, and says why.
 
-    guide/retries.md: "After the last attempt, the message goes to the dead-letter queue"
-    guide/retries.md: "messages that a handler parked, or whose body could not be decoded"
-    guide/retries.md: "`message.failure` says what happened"
-    guide/retries.md: "So the consumer finds out which one is at fault"
-    patterns/ordered.md: "a failed message halts its partition until an operator decides."
+    messages.md: "After the last attempt, the message goes to the dead-letter queue"
+    messages.md: "messages that a handler parked, or whose body could not be decoded"
+    messages.md: "`message.failure` says what happened"
+    messages.md: "So the consumer finds out which one is at fault"
+    messages.md: "a failed message halts its partition until an operator decides."
     """
     for letter in history.dead_letters:
         label, flow = letter.label, scenario.flow_of(letter.label)
@@ -214,7 +214,7 @@ def dead_letters_are_deserved(scenario, history):
             facts.halts(flow, "fatal") and letter.how == "delivery_limit"
         )
         if isinstance(flow, Stream):
-            # patterns/streams.md: "the handler rejects or parks the entry, or it cannot be decoded"
+            # messages.md: "the handler rejects or parks the entry, or it cannot be decoded"
             if needs_operator and letter.how != "undecodable":
                 yield f"{what}, although its reader should have stopped"
         elif needs_operator and not history.befell(label, {"skip"}, until=letter.seen):
@@ -224,7 +224,7 @@ def dead_letters_are_deserved(scenario, history):
 def _is_deserved(scenario, history, letter, runs):
     send, flow = scenario.send_of(letter.label), scenario.flow_of(letter.label)
     if letter.how in (None, "expired"):
-        # guide/retries.md: "A broker removes some messages itself"
+        # messages.md: "A broker removes some messages itself"
         sent = history.sent_of(letter.label)[0].at
         moved = [each.at for each in history.copies_of(letter.label, until=letter.seen) if each.queue == letter.queue]
         has_expired = send.expires_in and moved[-1] >= sent + send.expires_in - 0.002
@@ -243,16 +243,16 @@ def _is_deserved(scenario, history, letter, runs):
 
 def _never_ends(scenario, history, letter):
     """Whether this message has had its deliveries without an outcome, and the last of them are its own fault."""
-    # guide/retries.md: "acemq dead-letters it after 15 deliveries without an outcome"
+    # messages.md: "acemq dead-letters it after 15 deliveries without an outcome"
     deliveries = [each for each in history.deliveries_of(letter.label, letter.seen) if each.stage == letter.stage]
     deliveries = [each for each in deliveries if not facts.is_dead_letter_queue(each.queue)]
     if len(deliveries) <= MAX_DELIVERIES:
         return False
     if isinstance(scenario.flow_of(letter.label), Ordered):
-        # patterns/ordered.md: "A crash counts for the first message of each partition"
-        # patterns/ordered.md: "After a crash, earlier lost connections count as crashes, too."
+        # messages.md: "A crash counts for the first message of each partition"
+        # messages.md: "After a crash, earlier lost connections count as crashes, too."
         has_met_crash = any(history.happened(DEATHS, each.began, each.ended, each.process) for each in deliveries)
-        # patterns/ordered.md: "On SQS each restart counts as a delivery"
+        # messages.md: "On SQS each restart counts as a delivery"
         if has_met_crash or scenario.broker == "aws" or _has_met_hasty_stop(history, letter.label):
             return True
     return sum(_is_at_fault(history, each) for each in deliveries) >= DELIVERIES_ALONE
@@ -260,7 +260,7 @@ def _never_ends(scenario, history, letter):
 
 def _has_met_hasty_stop(history, label):
     """Whether a stop with a time limit far below the default has ended while a copy in the head queue was in doubt."""
-    # patterns/ordered.md: "after a crash the earlier restarts count, too."
+    # messages.md: "after a crash the earlier restarts count, too."
     for doubt in history.befell(label, {"lost_confirm", "slow_confirm"}):
         stops = history.happened({"forced_stop"}, doubt.began, doubt.ended + 1, doubt.process)
         if any(stop.limit <= 1 for stop in stops):
@@ -269,10 +269,10 @@ def _has_met_hasty_stop(history, label):
 
 
 def _is_at_fault(history, delivery):
-    # guide/retries.md: "Its handler releases it 15 times."
-    # guide/retries.md: "A message whose handler crashes the process returns each time."
+    # messages.md: "A message is also dead-lettered if its handler releases it 15 times."
+    # messages.md: "A message whose handler crashes the process returns each time."
     runs = history.runs_in(delivery)
     if any(run.result in ("release", "crash", "killed") for run in runs):
         return True
-    # guide/retries.md: "unless the handler never ends"
+    # messages.md: "unless the handler never ends"
     return delivery.is_lost and any(run.ended > delivery.ended for run in runs)

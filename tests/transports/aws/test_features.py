@@ -1,8 +1,6 @@
 """Each feature runs on SQS, or is refused by name. The programs of the manual are most of the table."""
 
 import asyncio
-import re
-import runpy
 from datetime import timedelta
 
 import pytest
@@ -13,27 +11,11 @@ from acemq import CapabilityError, Jobs, MemoryJobStore, RetryPolicy, Topology
 from acemq.core.connection import runtime_of
 from acemq.ops.doctor import run_checks
 from acemq.transports.aws import capabilities
-from tests.docs.test_snippets import NEEDS_RABBITMQ, ON_ANY_BROKER, SNIPPETS, printed
+from tests.docs.conftest import snippet  # noqa: F401
+from tests.docs.test_readme import run_the_bank
 from tests.waiting import until
 
 SECOND, DAY = timedelta(seconds=1), timedelta(days=1)
-
-REFUSED = {"ordered_sharing.py": r"sharing\(\)", "planning.py": "max_length"}
-LEFT_OUT = {*NEEDS_RABBITMQ, "publish_many.py"}  # its 1,000 messages are too many for moto
-PROGRAMS = sorted(set(ON_ANY_BROKER) - LEFT_OUT)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("program", PROGRAMS)
-def test_a_program_of_the_manual(program, moto_url, monkeypatch, capsys):
-    monkeypatch.setenv("ACEMQ_URL", moto_url)
-    if program in REFUSED:
-        with pytest.raises(CapabilityError, match=REFUSED[program]):
-            runpy.run_path(str(SNIPPETS / program), run_name="__main__")
-    else:
-        runpy.run_path(str(SNIPPETS / program), run_name="__main__")
-        output = re.sub(r" \(at AWS: [\w.-]+\)", "", capsys.readouterr().out)
-        assert sorted(output.splitlines()) == sorted(printed(program).splitlines())
 
 
 @pytest.fixture
@@ -136,3 +118,8 @@ async def test_a_tracked_message_becomes_a_job(mq):
     async with jobs, jobs.work("imports"), mq.consume("imports", str, run.tracking()):
         await mq.send("imports", "north.csv")
         await until(lambda: done == ["north.csv"])
+
+
+@pytest.mark.slow
+async def test_the_service_of_the_readme(moto_url, snippet, monkeypatch):  # noqa: F811
+    await run_the_bank(moto_url, snippet, monkeypatch)

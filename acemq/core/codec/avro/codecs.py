@@ -29,7 +29,21 @@ _Read = tuple[Callable[[bytes, AvroSchema], Any], Callable[[Any], Any]]
 
 
 class AvroCodec:
-    """Avro by fastavro. Needs the extra `avro`. Make one with `fixed` or `registered`."""
+    """Avro by fastavro. Needs the extra `avro`. Make one with `fixed` or `registered`.
+
+    Payloads are dicts, dataclasses, or classes of msgspec, pydantic or attrs. Logical types are `datetime`, `date`,
+    `time`, `Decimal` and `UUID`. A timestamp needs a time zone, unless its type is a local one. `timestamp-nanos` is
+    an `int`, or in a class also a `datetime`, which keeps only microseconds. A schema file may refer to a type
+    `shop.Line` in the file `shop.Line.avsc` beside it.
+
+    In a union of records, a class is written and read as the record with its name, that of a base class, or its
+    msgspec tag. A dict names its record by the key `-type`. A value that names no record is written as the one whose
+    fields it fits, and is refused if it fits several. To rule that out, use msgspec structs with `tag=True`.
+
+    A codec has one schema. The steps of a pipeline, and a request and its reply, share a codec, so they need a union.
+    Synchronous outboxes accept only `fixed`, and jobs need another codec. A value nests at most 200 levels deep, and
+    arrays of `null` or of empty records are refused.
+    """
 
     content_type: ClassVar[str]
 

@@ -63,6 +63,14 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
         store = RedisJobStore("redis://localhost")
 
     Jobs survive a restart of Redis only with `appendonly yes`. They cannot be enqueued in a database transaction.
+
+    The store's script computes the names of its keys, so a server that demands each key in `KEYS` cannot run it.
+    Redis serves no other client while it stores a batch. When its memory is full, new jobs raise
+    `StoreUnavailableError`; workers and the retention continue, and can exceed `maxmemory`.
+
+    On a cluster, several prefixes spread the load. While the store's slot moves, calls raise `StoreUnavailableError`
+    and workers wait. A list of jobs uses one index: tag, schedule, fault, reason, or queue and task. Other fields of a
+    filter are compared job by job, which is slow for a rare match among millions.
     """
 
     name = "redis"
@@ -76,6 +84,7 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
         **options: Unpack[RedisKeyOptions],
     ) -> None:
         """`max_active`: most jobs that have not ended; beyond it `insert` raises `StoreFullError`.
+        All groups share it, so set it above the largest backlog of one group.
 
         `prefix`: all keys begin with `{prefix:jobs}`. Default: `acemq`.
 

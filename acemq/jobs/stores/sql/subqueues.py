@@ -1,5 +1,7 @@
 """Deletes the rows of sub-queues without jobs, and restores those that are missing.
 
+A row can be missing after a partial restore. Its jobs are not fetched until this hourly pass has restored it.
+
 An enqueue does not lock the row that it finds, and may commit much later. So an unused row is first only marked, with
 the negative time as its `nonce`. Fetches still read a marked row, but an enqueue adds a new one.
 """

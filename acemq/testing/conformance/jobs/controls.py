@@ -193,7 +193,7 @@ class ControlScenarios(JobStoreHooks):
         assert [*first.rows, *(await store.audit(first.next, 200)).rows] == list(rows)
         await bench.forward(MINUTE)
 
-    @job_scenario("J-239", "an act outside the store is audited")
+    @job_scenario("J-239", "an action outside the store is audited")
     async def test_j239_record_act(self, bench: Bench) -> None:
         if not implements(store := bench.store, ActRecorder):
             raise Undeclared("record_act")

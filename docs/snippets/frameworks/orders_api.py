@@ -1,0 +1,28 @@
+from fastapi import FastAPI
+from orders_db import Order, Tracking, engine, sessions
+from pydantic import BaseModel
+
+from acemq import App, DbOutboxStore
+
+
+class Change(BaseModel):
+    order: str
+    status: str
+
+
+app, web = App(name="shop"), FastAPI()
+outbox = app.outbox(DbOutboxStore(engine))
+changes = app.ordered("changes", Change).keyed_by(lambda change: change.order)
+
+
+@web.post("/changes", status_code=204)
+async def set_status(change: Change) -> None:
+    async with sessions.begin() as session:  # commits both, or neither
+        await session.merge(Order(id=change.order, status=change.status))
+        await outbox.bind(session).send(changes, change)
+
+
+@changes.consume()
+async def track(change: Change) -> None:
+    async with sessions.begin() as session:
+        await session.merge(Tracking(id=change.order, status=change.status))

@@ -1,0 +1,20 @@
+from datetime import timedelta
+
+from clients import warehouse
+
+from acemq import JobContext, Jobs
+
+jobs = Jobs("sqlite:///jobs.db")
+DAY = timedelta(days=1)
+
+
+@jobs.task("order.fulfil.v1", retry_after_crash=True)
+async def fulfil(job: JobContext, order_id: int) -> None:
+    await job.step("reserve", warehouse.reserve, order_id)
+    try:
+        await job.wait_for("approval", str, timeout=3 * DAY)
+    except TimeoutError:
+        await job.step("release", warehouse.release, order_id)
+        return
+    await job.sleep("cool-off", timedelta(hours=1))
+    await job.step("ship", warehouse.ship, order_id)

@@ -1,0 +1,29 @@
+# [first]
+from unittest.mock import patch
+
+from shipping import Order, app
+
+from acemq.testing import MessageHarness
+
+ORDER = Order("o-1", "1 Main St")
+
+
+async def test_an_order_is_booked_with_the_carrier() -> None:
+    with patch("carrier.book") as book:
+        async with MessageHarness(app) as h:
+            await h.mq.send("orders", ORDER)
+            await h.run_until_idle()
+    book.assert_awaited_once_with("o-1", "1 Main St")
+
+
+# [retries]
+async def test_the_fifth_failure_dead_letters_the_order() -> None:
+    with patch("carrier.book", side_effect=TimeoutError):
+        async with MessageHarness(app) as h:
+            await h.mq.send("orders", ORDER)
+            await h.advance(60)  # seconds on the harness's clock
+
+            outcomes = [each.handled.outcome for each in h.handled(Order)]
+            assert outcomes == ["retried"] * 4 + ["dead_lettered"]
+            (failed,) = await h.dead_letters("orders", Order)
+            assert failed.payload == ORDER

@@ -1,0 +1,20 @@
+import os
+
+from shop_db import Payment
+from sqlalchemy import create_engine
+from sqlalchemy.orm import sessionmaker
+
+from acemq import App, DbOutboxStore, with_savepoints
+
+engine = with_savepoints(create_engine(os.environ["DATABASE_URL"]))
+sessions = sessionmaker(engine)
+app = App(name="payments")
+
+# [view]
+outbox = app.outbox(DbOutboxStore(engine))
+
+
+def pay(account: str, cents: int) -> None:
+    with sessions.begin() as session:
+        session.add(Payment(account=account, cents=cents))
+        outbox.bind_sync(session).send("receipts", account)

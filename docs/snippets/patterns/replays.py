@@ -1,0 +1,17 @@
+# [first]
+from acemq import AceMQ, Message
+
+
+async def replay_orders(mq: AceMQ) -> int:
+    result = await mq.replay("orders.dlq").at_rate(50).run()
+    return result.replayed
+
+
+# [select]
+def of_acme(message: Message[bytes]) -> bool:
+    return message.headers.get("x-tenant") == "acme"
+
+
+async def replay_acme(mq: AceMQ) -> int:
+    result = await mq.replay("orders.dlq").where(of_acme).run(limit=100)
+    return result.replayed

@@ -1,0 +1,4 @@
+from acemq import App, ApplyMode, Topology, TopologyMode
+
+app = App(name="shipping", topology=TopologyMode.VERIFY)
+app.declare(Topology().queue("orders"), mode=ApplyMode.VERIFY)

@@ -1,0 +1,304 @@
+"""The code of the pages under `docs/patterns` does what the pages say."""
+
+import json
+from datetime import timedelta
+from unittest.mock import AsyncMock
+
+import pytest
+from alembic.autogenerate import compare_metadata
+from alembic.migration import MigrationContext
+from alembic.operations import Operations
+from sqlalchemy import select
+
+from acemq import App, ClaimCheckCodec, EncryptedCodec, Itinerary, Topology, UnitOfWork
+from acemq.testing import MessageHarness
+from acemq.transports.memory import Profile
+
+
+@pytest.fixture
+def load(snippet, monkeypatch, tmp_path):
+    monkeypatch.setenv("DATABASE_URL", f"sqlite+aiosqlite:///{tmp_path}/shop.db")
+    return lambda name: snippet(f"patterns/{name}.py")
+
+
+@pytest.fixture
+async def db(load):
+    module = load("shop_db")
+    async with module.engine.begin() as connection:
+        await connection.run_sync(module.Base.metadata.create_all)
+    yield module
+    await module.engine.dispose()
+
+
+@pytest.fixture
+def clients(load):
+    return load("clients")
+
+
+async def rows(db, column):
+    async with db.sessions() as session:
+        return list(await session.scalars(select(column)))
+
+
+@pytest.mark.full
+async def test_the_outbox_sends_committed_payments_in_order(load, db):
+    payments, booked = load("payments"), []
+    await payments.store.create()
+
+    @payments.ledger.consume()
+    async def book(entry: payments.Entry):
+        booked.append(entry.cents)
+
+    for cents in (100, -30, -70):
+        await payments.pay("ada", cents)  # the App does not run yet
+    async with MessageHarness(payments.app) as h:
+        await h.run_until_idle()
+    assert booked == await rows(db, db.Payment.cents) == [100, -30, -70]
+
+
+@pytest.mark.full
+async def test_the_revision_creates_the_table_that_autogenerate_expects(load, db):
+    store = load("payments").store
+    store.table(db.Base.metadata)
+
+    def migrate(connection):
+        context = MigrationContext.configure(connection)
+        with Operations.context(context):
+            load("outbox_revision").upgrade()
+        return compare_metadata(context, db.Base.metadata)
+
+    async with db.engine.begin() as connection:
+        assert await connection.run_sync(migrate) == []
+    await store.check()
+
+
+@pytest.mark.full
+async def test_a_synchronous_session_writes_to_the_outbox(load, db, monkeypatch, tmp_path):
+    monkeypatch.setenv("DATABASE_URL", f"sqlite:///{tmp_path}/shop.db")
+    module = load("outbox_sync")
+    module.app.declare(Topology().queue("receipts"))
+    await module.outbox.store.create()
+    module.pay("ada", 500)
+    async with MessageHarness(module.app) as h:
+        await h.advance(1)
+        assert [each.payload for each in await h.mq.pull_many("receipts", str)] == ["ada"]
+    module.engine.dispose()
+    assert await rows(db, db.Payment.cents) == [500]
+
+
+async def test_a_halted_partition_continues_in_order(load, clients, monkeypatch):
+    module = load("ordered_ledger")
+    async with MessageHarness(module.app) as h:
+        with monkeypatch.context() as broken:
+            broken.setattr(clients.books, "add", failing := AsyncMock(side_effect=OSError("closed")))
+            for cents in (100, -30, -70):
+                await module.deposit("acct-7", cents)
+            await h.advance(10)
+        ledger = await module.ledger.declared()
+        assert (list(ledger.halted_partitions), failing.await_count) == ([6], 3)
+        ledger.resume(6)
+        await h.run_until_idle()
+    assert clients.calls == [("add", "acct-7", cents) for cents in (100, -30, -70)]
+
+
+@pytest.mark.full
+async def test_options_change_the_attempts_and_the_share(load, clients, monkeypatch):
+    module = load("ordered_ledger")
+    load("ordered_options")
+    monkeypatch.setattr(clients.books, "add", failing := AsyncMock(side_effect=OSError("closed")))
+    async with MessageHarness(module.app) as h:
+        ledger = await module.ledger.declared()
+        await h.advance(1)
+        assert len(ledger.owned_partitions) == 4
+        await module.deposit("acct-7", 100)
+        await h.advance(120)
+        assert (list(ledger.halted_partitions), failing.await_count) == ([6], 5)
+
+
+@pytest.mark.full
+async def test_once_bills_a_duplicate_once(load, db):
+    module = load("once_billing")
+    await module.inbox.create()
+    await module.outbox.store.create()
+    async with MessageHarness(module.app) as h:
+        for _ in range(2):
+            await h.mq.send("orders", module.Order("o-1", 350), message_id="o-1")
+        await h.advance(10)
+        assert len(await h.mq.pull_many("invoices", module.Order)) == 1
+    assert await rows(db, db.Invoice.order) == ["o-1"]
+
+
+@pytest.mark.full
+async def test_once_works_for_an_ordered_queue_and_a_stream(load, db):
+    inbox, app, seen = load("once_billing").inbox, App(), []
+    await inbox.create()
+    app.declare(Topology().stream("audit"))
+    ledger, audit = app.ordered("ledger", str).keyed_by(str), app.stream("audit", str)
+
+    @audit.read()
+    @ledger.consume()
+    @app.once(session=db.sessions, inbox=inbox)
+    async def handle(payload: str, unit: UnitOfWork) -> None:
+        seen.append(payload)
+
+    async with MessageHarness(app) as h:
+        for _ in range(2):
+            await ledger.send("entry", message_id="1")
+            await audit.publish("login", message_id="2")
+        await h.run_until_idle()
+    assert sorted(seen) == ["entry", "login"]
+
+
+@pytest.mark.full
+async def test_a_claim_skips_the_second_mail(load, db, clients):
+    module = load("claimed_mail")
+    await module.claims.create()
+    async with MessageHarness(module.app) as h:
+        for _ in range(2):
+            await h.mq.send("signups", "ada@example.org", message_id="ada")
+        await h.run_until_idle()
+    assert clients.calls == [("mail", "ada@example.org", "welcome")]
+
+
+async def test_a_replay_continues_a_pipeline_at_the_failed_step(load, clients, monkeypatch):
+    module = load("order_steps")
+    async with MessageHarness(module.app) as h:
+        with monkeypatch.context() as broken:
+            broken.setattr(clients.bank, "charge", failing := AsyncMock(side_effect=OSError("closed")))
+            await module.orders.send(module.Order("o-1", 0))
+            await module.orders.send(module.Order("o-2", 350))
+            await h.run_until_idle(60)
+        assert failing.await_count == 3
+        await h.mq.replay("orders.charge.dlq").run()
+        await h.run_until_idle()
+    assert clients.calls == [("charge", 350, "o-2"), ("book", "o-2")]
+
+
+async def test_a_step_elsewhere_is_left_to_the_other_service(load, clients):
+    module = load("split_steps")
+    async with MessageHarness(module.app) as h:
+        await module.orders.send(module.Order("o-1", 350))
+        await h.advance(1)
+        assert clients.calls == []
+        billing = (
+            h.mq.pipeline("orders", module.Order)
+            .elsewhere("validate", module.Order)
+            .step("charge", load("order_steps").charge)
+            .elsewhere("ship", type(None))
+        )
+        async with billing.start():
+            await h.run_until_idle()
+    assert clients.calls == [("charge", 350, "o-1"), ("book", "o-1")]
+
+
+async def test_replays_return_the_selected_messages_and_then_the_rest(load):
+    module = load("replays")
+    async with MessageHarness() as h:
+        await h.mq.declare(Topology().queue("orders", dead_letter=True))
+        for tenant in ("other", "acme"):
+            await h.mq.send("orders", tenant, headers={"x-tenant": tenant})
+            await (await h.mq.pull("orders", str)).reject("closed")
+        assert await module.replay_acme(h.mq) == 1
+        assert await module.replay_orders(h.mq) == 1
+        assert [each.payload for each in await h.mq.pull_many("orders", str)] == ["acme", "other"]
+
+
+@pytest.mark.parametrize("profile", [Profile.FULL, Profile.RABBITMQ_4])
+async def test_the_reminder_comes_after_four_hours(load, profile):
+    module = load("delayed_reminders")
+    async with MessageHarness(module.app, profile=profile) as h:
+        await module.remind_later("i-1")
+        await h.advance(timedelta(hours=4, seconds=-5))
+        assert await h.mq.pull("reminders", str) is None
+        await h.advance(10)
+        assert (await h.mq.pull("reminders", str)).payload == "i-1"
+
+
+async def test_an_event_leads_to_a_command(load, clients):
+    module = load("shipping_bus")
+    async with MessageHarness(module.app) as h:
+        await module.bus.publish(module.OrderPlaced("o-1"))
+        await h.run_until_idle()
+    assert clients.calls == [("book", "o-1")]
+
+
+async def test_the_subscription_fills_the_cache(load):
+    module = load("price_cache")
+    async with MessageHarness(module.app) as h:
+        await h.mq.publish("prices", "price.changed", module.PriceChanged("tea", 240))
+        await h.run_until_idle()
+    assert module.cache == {"tea": 240}
+
+
+async def test_a_request_gets_its_reply(load):
+    module = load("pricing")
+    async with MessageHarness(module.app) as h:
+        assert await module.ask_price(h.mq, "tea") == 220
+
+
+@pytest.mark.full
+async def test_the_reader_gets_each_entry(load, db, clients):
+    module = load("audit_stream")
+    async with MessageHarness(module.app) as h:
+        await module.record("ada")
+        await module.record("bob")
+        await h.run_until_idle()
+    assert [login.user for _, login in clients.calls] == ["ada", "bob"]
+
+
+async def test_the_saga_refunds_if_the_courier_fails(load, clients, monkeypatch):
+    module = load("order_saga")
+    order = module.Order("o-1", 350)
+    assert await module.place(order) == "placed"
+    monkeypatch.setattr(clients.courier, "book", AsyncMock(side_effect=OSError("no courier")))
+    assert await module.place(order) == "cancelled"
+    assert clients.calls[-1] == ("refund", "receipt-o-1")
+    monkeypatch.setattr(clients.bank, "refund", AsyncMock(side_effect=OSError("closed")))
+    assert await module.place(order) == "needs an operator"
+
+
+@pytest.mark.parametrize(("cents", "queue"), [(500, "ship"), (8000, "approve")])
+async def test_only_large_orders_go_to_approval(load, cents, queue):
+    module = load("approvals")
+    async with MessageHarness(module.app) as h:
+        await module.submit(module.Order("o-1", cents))
+        await h.advance(1)
+        assert (await h.mq.pull(queue, module.Order)).payload.cents == cents
+
+
+async def test_an_itinerary_starts_at_its_first_stop(load):
+    async with MessageHarness() as h:
+        await h.mq.declare(Topology().exchange("offices").queue("legal").bind("legal", "offices", "legal"))
+        await load("offices").circulate(h.mq, "contract")
+        assert Itinerary.of(await h.mq.pull("legal", str)).advance().current.routing_key == "finance"
+
+
+async def round_trip(app, payload):
+    async with MessageHarness(app) as h:
+        await h.mq.declare(Topology().queue("inbox"))
+        await h.mq.send("inbox", payload)
+        message = await h.mq.pull("inbox", str)
+        assert message.payload == payload
+        return message.body
+
+
+async def test_a_large_payload_goes_to_the_folder(load, monkeypatch, tmp_path):
+    monkeypatch.setenv("PAYLOAD_FOLDER", str(tmp_path))
+    body = await round_trip(load("large_scans").app, "page " * 20_000)
+    assert (tmp_path / ClaimCheckCodec.key_of(body)).stat().st_size > 100_000
+
+
+async def test_the_body_is_encrypted(load, monkeypatch):
+    monkeypatch.setenv("PAYLOAD_KEY", bytes(range(32)).hex())
+    body = await round_trip(load("salaries").app, "January")
+    assert (EncryptedCodec.key_id_of(body), b"January" in body) == ("2027-01", False)
+
+
+@pytest.mark.full
+async def test_avro_registers_its_schema_at_the_first_write(load, db, tmp_path):
+    schema = {"type": "record", "name": "Order", "fields": [{"name": "id", "type": "string"}]}
+    (tmp_path / "order.avsc").write_text(json.dumps(schema))
+    module = load("avro_orders")
+    await module.registry.create()
+    assert await module.codec.decode(await module.codec.encode({"id": "o-1"}), dict) == {"id": "o-1"}
+    assert len(await module.registry.versions("orders")) == 1

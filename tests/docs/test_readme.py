@@ -1,0 +1,114 @@
+"""The code of the README does what its text says."""
+
+from datetime import timedelta
+
+import pytest
+
+import acemq
+from acemq.testing import MessageHarness
+from docs.release import REPOSITORY, ROOT, with_absolute_links
+from tests.docs.test_pages import LINK
+from tests.waiting import until
+
+
+async def create_tables(models):
+    async with models.engine.begin() as connection:
+        await connection.run_sync(models.Base.metadata.create_all)
+    for store in (acemq.DbOutboxStore(models.engine), acemq.DbJobStore(models.engine)):
+        await store.create()
+
+
+@pytest.fixture
+def bank(snippet):
+    return snippet("readme/bank.py")
+
+
+@pytest.fixture
+def done(snippet):
+    return snippet("readme/models.py").done
+
+
+@pytest.fixture
+async def h(bank, snippet):
+    await create_tables(snippet("readme/models.py"))
+    async with MessageHarness(bank.app) as harness:
+        yield harness
+    await bank.engine.dispose()
+
+
+async def test_committed_payments_are_booked_in_order(h, bank, done):
+    for cents in (500, -200, -300):
+        await bank.pay(bank.Payment("ada", cents))
+    await h.run_until_idle()
+    assert done == ["ada +500", "ada -200", "ada -300"]
+
+
+async def test_a_payment_passes_the_steps_of_its_review(h, bank, done):
+    await bank.review.send(bank.Payment("ada", 2_000_000))
+    await h.run_until_idle()
+    assert done == ["ada is risky"]
+
+
+async def test_a_receipt_fails_five_times_and_is_sent_after_a_replay(h, bank, done, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(bank, "send_mail", None)
+        await h.mq.send("receipts", bank.Payment("ada", 500))
+        await h.run_until_idle(timedelta(minutes=1))
+    assert len(h.handled(bank.Payment, queue="receipts")) == 5
+    await bank.resend_receipts()
+    await h.run_until_idle()
+    assert done == ["mail to ada: You paid 500 cents."]
+
+
+async def test_a_statement_is_sent_on_request_and_each_month(h, bank, done):
+    await bank.send_statement.enqueue("bob")
+    await h.advance(timedelta(days=2))  # the clock begins on the first of January
+    assert done == ["mail to bob: Your statement is ready.", "mail to ada: Your statement is ready."]
+
+
+async def run_the_bank(url, snippet, monkeypatch):
+    """Use each of its parts on a real broker."""
+    app = acemq.App(url, name="bank")
+    monkeypatch.setattr(acemq, "App", lambda *_, **__: app)
+    bank, models = snippet("readme/bank.py"), snippet("readme/models.py")
+    await create_tables(models)
+    async with app.lifespan():
+        for cents in (500, -200, -300):
+            await bank.pay(bank.Payment("ada", cents))
+        await until(lambda: len(models.done) == 3)
+        assert models.done == ["ada +500", "ada -200", "ada -300"]
+        await bank.review.send(bank.Payment("bob", 1))
+        await app.mq.send("receipts", bank.Payment("eve", 7))
+        await bank.send_statement.enqueue("joe")
+        expected = {"bob is safe", "mail to eve: You paid 7 cents.", "mail to joe: Your statement is ready."}
+        await until(lambda: expected <= set(models.done))
+    await models.engine.dispose()
+
+
+@pytest.mark.full
+async def test_it_runs_on_redis(redis_url, snippet, monkeypatch):
+    await run_the_bank(redis_url, snippet, monkeypatch)
+
+
+@pytest.mark.full
+async def test_it_runs_on_postgresql(postgres_url, snippet, monkeypatch):
+    await run_the_bank(f"{postgres_url}?create_schema=true", snippet, monkeypatch)
+
+
+@pytest.mark.full
+async def test_it_runs_on_rabbitmq(rabbitmq, snippet, monkeypatch):
+    rabbitmq.ctl("add_vhost", "readme")
+    rabbitmq.ctl("set_permissions", "-p", "readme", "guest", ".*", ".*", ".*")
+    await run_the_bank(f"{rabbitmq.url}/readme", snippet, monkeypatch)
+
+
+def test_on_the_page_of_the_package_all_links_lead_into_the_repository():
+    page = with_absolute_links((ROOT / "README.md").read_text(), "https://git.example/team/acemq", "c0ffee")
+    assert all(link.startswith("https://git.example/team/acemq/") for link in LINK.findall(page))
+    assert "(https://git.example/team/acemq/raw/c0ffee/docs/assets/deck.png)" in page
+    assert "[Jobs](https://git.example/team/acemq/blob/c0ffee/docs/jobs/guide.md)" in page
+
+
+@pytest.mark.parametrize("end", ["", "/", ".git"])
+def test_the_address_of_the_repository_may_be_that_of_a_clone(end):
+    assert REPOSITORY.fullmatch(f"https://git.example/team/acemq{end}")[1] == "https://git.example/team/acemq"
