@@ -178,7 +178,7 @@ async def notify(task: Task) -> Figures:
 
 
 async def idle(task: Task) -> Figures:
-    """Count the queries of an idle relay, without those of its housekeeping every 30 seconds."""
+    """Count the queries of an idle relay, with those of its housekeeping."""
     asked = 0
 
     def counted(_: Any, __: Any, statement: str, *___: Any) -> None:

@@ -286,6 +286,12 @@ def test_each_ratio_stands_in_the_summary_or_in_the_report():
     assert sum(map(len, ratios)) == sum(len(each.verdicts) for each in published)
 
 
+def test_all_published_results_are_of_one_commit():
+    (commit,) = {read(path).commit for path in page.PUBLISHED.glob("*.json")}
+
+    assert re.fullmatch(r"[0-9a-f]{8}", commit), "measured with changes that were not committed"
+
+
 def test_the_published_page_has_no_table_without_figures() -> None:
     assert "| --- |" not in page.benchmarks().splitlines()
 

@@ -105,7 +105,9 @@ def stored_headline(folder=STORED):
     kills = sum(sum(run.kills.values()) for run in results)
     messages = sum(run.count("accepted") for run in results)
     broken = sum(sum(run.violations.values()) for run in results)
-    verdict = f"A guarantee was broken {broken:,} times." if broken else "None was lost, and each key kept its order."
+    verdict = "None was lost, and each key kept its order."
+    if broken:
+        verdict = f"A guarantee was broken {broken:,} times."
     return (
         f"In the [soak test](docs/reference/soak.md), {messages:,} messages went through outboxes, ordered queues and\n"
         f"pipelines while brokers, connections and workers were killed {kills:,} times. {verdict}"
