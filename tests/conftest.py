@@ -39,6 +39,7 @@ from tests.services import (
 )
 
 pytest_plugins = [
+    "tests.snippets",
     "acemq.testing.conformance.plugin",  # where acemq is installed, pytest finds it by itself
     "tests.connections",
     "tests.suites",

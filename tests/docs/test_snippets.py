@@ -8,8 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from tests.snippets import SNIPPETS
+
 ROOT = Path(__file__).parents[2]
-SNIPPETS = ROOT / "docs" / "snippets"
+
 RUN_ELSEWHERE = {"tutorial", "django_project"}
 """By test_tutorial.py, and by Django's runner in tests/contrib."""
 FOLDERS = sorted({path.parent for path in SNIPPETS.rglob("test_*.py") if not RUN_ELSEWHERE & set(path.parts)})

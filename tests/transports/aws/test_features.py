@@ -11,7 +11,6 @@ from acemq import CapabilityError, Jobs, MemoryJobStore, RetryPolicy, Topology
 from acemq.core.connection import runtime_of
 from acemq.ops.doctor import run_checks
 from acemq.transports.aws import capabilities
-from tests.docs.conftest import snippet  # noqa: F401
 from tests.docs.test_readme import run_the_bank
 from tests.waiting import until
 
@@ -121,5 +120,5 @@ async def test_a_tracked_message_becomes_a_job(mq):
 
 
 @pytest.mark.slow
-async def test_the_service_of_the_readme(moto_url, snippet, monkeypatch):  # noqa: F811
+async def test_the_service_of_the_readme(moto_url, snippet, monkeypatch):
     await run_the_bank(moto_url, snippet, monkeypatch)

@@ -11,7 +11,7 @@ from botocore import xform_name
 
 import acemq
 from acemq import Ack, Topology, TopologyMode
-from tests.docs.test_snippets import SNIPPETS
+from tests.snippets import SNIPPETS
 from tests.waiting import until
 
 PACKAGE = Path(acemq.__file__).parent

@@ -7,8 +7,8 @@ from base64 import b64encode
 
 import pytest
 
-from tests.docs.test_snippets import SNIPPETS
 from tests.services.moto import REGION
+from tests.snippets import SNIPPETS
 from tests.waiting import until
 
 
