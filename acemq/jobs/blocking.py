@@ -10,7 +10,7 @@ from acemq._util.checks import check_kind
 from acemq.core.clock import Duration
 from acemq.errors import ConfigurationError
 from acemq.jobs.enqueueing import JobHandle
-from acemq.jobs.jobs import Jobs
+from acemq.jobs.jobs import Jobs, runtime_of
 from acemq.jobs.limits import check_batch
 from acemq.jobs.task import Call, ConfiguredTask
 from acemq.jobs.values import CancelResult, JobRecord
@@ -31,7 +31,7 @@ class BlockingJobs:
 
     def __init__(self, jobs: Jobs) -> None:
         check_kind("jobs", jobs, Jobs)
-        self._jobs, self._runtime = jobs, jobs._runtime  # pyright: ignore[reportPrivateUsage]
+        self._jobs, self._runtime = jobs, runtime_of(jobs)
         self._has_opened = False
 
     @overload

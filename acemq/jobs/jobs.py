@@ -591,14 +591,19 @@ class Jobs:
         return f"<Jobs with {len(set(self._tasks.values()))} tasks in the job store {self._runtime.store.name}>"
 
 
+def runtime_of(jobs: Jobs) -> JobRuntime:
+    """Return the part of these jobs on which harnesses, commands and integrations build."""
+    return jobs._runtime  # pyright: ignore[reportPrivateUsage]
+
+
 def tasks_of(jobs: Jobs) -> Mapping[str, Task[..., Any]]:
     """Return the tasks of these jobs, by name and by alias."""
-    return jobs._runtime.tasks  # pyright: ignore[reportPrivateUsage]
+    return runtime_of(jobs).tasks
 
 
 async def opened_store(jobs: Jobs) -> JobStore:
     """Return the store of these jobs, open and for calls from any event loop."""
-    return await jobs._runtime.opened()  # pyright: ignore[reportPrivateUsage]
+    return await runtime_of(jobs).opened()
 
 
 def _call_after_death(hook: ConfiguredTask[[str], Any], job: JobRecord) -> Call:

@@ -13,6 +13,7 @@ from acemq.app import Program
 from acemq.core.clock import MovableClock
 from acemq.errors import ConfigurationError
 from acemq.jobs import ConfiguredTask, Jobs
+from acemq.jobs.jobs import runtime_of
 from acemq.jobs.runtime import JobRuntime, StoreUse, visiting_runtimes
 from acemq.jobs.values import JobRecord
 from acemq.jobs.worker.options import WorkerSettings
@@ -44,7 +45,7 @@ class IsolatedJobs:
             stack.push_async_callback(self._restore)
             for jobs in self.worked:
                 check_no_worker(jobs, "MessageHarness")
-                if SteppedWorker.of(runtime := _runtime_of(jobs)) is None:
+                if SteppedWorker.of(runtime := runtime_of(jobs)) is None:
                     self._replace(runtime, is_fallback=False)
                 await runtime.opened(hold=True)
             stack.enter_context(visiting_runtimes(self._isolate))
@@ -72,8 +73,8 @@ class IsolatedJobs:
         """Run jobs within the block. At its end, running jobs get `drain` of real time."""
         async with AsyncExitStack() as stack:
             for jobs, options in self.worked.items():
-                if (worker := SteppedWorker.of(_runtime_of(jobs))) is None:
-                    await _runtime_of(jobs).opened(hold=True)
+                if (worker := SteppedWorker.of(runtime_of(jobs))) is None:
+                    await runtime_of(jobs).opened(hold=True)
                     worker = await stack.enter_async_context(worker_on(jobs, self._patience, **options))
                     self._own_workers.append(worker)
                 running = asyncio.create_task(worker.run_unasked(), name="acemq harness runs jobs")
@@ -83,7 +84,7 @@ class IsolatedJobs:
     @property
     def workers(self) -> list[SteppedWorker]:
         """The worker of each of the worked jobs. It may be that of a `JobsHarness`."""
-        return [worker for jobs in self.worked if (worker := SteppedWorker.of(_runtime_of(jobs))) is not None]
+        return [worker for jobs in self.worked if (worker := SteppedWorker.of(runtime_of(jobs))) is not None]
 
     async def has_unfinished(self) -> bool:
         """Whether a served queue has a job that has not ended. Those of a `JobsHarness` are left to its own calls."""
@@ -106,10 +107,6 @@ class IsolatedJobs:
     async def dead(self) -> list[JobRecord]:
         dead = {job.id: job for worker in self.workers for job in await dead_jobs(worker.runtime)}
         return sorted(dead.values(), key=lambda job: job.finished_at or job.due_at)
-
-
-def _runtime_of(jobs: Jobs) -> JobRuntime:
-    return jobs._runtime  # pyright: ignore[reportPrivateUsage]
 
 
 def _worker_options(program: Program | None) -> dict[Jobs, dict[str, Any]]:

@@ -14,6 +14,7 @@ from acemq.core.clock import Duration, MovableClock
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.jobs import ConfiguredTask, JobHandle, Jobs
 from acemq.jobs.admin.readers import JobReader
+from acemq.jobs.jobs import runtime_of
 from acemq.jobs.limits import check_span
 from acemq.jobs.records import readable
 from acemq.jobs.runtime import JobRuntime
@@ -57,7 +58,7 @@ class JobsHarness:
         if store is not None and not hasattr(store, "capabilities"):
             raise ConfigurationError(f"store= must be a job store, not {type(store).__name__}")
         self._jobs, self._patience = jobs, check_span("patience", patience)
-        self._runtime = jobs._runtime  # pyright: ignore[reportPrivateUsage]
+        self._runtime = runtime_of(jobs)
         self._store = HarnessStore(clock=self.clock) if store is None else store
         self._worker: SteppedWorker | None = None
         self._exit = AsyncExitStack()
@@ -126,7 +127,7 @@ async def worker_on(
     jobs: Jobs, patience: timedelta, kind: type[SteppedWorker] = SteppedWorker, **options: Any
 ) -> AsyncGenerator[SteppedWorker]:
     """Open a `SteppedWorker` with these `options`. The store of the jobs must be replaced."""
-    runtime, middlewares, schedules = jobs._runtime, jobs._middlewares, jobs._declared  # pyright: ignore[reportPrivateUsage]
+    runtime, middlewares, schedules = runtime_of(jobs), jobs._middlewares, jobs._declared  # pyright: ignore[reportPrivateUsage]
     async with AsyncExitStack() as stack:
         stack.callback(setattr, schedules, "node", schedules.node)
         schedules.node = schedules.node or "harness"

@@ -14,6 +14,7 @@ from acemq.cli.run import arguments
 from acemq.cli.run.launcher import Launcher
 from acemq.errors import ConfigurationError
 from acemq.jobs import Jobs
+from acemq.jobs.jobs import runtime_of
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.until_signal import check_kill_after
 
@@ -51,7 +52,7 @@ def work(
                 f"the job store {jobs.store.name} loses its jobs when this process ends, and no other process can "
                 "enqueue into it. Use a DbJobStore, or give --volatile"
             )
-        tasks = jobs._runtime.tasks.values()  # pyright: ignore[reportPrivateUsage]
+        tasks = runtime_of(jobs).tasks.values()
         has_threads = any(not (task.is_async or task.defaults.process) for task in tasks)
         django.check_pools(concurrency if has_threads else 0, has_async_tasks=any(task.is_async for task in tasks))
         limit = drain or WorkerSettings().drain

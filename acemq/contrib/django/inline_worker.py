@@ -20,6 +20,7 @@ from acemq.errors import StoreError
 from acemq.jobs import JobFilter, JobRecord, Place
 from acemq.jobs.admin.readers import JobReader
 from acemq.jobs.context import Middleware
+from acemq.jobs.jobs import runtime_of
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.schedules.declaring import DeclaredSchedules
 from acemq.jobs.stores.rules import PAGE_LIMIT
@@ -60,7 +61,7 @@ class OffsetClock(MovableClock):
 
 def call_inline(project: Project, clock: MovableClock, work: Callable[[JobRuntime], Awaitable[T]]) -> T:
     """The store has all state, so that each call can have an event loop and a worker of its own."""
-    runtime = project.jobs._runtime  # pyright: ignore[reportPrivateUsage]
+    runtime = runtime_of(project.jobs)
 
     async def call() -> T:
         async with runtime.replaced(cast("JobStore", project.store), clock):

@@ -18,7 +18,7 @@ from acemq.contrib.django.history import History, read_history
 from acemq.contrib.django.store import DjangoJobStore
 from acemq.errors import ConfigurationError
 from acemq.jobs import BlockingJobs, ConfiguredTask, JobHandle, Jobs
-from acemq.jobs.jobs import JobsOptions
+from acemq.jobs.jobs import JobsOptions, runtime_of
 from acemq.jobs.limits import check_list
 
 if TYPE_CHECKING:
@@ -79,14 +79,14 @@ class Project:
 
     def queues(self) -> list[str]:
         """Return the queues of the setting, and those of the tasks."""
-        tasks = self.jobs._runtime.tasks.values()  # pyright: ignore[reportPrivateUsage]
+        tasks = runtime_of(self.jobs).tasks.values()
         listed = _entries().get(self.alias, {}).get("QUEUES", ())
         return sorted({*listed, *(task.defaults.queue for task in tasks)}) or ["default"]
 
     def unknown_tasks(self, queues: Sequence[str]) -> list[str]:
         """Return the tasks of waiting jobs that this program lacks. It looks only into a database of Django."""
         waiting = self.store.database.waiting_tasks(queues) if self._uses_django else set[str]()
-        return sorted(waiting - self.jobs._runtime.tasks.keys())  # pyright: ignore[reportPrivateUsage]
+        return sorted(waiting - runtime_of(self.jobs).tasks.keys())
 
     @property
     def declared(self) -> DeclaredTasks:
@@ -126,7 +126,7 @@ class Project:
         """Make any calls of `Jobs` from a plain view. `work` must use the `Jobs` that it is given."""
         if not self._uses_django:
             return self._blocking.run(work)
-        database, runtime = self.store.database, self.jobs._runtime  # pyright: ignore[reportPrivateUsage]
+        database, runtime = self.store.database, runtime_of(self.jobs)
         from acemq.contrib.django.request_store import RequestStore, without_loop  # `database` has found SQLAlchemy
 
         store = RequestStore(database, self.store.capabilities, runtime.deaths)
@@ -149,7 +149,7 @@ class Project:
             return self.store.database.history(job_id)
 
         async def read(jobs: Jobs) -> History | None:
-            return await read_history(await jobs._runtime.opened(), job_id)  # pyright: ignore[reportPrivateUsage]
+            return await read_history(await runtime_of(jobs).opened(), job_id)
 
         return self._blocking.run(read)
 
@@ -212,7 +212,7 @@ def get_jobs(backend: str = DEFAULT_BACKEND) -> Jobs:
 
 
 def project_with(runtime: object) -> Project | None:
-    return next((each for each in _projects if each.jobs._runtime is runtime), None)  # pyright: ignore[reportPrivateUsage]
+    return next((each for each in _projects if runtime_of(each.jobs) is runtime), None)
 
 
 def project_of_task(task: ConfiguredTask[..., Any]) -> Project:

@@ -8,6 +8,7 @@ from acemq.contrib.django.history import History
 from acemq.contrib.django.tasks_api import task_finished
 from acemq.errors import ChildDiedError, SoftTimeoutError
 from acemq.jobs import DeadReason, JobContext, JobRecord, JobState, Task
+from acemq.jobs.jobs import runtime_of
 from acemq.jobs.limits import JOB_RETRY
 from acemq.jobs.task import Call
 
@@ -30,7 +31,7 @@ class TaskDeaths:
     def watch(self) -> None:
         """Have workers follow the deaths of the tasks, by the hooks and receivers that there are now."""
         jobs, has_receivers = self._project.jobs, len(task_finished.receivers) > _RECEIVERS_OF_DJANGO
-        hooks = jobs._runtime.death_hooks  # pyright: ignore[reportPrivateUsage]
+        hooks = runtime_of(jobs).death_hooks
         for name, declared in list(self._project.declared.by_name.items()):
             if not has_receivers and declared.on_death is None:
                 hooks.pop(name, None)

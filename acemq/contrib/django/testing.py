@@ -18,6 +18,7 @@ from acemq.contrib.django.redirects import redirect
 from acemq.core.clock import Duration, MovableClock
 from acemq.errors import ClosedError, ConfigurationError
 from acemq.jobs import ConfiguredTask, JobFilter, JobRecord, JobState, Place
+from acemq.jobs.jobs import runtime_of
 from acemq.jobs.runtime import JobRuntime
 from acemq.testing.jobs_harness import jobs_to_finish, worker_on
 from acemq.testing.stepped_worker import NEVER
@@ -75,7 +76,7 @@ class TaskHarness:
 
         A wait whose timeout is within `bound` times out. Raises `AssertionError` with the unfinished jobs.
         """
-        runtime = self._project.jobs._runtime  # pyright: ignore[reportPrivateUsage]
+        runtime = runtime_of(self._project.jobs)
         self._with_worker(lambda timeline: timeline.finish(partial(jobs_to_finish, runtime), bound))
 
     @overload
