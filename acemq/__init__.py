@@ -1,11 +1,12 @@
 """Messaging patterns over one compact core, for when messages must not be lost.
 
-Every public name is imported from here. A transport is loaded when a URL first names it, a store when it is asked for.
+Import the names of jobs from `acemq.jobs`, and the other public names from here. A transport is loaded when a URL first
+names it, and a store at its first use.
 """
 
-import sys
+from contextlib import suppress
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, TypeAlias, TypeVar
 
 from acemq._drivers import django as _django
 from acemq._util import released as _released
@@ -155,6 +156,10 @@ from acemq.stores import (
 
 if TYPE_CHECKING:
     from acemq import blocking
+    from acemq import connection as connection
+    from acemq import errors as errors
+    from acemq import topology as topology
+    from acemq import transport as transport
     from acemq.app import App
     from acemq.app.bus import AppBus
     from acemq.app.outbox import AppOutbox
@@ -242,6 +247,26 @@ if TYPE_CHECKING:
     from acemq.stores.redis import RedisIdempotencyStore, RedisPayloadStore
     from acemq.stores.s3 import S3PayloadStore
     from acemq.stores.sql import DbIdempotencyStore, DbOffsetStore, DbOutboxStore, DbSchemaRegistry, with_savepoints
+
+    # These are the former names of `_released.NAMES`.
+    _T = TypeVar("_T")
+    BlockingPulled = BlockingPulledMessage
+    Claim = IdempotencyClaim
+    ClaimStore = PayloadStore
+    ClaimStoreError = PayloadStoreError
+    Drained = DrainResult
+    FileClaimStore = FilePayloadStore
+    Handled = SettlementResult
+    InMemoryOutboxStore = MemoryOutboxStore
+    MemoryClaimStore = MemoryPayloadStore
+    Pulled = PulledMessage
+    Receiving = MessageStream
+    Responding: TypeAlias = RequestHandler[_T]
+    SetAside = FailureInfo
+    Stop = ItineraryStop
+    StopReason = ReplayStopReason
+    Sweep = RelaySweep
+    Unit = UnitOfWork
 
 __version__ = "0.3.0"
 
@@ -535,138 +560,86 @@ __all__ = [
 ]
 
 _LOADED_LATER = {
-    "App": "acemq.app",
-    "AppBus": "acemq.app.bus",
-    "AppOutbox": "acemq.app.outbox",
-    "AppOrdered": "acemq.app.patterns",
-    "AppPipeline": "acemq.app.patterns",
-    "AppStream": "acemq.app.streams",
-    "RelayOptions": "acemq.app.parts",
-    "BlockingBus": "acemq.blocking",
-    "BlockingBusConsumers": "acemq.blocking",
-    "BlockingConsumer": "acemq.blocking",
-    "BlockingMQ": "acemq.blocking",
-    "BlockingPulledMessage": "acemq.blocking",
-    "BlockingReplay": "acemq.blocking",
-    "Bus": "acemq.patterns.bus.bus",
-    "BusConsumers": "acemq.patterns.bus.bus",
-    "DbIdempotencyStore": "acemq.stores.sql",
-    "DbJobStore": "acemq.jobs.stores.sql",
-    "DbOffsetStore": "acemq.stores.sql",
-    "DbOutboxStore": "acemq.stores.sql",
-    "DbSchemaRegistry": "acemq.stores.sql",
-    "Deliveries": "acemq.patterns.bus.handlers",
-    "MemoryIdempotencyStore": "acemq.stores.memory",
-    "MemoryJobStore": "acemq.jobs.stores.memory",
-    "MemoryOffsetStore": "acemq.stores.memory",
-    "MemoryOutboxStore": "acemq.stores.memory",
-    "MemorySchemaRegistry": "acemq.stores.memory",
-    "RedisIdempotencyStore": "acemq.stores.redis",
-    "RedisJobStore": "acemq.jobs.stores.redis",
-    "RedisPayloadStore": "acemq.stores.redis",
-    "Routes": "acemq.patterns.bus.class_routes",
-    "S3PayloadStore": "acemq.stores.s3",
-    "with_savepoints": "acemq.stores.sql",
-    **dict.fromkeys(("AvroCodec", "FixedAvroCodec", "RegisteredAvroCodec"), "acemq.core.codec.avro"),
-    **dict.fromkeys(("Schema", "SchemaLookup", "SchemaRegistry"), "acemq.core.codec.schemas"),
-    **dict.fromkeys(
-        ("From", "ReadOptions", "Stream", "StreamCounters", "StreamFailure", "StreamReader"), "acemq.patterns.streams"
-    ),
-    **dict.fromkeys(
-        (
-            "Acted",
-            "Actor",
-            "AttemptRecord",
-            "Audit",
-            "AuditRecord",
-            "BlockingJobs",
-            "Breaker",
-            "BreakerState",
-            "Breakers",
-            "Call",
-            "CancelReason",
-            "CancelResult",
-            "ConfiguredTask",
-            "Count",
-            "Cursor",
-            "DeadJobs",
-            "DeadReason",
-            "Dedupe",
-            "Failure",
-            "Fault",
-            "JobContext",
-            "JobEvent",
-            "JobFilter",
-            "JobHandle",
-            "JobIdempotency",
-            "JobLimits",
-            "JobReader",
-            "JobRecord",
-            "JobSnooze",
-            "JobState",
-            "JobView",
-            "Jobs",
-            "Lag",
-            "Middleware",
-            "Page",
-            "Place",
-            "Point",
-            "QueueView",
-            "Queues",
-            "Rate",
-            "Register",
-            "Retention",
-            "Cron",
-            "Misfire",
-            "Occurrence",
-            "Overlap",
-            "ScheduleRecord",
-            "ScheduledCall",
-            "Schedules",
-            "Scope",
-            "Task",
-            "Until",
-            "Worker",
-            "WorkerDrainResult",
-            "WorkerOptions",
-            "WorkerReader",
-            "WorkerRecord",
-            "current_job",
-        ),
-        "acemq.jobs",
-    ),
+    "acemq.app": ["App"],
+    "acemq.app.bus": ["AppBus"],
+    "acemq.app.outbox": ["AppOutbox"],
+    "acemq.app.parts": ["RelayOptions"],
+    "acemq.app.patterns": ["AppOrdered", "AppPipeline"],
+    "acemq.app.streams": ["AppStream"],
+    "acemq.blocking": [
+        "BlockingBus",
+        "BlockingBusConsumers",
+        "BlockingConsumer",
+        "BlockingMQ",
+        "BlockingPulledMessage",
+        "BlockingReplay",
+    ],
+    "acemq.core.codec.avro": ["AvroCodec", "FixedAvroCodec", "RegisteredAvroCodec"],
+    "acemq.core.codec.schemas": ["Schema", "SchemaLookup", "SchemaRegistry"],
+    "acemq.jobs.stores.memory": ["MemoryJobStore"],
+    "acemq.jobs.stores.redis": ["RedisJobStore"],
+    "acemq.jobs.stores.sql": ["DbJobStore"],
+    "acemq.patterns.bus.bus": ["Bus", "BusConsumers"],
+    "acemq.patterns.bus.class_routes": ["Routes"],
+    "acemq.patterns.bus.handlers": ["Deliveries"],
+    "acemq.patterns.streams": ["From", "ReadOptions", "Stream", "StreamCounters", "StreamFailure", "StreamReader"],
+    "acemq.stores.memory": ["MemoryIdempotencyStore", "MemoryOffsetStore", "MemoryOutboxStore", "MemorySchemaRegistry"],
+    "acemq.stores.redis": ["RedisIdempotencyStore", "RedisPayloadStore"],
+    "acemq.stores.s3": ["S3PayloadStore"],
+    "acemq.stores.sql": ["DbIdempotencyStore", "DbOffsetStore", "DbOutboxStore", "DbSchemaRegistry", "with_savepoints"],
 }
-"""Module of each name that is loaded at its first use: not every program needs it, and some need an extra."""
+"""Names that are loaded at their first use, by module: not every program needs them, and some need an extra.
+
+Any other name of `__all__` that is not imported at once comes from `acemq.jobs`.
+"""
+
+_SUBMODULES = ("blocking", "connection", "topology", "transport")
+_CURRENT_NAMES = frozenset(__all__)
 
 _django.install()
 _released.add_names()
-_ALL = sorted((*__all__, *_released.NAMES))
-if not TYPE_CHECKING:  # type checkers would give released names the type `Any`
-    del __all__  # `__getattr__` computes it
 
 
-def _usable_names() -> list[str]:
-    """`from acemq import *` must work without redis-py, and with an old one."""
-    try:
-        import_module("acemq._drivers.redis")
-    except MissingExtraError:
-        return [name for name in _ALL if not name.startswith("Redis")]
-    return _ALL
-
-
-def __getattr__(name: str) -> Any:
-    if name == "__all__":
-        return _usable_names()
-    if name in _released.NAMES:
-        return getattr(sys.modules[__name__], _released.NAMES[name])
-    if name in ("blocking", "connection", "topology", "transport"):
+def _load(name: str) -> object:
+    """Return the object of a current or former name, and import its module if necessary."""
+    name = _released.NAMES.get(name, name)
+    if name in globals():
+        return globals()[name]
+    if name in _SUBMODULES:
         return import_module(f"acemq.{name}")
-    module = _LOADED_LATER.get(name)
-    if module is None:
+    if name not in _CURRENT_NAMES:
         raise AttributeError(f"module 'acemq' has no attribute {name!r}")
+    module = next((path for path, names in _LOADED_LATER.items() if name in names), "acemq.jobs")
     try:
         return getattr(import_module(module), name)
     except ModuleNotFoundError as missing:
         if missing.name is None or missing.name.startswith("acemq"):
             raise
         raise MissingExtraError(name, module.rpartition(".")[2]) from missing
+
+
+def _usable_names() -> list[str]:
+    """Return the current names, except those whose extra is missing or too old.
+
+    `from acemq import *` and `help(acemq)` read each name that they are given, and must work without the extras.
+    """
+    usable: list[str] = []
+    for name in sorted(_CURRENT_NAMES):
+        with suppress(MissingExtraError, ImportError):
+            _load(name)
+            usable.append(name)
+    return usable
+
+
+def __dir__() -> list[str]:
+    return sorted({*_usable_names(), *globals()})
+
+
+# A type checker that sees `__getattr__` accepts every misspelt name.
+if not TYPE_CHECKING:
+    del __all__
+
+    def __getattr__(name):
+        if name == "__all__":
+            return sorted([*_usable_names(), *_released.NAMES])
+        return _load(name)

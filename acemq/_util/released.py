@@ -1,4 +1,4 @@
-"""Names of released versions that still work. Editors do not offer them, and only the Upgrading page lists them.
+"""Names of released versions that still work. Only the first page of the API reference lists them.
 
 Members that moved away from `Connection` are in `core/connection/released.py`.
 """
@@ -28,7 +28,7 @@ NAMES: Mapping[str, str] = {
     "Sweep": "RelaySweep",
     "Unit": "UnitOfWork",
 }
-"""Public names of `acemq`, each with the current one."""
+"""Former names of `acemq`, each with the current one. `acemq/__init__.py` declares them for type checkers."""
 
 CONSUME_OPTIONS: Mapping[str, str] = {"set_aside": "dead_letter_queue_of", "turn": "lower_lane_every"}
 """Options of a consumer, each with the current one."""

@@ -1,0 +1,52 @@
+"""A running program and a type checker find the same names in `acemq`."""
+
+import ast
+import inspect
+import subprocess
+import sys
+
+import pytest
+
+import acemq
+from acemq._util import released
+
+
+def declared_for_type_checkers():
+    module = ast.parse(inspect.getsource(acemq))
+    (block,) = [node for node in module.body if isinstance(node, ast.If) and ast.unparse(node.test) == "TYPE_CHECKING"]
+    names = {}
+    exec(ast.unparse(block.body), dict(vars(acemq)), names)
+    return {name: value for name, value in names.items() if not name.startswith("_")}
+
+
+def test_late_and_former_names_are_what_type_checkers_take_them_for():
+    declared = declared_for_type_checkers()
+
+    assert set(acemq.__all__) <= {*vars(acemq), *declared}
+    del declared["Responding"]  # It has a type variable of its own, so tests/typing compares it.
+    assert declared == {name: getattr(acemq, name) for name in declared}
+
+
+def test_dir_has_every_current_name():
+    assert declared_for_type_checkers().keys() - released.NAMES.keys() <= set(dir(acemq))
+
+
+def test_a_misspelt_name_is_an_attribute_error_of_acemq():
+    with pytest.raises(AttributeError, match="module 'acemq' has no attribute 'Jbos'"):
+        acemq.Jbos()
+
+
+WITHOUT_EXTRAS = """
+import inspect, sys
+sys.modules.update(dict.fromkeys(["aiobotocore", "botocore", "cryptography", "fastavro", "redis", "sqlalchemy"]))
+import acemq
+from acemq import *
+print(*dict(inspect.getmembers(acemq)))
+"""
+
+
+def test_all_listed_names_can_be_read_without_the_extras():
+    done = subprocess.run([sys.executable, "-c", WITHOUT_EXTRAS], capture_output=True, text=True, check=False)
+
+    assert done.returncode == 0, done.stderr
+    assert {"App", "Jobs", "MemoryJobStore"} <= set(done.stdout.split())
