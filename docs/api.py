@@ -13,6 +13,7 @@ from functools import cache
 from itertools import pairwise
 from pathlib import Path
 
+from acemq import jobs
 from benches.page import table
 
 ROOT = Path(__file__).parent.parent
@@ -43,11 +44,11 @@ SUBJECTS = {
     "outbox": "Outbox BoundOutbox BoundSyncOutbox OutboxRelay RelayCounters RelayState RelaySweep UnitOfWork",
     "jobs": "Jobs Task ConfiguredTask Register JobHandle Dedupe Until JobContext current_job CancelReason Failure "
     "JobIdempotency Breaker Middleware Worker WorkerOptions WorkerDrainResult Call JobRecord JobState CancelResult "
-    "JobSnooze JobLimits Rate Retention BlockingJobs jobs.SagaOptions",
+    "JobSnooze JobLimits Rate Retention BlockingJobs SagaOptions",
     "schedules": "Misfire Overlap Scope Schedules ScheduleRecord ScheduledCall Occurrence Cron",
     "job-operations": "DeadJobs DeadReason Fault Acted Queues QueueView Breakers BreakerState WorkerReader "
     "WorkerRecord JobReader Place JobFilter JobView Page Cursor Count Lag Point AttemptRecord JobEvent "
-    "Audit AuditRecord Actor jobs.SagaProgress jobs.JobWait jobs.GroupView",
+    "Audit AuditRecord Actor SagaProgress JobWait GroupView",
     "job-stores": "DbJobStore RedisJobStore MemoryJobStore",
     "commands-and-events": "Routes Bus Deliveries BusConsumers",
     "pipeline": "Pipeline RunningPipeline StepOptions PipelineCounters SlipForm",
@@ -78,6 +79,19 @@ SUBJECTS = {
 }
 """The public names of `acemq` but for its errors, in the order in which a reader needs them."""
 
+FIRST_NAMES = (
+    "App connect AceMQ Topology Depends Tls Credentials Health "
+    "Message Batch Ack RetryPolicy Consumer FatalError PublishError AcemqError "
+    "Outbox DbOutboxStore DbIdempotencyStore UnitOfWork with_savepoints PartitionFailure "
+    "DbJobStore Jobs Task JobHandle JobContext Dedupe testing.MessageHarness testing.JobsHarness"
+)
+"""The names that an ordinary service needs. The reference begins with them."""
+
+
+def import_path(name: str) -> str:
+    """Return the one path that the manual teaches for a name, such as `acemq.jobs.Task`."""
+    return f"acemq.jobs.{name}" if name in jobs.__all__ else f"acemq.{name}"
+
 
 def api(subject: str) -> str:
     rows = []
@@ -85,6 +99,15 @@ def api(subject: str) -> str:
         file, docstring = definition(name)
         rows.append((f"[`{name}`](../../{file})", first_sentence(docstring)))
     return table(("name", "what it is"), rows)
+
+
+def first_names() -> str:
+    rows = []
+    for name in FIRST_NAMES.split():
+        file, docstring = definition(name)
+        module, _, short_name = import_path(name).rpartition(".")
+        rows.append((f"[`{short_name}`](../../{file})", f"`{module}`", first_sentence(docstring)))
+    return table(("name", "import from", "what it is"), rows)
 
 
 PACKAGES = "core patterns jobs transports polling stores app ops cli deck contrib testing _drivers _util"
@@ -108,8 +131,8 @@ def _size(folder: Path) -> str:
 
 def definition(name: str) -> tuple[str, str]:
     """File and docstring of a public name, found through the imports of its package."""
-    *packages, name = name.split(".")
-    return _definition("/".join(("acemq", *packages)), name)
+    *packages, name = import_path(name).split(".")
+    return _definition("/".join(packages), name)
 
 
 def _definition(module: str, name: str) -> tuple[str, str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
-import acemq
+from docs.api import import_path
 
 INTERNAL = {
     "Batch": "settle end",
@@ -40,11 +40,14 @@ WITH_BASES = {"Consumer", "DbIdempotencyStore", "DbOffsetStore", "DbSchemaRegist
 API = re.compile(r"^<!-- from: api-\S+ -->\n(.*?)^<!-- end -->$", re.MULTILINE | re.DOTALL)
 CELL = re.compile(r"<td.*?</td>")
 SOURCE = re.compile(r"\[`([\w.]+)`\]\(\S+?\.py\)")
+FIRST_NAME = re.compile(r"\[`(\w+)`\]\(\S+?\.py\) \| `(acemq[\w.]*)`")
+"""A name and its module on the first page of the reference. The site links it to its signature."""
 TEST = re.compile(r"\[([^]]+)\]\(\.\./\.\./(tests/\S+?\.py)\)")
 """A link to a test. The site does not have the tests, so it names the file."""
 
 
 def on_page_markdown(markdown: str, **_: Any) -> str:
+    markdown = FIRST_NAME.sub(r"[`\1`][\2.\1] | `\2`", markdown)
     return API.sub(_with_docstrings, TEST.sub(r"\1: `\2`", markdown))
 
 
@@ -55,16 +58,11 @@ def on_page_content(html: str, **_: Any) -> str:
 
 
 def _with_docstrings(part: re.Match[str]) -> str:
-    table = SOURCE.sub(lambda found: f"[`{found[1]}`](#{_place(found[1])})", part[1])
+    table = SOURCE.sub(lambda found: f"[`{found[1]}`](#{import_path(found[1])})", part[1])
     return "\n\n".join((table, *map(_details, SOURCE.findall(part[1]))))
-
-
-def _place(name: str) -> str:
-    """Where a name is imported from. Errors of a feature that is not public yet are in `acemq.errors` alone."""
-    return f"acemq.errors.{name}" if "." not in name and name not in acemq.__all__ else f"acemq.{name}"
 
 
 def _details(name: str) -> str:
     hidden = "".join(f", '!^{member}$'" for member in INTERNAL.get(name, "").split())
     bases = "\n      inherited_members: true" if name in WITH_BASES else ""
-    return f"::: {_place(name)}\n    options:\n      filters: ['!^_'{hidden}]{bases}"
+    return f"::: {import_path(name)}\n    options:\n      filters: ['!^_'{hidden}]{bases}"

@@ -33,7 +33,7 @@ from acemq.transports.redis.options import QUERY_PARSERS, RedisOptions
 from acemq.transports.sql.options import DatabaseOptions
 from benches import page
 from benches.page import table
-from docs.api import SUBJECTS, api, docstring_below, packages, paragraph_of
+from docs.api import SUBJECTS, api, docstring_below, first_names, packages, paragraph_of
 from docs.explained import DIAGNOSTICS, ERRORS
 from docs.job_tables import job_numbers, job_reasons
 from docs.metric_tables import job_metrics, metrics
@@ -302,6 +302,7 @@ def command_tree() -> Iterator[tuple[str, Any]]:
 
 TABLES: dict[str, Callable[[], str]] = {
     "outcomes": outcomes,
+    "first-names": first_names,
     "api-errors": error_tree,
     "released-names": released_names,
     "connect-options": connect_options,

@@ -3,10 +3,10 @@
 from collections.abc import Callable, Sequence
 from typing import cast
 
+from acemq import Capabilities, Topology
 from acemq.polling import PollingTransport
 from acemq.testing.conformance import SmallConformance
-from acemq.topology import Topology
-from acemq.transport import Capabilities, Delivery, Outgoing
+from acemq.transport import Delivery, Outgoing
 
 CAN = Capabilities(
     transport="lists",

@@ -9,6 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_asyn
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
 import acemq
+from acemq.jobs import Jobs
 
 
 class Payment(BaseModel):
@@ -37,7 +38,7 @@ records, inbox, job_store = acemq.DbOutboxStore(engine), acemq.DbIdempotencyStor
 
 app = acemq.App(os.environ.get("ACEMQ_URL", "sqlite:///broker.db"), name="payments")
 app.declare(acemq.Topology().queue("reminders"))
-app.work(jobs := acemq.Jobs(job_store), "default")
+app.work(jobs := Jobs(job_store), "default")
 outbox = app.outbox(records)
 ledger = app.ordered("ledger", Payment).partitions(8).keyed_by(lambda payment: payment.account)
 web = FastAPI(lifespan=app.lifespan)

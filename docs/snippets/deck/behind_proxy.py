@@ -3,8 +3,9 @@ import os
 
 from fastapi import FastAPI, Request
 
-from acemq import App, Jobs
+from acemq import App
 from acemq.deck import Deck, Operator
+from acemq.jobs import Jobs
 
 SECRET = os.environ["PROXY_SECRET"].encode()
 

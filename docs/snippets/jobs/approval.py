@@ -2,7 +2,7 @@ from datetime import timedelta
 
 from clients import warehouse
 
-from acemq import JobContext, Jobs
+from acemq.jobs import JobContext, Jobs
 
 jobs = Jobs("sqlite:///jobs.db")
 DAY = timedelta(days=1)

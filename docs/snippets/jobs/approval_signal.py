@@ -1,7 +1,8 @@
 from approval import DAY, jobs
 from clients import mailer
 
-from acemq import JobSnooze, NotWaitingError
+from acemq import NotWaitingError
+from acemq.jobs import JobSnooze
 
 
 # [signal]

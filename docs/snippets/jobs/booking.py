@@ -1,6 +1,7 @@
 from clients import payments, warehouse
 
-from acemq import Jobs, RetryPolicy, Saga, current_job
+from acemq import RetryPolicy, Saga
+from acemq.jobs import Jobs, current_job
 
 jobs = Jobs("sqlite:///jobs.db")
 

@@ -2,7 +2,7 @@ from datetime import timedelta
 
 from clients import payments, warehouse
 
-from acemq import JobContext, Jobs, current_job
+from acemq.jobs import JobContext, Jobs, current_job
 
 jobs = Jobs("sqlite:///jobs.db")
 

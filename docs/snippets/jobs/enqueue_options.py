@@ -1,7 +1,7 @@
 from clients import catalog
 from tasks import jobs
 
-from acemq import Dedupe, Until
+from acemq.jobs import Dedupe, Until
 
 
 # [options]

@@ -3,7 +3,7 @@ from datetime import timedelta
 from clients import books, mailer
 from tasks import jobs
 
-from acemq import JobContext
+from acemq.jobs import JobContext
 
 
 # [graph]

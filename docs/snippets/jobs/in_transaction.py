@@ -1,7 +1,8 @@
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
-from acemq import DbJobStore, JobContext, Jobs, with_savepoints
+from acemq import DbJobStore, with_savepoints
+from acemq.jobs import JobContext, Jobs
 
 
 class Base(DeclarativeBase):

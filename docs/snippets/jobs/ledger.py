@@ -1,6 +1,6 @@
 from clients import books
 
-from acemq import Jobs
+from acemq.jobs import Jobs
 
 jobs = Jobs("sqlite:///jobs.db")
 

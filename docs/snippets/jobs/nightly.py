@@ -3,7 +3,7 @@ from zoneinfo import ZoneInfo
 
 from clients import books
 
-from acemq import JobContext, Jobs
+from acemq.jobs import JobContext, Jobs
 
 jobs = Jobs("sqlite:///jobs.db")
 

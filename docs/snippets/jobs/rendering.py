@@ -3,7 +3,7 @@ from pathlib import Path
 
 from clients import pdf
 
-from acemq import Jobs
+from acemq.jobs import Jobs
 
 jobs = Jobs("sqlite:///jobs.db")
 

@@ -2,7 +2,7 @@ from datetime import timedelta
 
 from clients import phone
 
-from acemq import Jobs, Rate
+from acemq.jobs import Jobs, Rate
 
 jobs = Jobs("sqlite:///jobs.db")
 

@@ -1,6 +1,6 @@
 from datetime import timedelta
 
-from acemq import Jobs
+from acemq.jobs import Jobs
 from acemq.testing import JobsHarness
 
 jobs = Jobs("sqlite:///jobs.db")  # in your project, import jobs and tasks

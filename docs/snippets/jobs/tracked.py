@@ -1,6 +1,7 @@
 from clients import catalog
 
-from acemq import App, JobContext, JobRecord, Jobs, Topology
+from acemq import App, Topology
+from acemq.jobs import JobContext, JobRecord, Jobs
 
 app = App()
 jobs = Jobs("sqlite:///jobs.db")

@@ -3,7 +3,8 @@ from recording import get_session
 from sqlalchemy import delete
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from acemq import Depends, Jobs, MemoryJobStore
+from acemq import Depends, MemoryJobStore
+from acemq.jobs import Jobs
 
 jobs = Jobs(MemoryJobStore())
 

@@ -1,4 +1,4 @@
-from acemq import Jobs
+from acemq.jobs import Jobs
 
 
 async def correct_address(jobs: Jobs, job_id: str, to: str, by: str) -> None:

@@ -13,6 +13,7 @@ from models import (
 from dataclasses import dataclass
 
 import acemq
+from acemq.jobs import Jobs
 
 app = acemq.App("amqp://localhost", name="bank")
 app.declare(acemq.Topology().queue("receipts"))
@@ -62,7 +63,7 @@ async def resend_receipts() -> None:
 
 
 # [job]
-jobs = acemq.Jobs(acemq.DbJobStore(engine))
+jobs = Jobs(acemq.DbJobStore(engine))
 app.work(jobs, "default")
 
 
