@@ -56,7 +56,7 @@ class AceMQ(Connection):
 
     async def _listen_to_operators(self) -> None:
         if self._runtime.control != "off":
-            from acemq.patterns.control.listener import Listener  # which most connections do not need
+            from acemq.patterns.control.listener import Listener  # Most connections need no listener.
 
             await Listener(self._runtime).start()
 
@@ -79,7 +79,7 @@ class AceMQ(Connection):
 
         Raises `CapabilityError` on every transport but RabbitMQ.
         """
-        from acemq.patterns.streams import Stream  # which most programs do not need
+        from acemq.patterns.streams import Stream  # Most programs need no streams.
 
         return Stream(self._runtime, name, payload)
 
@@ -156,7 +156,7 @@ class AceMQ(Connection):
 
         Default store: the database or memory of the connection. Other transports need `store=`.
         """
-        from acemq.jobs.jobs import Jobs  # which most programs do not need
+        from acemq.jobs.jobs import Jobs  # Most programs need no jobs.
         from acemq.jobs.stores.registry import job_store_of
 
         store = job_store_of(self._runtime.transport, self._runtime.clock) if store is None else store
@@ -246,7 +246,7 @@ class AceMQ(Connection):
 
     @cached_property
     def _subscriptions(self) -> Subscriptions:
-        from acemq.patterns.bus.subscriptions import Subscriptions  # which most programs do not need
+        from acemq.patterns.bus.subscriptions import Subscriptions  # Most programs need no subscriptions.
 
         return Subscriptions(self._runtime)
 

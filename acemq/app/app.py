@@ -148,7 +148,7 @@ class App:
             return Once(handler, session=session, inbox=inbox, bind_outbox=bind, key=key, retention=retention)
 
         def decorate(handler: Callable[..., Any]) -> Callable[..., Any]:
-            once(handler)  # refuses bad arguments here
+            once(handler)  # This refuses bad arguments early.
             return marked_as_once(handler, once)
 
         return cast("OnceDecorator", decorate)
@@ -159,7 +159,7 @@ class App:
 
     def stream(self, name: str, payload: Payload[T]) -> AppStream[T]:
         """Add a stream. Its `read()` decorates a handler. `declare` creates it, with `Topology.stream`."""
-        from acemq.app.streams import AppStream  # which most programs do not need
+        from acemq.app.streams import AppStream  # Most programs need no streams.
 
         return AppStream(self._program, name, payload)
 
@@ -169,9 +169,9 @@ class App:
 
     def bus(self, routes: Routes, *, group: str | None = None, **options: Unpack[ConsumeOptions]) -> AppBus:
         """Add a bus. `group` is that of `AceMQ.bus`, and the options are those of `Bus.start`."""
-        from acemq.app.bus import AppBus  # which most programs do not need
+        from acemq.app.bus import AppBus  # Most programs need no bus.
 
-        normalized(options)  # refuses unknown options here
+        normalized(options)  # This refuses unknown options early.
         return AppBus(self._program, self._program.draft.bus(routes, group=group), options)
 
     def outbox(self, store: OutboxStore, *, relay: bool = True, **options: Unpack[RelayOptions]) -> AppOutbox:
@@ -191,7 +191,7 @@ class App:
         """Publish the records of an outbox while the `App` runs. The options are those of `Outbox.relay`."""
         check_option_names("relay", options, RelayOptions.__annotations__)
         part = RelayPart(store, options)
-        part.opening(self._program.draft).drop()  # refuses bad arguments here
+        part.opening(self._program.draft).drop()  # This refuses bad arguments early.
         self._program.add(part, "a relay")
 
     def work(self, jobs: Jobs, *queues: str, **options: Unpack[WorkerOptions]) -> None:
@@ -199,7 +199,7 @@ class App:
 
         A stop has one time limit: `close_timeout` if you give it, otherwise 20 s or a longer `drain`.
         """
-        jobs.work(*queues, **options).drop()  # refuses bad arguments here
+        jobs.work(*queues, **options).drop()  # This refuses bad arguments early.
         self._program.check_open("a worker for jobs")
         self._program.workers.append(JobWork(jobs, queues, options))
 
@@ -322,10 +322,10 @@ class App:
         replies: bool = False,
         takes: type[Any] = Message,
     ) -> Callable[[C], C]:
-        normalized(options)  # refuses unknown options here
+        normalized(options)  # This refuses unknown options early.
 
         def decorate(handler: C) -> C:
-            adapt_handler(handler, payload, takes)  # refuses one that does not fit here
+            adapt_handler(handler, payload, takes)  # This refuses one that does not fit early.
             codec, time_limit = (
                 options.get("codec"),
                 optional_duration("handler_timeout", options.get("handler_timeout")),
@@ -360,7 +360,7 @@ def _check_argument(name: str, call: Callable[..., Any]) -> None:
     try:
         signature_of(call).bind(None)
     except ValueError:
-        pass  # a builtin without a signature
+        pass  # Some builtins have no signature.
     except TypeError as error:
         raise ConfigurationError(f"{name} must take one argument, the connection: {error}") from None
 

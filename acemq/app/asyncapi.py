@@ -71,7 +71,7 @@ def _summary(handler: Any) -> str:
 
 def _server(url: str) -> Document:
     scheme, rest = read_scheme(without_secrets(url))
-    # Not by `urlsplit`, which takes a password with a slash for host and path.
+    # `urlsplit` would take a password with a slash for host and path.
     host, _, path = rest.rpartition("@")[2].partition("?")[0].partition("/")
     return {"host": host, "protocol": scheme.partition("+")[0]} | ({"pathname": f"/{path}"} if host and path else {})
 
@@ -96,7 +96,7 @@ def _messages(handler: Input, schemas: _Schemas, content_type: str, id_of: Calla
     for kind in _classes(handler):
         name = id_of(getattr(kind, "__name__", str(kind)))
         message: Document = {"name": name, "contentType": content_type, "payload": schemas.of(kind)}
-        if kind is bytes:  # the body itself, and not base64 in JSON
+        if kind is bytes:  # Bytes are the body itself, and not base64 in JSON.
             message |= {"contentType": OCTET_STREAM, "payload": {"type": "string", "format": "binary"}}
         if types := [*handler.types, *(each for each, named in (names or {}).items() if named is kind)]:
             message["headers"] = {"type": "object", "properties": {TYPE: {"enum": types}}}

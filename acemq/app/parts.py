@@ -23,7 +23,7 @@ class Input(msgspec.Struct, frozen=True, eq=False):
 
     handler: Callable[..., Any]
     source: str
-    """Its queue or ordered queue, or the exchange and pattern of a private subscription."""
+    """Name of the queue or ordered queue, or the exchange and pattern of a private subscription."""
     payload: Payload[Any]
     codec: AnyCodec | None = None
     time_limit: timedelta | None = None
@@ -95,7 +95,7 @@ class RelayOptions(TypedDict, total=False):
 class RelayPart(Part):
     """The relay of an outbox."""
 
-    stage = Stage.ANSWERS  # after the handlers, whose last records it may still publish
+    stage = Stage.ANSWERS  # The relay stops after the handlers, as it may still publish their last records.
 
     def __init__(self, store: OutboxStore, options: RelayOptions) -> None:
         self.store, self._options = store, options

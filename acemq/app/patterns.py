@@ -81,7 +81,7 @@ class PatternPart(Part, Generic[D, B]):
         return self.on(mq)
 
     async def for_sending(self, options: PublishOptions) -> B:
-        """Like `declared`, with the time limit and the error of a publish."""
+        """Declare the pattern and return it, with the time limit and the errors of a publish."""
         mq = self._program.mq
         if self._declared_on is not mq:
             await runtime_of(mq).producer.wait_for_start(options)
@@ -177,7 +177,7 @@ class AppOrdered(Generic[T]):
         def decorate(handler: Any) -> Any:
             if part.handler is not None:
                 raise ConfigurationError(f"{part.name} has a handler already: {callable_name(part.handler)!r}")
-            OrderedQueue(part.described).consume(handler, **options).drop()  # refuses bad arguments here
+            OrderedQueue(part.described).consume(handler, **options).drop()  # This refuses bad arguments early.
             part.change(part.described)
             part.handler, part.options = handler, options
             return handler

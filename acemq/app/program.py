@@ -97,12 +97,12 @@ class Program:
 
     @property
     def handlers(self) -> list[Input]:
-        """What the functions of its parts receive."""
+        """The inputs of the handlers of all parts."""
         return [each for part in self.parts for each in part.inputs()]
 
     @property
     def topology(self) -> Topology:
-        """What `App.declare` was given, and what its parts declare themselves."""
+        """The topology that `App.declare` was given, together with that of the parts."""
         of_parts = union([part.topology() for part in self.parts])
         return merge_latest(of_parts, union([topology for topology, _ in self.topologies]))
 
@@ -204,7 +204,7 @@ class Program:
         return run
 
     def _ended(self, task: asyncio.Task[DrainResult]) -> None:
-        if task.cancelled() or task.exception() is None:  # which also marks it as read
+        if task.cancelled() or task.exception() is None:  # `exception()` also marks the error as read.
             self.current = None
 
 
@@ -218,7 +218,7 @@ def connection_to(url: str, options: ConnectOptions, *, wait: bool) -> AceMQ:
         except CapabilityError as missing:
             if missing.option != "wait=False":
                 raise
-            # Such as memory://, which connects at once.
+            # A transport without `wait=False`, such as memory://, connects at once.
     return AceMQ(url, **options)
 
 

@@ -38,7 +38,7 @@ SERVICES_SHARE = timedelta(seconds=1)
 HANDLER_TASKS_LIMIT = timedelta(seconds=3)
 """Longest wait for tasks that handlers have left running. A client's keep-alive task ends only with its service."""
 _CLOSING_SECONDS = 0.5
-"""For closing a job store, even after the time limit."""
+"""Time that a job store gets to close, even after the time limit."""
 MAX_CANCEL_SECONDS = 0.1
 """Longest wait for a task that was cancelled at the time limit."""
 
@@ -68,7 +68,7 @@ class Run:
         self._runs_jobs = runs_jobs
         self._parts: list[tuple[Stage, Started]] = []
         self._consumers: WeakSet[AnyConsumer] = WeakSet()
-        """Those of the parts, services and hooks. They stop before the services end."""
+        """Consumers of the parts, services and hooks. They stop before the services end."""
         self._workers_of_services: WeakSet[AttachedWorker] = WeakSet()
         self._runtime.consumers.on_add, self._runtime.scope_rules.on_worker = self._adopt, self._adopt_worker
         self.workers: list[Worker] = []
@@ -286,7 +286,7 @@ class Run:
             if self.failure is None:
                 log.info("%s stops before it has started", self._program.name)
             return DrainResult()
-        consumers = tuple(self._runtime.consumers)  # those of services, too
+        consumers = tuple(self._runtime.consumers)  # This includes the consumers of services.
         log.info("%s stops, within %.0f s", self._program.name, self._deadline.left.total_seconds())
         workers = self._all_workers
         try:
@@ -388,7 +388,7 @@ class _Service:
         self.task = asyncio.create_task(self._serve(service, mq), name=self.name)
 
     async def _serve(self, service: Callable[[AceMQ], AsyncIterator[None]], mq: AceMQ) -> None:
-        generator = cast("Callable[[AceMQ], AsyncGenerator[None]]", service)  # as `App.running` has checked
+        generator = cast("Callable[[AceMQ], AsyncGenerator[None]]", service)  # `App.running` has checked the type.
         with _exit_as_error():
             async with asynccontextmanager(generator)(mq):
                 self._entered.set_result(None)

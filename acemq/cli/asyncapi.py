@@ -33,5 +33,5 @@ def print_asyncapi(
         except ImportFailed as failure:
             raise AcemqError(str(failure)) from failure.error
         document = describe(declared, title=title or declared.name, version=api_version, url=url or declared.url)
-    # As bytes: JSON is UTF-8, whatever the encoding of the output is.
+    # Write bytes, because JSON is UTF-8 whatever the encoding of the output is.
     typer.echo(msgspec.json.format(msgspec.json.encode(document)))

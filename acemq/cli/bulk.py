@@ -52,7 +52,7 @@ def agree(
 
 def _ask_for_words(question: str, words: str) -> None:
     if not sys.stdin.isatty():
-        confirm(question, yes=False)  # refuses, and says why
+        confirm(question, yes=False)  # This raises an error that says why.
     try:
         typed = typer.prompt(f'{question} To confirm, type "{words}"', default="", show_default=False, err=True)
     except typer.Abort:

@@ -11,9 +11,9 @@ import typer
 from acemq.cli.exit_codes import report_errors
 
 SHARED_OPTIONS: dict[str, Collection[str]] = {}
-"""For each command, such as `dlq show`, the parameters of its access that it takes. A next step gets only these."""
+"""The access options that each command, such as `dlq show`, takes. A suggested next step gets only these."""
 NO_AUDIT = ("jobs", "prefix", "schema")
-"""For `without`: the options that name the job store of the audit."""
+"""Options that name the job store of the audit. A command without an audit passes them as `without`."""
 
 
 def command(

@@ -263,7 +263,8 @@ def replay(
         batch=batch,
         dry_run=dry_run,
     )
-    if broker.finder.topology:  # only checked: the broker knows the partitions, also where the program is not installed
+    # The topology is only checked: the broker knows the partitions, also where the program is not installed.
+    if broker.finder.topology:
         broker.finder.find_topology()
     results, missed = list[ReplayResult](), 0
 

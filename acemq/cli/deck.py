@@ -54,7 +54,7 @@ def serve_deck(
     demo: Annotated[bool, typer.Option("--demo", help="Show a small airline in memory, and no other source.")] = False,
 ) -> None:
     """Serve the Deck, a web page for operators. It prints a link, and runs until Ctrl-C."""
-    from acemq.cli.deck_server import DeckServer  # which needs the extra `deck`
+    from acemq.cli.deck_server import DeckServer  # This module needs the extra `deck`.
 
     token = _shared_token(host)
     if token is not None and by is not None:

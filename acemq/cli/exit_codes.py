@@ -50,7 +50,7 @@ class ExitCode(IntEnum):
 
 
 class ErrorOutput(Protocol):
-    """Where a command writes the error that ends it."""
+    """The output to which a command writes the error that ends it."""
 
     def error(self, kind: str, message: str, **more: object) -> None: ...
 

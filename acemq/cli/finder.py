@@ -1,4 +1,4 @@
-"""Where a command finds its broker, topology, job store and outbox: in an option, in `--app`, or in a setting."""
+"""Finds the broker, topology, job store and outbox of a command: in an option, in `--app`, or in a setting."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ class SourceFinder:
     schema: str | None = None
     max_attempts: int | None = None
     expected: Literal["App", "Jobs"] = "App"
-    """What the error lists if `app` is neither."""
+    """The kind of object that the error lists if `app` names neither kind."""
     unread: dict[SourceName, str] = field(default_factory=dict[SourceName, str])
     """A sentence for each kind of store of which the `App` has several."""
 
@@ -112,7 +112,7 @@ class SourceFinder:
 
     @property
     def own_jobs(self) -> list[Jobs]:
-        """Those of `--app`, unless `--jobs` is given."""
+        """The `Jobs` of `--app`. The list is empty if `--jobs` is given."""
         if self.jobs or self.named is None:
             return []
         return [self.named] if isinstance(self.named, Jobs) else self.named.jobs
@@ -175,12 +175,12 @@ class SourceFinder:
 
     @property
     def own_outboxes(self) -> list[DbOutboxStore]:
-        """Those of the `App` that `--table` selects."""
+        """The outbox stores of the `App` that `--table` selects."""
         return [each for each in self.relayed if self.table in (None, each.name)]
 
     @property
     def relayed(self) -> list[DbOutboxStore]:
-        """Those that the `App` relays from a database, unless `--database` is given."""
+        """The database outboxes that the `App` relays. The list is empty if `--database` is given."""
         stores = dict.fromkeys(self.program.outbox_stores if self.program and not self.database else ())
         kept: list[Any] = [each for each in stores if implements(each, OutboxKeeper) and hasattr(each, "location")]
         return kept
@@ -192,7 +192,10 @@ class SourceFinder:
 
 
 async def close_outbox(store: DbOutboxStore) -> None:
-    """Also close the connections of an application's engine, as the next step of a command has another event loop."""
+    """Close the idle connections of the outbox's engine, even if it is the application's.
+
+    The next step of a command has another event loop.
+    """
     from acemq._drivers.sql.database import drop_idle
 
     if (engine := store.location.engine) is not None:
@@ -213,5 +216,5 @@ def operator(by: str | None) -> Actor:
     """Return the person who runs the command, for the audit."""
     try:
         return actor_of(Actor(by=by or read_variable("ACEMQ_OPERATOR") or getpass.getuser(), via="cli"))
-    except (KeyError, OSError):  # a container without users
+    except (KeyError, OSError):  # A container may have no user names.
         return Actor(by="unknown", via="cli")

@@ -33,7 +33,7 @@ STYLES = {"ok": "green", "up": "green", "look": "yellow", "degraded": "yellow", 
 
 class _Console(Console):
     def on_broken_pipe(self) -> None:
-        raise BrokenPipeError  # for `report_errors`; rich would exit with 1, which has another meaning here
+        raise BrokenPipeError  # `report_errors` handles this. rich would exit with 1, which has another meaning here.
 
 
 class Output:
@@ -180,7 +180,7 @@ def _write(kind: str, fields: Mapping[str, Any], *, to_error: bool = False) -> N
     whole = {"acemq": 1, "kind": kind, "at": datetime.now(UTC), **fields}
     text, stream = as_json(to_json(whole)).decode(), sys.stderr if to_error else sys.stdout
     if not (stream.encoding or "").lower().startswith("utf"):
-        text = json.dumps(json.loads(text))  # in ASCII
+        text = json.dumps(json.loads(text))  # `dumps` writes only ASCII.
     print(text, file=stream, flush=True)
 
 

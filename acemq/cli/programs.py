@@ -37,7 +37,7 @@ def load_object(where: str, kind: type[T]) -> T:
     if not (name and colon and attribute) or name.startswith("."):
         raise ConfigurationError(f"{where!r} must be module:name, for example shop.app:app")
     if not sys.flags.safe_path:
-        sys.path.insert(0, os.getcwd())  # as `python -m` does
+        sys.path.insert(0, os.getcwd())  # `python -m` does the same.
     try:
         module = import_module(name)
     except KeyboardInterrupt:
@@ -46,19 +46,20 @@ def load_object(where: str, kind: type[T]) -> T:
         if error.name is None or not f"{name}.".startswith(f"{error.name}."):
             raise ImportFailed(name, error) from error
         raise ConfigurationError(_not_found(error.name, name)) from None
-    except BaseException as error:  # also `sys.exit()`: a worker that ends with 0 is not started again
+    except BaseException as error:
+        # This includes `sys.exit()`, because a worker that ends with 0 is not started again.
         raise ImportFailed(name, error) from error
     try:
         return _find(module, name, attribute, kind)
     except ConfigurationError:
         raise
-    except Exception as error:  # by a property, or the `__getattr__` of a module
+    except Exception as error:  # A property, or the `__getattr__` of a module, has raised it.
         raise ImportFailed(where, error) from error
 
 
 def load_app_or_jobs(where: str, *, expected: Literal["App", "Jobs"]) -> Program | Jobs:
     """Import an `App` or a `Jobs`. If it is neither, the `ConfigurationError` lists those of the `expected` class."""
-    from acemq.app import App, program_of  # which most commands do not need
+    from acemq.app import App, program_of  # Most commands need no `App`.
     from acemq.jobs import Jobs
 
     kinds: list[type[App | Jobs]] = [App, Jobs] if expected == "App" else [Jobs, App]
@@ -111,13 +112,13 @@ def _module_of_file(name: str) -> str:
     if {"/", os.sep}.isdisjoint(name) and not (name.endswith(".py") and os.path.isfile(name)):
         return ""
     parts = os.path.relpath(name.removesuffix(".py")).split(os.sep)
-    if os.pardir in parts:  # outside this folder
+    if os.pardir in parts:  # The file is outside this folder.
         del parts[:-1]
     return ".".join(parts[parts[0] == "src" :])
 
 
 def _not_found(missing: str, module: str) -> str:
-    # Not by `Path`, which raises an error for a name that is too long for a file.
+    # `Path` would raise an error for a name that is too long for a file.
     searched = [path for path in dict.fromkeys(sys.path) if os.path.isdir(path) and not path.startswith(_PYTHON)]
     text = f"there is no module {missing!r} in {', '.join(searched)}, or among the installed packages"
     top = os.path.join("src", module.partition(".")[0])

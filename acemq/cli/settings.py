@@ -87,7 +87,7 @@ def find_topology(option: str | None) -> Topology | None:
 
 
 def require_topology(option: str | None) -> tuple[Topology, Sequence[Part]]:
-    """Like `find_topology`. Also return the parts of an `App`."""
+    """Return the topology as `find_topology` does, together with the parts of an `App`."""
     where = _named_topology(option)
     if not where:
         raise ConfigurationError(
@@ -106,7 +106,7 @@ def _load_topology(where: str) -> tuple[Topology, Sequence[Part]]:
     if not (module and colon and name):
         raise ConfigurationError(f"topology {where!r} must be module:name, for example shop.queues:topology")
     if os.getcwd() not in sys.path:
-        sys.path.insert(0, os.getcwd())  # as `python -m` does, so that the program in this folder is found
+        sys.path.insert(0, os.getcwd())  # `python -m` does the same, so that the program in this folder is found.
     try:
         found: object = import_module(module)
         for part in name.split("."):
@@ -114,7 +114,7 @@ def _load_topology(where: str) -> tuple[Topology, Sequence[Part]]:
         if callable(found):
             found = found()
         if not isinstance(found, Topology):
-            from acemq.app import App, program_of  # which most commands do not need
+            from acemq.app import App, program_of  # Most commands need no `App`.
 
             if isinstance(found, App):
                 return program_of(found).topology, program_of(found).parts

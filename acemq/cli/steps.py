@@ -136,7 +136,7 @@ class StepWriter:
         return f"start the service that consumes {queue}"
 
     def _starting_worker(self, queue: str) -> str:
-        """Only the program itself has the tasks."""
+        """Return the command that starts a worker. It must name the program, which alone has the tasks."""
         finder, name = self._finder, self._finder.app
         if not (name and finder.own_jobs):
             self._note("`acemq jobs work MODULE:NAME QUEUE` starts a worker; with --app, the step has these names.")

@@ -22,7 +22,7 @@ class Verdict(StrEnum):
 
 
 class Ack:
-    """What to do with a message. A handler that returns `None` acknowledges it; an exception leads to a retry.
+    """The outcome of a message. A handler that returns `None` acknowledges it; an exception leads to a retry.
 
     Create it with one of the six methods below. Instances compare by value.
     """

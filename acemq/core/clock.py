@@ -156,7 +156,7 @@ class _MovableTimer:
         self.cancelled = True
 
     def fire(self) -> None:
-        if not self.loop.is_closed():  # of another test, which shares this clock
+        if not self.loop.is_closed():  # A closed loop belongs to another test, which shares this clock.
             self.loop.call_soon_threadsafe(self.call)
 
 

@@ -261,7 +261,7 @@ _ready_ids: list[str] = []
 
 def new_id() -> str:
     try:
-        return _ready_ids.pop()  # a single step: no two threads get the same
+        return _ready_ids.pop()  # `pop` is atomic, so no two threads get the same id.
     except IndexError:
         _ready_ids.extend(_make_ids())
         return new_id()

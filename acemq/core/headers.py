@@ -66,7 +66,7 @@ FORENSICS = (FAILED_QUEUE, FAILED_AT, FAILED_AS, FAILED_WITH, FAILED_BY)
 
 DELIVERY_COUNT = "x-delivery-count"
 ACQUIRED_COUNT = "x-acquired-count"
-"""From RabbitMQ 4.3 on. There, `x-delivery-count` does not count requeued deliveries."""
+"""RabbitMQ sets this header from 4.3 on. There, `x-delivery-count` does not count requeued deliveries."""
 DELIVERY_COUNTS = frozenset(
     {DELIVERY_COUNT, ACQUIRED_COUNT, POSTPONED, EARLIER_DELIVERIES, EARLIER_EXCHANGE, EARLIER_ROUTING_KEY}
 )
@@ -77,8 +77,11 @@ DEATH_HEADERS = frozenset(
         *(f"x-{which}-death-{what}" for which in ("first", "last") for what in ("exchange", "queue", "reason")),
     }
 )
-"""Where the broker has dead-lettered a message. RabbitMQ up to 3.13 also reads them on published messages, and silently
-drops a message that would expire into a queue named there."""
+"""Headers that say where the broker has dead-lettered a message.
+
+RabbitMQ up to 3.13 also reads them on published messages, and silently drops a message that would expire into a queue
+named there.
+"""
 STREAM_OFFSET = "x-stream-offset"
 """Offset of an entry of a stream. As an argument of a consumer, where it starts."""
 CC_HEADER = "CC"
@@ -98,7 +101,7 @@ LEGACY_REPLAY = ("x-acemq-replayed-from", "x-acemq-replayed-at", "x-acemq-replay
 LEGACY_REPLAY_COUNT = LEGACY_REPLAY[2]
 
 _MAX_INTEGER = 2**63 - 1
-"""What an integer header can hold."""
+"""The largest value of an integer header."""
 
 MAX_HEADER_NAME_BYTES = 128
 """RabbitMQ clients silently cut longer names."""
@@ -257,7 +260,7 @@ def integer(value: object) -> int | None:
         read = int(digits) if _INTEGER.fullmatch(digits) else None
     else:
         read = value if isinstance(value, int) and not isinstance(value, bool) else None
-    # What no header can hold could not be written on a copy either, and the message could never be moved.
+    # A number that no header can hold could not be written on a copy, so the message could never be republished.
     return read if read is not None and -(2**63) <= read < 2**63 else None
 
 
@@ -312,7 +315,7 @@ def to_text(headers: Headers, *, arrived: bool = False) -> str:
     """
     spelled: Headers = headers
     for name, value in headers.items():
-        # What is written for every message is short ASCII and small numbers: `check` is for the rest.
+        # The headers of every message are short ASCII texts and small numbers. Only other values need `check`.
         if (value.isascii() if type(value) is str else type(value) is int and value.bit_length() < _INTEGER_BITS) and (
             name in _OF_EVERY_MESSAGE or (name.isascii() and 1 <= len(name) <= MAX_HEADER_NAME_BYTES)
         ):

@@ -194,8 +194,9 @@ def _parse_stop(item: Any) -> ItineraryStop:
         raise RouteError(f"{h.ROUTING_SLIP}: a step is not an object")
     fields = cast("dict[str, Any]", item)
     read = {
-        key: "" if value is None else value if isinstance(value, str) else json.dumps(value)
+        key: value if isinstance(value, str) else json.dumps(value)
         for key, value in fields.items()
+        if value is not None
     }
     return ItineraryStop(
         read.get("exchange", ""), read.get("routingKey", ""), read.get("name", ""), read.get("completedAt", "")

@@ -1,4 +1,4 @@
-"""Who may send a request, from where, and how large it may be. Each refusal is an `HTTPException`."""
+"""Checks of a request's sender, origin and size. Each refusal is an `HTTPException`."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class Operator(msgspec.Struct, frozen=True):
     """A user of the Deck, as `authorize` returns it."""
 
     name: str
-    """For the audit: 1 to 128 characters."""
+    """The operator's name in the audit, of 1 to 128 characters."""
     role: Role = "view"
     """`view`, `operate` or `purge`. Each includes the one before."""
 
@@ -58,7 +58,7 @@ async def operator_of(request: Request, authorize: Authorize) -> Operator:
         found = authorize(request) if is_async else await run_in_threadpool(authorize, request)
         if inspect.isawaitable(found):
             found = await found
-    except HTTPException:  # the way in which the host's own functions refuse
+    except HTTPException:  # The host's own functions refuse a request in this way.
         found = None
     except Exception:
         log.exception("authorize has failed, so the Deck refuses the request")

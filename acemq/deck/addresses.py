@@ -38,7 +38,10 @@ def with_query(path: str, query: Mapping[str, object]) -> str:
     """Values that are `None` are left out. A list repeats its name."""
     given = {name: _as_text(value) for name, value in query.items() if value is not None}
     text = urlencode(given, doseq=True, errors="replace")
-    return f"{path}{'&' if '?' in path else '?'}{text}" if text else path
+    if not text:
+        return path
+    separator = "&" if "?" in path else "?"
+    return f"{path}{separator}{text}"
 
 
 def packed(name: str) -> str:

@@ -78,7 +78,7 @@ class Deck:
             await response(scope, receive, send)
         elif scope["type"] == "websocket":
             await send({"type": "websocket.close"})
-        else:  # a lifespan, with nothing to start or stop
+        else:  # This is a lifespan, and the Deck has nothing to start or stop.
             for _ in ("startup", "shutdown"):
                 await send({"type": f"{(await receive())['type']}.complete"})
 

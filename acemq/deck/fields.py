@@ -62,12 +62,14 @@ class FormFields:
 
     def choice(self, name: str, kind: type[E]) -> E | None:
         with self._as(name, f"one of: {', '.join(kind)}"):
-            return None if (text := self.text(name)) is None else kind(text)
+            text = self.text(name)
+            return None if text is None else kind(text)
 
     def time(self, name: str) -> datetime | None:
         """A time without an offset is in UTC."""
         with self._as(name, "a time such as 2027-01-13T02:30"):
-            return None if (text := self.text(name)) is None else _time(text)
+            text = self.text(name)
+            return None if text is None else _time(text)
 
     def cursor(self, name: str = "after") -> Cursor | None:
         if (text := self.text(name)) is None:

@@ -1,4 +1,4 @@
-"""What one Deck has read of dead letters, so that its next pages do not fetch the same messages again."""
+"""The dead letters that one Deck has read, kept so that its next pages do not fetch them again."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ PREVIEWS_KEPT = 20
 class KeptLooks:
     def __init__(self) -> None:
         self.scans: dict[str, tuple[float, timedelta, QueueScan]] = {}
-        """By source: when it was read, how long that could take, and the result."""
+        """The last scan of each source: when it was read, how long that could take, and the result."""
         self.previews: dict[tuple[MessageSelection, datetime], frozenset[int] | None] = {}
         """The messages that each has covered. They are too many for the address of the act."""
 

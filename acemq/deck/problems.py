@@ -1,4 +1,4 @@
-"""What an operator is told about an error. No error becomes a response 500."""
+"""The texts that tell an operator about an error. No error becomes a response 500."""
 
 from __future__ import annotations
 
@@ -37,6 +37,6 @@ def trouble_of(error: Exception, seconds: float | None = None) -> Trouble:
         return Trouble(400, reason)
     if isinstance(error, JobError):
         return Trouble(409, reason)
-    if not isinstance(error, AcemqError | OSError):  # a driver's error from an outbox, or a bug in acemq
+    if not isinstance(error, AcemqError | OSError):  # It is a driver's error from an outbox, or a bug in acemq.
         log.error("a request to the Deck has failed: %s", reason, exc_info=error)
     return Trouble(503, reason)

@@ -26,16 +26,16 @@ from acemq.ops.sources import SOURCE_LIMIT, SourceName, Sources, read_each
 SHARED_SECONDS = 5.0
 SCHEDULES_KEPT_SECONDS = 60.0
 COUNTS_KEPT_SECONDS = 60.0
-"""For the marks in the navigation, which no view waits for."""
+"""Longest age of the counts behind the marks in the navigation. No view waits for them."""
 QUICK_ANSWER_WAIT = timedelta(milliseconds=300)
-"""For processes, while an operator waits for a page: they answer within 250 ms. A refresh gives them the whole 2 s."""
+"""Wait for processes while an operator waits for a page. They answer within 250 ms. A refresh gives them 2 s."""
 
 
 class Snapshot(msgspec.Struct, frozen=True):
     overview: Overview
     job_queues: Sequence[QueueReport]
     taken: float
-    """By the monotonic clock."""
+    """Time of the snapshot on the monotonic clock."""
     asked_at: datetime
     """When the sources were asked. Their trends end with this minute."""
 
@@ -77,7 +77,7 @@ class SharedReadings:
         return self._last if self._last is not None and self._last.age < seconds else None
 
     def forget(self) -> None:
-        """After an act. A reading that has begun before it is not kept either."""
+        """Drop the readings after an act. A reading that has begun before the act is not kept either."""
         self._last, self._schedules, self._changed = None, None, time.monotonic()
 
     def turn(self, name: str) -> asyncio.Lock:

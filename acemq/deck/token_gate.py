@@ -22,7 +22,7 @@ from acemq.errors import ConfigurationError
 SESSION = timedelta(hours=8)
 GUESS_SECONDS = 1.0
 WARY_SECONDS = 60.0
-"""So long after a wrong token, each attempt waits."""
+"""Each attempt is delayed during this time after a wrong token."""
 SIGN_IN = "sign-in"
 
 

@@ -55,7 +55,7 @@ class NavLink(NamedTuple):
     path: str
     name: str
     levels: set[str]
-    """Of its entries in the attention list."""
+    """Levels of this view's entries in the attention list."""
 
 
 class Visit(msgspec.Struct, frozen=True):

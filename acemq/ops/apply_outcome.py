@@ -1,4 +1,4 @@
-"""What an interrupted or failed `topology apply` has created."""
+"""Finds the objects that an interrupted or failed `topology apply` has created."""
 
 from __future__ import annotations
 
@@ -31,8 +31,12 @@ def outcome_between(before: Plan, now: Plan) -> ApplyOutcome:
     found: dict[str, list[str]] = {"made": [], "missing": [], "unknown": []}
     for finding in now.findings:
         if _name(finding) in was_missing:
-            unseen = finding.kind == "binding" and finding.note  # assumed to exist
-            state = "missing" if finding.verdict == "missing" else "unknown" if unseen else "made"
+            if finding.verdict == "missing":
+                state = "missing"
+            elif finding.kind == "binding" and finding.note:
+                state = "unknown"  # Such a binding is only assumed to exist.
+            else:
+                state = "made"
             found[state].append(_name(finding))
     return ApplyOutcome(*map(tuple, found.values()))
 

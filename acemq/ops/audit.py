@@ -45,7 +45,7 @@ async def audit_act(
 
 
 async def _record(jobs: Jobs, actor: Actor, action: str, target: str, acted: Acted, detail: str) -> bool:
-    from acemq.jobs.jobs import opened_store  # which commands without a job store do not need
+    from acemq.jobs.jobs import opened_store  # Commands without a job store do not need it.
 
     try:
         async with asyncio.timeout(RECORD_SECONDS):

@@ -1,4 +1,4 @@
-"""What is known of a broker: the processes that answer, and the depths of all queues that anything names."""
+"""The survey of a broker: the processes that answer, and the depths of all queues that any source names."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ class BrokerSurvey(msgspec.Struct, frozen=True):
     processes: Processes
     queues: tuple[BrokerQueue, ...]
     notes: tuple[str, ...]
-    """What the survey has left out."""
+    """Notes on the parts that the survey has left out."""
     unread: tuple[str, ...] = ()
     """Queues that were not counted: the time was over, the broker refused, or they were too many."""
     transport: str = ""
@@ -147,7 +147,7 @@ class _Survey:
 
         try:
             self._take(await read_processes(self._mq, wait=wait, until=is_enough, deletes_later=True))
-        except AcemqError as error:  # for example a user who may declare no queue
+        except AcemqError as error:  # The user may lack the right to declare a queue, for example.
             if _is_lost(error):
                 raise
             self._note = f"Processes cannot be asked, so halts and pauses are unknown: {reason_of(error)}"

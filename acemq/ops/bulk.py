@@ -1,4 +1,4 @@
-"""What all bulk acts share: the preview, the scope that it fixes, and the count of what was done."""
+"""The parts that all bulk acts share: the preview, the scope that it fixes, and the count of the changes."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ class BulkScope(msgspec.Struct, frozen=True, kw_only=True):
     most: int
     before: datetime
     after: Cursor | None = None
-    """Where the earlier slices of the act have ended."""
+    """The position at which the earlier slices of the act have ended."""
     affected: int = 0
     """Items that the earlier slices have changed."""
     covered: frozenset[int] | None = None
@@ -77,7 +77,7 @@ class BulkScope(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Preview(msgspec.Struct, Generic[T], frozen=True, kw_only=True):
-    """What an act would change."""
+    """The items that an act would change."""
 
     verb: str
     scope: BulkScope

@@ -61,7 +61,7 @@ class MessageSelection(msgspec.Struct, frozen=True):
 
 
 def _hash_of(message: Message[bytes]) -> int:
-    """Not of the id alone: another library may send none, and a message can fail in several queues."""
+    """Hash id, body and failure: another library may send no id, and a message can fail in several queues."""
     id = message_id_in(message.wire_headers, message.delivery.message_id)
     return hash((id, message.body, message.failure and (message.failure.queue, message.failure.at)))
 
@@ -143,7 +143,7 @@ async def _change(reader: Replay, tally: Tally, pace: Pace, run: Callable[[Repla
         ended, missed = await looks.run_and_count_missed(
             reader.connection, reader.queue, partial(run, reader), known=tally.result.asked
         )
-    finally:  # so that the next overview does not list what is gone
+    finally:  # The next overview must not list messages that are gone.
         runtime_of(reader.connection).statistics.depths.forget(reader.queue)
     if ended.stopped is not ReplayStopReason.DEADLINE:
         tally.add(Acted(skipped={"missing_target": min(sum(ended.missing_targets.values()), tally.result.left)}))

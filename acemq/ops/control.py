@@ -44,7 +44,7 @@ NO_ANSWER_TEXT = (
 MAX_ANSWERS_PER_PULL = 100
 LAST_PULL_SECONDS = 0.5
 SHORT_PULL_SECONDS = 0.05
-"""Between two checks of `until`, where nothing else ends the wait early."""
+"""Time between two checks of `until`, where nothing else ends the wait early."""
 LAST_POLLS_SECONDS = 2
 """On a broker that counts late, such as SQS, a poll lasts whole seconds, and another one follows it."""
 MAX_DELETE_SECONDS = 1.0
@@ -101,7 +101,12 @@ def _partitions_of(answer: ProcessStatus) -> list[PartitionStatus]:
         for number, queue in enumerate(ordered.queues):
             process = answer.process if number in ordered.owned else None
             halt = halts.get((ordered.name, number))
-            state = "halted" if halt else states.get(queue, "unknown") if process else "unknown"
+            if halt:
+                state = "halted"
+            elif process:
+                state = states.get(queue, "unknown")
+            else:
+                state = "unknown"
             found.append(
                 PartitionStatus(
                     name=ordered.name, partition=number, queue=queue, state=state, process=process, halt=halt
@@ -248,7 +253,7 @@ async def _act(mq: Connection, request: Request, by: Actor, jobs: Jobs | None, w
     answers: dict[str, ActAnswer] = {}
     try:
         await _ask(mq, request, ActAnswer, answers, wait, lambda: False)
-    finally:  # also if the caller is interrupted, or loses its connection while it waits
+    finally:  # This also runs if the caller is interrupted, or loses its connection while it waits.
         result = ControlResult(_in_order(answers))
         if acting := result.having("done", "begun"):
             sample = tuple(str(each) for each in (request.message_id, request.offset) if each is not None)

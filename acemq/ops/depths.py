@@ -13,11 +13,11 @@ from acemq.core.transport import Depth, QueueMissing
 MAX_CALLS = 64
 """Counts at one time. A transport ends those that have begun, also if their caller has left."""
 MAX_DATABASE_CALLS = 400
-"""For a transport with transactions, which counts them by one statement."""
+"""Most counts at one time on a transport with transactions, which makes them in one statement."""
 MISSING_KEPT_SECONDS = 60.0
 
 _missing: WeakKeyDictionary[object, dict[tuple[str, int], float]] = WeakKeyDictionary()
-"""For each connection: when a `.dlq` or `.parked` was missing, by its name and the consumers of its queue."""
+"""The time at which each connection found a `.dlq` or `.parked` missing, by its name and its queue's consumers."""
 
 
 class DepthReader:

@@ -55,7 +55,7 @@ class DoctorReport(msgspec.Struct, frozen=True):
 
     checks: tuple[DoctorCheck, ...]
     capabilities: dict[str, str]
-    """What the transport can do, as text. Empty if there was no connection."""
+    """The capabilities of the transport, as text. There are none if the connection failed."""
     notes: tuple[str, ...]
     """Advice about the topology, and notes of the transport about itself."""
     answered: bool

@@ -1,4 +1,4 @@
-"""What can be known of one job or message, in the order of time."""
+"""The history of one job or message, as far as the sources know it."""
 
 from __future__ import annotations
 
@@ -37,10 +37,10 @@ from acemq.stores.outbox import describe_target
 MAX_ID_CHARACTERS = 1_000
 NO_RECORD_TEXT = "A message that waits in a queue, is being handled or was handled leaves no record."
 _SHARE_FOR_PROCESSES = 0.4
-"""Of the broker's time. The rest is for the dead-letter queues."""
+"""Share of the broker's time in which processes may answer. The rest is for the dead-letter queues."""
 _SHARE_FOR_SURVEY = 0.7
 _SHARE_FOR_JOB = 0.6
-"""Of the same time. After it, those queues are searched although the id may be that of a job."""
+"""Share of the broker's time after which dead-letter queues are searched, although the id may be that of a job."""
 
 
 class Event(msgspec.Struct, frozen=True):
@@ -57,21 +57,21 @@ class Event(msgspec.Struct, frozen=True):
 
 
 class Trace(msgspec.Struct, frozen=True, kw_only=True):
-    """What one source knows of an id."""
+    """The part of an id's history that one source knows."""
 
     source: SourceName
     looked: tuple[str, ...]
     """The places that were searched."""
     events: tuple[Event, ...] = ()
     gaps: tuple[str, ...] = ()
-    """What cannot be known."""
+    """Notes on the parts of the history that cannot be known."""
     next_steps: tuple[NextStep, ...] = ()
 
 
 class Explanation(msgspec.Struct, frozen=True):
     id: str
     events: tuple[Event, ...]
-    """Of all sources, the oldest first. Those without a time come last. Empty: the id was not found."""
+    """Events of all sources, oldest first; those without a time come last. An id that was not found has none."""
     gaps: tuple[str, ...]
     traces: tuple[Trace, ...]
     sources: tuple[SourceStatus, ...]
@@ -252,7 +252,8 @@ async def _trace_in_broker(mq: Connection, survey: BrokerSurvey, id: str) -> Tra
         if depths[source] > len(messages):
             gaps.append(f"Only the first {len(messages):,} of {depths[source]:,} messages of {source} are searched.")
     answers = len(survey.processes.answers)
-    halts = [f"halted partitions of {answers:,} process{'' if answers == 1 else 'es'}"] if answers else []
+    noun = "process" if answers == 1 else "processes"
+    halts = [f"halted partitions of {answers:,} {noun}"] if answers else []
     return Trace(
         source="broker",
         looked=(*halts, *depths),

@@ -15,7 +15,10 @@ from acemq.jobs.stores.rules import PAGE_LIMIT
 
 MAX_LOOKED_AT = 2_000
 MAX_CHARACTERS = 16_000_000
-"""Of the payloads as they are shown. The length of a redacted one must not change how far a search looks."""
+"""Most characters of payloads that one search reads.
+
+They are counted as shown, because the length of a redacted payload must not change how far a search looks.
+"""
 _NAMED = re.compile(r"([\w.-]+)=(.*)", re.DOTALL)
 
 
@@ -41,7 +44,7 @@ class JobQuery(NamedTuple):
 class FoundJobs(NamedTuple):
     rows: Sequence[JobRecord]
     next: Cursor | None
-    """Where the search goes on. `None`: it has looked at all."""
+    """The position at which the search continues, or `None` if it has looked at all jobs."""
     looked_at: int
 
 
@@ -96,7 +99,7 @@ def arguments_text(job: JobRecord) -> str:
 
 
 def _decoded(payload: str) -> object:
-    """For arguments that no longer fit their task."""
+    """Decode arguments that no longer fit their task as plain JSON."""
     try:
         return msgspec.json.decode(payload)
     except (msgspec.DecodeError, RecursionError):

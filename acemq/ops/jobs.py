@@ -44,7 +44,7 @@ from acemq.ops.trend import Trend
 from acemq.ops.wording import counted
 
 MAX_SEARCHED_JOBS = 1_000
-"""Of each kind: active, succeeded and dead."""
+"""Most jobs of each place (active, succeeded, dead) that are searched for the beginning of an id."""
 _ID_CHARACTERS = 36
 
 SKIP_REASONS = {
@@ -83,7 +83,7 @@ class QueueReport(msgspec.Struct, frozen=True):
     dead: Count
     """Jobs that have died in the last 24 hours."""
     trend: Trend = Trend()
-    """Its runs of the last 30 minutes."""
+    """The queue's runs of the last 30 minutes."""
 
 
 def address_of(store: JobStore) -> str | None:

@@ -95,7 +95,7 @@ async def count(mq: Connection, source: str, known: int = 0) -> int:
     try:
         total, has_held = await _count(mq, source)
     except TopologyError:
-        await queues_to_read(mq, source)  # which raises it with advice for an operator
+        await queues_to_read(mq, source)  # This raises the error with advice for an operator.
         raise
     return total if has_held else max(total, known)
 
@@ -117,7 +117,7 @@ async def _count(mq: Connection, source: str) -> tuple[int, bool]:
 async def queues_to_read(mq: Connection, source: str) -> list[str]:
     """Return the queue, or those of all partitions for `ledger.dlq`. Raises `TopologyError` for other names."""
     queues = await queues_named(mq, source)
-    # Not the partitions themselves: a message that is fetched there could be passed by a later one.
+    # The partitions themselves are not read: a message that is fetched there could be passed by a later one.
     if queues != [source] and not source.endswith(DEAD_LETTER_SUFFIXES):
         raise TopologyError(f"{source!r} is an ordered queue", advice=f"Name {source}.dlq") from None
     return queues
@@ -127,5 +127,5 @@ async def run_without_copies(reader: Replay, most: int | None, *, dry: bool) -> 
     """Read as a replay does. Unless the run is `dry`, the messages that pass its filters are deleted."""
     try:
         return await ReplayRun(reader, reader.queue, most, dry, copies=False).go()
-    except ReplayError as error:  # whose text speaks of copies
+    except ReplayError as error:  # The text of this error speaks of copies, which a look does not make.
         raise ConnectionFailedError(error.result.last_error) from error

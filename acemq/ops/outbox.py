@@ -76,7 +76,7 @@ class RetiredRecord(msgspec.Struct, frozen=True):
 
     @property
     def target(self) -> str:
-        """Where it is published to: a queue, or an exchange and its routing key."""
+        """The destination of the record: a queue, or an exchange and its routing key."""
         return f"{self.exchange} on {self.routing_key!r}" if self.exchange else self.routing_key
 
 
@@ -123,7 +123,7 @@ async def preview(store: OutboxKeeper, verb: str, ids: Collection[str] = ()) -> 
     """Count the oldest 1,000 retired records, or those of them that have these ids."""
     retired = await store.retired(MAX_MESSAGES)
     found = [each for each in retired if not ids or each.id in ids]
-    # By the records' own times: the clock of their writers may be ahead of this one.
+    # Use the records' own times, because the clock of their writers may be ahead of this one.
     newest = max((each.created_at for each in found), default=datetime.now(UTC))
     scope = BulkScope(most=len(found), before=newest + timedelta.resolution)
     examples = [_retired_record(each) for each in found[:MAX_EXAMPLES]]

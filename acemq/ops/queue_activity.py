@@ -1,4 +1,4 @@
-"""What the consumers of a queue report about it, summed over all processes."""
+"""The activity that the consumers of a queue report, summed over all processes."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ class QueueActivity(msgspec.Struct, frozen=True, kw_only=True):
     """The work on one queue, or on all partitions of an ordered queue."""
 
     lag: timedelta | None
-    """For how long the oldest message has waited. `None`: no active consumer reports that."""
+    """Time that the oldest message has waited, or `None` if no active consumer reports it."""
     running: int
     trend: Trend
 

@@ -27,7 +27,7 @@ class QueueSummary(msgspec.Struct, frozen=True):
 
     queue: str
     ready: int | None
-    """Here and below, `None`: the broker does not count, or the queue does not exist."""
+    """Waiting messages. Each count is `None` if the broker does not count, or the queue does not exist."""
     dead: int | None
     """Messages in `{queue}.dlq`."""
     parked: int | None

@@ -58,7 +58,7 @@ async def next_times(jobs: Jobs, name: str, count: int) -> tuple[ScheduleRecord,
 async def history(jobs: Jobs, name: str, most: int) -> Page[Occurrence]:
     page = await jobs.schedules.occurrences(name, most=most)
     if not page.rows:
-        await jobs.schedules.get(name)  # refuses a misspelt name
+        await jobs.schedules.get(name)  # This refuses a misspelt name.
     return page
 
 
@@ -120,5 +120,5 @@ async def report(jobs: Jobs, record: ScheduleRecord, now: datetime) -> ScheduleR
     try:
         overdue = overdue_since(replace(record, checked_until=seen), now)
         return ScheduleReport(record, cron_of(record).next(now) if record.enabled else None, overdue)
-    except ScheduleError as error:  # for example a zone that this host lacks
+    except ScheduleError as error:  # This host may lack the time zone, for example.
         return ScheduleReport(replace(record, unreadable=str(error)), None)

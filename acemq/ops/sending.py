@@ -103,7 +103,7 @@ async def _send_ordered(
 def _pattern_of(program: Program | None, name: str) -> PatternPart[Any, Any] | None:
     if program is None:
         return None
-    from acemq.app.patterns import PatternPart  # which most commands do not need
+    from acemq.app.patterns import PatternPart  # Most commands do not need it.
 
     parts: list[Any] = [part for part in program.parts if isinstance(part, PatternPart)]
     patterns = (part for part in parts if isinstance(part.described, Ordered | Pipeline))

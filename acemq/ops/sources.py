@@ -36,7 +36,7 @@ _limit: ContextVar[tuple[asyncio.Timeout, float]] = ContextVar("acemq limit of a
 
 
 class Sources(msgspec.Struct, frozen=True, kw_only=True):
-    """What an operator can ask. Each source is optional, and the caller closes it."""
+    """The sources that an operator can query. Each is optional, and the caller closes it."""
 
     broker: Callable[[], Awaitable[AceMQ]] | None = None
     """Returns the open connection. The time for connecting counts towards the limit."""
@@ -87,7 +87,7 @@ async def read_each(
                     extra = extra_seconds_of(await sources.broker())
                     limit.reschedule((limit.when() or 0) + extra)
                 return Reading(SourceStatus(name, "read"), await readers[name]())
-        except Exception as error:  # also those of drivers, which an outbox does not translate
+        except Exception as error:  # This includes the errors of drivers, which an outbox does not translate.
             if name in sources.if_present and _has_no_tables(error):
                 return Reading(SourceStatus(name, "absent", "the database does not have its tables"))
             return Reading(SourceStatus(name, "no answer", reason_of(error, seconds + extra)))

@@ -112,7 +112,7 @@ async def examine(part: Part, *, within: Duration, create: bool) -> TablesReport
                 problem = await _problem_of(owner)
             if not create:
                 return TablesReport(name, database, table, "missing" if problem else "ready", problem)
-            # Also without a problem: tables from a migration lack some rows.
+            # `create` runs even without a problem, because tables from a migration lack some rows.
             is_changed = await owner.create() or problem
             return TablesReport(name, database, table, "created" if is_changed else "ready", "")
     finally:
@@ -124,7 +124,7 @@ async def examine(part: Part, *, within: Duration, create: bool) -> TablesReport
 async def _problem_of(owner: TableOwner) -> str:
     url = owner.location.url
     if url.get_backend_name() == "sqlite" and not await asyncio.to_thread(os.path.exists, url.database or ""):
-        return f"there is no file {url.database!r}"  # and a look would create it
+        return f"there is no file {url.database!r}"  # Connecting would create the file.
     try:
         await owner.check()
     except (SchemaMissing, SchemaMissingError, TopologyError) as error:

@@ -16,7 +16,8 @@ def quoted(text: str) -> str:
     if len(line) <= MAX_QUOTED_CHARACTERS:
         return line
     words = line[:MAX_QUOTED_CHARACTERS].rpartition(" ")[0]
-    is_long_word = len(words) < MAX_QUOTED_CHARACTERS // 2  # such as JSON, whose beginning is better than nothing
+    # The beginning of a long word, such as JSON, is better than nothing.
+    is_long_word = len(words) < MAX_QUOTED_CHARACTERS // 2
     return f"{line[: MAX_QUOTED_CHARACTERS - 1] if is_long_word else words}…"
 
 

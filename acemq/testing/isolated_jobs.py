@@ -29,7 +29,7 @@ class IsolatedJobs:
     def __init__(self, clock: MovableClock, program: Program | None, more: Sequence[Jobs], patience: timedelta) -> None:
         self._clock, self._program, self._more, self._patience = clock, program, more, patience
         self._stores: dict[object, StandInStore] = {}
-        """By the address of the store that each replaces: `Jobs` that share a store in production share one here."""
+        """The stand-in for each store address. `Jobs` that share a store in production share one here."""
         self._replaced: dict[JobRuntime, StoreUse] = {}
         self._own_workers: list[SteppedWorker] = []
 

@@ -1,4 +1,4 @@
-"""What a `MessageHarness` records: published and handled messages, and failures."""
+"""The records of a `MessageHarness`: published and handled messages, and failures."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ class PublishRecorder(PublishInterceptor):
     def __init__(self, log: Log) -> None:
         self._log = log
         self._unconfirmed: dict[Draft, None] = {}
-        """Those of an outbox stay here until a relay publishes them."""
+        """Drafts that have no confirm yet. The drafts of an outbox stay here until a relay publishes them."""
 
     def before_publish(self, draft: Draft, /) -> None:
         self._unconfirmed[draft] = None

@@ -28,7 +28,7 @@ _ADVICE = "Give these jobs a test database: JobsHarness(jobs, clock=h.clock, sto
 
 
 class StandInStore(HarnessStore):
-    """What it is given in a transaction of SQLAlchemy takes effect after the commit. The database gets no statement."""
+    """A store whose writes in a SQLAlchemy transaction take effect after the commit. The database gets no statement."""
 
     def __init__(self, clock: MovableClock, *, transactional: bool) -> None:
         super().__init__(clock=clock)
@@ -64,7 +64,8 @@ class StandInStore(HarnessStore):
         for job in jobs:
             holder = self._holder_of(job, [value for _, value in writes])
             inserted.append(Inserted(holder or job.id, was_new=holder is None))
-            writes.append((self._committed, job))  # also a duplicate, which may replace its holder
+            # A duplicate is written too, as it may replace the job that holds its key.
+            writes.append((self._committed, job))
         return inserted
 
     def _holder_of(self, job: NewJob, writes: Sequence[object]) -> str | None:
@@ -82,7 +83,8 @@ class StandInStore(HarnessStore):
                 state = JobState.PENDING
             elif isinstance(earlier, Signal) and earlier.job_id == signal.job_id:
                 with suppress(NotWaitingError, JobRefusedError):
-                    steps |= {name: earlier.value} if (name := entry_for(earlier, state, steps)) else {}
+                    if name := entry_for(earlier, state, steps):
+                        steps[name] = earlier.value
         if (entry := entry_for(signal, state, steps)) is None:
             return False
         writes.append((self._committed, signal))

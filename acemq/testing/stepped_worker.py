@@ -98,7 +98,7 @@ class SteppedWorker:
                     f"{found.jobs[-1].task!r}; give a delay to a job that repeats itself"
                 )
             if self._patience.exhausted:
-                await self._heartbeats.send()  # stores their progress, and brings cancel requests
+                await self._heartbeats.send()  # This stores their progress, and brings cancel requests.
             is_busy = await self.wait_for_runs() or found.jobs or found.contended or await self._serve_new_queues()
             if not is_busy and await self._death_hooks.are_fetched():
                 return self._next_due(found)
@@ -129,7 +129,8 @@ class SteppedWorker:
 
     async def _tick(self) -> None:
         async with self._fetching:
-            if self._runs.may_be_due.is_set():  # as after each run of a task with a circuit breaker
+            # It is set after each run of a task with a circuit breaker, for example.
+            if self._runs.may_be_due.is_set():
                 self._runs.may_be_due.clear()
                 await self._runs.breakers.flush()
             while (occurrence := self._ticker.next_due) is not None and occurrence <= self.clock.now():

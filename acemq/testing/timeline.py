@@ -67,12 +67,13 @@ class Timeline:
     async def advance(self, by: Duration) -> None:
         by = (check_span if self._workers else check_duration)("by", by, zero=True)
         if by > datetime.max.replace(tzinfo=UTC) - self._clock.now():
-            await self._clock.advance(by)  # which refuses it
+            await self._clock.advance(by)  # The clock refuses this value.
         end = self._clock.now() + by
         await self.settle()
         while await self._step(end):
             pass
-        if self._clock.next() == timedelta.resolution:  # due at the end, and missed by the rounding of the steps
+        # A timer is due at the end, and the rounding of the steps has missed it.
+        if self._clock.next() == timedelta.resolution:
             await self._clock.advance_to_next()
             await self.settle()
 

@@ -124,7 +124,8 @@ def limit_queue(
 ) -> None:
     """Set the rate limit of a queue. It counts the starts of all workers together."""
     starts = _number_or_none(number)
-    rate = None if starts is None else Rate(starts, per=timedelta(seconds=1) if per is None else per)
+    period = timedelta(seconds=1) if per is None else per
+    rate = None if starts is None else Rate(starts, per=period)
     is_changed = store.run(lambda jobs: jobs.queues.limit(queue, rate, by=operator(by)))
     store.acted(f"The rate limit of queue {queue} is {rate or 'removed'}.", int(is_changed))
 

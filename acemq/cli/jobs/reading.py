@@ -56,7 +56,12 @@ def list_jobs(
         raise ConfigurationError("--retrying selects jobs that have not ended; leave out --dead, --done and --fault")
     if dead and done:
         raise ConfigurationError("--dead, --reason and --fault select dead jobs; leave out --done")
-    place = Place.DEAD if dead else Place.ARCHIVE if done else Place.ACTIVE
+    if dead:
+        place = Place.DEAD
+    elif done:
+        place = Place.ARCHIVE
+    else:
+        place = Place.ACTIVE
     match = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault)
     search, start = JobQuery(retrying, arg), None if after is None else _cursor(after)
     found = store.run(lambda jobs: search_jobs(jobs, place, match, search, start, most=limit, among=MAX_LOOKED_AT))

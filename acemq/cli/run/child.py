@@ -146,4 +146,4 @@ class Child:
                     self._answers.clear()
                 self.on_word()
         except ConnectionResetError:
-            pass  # killed
+            pass  # The child was killed.

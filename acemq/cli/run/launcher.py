@@ -63,24 +63,24 @@ class Launcher(msgspec.Struct, frozen=True):
                 if is_for_jobs:  # modules with tasks may install handlers for other programs that import them
                     lifetime.signals.begin()
                 if self.metrics_port is not None:
-                    from acemq.cli.run.metrics import serve_metrics  # which needs an extra
+                    from acemq.cli.run.metrics import serve_metrics  # This module needs an extra.
 
                     port = self.metrics_port + (self.number if self.processes > 1 else 0)
                     with _using_port("--metrics-port", port):
                         lifetime.free_port = serve_metrics(port)
                 raise typer.Exit(asyncio.run(lifetime.run(start, self._watch_limits if self._has_limits else None)))
-            except KeyboardInterrupt:  # by a signal before anything has started
+            except KeyboardInterrupt:  # A signal came before anything had started.
                 if is_for_jobs and self.parent is None:  # other children may have done work
                     raise
                 raise typer.Exit(ExitCode.DONE) from None
 
     def _watch_limits(self, run: Run) -> LimitWatch:
-        from acemq.cli.run.limits import LimitWatch  # which needs the modules for jobs
+        from acemq.cli.run.limits import LimitWatch  # This loads the modules for jobs.
 
         return LimitWatch(run, self.max_jobs, self.max_memory, is_only_process=self.processes == 1)
 
     def _run_children(self, lifetime: Lifetime) -> int:
-        from acemq.cli.run.processes import ChildProcesses  # which a single process does not need
+        from acemq.cli.run.processes import ChildProcesses  # A single process does not need it.
         from acemq.cli.run.reload import SourceFiles
 
         if sys.platform == "win32":
@@ -95,7 +95,7 @@ class Launcher(msgspec.Struct, frozen=True):
         for port in () if self.metrics_port is None else range(self.metrics_port, self.metrics_port + self.processes):
             with _using_port("--metrics-port", port), socket.socket() as free:
                 free.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-                free.bind(("", port))  # before any of them consumes
+                free.bind(("", port))  # A port in use must be noticed before any process consumes.
         return asyncio.run(processes.run())
 
     def _load(self, program: str, kind: type[T]) -> T:
@@ -111,7 +111,7 @@ class Launcher(msgspec.Struct, frozen=True):
 
     def _serve_health(self, probes: Probes) -> None:
         if self.health_port is not None:
-            from acemq.cli.run.health import HealthServer  # which needs HTTP
+            from acemq.cli.run.health import HealthServer  # This loads the modules for HTTP.
 
             with _using_port("--health-port", self.health_port):
                 HealthServer(self.health_port, probes)

@@ -39,7 +39,8 @@ class Lifetime:
         self._is_for_jobs, self._deadline, self._forced_end = is_for_jobs, Deadline(), ForcedEnd()
         self.signals = StopSignals(self._interrupt_import)
         self.signals.begin()
-        atexit.register(self._ignore_repeated_signal)  # before the program's own, so it runs after them
+        # It is registered before the program's own exit functions, so it runs after them.
+        atexit.register(self._ignore_repeated_signal)
         self.probes = RunProbes(self.signals, on_turn=self._turned)
         self.free_port: Callable[[], None] = lambda: None
         """Frees the metrics port for the successor."""

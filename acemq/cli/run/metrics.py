@@ -24,7 +24,7 @@ def serve_metrics(port: int) -> Callable[[], None]:
     Returns the function that frees the port.
     """
     try:
-        # By name: type checkers need no extra.
+        # The import is by name, so that type checkers need no extra.
         reader: Any = import_module("opentelemetry.exporter.prometheus").PrometheusMetricReader
         provider: Any = import_module("opentelemetry.sdk.metrics").MeterProvider
         start_http_server: Any = import_module("prometheus_client").start_http_server
@@ -40,7 +40,7 @@ def serve_metrics(port: int) -> Callable[[], None]:
     def free_port() -> None:
         server, _ = started
         with suppress(OSError):
-            server.socket.shutdown(socket.SHUT_RDWR)  # also for processes that a job has forked
+            server.socket.shutdown(socket.SHUT_RDWR)  # This also ends the socket in processes that a job has forked.
         server.shutdown()
         server.server_close()
 

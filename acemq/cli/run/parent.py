@@ -27,7 +27,7 @@ class Parent:
 
     def __init__(self, descriptor: int, signals: StopSignals, probes: RunProbes) -> None:
         self._socket, self._signals, self._probes = socket.socket(fileno=descriptor), signals, probes
-        self._socket.set_inheritable(False)  # by processes that the program starts
+        self._socket.set_inheritable(False)  # Processes that the program starts must not get it.
         self._turn: Future[None] = Future()
         self._turn.set_running_or_notify_cancel()  # a waiter that is cancelled leaves it as it is
         threading.Thread(target=self._listen, name="acemq parent", daemon=True).start()

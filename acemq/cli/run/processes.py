@@ -40,7 +40,7 @@ class ChildProcesses:
         self._signals, self._files = signals, files
         self._children: list[Child | None] = [None] * count
         self._old: list[dict[Child, asyncio.Task[None]]] = [{} for _ in range(count)]
-        """For each number, the replaced processes that finish their work, and the tasks that end with them."""
+        """The replaced processes of each number that still finish their work, and the tasks that end with them."""
         self._old_ended_at = 0.0
         self._in_replacement: set[int] = set()
         """Numbers of processes that have reached a limit, from their turn until their successor has started."""

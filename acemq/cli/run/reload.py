@@ -23,7 +23,8 @@ class SourceFiles:
 
     def __init__(self) -> None:
         try:
-            self._watchfiles: Any = import_module("watchfiles")  # by name: type checkers need no extra
+            # The import is by name, so that type checkers need no extra.
+            self._watchfiles: Any = import_module("watchfiles")
         except ModuleNotFoundError as missing:
             raise MissingExtraError("--reload", "reload") from missing
         logging.getLogger("watchfiles").setLevel(logging.WARNING)  # it logs each change as well
@@ -38,5 +39,5 @@ class SourceFiles:
                 names: list[str] = sorted({os.path.relpath(str(path)) for _, path in changed})  # noqa: ASYNC240
                 log.info("%s changed, and the program starts again", ", ".join(names))
                 on_change()
-        except (OSError, RuntimeError) as error:  # such as too many folders to watch
+        except (OSError, RuntimeError) as error:  # There may be too many folders to watch, for example.
             log.error("changes are not noticed any more: %s", error)  # noqa: TRY400  # its traceback says no more

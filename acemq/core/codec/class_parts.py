@@ -74,7 +74,7 @@ def parts_of(annotation: Any, *, fields_of: Callable[[Any], bool] = lambda _: Tr
         each = left.pop()
         if id(each) in seen:
             continue
-        seen[id(each)] = each  # kept, so that no other part gets its id
+        seen[id(each)] = each  # The part is kept, so that no other part gets its id.
         yield each
         left += inner_parts(each)
         if isinstance(each, type) and fields_of(each):
@@ -99,5 +99,5 @@ def inner_parts(annotation: Any) -> tuple[Any, ...]:
         return () if origin is Literal else (origin, *get_args(annotation))
     if isinstance(annotation, typing.NewType):
         return (annotation.__supertype__,)
-    # By name: before Python 3.12, the class is that of typing_extensions.
+    # Compare the name, because before Python 3.12 the class is that of typing_extensions.
     return (annotation.__value__,) if annotation.__class__.__name__ == "TypeAliasType" else ()

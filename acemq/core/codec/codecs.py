@@ -83,7 +83,7 @@ class Codecs:
         return body if type(body) is bytes else _as_body(codec, _refuse_coroutine(body)), label
 
     async def write_async(self, payload: object, content_type: str | None = None) -> tuple[bytes, str]:
-        """Like `write`, for codecs that must be awaited."""
+        """Encode the payload as `write` does, also with a codec that must be awaited."""
         codec, label = self._writer(payload, content_type)
         if codec is None or not is_async_class(type(codec)):
             return self.write(payload, content_type)
@@ -96,7 +96,7 @@ class Codecs:
 
     def _writer(self, payload: object, content_type: str | None) -> tuple[AnyCodec | None, str]:
         """Return the codec for a payload and the content type of the body. `None` for `bytes`, which need no codec."""
-        if isinstance(payload, (bytes, bytearray, memoryview)):  # a tuple: three times as fast as a union
+        if isinstance(payload, (bytes, bytearray, memoryview)):  # A tuple is three times as fast as a union.
             label = content_type or OCTET_STREAM
             return (None, label) if self._wrapping is None else (self._write, self._wrapping.label(label))
         if content_type is None:

@@ -58,7 +58,7 @@ def unreadable_in(into: Any) -> type | None:
     """Return a class that every value of this type contains, and that neither msgspec nor pydantic can decode."""
     try:
         return _unreadable_in(into)
-    except TypeError:  # not hashable, such as `Annotated[int, ["x"]]`
+    except TypeError:  # Some types are not hashable, such as `Annotated[int, ["x"]]`.
         return _unreadable_in.__wrapped__(into)
 
 
@@ -143,7 +143,7 @@ def pydantic_reader(into: Any) -> Callable[[Any], Any] | None:
 
     make: Any = pydantic.TypeAdapter
     if "by_name" not in signature_of(make.validate_python).parameters:
-        return None  # before pydantic 2.11
+        return None  # pydantic has `by_name` only from 2.11 on.
     try:
         adapter = make(into)
     except pydantic.errors.PydanticSchemaGenerationError:  # it also has classes that only msgspec knows
@@ -188,7 +188,7 @@ def _is_incomplete(payload: Any) -> bool:
             return False
         held = level if holding == kinds else [each for each in level if type(each) in holding]
         level = gc.get_referents(*dict(zip(map(id, held), held, strict=True)).values())
-    return True  # too deep to be encoded: the next step raises an error
+    return True  # The value is too deep to be encoded, so the next step raises an error.
 
 
 def _is_holding(kind: type) -> bool:

@@ -140,7 +140,7 @@ class MsgpackCodec:
     def encode(self, payload: object) -> bytes:
         try:
             return _encode(self._encoder, payload)
-        except Exception as error:  # as in JsonCodec
+        except Exception as error:  # `JsonCodec` explains why any error is caught.
             raise EncodeError(f"{type(payload).__name__} cannot be written as MessagePack: {text_of(error)}") from error
 
     def decode(self, body: bytes, into: Any) -> Any:

@@ -42,7 +42,7 @@ class StandIn(type):
         return validated(cls.adapter, value, **cls.names)
 
     def model_json_schema(cls, **options: Any) -> Any:
-        """As a model has it, for the documents of AsyncAPI."""
+        """Return the JSON schema for the documents of AsyncAPI, as a pydantic model does."""
         return cls.adapter.json_schema(**options)
 
 

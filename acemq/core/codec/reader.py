@@ -81,7 +81,7 @@ class Reader(Generic[T]):
         if isinstance(payload, PayloadType):
             self._into, self._names = payload.into, payload.names
         if self._into is object:
-            self._into = Any  # what the codec makes by itself: dicts, lists, numbers
+            self._into = Any  # The codec then returns its own values: dicts, lists and numbers.
         for into in self._names.values() if self._names else (self._into,):
             check_payload(into, any_union=codecs.names_records)
             if codecs.are_builtin and into is not bytes:
@@ -106,7 +106,7 @@ class Reader(Generic[T]):
             raise DecodeError(f"{type(error).__name__}: {error}", content_type=content_type) from error
 
     async def read_async(self, body: bytes, content_type: str | None, envelope_type: str = "") -> T:
-        """Like `read`, for codecs that must be awaited. Raises `PayloadStoreError` if a codec's store cannot be
+        """Decode as `read` does, and await the codec. Raises `PayloadStoreError` if a codec's store cannot be
         reached."""
         into = self._into if self._names is None else self._named(envelope_type)
         codec = self._by_type[content_type] if content_type in self._by_type else self._choose(content_type)

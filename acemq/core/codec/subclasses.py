@@ -75,7 +75,7 @@ def _subclasses_in(value: Any, declared: _Classes) -> dict[type, type]:
 def _declared_in(annotation: Any) -> _Classes:
     try:
         return _records_in(annotation)
-    except TypeError:  # not hashable
+    except TypeError:  # The annotation is not hashable.
         return _records_in.__wrapped__(annotation)
 
 

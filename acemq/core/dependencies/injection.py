@@ -107,7 +107,7 @@ class Injection:
                 raise error
             return result
         finally:
-            error = refusal = None  # or an error would keep itself alive: its traceback has this frame
+            error = refusal = None  # An error would otherwise keep itself alive, as its traceback has this frame.
 
     def run_in_thread(
         self,
@@ -133,7 +133,7 @@ def is_success(result: object) -> bool:
 
 def _named(arguments: Arguments, values: list[Any]) -> dict[str, Any]:
     named: dict[str, Any] = {}
-    for name, position in arguments:  # faster than a comprehension before Python 3.12
+    for name, position in arguments:  # A loop is faster than a comprehension before Python 3.12.
         named[name] = values[position]
     return named
 

@@ -45,7 +45,7 @@ class LoopTask:
         if not request.outcome.done():
             raise ClosedError("the event loop has ended before this plain function and its `async` dependencies")
         result, changed = request.outcome.result()
-        for variable, value in changed:  # such as the tenant, which the plain function must see too
+        for variable, value in changed:  # The plain function must see these values too, such as the tenant.
             variable.set(value)
         return result
 

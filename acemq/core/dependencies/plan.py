@@ -75,7 +75,7 @@ class DependencyPlan:
         try:
             parameters = tuple(signature_of(call).parameters.values())
         except ValueError:
-            parameters = ()  # a builtin without a signature
+            parameters = ()  # Some builtins have no signature.
         self.calls.append(_call_of(call, self._arguments_of(parameters, (*path, call))))
         position = len(self._supplied) + len(self.calls) - 1
         self._shared.append((asked.dependency, position))

@@ -47,7 +47,7 @@ def refuse_development(who: str, setting: str) -> None:
 
 def presented_chain(connection: ssl.SSLObject | ssl.SSLSocket) -> list[bytes]:
     """The certificates that the server has sent, in DER, trusted or not."""
-    public = getattr(connection, "get_unverified_chain", None)  # from Python 3.13
+    public = getattr(connection, "get_unverified_chain", None)  # Python has it from 3.13 on.
     if public is not None:
         return list(public())
     # Older ones have it one level down only; getpeercert() knows the first of the chain and no more.
@@ -65,7 +65,7 @@ def is_for_development(certificate: bytes) -> bool:
     try:
         return DEVELOPMENT in _organisations(_subject(certificate))
     except (IndexError, ValueError):
-        return False  # not a valid certificate; OpenSSL refuses it, too
+        return False  # The certificate is not valid, so OpenSSL refuses it, too.
 
 
 _PEM = re.compile(rb"-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----(.+?)-----END", re.DOTALL)

@@ -24,7 +24,7 @@ def make_tls_context(tls: Tls, endpoint: str) -> ssl.SSLContext:
             try:
                 check_presented(self, endpoint)
             except SecurityError as error:
-                raise ssl.SSLError(str(error)) from error  # the error that drivers expect from a handshake
+                raise ssl.SSLError(str(error)) from error  # Drivers expect this error from a handshake.
 
     context.sslobject_class = Checked
     if tls.server_name is not None:

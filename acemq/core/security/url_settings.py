@@ -89,7 +89,7 @@ def choose_tls(in_url: Tls | None, given: Tls | None) -> Tls | None:
 
 
 def tls_of_scheme(in_url: Tls | None, given: Tls | None, *, is_encrypted: bool, scheme: str) -> Tls | None:
-    """Like `choose_tls`, where the URL's scheme decides on encryption. `scheme`: the one that encrypts."""
+    """Choose as `choose_tls` does, for a URL whose scheme decides on encryption. `scheme` is the one that encrypts."""
     tls = choose_tls(in_url, given)
     if tls is not None and not is_encrypted:
         what = "a setting for TLS in the URL" if given is None else "tls="

@@ -63,7 +63,7 @@ class FastHistogram:
         """Add values to a series. The caller holds `LOCK`."""
         ascending = sorted(values)
         while ascending and ascending[0] < 0:
-            self.instrument.record(ascending.pop(0), tags)  # which refuses it with a warning
+            self.instrument.record(ascending.pop(0), tags)  # The SDK refuses the value with a warning.
         if not ascending or not _is_enabled(self.instrument):
             return
         key: _Key = frozenset(tags.items())
@@ -114,7 +114,7 @@ class SdkReaders:
         self._histograms: dict[str, FastHistogram] = {}
         for reader in self:
             reader._set_collect_callback(self._collect)
-        self._consumer.collect = self._collect  # for readers that are added later
+        self._consumer.collect = self._collect  # Readers that are added later get this method.
 
     def __iter__(self) -> Iterator[Any]:
         return iter(self._consumer._reader_storages)

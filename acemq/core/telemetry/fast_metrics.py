@@ -33,7 +33,7 @@ def use_fast_metrics() -> None:
     if meter.is_used:
         raise ConfigurationError("acemq already writes metrics; call use_fast_metrics() before you connect or use Jobs")
     try:
-        from acemq.core.telemetry.fast_histograms import SdkReaders, check_sdk  # which need the SDK
+        from acemq.core.telemetry.fast_histograms import SdkReaders, check_sdk  # This module needs the SDK.
 
         check_sdk()
         meter.take_over = SdkReaders(provider).take_over

@@ -155,7 +155,7 @@ class Telemetry:
         return span
 
     def draft_span(self, exchange: str, routing_key: str, envelope: Envelope) -> tuple[Span, dict[str, HeaderValue]]:
-        """Like `publish_span`, for a message without headers. Also returns the trace context for its headers."""
+        """Start the publish span of a message without headers. Return it with the trace context for the headers."""
         said: dict[str, HeaderValue] = {
             h.ID: envelope.id,
             h.CORRELATION: envelope.correlation_id,
@@ -272,11 +272,12 @@ class Telemetry:
 
     def relay_span(self, exchange: str, routing_key: str, headers: Headers) -> Span:
         """Open the span of a relayed message: a trace of its own, linked to the one in which it was written down."""
+        written = span_context_in(headers)
         return self.tracer.start_span(
             f"{exchange or routing_key} publish",
             context=Context(),
             kind=SpanKind.PRODUCER,
-            links=[trace.Link(written)] if (written := span_context_in(headers)).is_valid else None,
+            links=[trace.Link(written)] if written.is_valid else None,
             attributes={
                 "messaging.system": self._system,
                 "messaging.destination.name": exchange or routing_key,

@@ -16,12 +16,12 @@ class PerProvider(Generic[T]):
 
     def __init__(self, make: Callable[[MeterProvider], T]) -> None:
         self._make, self._lock = make, threading.Lock()
-        # By id, as some providers have no hash. The id stays unique while the entry holds its provider.
+        # The key is the id, as some providers have no hash. The id stays unique while the entry holds its provider.
         self._made: dict[int, tuple[MeterProvider, T]] = {}
 
     def __call__(self, provider: MeterProvider) -> T:
         key = id(provider)
-        if key not in self._made:  # so later calls need no lock, which a fork could leave locked
+        if key not in self._made:  # Later calls take no lock, because a fork could leave it locked.
             with self._lock:
                 if key not in self._made:
                     self._made[key] = provider, self._make(provider)

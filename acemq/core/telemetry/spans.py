@@ -72,7 +72,7 @@ def within_span(span: Span | None) -> AbstractContextManager[object]:
 
 
 class _CurrentSpan:
-    """Like `trace.use_span`, whose generator takes three times as long."""
+    """Makes a span the current one. The generator of `trace.use_span` takes three times as long."""
 
     __slots__ = ("_span", "_token")
 

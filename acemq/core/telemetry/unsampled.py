@@ -68,7 +68,7 @@ class UnsampledSpans:
         return NonRecordingSpan(SpanContext(parent.trace_id, span_id, False, inherited, parent.trace_state))
 
     def continuing(self, headers: Headers) -> Span | None:
-        """Like `child_of`, for headers in their usual form. `None`: they must be parsed."""
+        """Return the span of `child_of` for headers in their usual form, or `None` if they must be parsed."""
         parent = headers.get("traceparent")
         if self._ids is None or type(parent) is not str or "tracestate" in headers:
             return None

@@ -37,7 +37,8 @@ def lane_queues_of(queue: str) -> tuple[str, str, str]:
 
 def ordered_queue_of(queue: str) -> str | None:
     """Name of the ordered queue whose partition would have this name (fixtures/wire/CONTRACT.md section 5)."""
-    return found[1] if (found := _PARTITION.fullmatch(queue)) else None
+    found = _PARTITION.fullmatch(queue)
+    return found[1] if found else None
 
 
 def head_queue_of(partition: str) -> str:

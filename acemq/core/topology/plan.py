@@ -22,7 +22,7 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     found: object = None
     note: str = ""
     remedy: str = ""
-    """What to do about an argument that differs, if the broker can change it."""
+    """Advice on an argument that differs, if the broker can change it."""
 
     def __str__(self) -> str:
         line = f"{self.verdict:<8} {self.kind:<9} {self.name}"

@@ -292,7 +292,7 @@ def with_own_helper_queues(whole: Topology, described: Topology) -> Topology:
 
 
 def merge_latest(before: Topology, then: Topology) -> Topology:
-    """Both topologies. Of two objects with the same kind and name, the later one counts."""
+    """Merge two topologies. Of two objects with the same kind and name, the later one counts."""
 
     def by_name(objects: Iterable[_Described]) -> tuple[_Described, ...]:
         return tuple({described.name: described for described in objects}.values())

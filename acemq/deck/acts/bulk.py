@@ -25,7 +25,7 @@ from acemq.ops.wording import counted
 
 SLICE = timedelta(seconds=10)
 PER_CALL = timedelta(seconds=5)
-"""With the slice and the audit record, a request ends within 20 s."""
+"""Time limit of one call. With the slice and the audit record, a request ends within 20 s."""
 
 REASONS = {
     **SKIP_REASONS,
@@ -62,7 +62,7 @@ class SoFar(msgspec.Struct, frozen=True):
 
     asked: int
     scope: BulkScope
-    """Of the next slice."""
+    """The scope of the next slice."""
     skipped: Counter[str]
 
     @classmethod

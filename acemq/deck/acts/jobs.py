@@ -111,7 +111,12 @@ async def _edit(visit: Visit) -> Response:
 
 
 def _arguments_input(job: JobRecord | None, hint: str) -> FormInput:
-    text = "{}" if job is None else job.payload if job.arguments is None else as_json(job.arguments)
+    if job is None:
+        text = "{}"
+    elif job.arguments is None:
+        text = job.payload
+    else:
+        text = as_json(job.arguments)
     return FormInput("arguments", "Arguments", "json", text, hint)
 
 

@@ -52,7 +52,8 @@ async def _act(verb: Literal["purge", "replay"], visit: Visit, scope: BulkScope,
         )
     run = bulk_messages.purge if verb == "purge" else partial(bulk_messages.replay, rate=rate)
     async with visit.readings.turn("fetch"):  # messages that a view has fetched would not be reached
-        kept_looks(visit).scans.clear()  # of all sources, as `ledger.dlq` stands for those of its partitions
+        # Clear the scans of all sources, as `ledger.dlq` stands for the dead-letter queues of its partitions.
+        kept_looks(visit).scans.clear()
         return await run(await visit.mq(), selection, scope, by=visit.actor, pace=pace, jobs=visit.audit_jobs)
 
 

@@ -110,7 +110,8 @@ async def _send(visit: Visit, act: Callable[..., Awaitable[ControlResult]], done
         raise HTTPException(409, f"Nothing was changed. {others[0]}" if others else not_here)
     begun = [f"{each.process} has begun, and has not ended yet." for each in result.having("begun")]
     names = [str(each.process) for each in result.having("done")]
-    said = [done.format(names[0] if len(names) == 1 else f"{len(names):,} processes")] if names else []
+    who = names[0] if len(names) == 1 else f"{len(names):,} processes"
+    said = [done.format(who)] if names else []
     return visit.done(address("queues", "broker", queue), " ".join((*said, *others, *begun)))
 
 

@@ -19,7 +19,7 @@ class FormInput(msgspec.Struct, frozen=True):
     label: str
     kind: Literal["text", "number", "json", "tick", "choice"] = "text"
     value: object = ""
-    """Until the operator has given one."""
+    """The value that is shown until the operator has given one."""
     hint: str = ""
     choices: Mapping[str, str] = {}
     """Labels by value."""
@@ -34,7 +34,7 @@ class ActForm(msgspec.Struct, frozen=True, kw_only=True):
     back: str
     inputs: Sequence[FormInput] = ()
     words: str | None = None
-    """What the operator types to confirm."""
+    """The words that the operator types to confirm."""
 
 
 class SingleAct(msgspec.Struct, frozen=True):

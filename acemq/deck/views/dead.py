@@ -25,14 +25,16 @@ from acemq.ops.facts import format_body, message_facts
 from acemq.ops.looks import Extent
 from acemq.ops.sources import SOURCE_LIMIT, SourceName, extra_seconds_of, read_each, reason_of
 
-LIST_TIME, QUEUE_TIME, MESSAGE_TIME = (timedelta(seconds=each) for each in (4, 8, 11))
-"""For the reading of a queue. Each view reads for longer than the one that links to it, so it reaches as far."""
+# Each view reads a queue for longer than the view that links to it, so that it reaches as far.
+LIST_TIME = timedelta(seconds=4)
+QUEUE_TIME = timedelta(seconds=8)
+MESSAGE_TIME = timedelta(seconds=11)
 FETCH_LIMIT = timedelta(seconds=16)
-"""With the requeue."""
+"""Time limit for reading messages and requeueing them."""
 JOBS_GROUPED = 5_000
 FAULTS_SHOWN = 20
 CAUSE_FIELDS = ("how", "error-type")
-"""Those of `ops.filters` that make a fault of messages. An empty one matches a message that lacks it."""
+"""The fields of `ops.filters` that group messages into a fault. An empty one matches a message that lacks it."""
 
 
 async def show(visit: Visit) -> Response:
@@ -147,7 +149,7 @@ def _has_cause(cause: Mapping[str, str], message: DeadLetter) -> bool:
 
 
 def _check_fetch(visit: Visit, source: str) -> None:
-    MessageSelection(source)  # refuses a queue of live messages
+    MessageSelection(source)  # This refuses a queue of live messages.
     _refuse_refresh(visit)
 
 

@@ -1,4 +1,4 @@
-"""What is known of one id."""
+"""The view of the history of one job or message."""
 
 from __future__ import annotations
 

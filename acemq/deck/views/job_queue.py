@@ -22,7 +22,7 @@ HOUR = timedelta(hours=1)
 MINUTES_SHOWN, HOURS_SHOWN = 60, 24
 
 _ended_hours = WeakKeyDictionary[SharedReadings, dict[tuple[str, datetime], list[Point]]]()
-"""Of each Deck, by queue and current hour. They take the longest to read, and no longer change."""
+"""Each Deck's points of ended hours, by queue and current hour. They take longest to read, and no longer change."""
 
 
 async def show(visit: Visit, name: str) -> Response:

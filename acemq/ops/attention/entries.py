@@ -27,7 +27,7 @@ What: TypeAlias = Literal[
     "unhealthy",
     "unknown",
 ]
-"""In the order of the list."""
+"""The kinds of entry, in the order of the attention list."""
 STOPPED: frozenset[What] = frozenset({"no answer", "halted", "dead letters", "retired", "half done"})
 
 
@@ -63,4 +63,4 @@ class Findings(msgspec.Struct, frozen=True):
 
     entries: tuple[Entry, ...] = ()
     notes: tuple[str, ...] = ()
-    """What was not checked."""
+    """Notes on the checks that were left out."""

@@ -28,10 +28,10 @@ Route: TypeAlias = tuple[str, str]
 
 MAX_ACTIVE_JOBS = 1_000
 SEARCH_SECONDS = 1.0
-"""For the retrying jobs behind those, which no store has an index of."""
+"""Time limit of the search for retrying jobs beyond the first `MAX_ACTIVE_JOBS`. No store has an index of them."""
 OLDER_STEP = timedelta(minutes=TREND_MINUTES / 2)
 MAX_OLDER_POINTS = 30_000
-"""By the minute. The more tasks are busy, the less of the day is read."""
+"""Most points, of one minute each, that are read for older runs. With more busy tasks, less of the day is read."""
 _RETRIED_FOR = (DeadReason.TRANSIENT, None, DeadReason.TIMEOUT, DeadReason.THROTTLED)
 """The most likely first, as each read may pass many jobs. `None`: any."""
 

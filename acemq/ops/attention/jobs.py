@@ -31,7 +31,7 @@ _NO_FAULTS = (DeadReason.CANCELLED, DeadReason.COMPENSATED, DeadReason.UNRESOLVE
 """The first two are ordinary ends. The third has entries of its own."""
 MAX_SAGA_ENTRIES = 10
 MAX_CHECKED_JOBS = 50
-"""Of one search."""
+"""Most dead jobs that one search for half-done sagas reads."""
 
 
 async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
@@ -89,7 +89,8 @@ async def _dead_jobs(store: JobStore, now: datetime, listed: set[tuple[str, str 
     """Adds the task and the type of error of each entry to `listed`."""
     recent = await store.faults(JobFilter(since=now - RECENT), MAX_GROUPED_JOBS)
     groups = [[each for each in recent if each.reason not in _NO_FAULTS]]
-    if _is_cut(recent):  # by reason, so that many cancelled jobs do not hide one that has failed before them
+    # Read each reason separately, so that many cancelled jobs do not hide one that has failed before them.
+    if _is_cut(recent):
         reasons = (reason for reason in DeadReason if reason not in _NO_FAULTS)
         groups = [await store.faults(JobFilter(since=now - RECENT, reason=each), MAX_GROUPED_JOBS) for each in reasons]
     faults = [(each, _is_cut(group)) for group in groups for each in group]

@@ -31,21 +31,21 @@ from acemq.ops.sources import (
 
 _CHECKS: dict[SourceName, str] = {"broker": "doctor", "job store": "jobs check", "outbox": "outbox status"}
 _SHARE_FOR_PROCESSES = 0.7
-"""Of the broker's time. The rest is for asking them, and for the second counts."""
+"""Share of the broker's time in which processes may answer. The rest is for asking them, and for the second counts."""
 _LEAST_SHARE = 1 / 3
-"""What they have even if no consumer is missing."""
+"""Share of the time that processes get even if no consumer is missing."""
 
 
 class Overview(msgspec.Struct, frozen=True):
-    """What needs attention, and how far that is known."""
+    """The entries that need attention, and how completely their sources were read."""
 
     entries: tuple[Entry, ...]
     """The most urgent kind first."""
     sources: tuple[SourceStatus, ...]
     notes: tuple[str, ...]
-    """What was not checked."""
+    """Notes on the checks that were left out."""
     broker: BrokerSurvey | None = None
-    """Its queues and processes, if it has answered."""
+    """The broker's queues and processes, if it has answered."""
 
 
 async def read_overview(
@@ -93,7 +93,7 @@ async def _read_broker(sources: Sources, within: timedelta, waits_in_full: bool)
     least = None if waits_in_full else within * _LEAST_SHARE
     try:
         survey = await survey_broker(mq, sources, wait=within * _SHARE_FOR_PROCESSES, least_wait=least, within=within)
-    except Exception as error:  # as for the other sources
+    except Exception as error:  # Any error is reported, as it is for the other sources.
         reason = reason_of(error, within.total_seconds() + extra_seconds_of(mq))
         return Reading(SourceStatus("broker", "no answer", reason))
     return Reading(connected.status, survey)

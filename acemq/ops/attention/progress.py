@@ -26,12 +26,12 @@ _CONSUMERS = NextStep("consumers ls")
 
 
 class Expected(msgspec.Struct, frozen=True):
-    """What the `App` and the topology say about the consumers of the queues."""
+    """The consumers that the queues should have, according to the `App` and the topology."""
 
     answering: frozenset[str]
     """Queues whose consumers answer while they live."""
     readers: tuple[tuple[str, str, str], ...]
-    """For each reader: its stream, the name of its `App`, and that of its handler. Other programs read beside it."""
+    """The stream, the `App` name and the handler name of each reader. Other programs may read the same stream."""
     unconsumed: frozenset[str]
     """Queues whose messages wait for no consumer."""
 

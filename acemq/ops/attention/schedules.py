@@ -22,7 +22,7 @@ ScheduleCheck: TypeAlias = Callable[[Jobs, Sequence[WorkerRecord], datetime, dat
 
 MAX_SCHEDULES = 200
 MAX_OCCURRENCES = 10_000
-"""Of all schedules together. Each gets an equal share."""
+"""Most occurrences that are checked for all schedules together. Each schedule gets an equal share."""
 SPARE_OCCURRENCES = 5
 CONCURRENT_READS = 4
 _MICROSECOND = timedelta.resolution

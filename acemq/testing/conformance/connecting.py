@@ -18,7 +18,7 @@ from acemq.testing.conformance.workbench import Workbench
 
 LONGEST_ATTEMPT = timedelta(seconds=30)
 MOST_ATTEMPTS = 40
-"""In three seconds. Ten consumers that each try five times a second make 150."""
+"""Most attempts to connect in three seconds. Ten consumers that each try five times a second would make 150."""
 
 
 def _proxy_of(workbench: Workbench) -> TcpFaults:

@@ -118,7 +118,7 @@ class DelayScenarios(Hooks):
     async def test_c095a_only_dead_letter_keeps_the_expired(self, workbench: Workbench) -> None:
         plain = await workbench.queue("plain", ttl=workbench.step)
         lettered = await workbench.queue("lettered", ttl=workbench.step, dead_letter=True)
-        await workbench.apply(dead_letter_topology(plain, exchanges=False))  # as each consumer does
+        await workbench.apply(dead_letter_topology(plain, exchanges=False))  # Each consumer declares this, too.
         for queue in (plain, lettered):
             await workbench.send(queue, b"by its queue")
             await workbench.send(queue, b"by itself", expires_in=workbench.step / 2)

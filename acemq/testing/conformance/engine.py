@@ -113,7 +113,7 @@ class EngineScenarios(Hooks):
         queue, can = await workbench.queue(), workbench.capabilities_of("")
         longest, delay = can.publish_delay, 4 * workbench.step
         if longest is None:
-            delay = SHORTEST_SCHEDULE  # by the delay queues of the scheduler
+            delay = SHORTEST_SCHEDULE  # The delay queues of the scheduler then hold the message.
         elif longest != FOREVER:
             if longest > LONGEST_REAL_DELAY and not workbench.waiter.moves_clock:
                 raise Impossible(f"the broker delays for {longest} by itself, too long to be waited for")

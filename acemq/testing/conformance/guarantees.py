@@ -177,7 +177,8 @@ def guarantees(
 
 
 def _guarantee(row: GuaranteeRow, facts: Facts, scenarios: Mapping[str, Mapping[str, Any]]) -> Guarantee:
-    if documented := scenarios.get("C-001", {}).get("measured", {}).get(row.name):  # from `Hooks.documented`
+    # C-001 records the values of `Hooks.documented`.
+    if documented := scenarios.get("C-001", {}).get("measured", {}).get(row.name):
         return Guarantee(row=row.name, value=documented, shown=False, by=(), note="as documented, not tested here")
     if row.needs and not any(is_declared(facts, needed) for needed in (row.needs, row.instead) if needed):
         refused = not row.refusal or scenarios.get(row.refusal, {}).get("outcome") == "passed"
@@ -227,7 +228,7 @@ def table(reports: list[dict[str, Any]], rows: Sequence[GuaranteeRow] = ROWS) ->
 
 
 def scenarios_table(rows: Sequence[GuaranteeRow] = ROWS) -> str:
-    """Which scenarios test each row."""
+    """Return the table of the scenarios that test each row."""
     return _markdown([["", "tested by"], ["---", "---"], *([row.name, " ".join(row.by) or "–"] for row in rows)])
 
 

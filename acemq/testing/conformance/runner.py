@@ -75,7 +75,7 @@ def run_scenario(suite: Hooks, which: Scenario, body: Body) -> ScenarioResult:
 
 
 class Suite(Protocol):
-    """What the result of a scenario needs of its suite."""
+    """The members of a suite that the result of a scenario needs."""
 
     label: ClassVar[str]
     version: ClassVar[str]
@@ -118,7 +118,8 @@ def run_strictly(main: Coroutine[Any, Any, None], *, collect: bool = False, debu
     before = sys.unraisablehook
     with warnings.catch_warnings():
         warnings.simplefilter("error")
-        warnings.simplefilter("ignore", DeprecationWarning)  # by drivers and clients, not by what is tested
+        # Drivers and clients cause these warnings, and not the code under test.
+        warnings.simplefilter("ignore", DeprecationWarning)
         sys.unraisablehook = lambda what: unraised.append(f"{what.exc_value!r} in {what.object!r}")
         try:
             with asyncio.Runner(debug=debug) as runner:
@@ -136,9 +137,8 @@ def _run(suite: Hooks, which: Scenario, body: Body, result: ScenarioResult) -> N
     root = logging.getLogger()
     level = root.level
     workbench = Workbench(suite, which)
-    result.server = (
-        suite.server()
-    )  # before connecting: it may run a program, and a connection would miss heartbeats meanwhile
+    # Ask before connecting: this may run a program, and a connection would miss heartbeats meanwhile.
+    result.server = suite.server()
     root.addHandler(workbench.logs)
     root.setLevel(min(level, logging.INFO))
     logging.getLogger("asyncio").setLevel(logging.WARNING)
@@ -195,7 +195,12 @@ def capabilities_as_json(can: Capabilities) -> dict[str, Any]:
     out: dict[str, Any] = msgspec.json.decode(msgspec.json.encode(can))
     for field in ("publish_delay", "requeue_delay", "hold_limit"):
         length = getattr(can, field)
-        out[field] = None if length is None else "any" if length.days > 100_000_000 else length.total_seconds()
+        if length is None:
+            out[field] = None
+        elif length.days > 100_000_000:
+            out[field] = "any"
+        else:
+            out[field] = length.total_seconds()
     if can.lease is not None:
         lengths = {name: getattr(can.lease, name) for name in ("default", "shortest", "longest", "step")}
         out["lease"] = {

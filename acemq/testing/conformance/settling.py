@@ -127,7 +127,7 @@ class SettlingScenarios(Hooks):
         verbs = (Verb.ACCEPT, Verb.REQUEUE, Verb.DROP)
         again = {got.body for got in held[1::3]}
         batch = [Settlement(got, verbs[place % 3]) for place, got in enumerate(held)]
-        batch.insert(50, batch[0])  # the second time, so stale
+        batch.insert(50, batch[0])  # The second settlement of a delivery is stale.
         assert list(await workbench.transport.settle(batch)) == [DONE] * 50 + [STALE] + [DONE] * 50
         assert {got.body for got in await workbench.drain(queue, len(again))} == again
 

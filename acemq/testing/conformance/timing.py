@@ -78,7 +78,7 @@ class Waiter:
         """Advance the clock to its next timer whenever the event loop is idle. Runs as long as the scenario."""
         clock = self._movable
         while clock is not None:
-            await asyncio.sleep(0.0002)  # by the system clock, so that working tasks are not slowed down
+            await asyncio.sleep(0.0002)  # Sleep in real time, so that working tasks are not slowed down.
             if not self._held:
                 await clock.advance_to_next()
 

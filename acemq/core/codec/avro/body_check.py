@@ -118,7 +118,7 @@ def _skip_boolean(body: bytes, at: int, depth: int) -> int:
 
 
 def _skip_bytes(body: bytes, at: int, depth: int) -> int:
-    if not (first := body[at]) & 0x81:  # a length of 0 to 63
+    if not (first := body[at]) & 0x81:  # The length is 0 to 63.
         return at + 1 + (first >> 1)
     length, at = _number(body, at)
     if not 0 <= length <= len(body) - at:
@@ -159,7 +159,7 @@ def _blocks(item: Skip) -> Skip:
         depth += 1
         while body[at]:
             count, at = _number(body, at)
-            if count == 0:  # in more bytes than it needs
+            if count == 0:  # The zero was written in more bytes than it needs.
                 return at
             if count < 0:  # the size of the block follows
                 count, at = -count, _skip_number(body, at, depth)

@@ -57,7 +57,7 @@ class AvroCodec:
         self._schema = AvroSchema(self._definition)
         self._content_types = {self.content_type, *_media_types(also_reads)}
         self._readers: dict[Any, _Read] = {}
-        """By payload class."""
+        """The reader of each payload class."""
 
     @staticmethod
     def fixed(definition: str | Path, *, also_reads: Collection[str | None] = ()) -> FixedAvroCodec:
@@ -123,7 +123,7 @@ class AvroCodec:
             reader = schema.read, lambda value: make(value, {})
         if len(self._readers) >= MAX_CACHED_CLASSES:
             self._readers.clear()
-        with suppress(TypeError):  # not hashable, such as `Annotated[int, ["x"]]`
+        with suppress(TypeError):  # Some types are not hashable, such as `Annotated[int, ["x"]]`.
             self._readers[into] = reader
         return reader
 

@@ -210,7 +210,8 @@ def _has_converter(into: Any) -> bool:
 
 
 def _converting(into: Any) -> Make:
-    convert = cache(lambda: converter_of(into))  # at its first use: msgspec has none for some unions
+    # The converter is made at its first use, because msgspec has none for some unions.
+    convert = cache(lambda: converter_of(into))
     return lambda value, _: convert()(value)
 
 

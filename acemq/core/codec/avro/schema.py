@@ -128,14 +128,14 @@ class AvroSchema:
                 f"the sender's schema {writer.name} does not resolve to the schema {self.name} of this codec: "
                 f"{error!s:.300}. Give new fields a default, and keep the types of the others"
             ) from None
-        except Exception as error:  # such as text that is not UTF-8, or a date after the year 9999
+        except Exception as error:  # The body may have text that is not UTF-8, or a date after the year 9999.
             raise ValueError(f"the body is not Avro of schema {writer.name}: {error!s:.300}") from None
 
     def making(self, into: Any) -> Making:
         return Making(into, self._parsed, self._named)
 
     def read_with_names(self, body: bytes, writer: AvroSchema) -> tuple[Any, RecordNames]:
-        """Like `read`, and also return the names of the records."""
+        """Decode the body as `read` does, and also return the names of its records."""
         value = self._naming.read(body, self._naming if writer is self else writer)
         names, left = dict[int, str](), [value]
         while left:

@@ -238,7 +238,7 @@ class EnqueueScenarios(JobStoreHooks):
 
     @job_scenario("J-014", "a delay counts on the clock of the store")
     async def test_j014_clock(self, bench: Bench) -> None:
-        await bench.forward(10 * DAY)  # away from the clock of this machine, and of the server
+        await bench.forward(10 * DAY)  # The time must differ from the clocks of this machine and of the server.
         (job,) = await bench.add(delay=HOUR)
         assert (await bench.get(job)).due_at == START + 10 * DAY + HOUR
         (past,) = await bench.add(run_at=START)

@@ -156,7 +156,8 @@ class FetchScenarios(JobStoreHooks):
                 if worker == 0:
                     (view,) = [view for view in await store.queues() if view.name == "q"]
                     assert view.fetched + view.running <= 3, view
-                inside.difference_update(job.job.id for job in fetched)  # before the store frees their places
+                # Remove the jobs before the store lets others start in their place.
+                inside.difference_update(job.job.id for job in fetched)
                 done += len(fetched)
                 assert all(await bench.settle(*(Succeed(job=job.job) for job in fetched), store=store))
 

@@ -37,7 +37,7 @@ async def work_off(bench: Bench) -> list[list[str]]:
 class JobLockScenarios(JobStoreHooks):
     @job_scenario("J-200", "jobs with one lock run one at a time, in the order of enqueue")
     async def test_j200_lock(self, bench: Bench) -> None:
-        early_id = bench.job(lock="é")  # from a host whose clock is behind
+        early_id = bench.job(lock="é")  # This job stands for one from a host whose clock is behind.
         first, second = await bench.add(2, lock="é")
         (urgent,) = await bench.add(lock="é", priority=100)
         others = [job for lock in (None, "É", "é ", "😀" * 255) for job in await bench.add(lock=lock)]

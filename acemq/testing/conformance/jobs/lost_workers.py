@@ -80,7 +80,7 @@ class LostWorkerScenarios(JobStoreHooks):
             return total
 
         total = sum(await bench.at_once(6, recover))
-        total += await recover(bench.store, 0)  # what was locked when the others looked
+        total += await recover(bench.store, 0)  # This recovers the jobs that were locked when the others looked.
         assert total == len(jobs)
         assert [len(await bench.store.attempts(job)) for job in jobs[::50]] == [1, 1, 1, 1, 0, 0]
 

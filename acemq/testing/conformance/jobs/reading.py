@@ -221,7 +221,7 @@ class ReadingScenarios(JobStoreHooks):
         await store.now()
 
         async def wait() -> None:
-            with suppress(StoreUnavailableError):  # woken in vain just before the close
+            with suppress(StoreUnavailableError):  # The wait may have been woken in vain just before the close.
                 while await store.wait(("q",), HOUR):
                     pass
 
