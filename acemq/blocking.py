@@ -80,7 +80,9 @@ class BlockingMQ:
 
     def __init__(self, mq: AceMQ, *, loop_of: Portal | None = None) -> None:
         """`loop_of`: the event loop on which `mq` is already open, and on which it is closed."""
-        self._mq, self._portal, self._is_ours = mq, loop_of, loop_of is None
+        self._mq = mq
+        self._portal = loop_of
+        self._is_ours = loop_of is None
         self._thread = LoopThread(f"{runtime_of(mq).name} loop")
         self._drained: DrainResult | None = None
 

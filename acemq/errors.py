@@ -279,7 +279,8 @@ class ConnectionFailedError(AcemqError):
     """No usable server could be reached within the time limit."""
 
     def __init__(self, text: str, *, hosts: Sequence[str] = (), last: str | None = None) -> None:
-        self.hosts, self.last = tuple(hosts), last
+        self.hosts = tuple(hosts)
+        self.last = last
         super().__init__(text)
 
 
@@ -612,7 +613,8 @@ class StoreUnavailableError(StoreError):
     """The store did not respond, or refused. With `job_ids`, these may have been stored: `jobs.get(id)` tells."""
 
     def __init__(self, text: str, *, transient: bool = True, job_ids: Sequence[str] = ()) -> None:
-        self.transient, self.job_ids = transient, tuple(job_ids)
+        self.transient = transient
+        self.job_ids = tuple(job_ids)
         super().__init__(text)
 
 

@@ -10,7 +10,8 @@ from pathlib import Path
 from playwright.sync_api import sync_playwright
 
 PICTURE = Path(__file__).parent / "assets" / "deck.png"
-WIDTH, HEIGHT = 1400, 640
+WIDTH = 1400
+HEIGHT = 640
 FONT = "Inter, system-ui"
 """Inter, where it is installed, is nearer to the system fonts of most readers than that of a Linux server."""
 

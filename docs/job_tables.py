@@ -15,7 +15,8 @@ def job_reasons() -> str:
 
 
 def job_numbers() -> str:
-    kept, most = Retention(), JobLimits()
+    kept = Retention()
+    most = JobLimits()
     rows = (
         ("attempts", limits.JOB_RETRY.max_attempts, "`retry=`"),
         ("time of one attempt", limits.TIMEOUT, "`timeout=`"),

@@ -76,7 +76,8 @@ def settled(row: Outcome) -> str:
 
 def error_tree() -> str:
     """One row an error, children below their parent and set in by one mark more."""
-    names, facts = errors.__all__, _facts()
+    names = errors.__all__
+    facts = _facts()
 
     def walk(kind: type[BaseException], depth: int) -> Iterator[tuple[str, str, str]]:
         said = paragraph_of(kind.__dict__["__doc__"])

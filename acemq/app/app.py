@@ -326,10 +326,8 @@ class App:
 
         def decorate(handler: C) -> C:
             adapt_handler(handler, payload, takes)  # This refuses one that does not fit early.
-            codec, time_limit = (
-                options.get("codec"),
-                optional_duration("handler_timeout", options.get("handler_timeout")),
-            )
+            codec = options.get("codec")
+            time_limit = optional_duration("handler_timeout", options.get("handler_timeout"))
             added = Input(handler, source, payload, codec, time_limit, subscription, is_private, replies)
             own = Topology() if subscription is None or is_private else group_topology(*subscription, source)
             self._program.check_new(added)

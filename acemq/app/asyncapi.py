@@ -26,7 +26,8 @@ _SCHEMAS = "#/components/schemas/"
 
 def describe(program: Program, *, title: str, version: str, url: str | None = None) -> Document:
     """Return the document as plain dicts and lists. `url`: the broker; its user and password are left out."""
-    handlers, topology = program.handlers, program.topology
+    handlers = program.handlers
+    topology = program.topology
     schemas = _Schemas(each for handler in handlers for each in _classes(handler))
     declared = {queue.name: queue for queue in topology.queues}
     exchanges = {exchange.name: exchange for exchange in topology.exchanges}
@@ -160,7 +161,8 @@ class _Ids:
 
     def of(self, kind: str, name: str) -> str:
         plain = re.sub(r"[^A-Za-z0-9._-]+", "_", name) or "_"
-        made, number = plain, 1
+        made = plain
+        number = 1
         while (kind, made) in self._taken:
             number += 1
             made = f"{plain}-{number}"

@@ -34,14 +34,17 @@ class _BusPart(PatternPart[Bus, Bus]):
     options: ConsumeOptions
 
     def inputs(self) -> Sequence[Input]:
-        bus, found = self.described, list[Input]()
+        bus = self.described
+        found = list[Input]()
         queues = {queue.name: queue for queue in queues_of_bus(bus)}
         routes: list[CommandRoute | EventRoute] = [*bus.routes.commands, *bus.routes.events]
         for route in routes:
             if isinstance(route, CommandRoute):
-                name, subscription = route.queue, None
+                name = route.queue
+                subscription = None
             elif bus.group is not None:
-                name, subscription = group_queue(route.exchange, bus.group), (route.exchange, route.key)
+                name = group_queue(route.exchange, bus.group)
+                subscription = (route.exchange, route.key)
             else:
                 continue
             if name in queues and (taken := queues[name].handlers.get(route.payload)) is not None:

@@ -18,7 +18,9 @@ class NoBroker:
     """Refuses all calls of a broker: messages and jobs would be lost in the memory connection that it hides."""
 
     def __init__(self, hidden: AceMQ) -> None:
-        self._hidden, self.add_health, self.close = hidden, hidden.add_health, hidden.close
+        self._hidden = hidden
+        self.add_health = hidden.add_health
+        self.close = hidden.close
 
     async def health(self, **options: Any) -> Health:
         found = await self._hidden.health(**options)

@@ -22,7 +22,8 @@ class AppOutbox:
     """An outbox of an `App`. Made by `App.outbox`. It only writes to the database, so the `App` need not run."""
 
     def __init__(self, program: Program, store: OutboxStore) -> None:
-        self._program, self.store = program, program.draft.outbox(store).store
+        self._program = program
+        self.store = program.draft.outbox(store).store
         self._last: Outbox | None = None
 
     def bind(self, within: AsyncTransaction) -> BoundOutbox:

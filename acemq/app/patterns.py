@@ -58,7 +58,10 @@ class PatternPart(Part, Generic[D, B]):
 
     def change(self, described: D) -> None:
         self._program.check_open(f"a part of {self.name}")
-        self.described, self._bound, self._offline, self._declared_on = described, None, None, None
+        self.described = described
+        self._bound = None
+        self._offline = None
+        self._declared_on = None
 
     def on(self, mq: AceMQ) -> B:
         if self._bound is None or self._bound[0] is not mq:
@@ -104,7 +107,8 @@ class _OrderedPart(PatternPart[Ordered[T], OrderedQueue[T]]):
     def inputs(self) -> Sequence[Input]:
         if self.handler is None:
             return ()
-        it, limit = self.described, self.options["handler_timeout"]
+        it = self.described
+        limit = self.options["handler_timeout"]
         return (Input(self.handler, it.name, it.payload, time_limit=limit, partitions=it.count),)
 
     def topology(self) -> Topology:
@@ -179,7 +183,8 @@ class AppOrdered(Generic[T]):
                 raise ConfigurationError(f"{part.name} has a handler already: {callable_name(part.handler)!r}")
             OrderedQueue(part.described).consume(handler, **options).drop()  # This refuses bad arguments early.
             part.change(part.described)
-            part.handler, part.options = handler, options
+            part.handler = handler
+            part.options = options
             return handler
 
         return decorate
@@ -214,7 +219,8 @@ class _PipelinePart(PatternPart[Pipeline[In, Any], RunningPipeline[In, Any]]):
         return self.described.topology()
 
     def opening(self, mq: AceMQ) -> Opening[Any]:
-        running, steps = self.on(mq), [step for step in self.described.steps if step.call is not None]
+        running = self.on(mq)
+        steps = [step for step in self.described.steps if step.call is not None]
         return Opening(self.name, partial(running.open_steps, steps), lambda opened: opened.close())
 
     def _bind(self, mq: AceMQ) -> RunningPipeline[In, Any]:

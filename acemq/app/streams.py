@@ -34,12 +34,16 @@ class AppStream(Generic[T]):
         A stream can have many readers. Each process that runs the `App` reads every entry, unless `offsets` is a
         `DbOffsetStore`: then one process reads, and the others stand by.
         """
-        program, name, payload, store = self._program, self.name, self._payload, options.get("offsets")
+        program = self._program
+        name = self.name
+        payload = self._payload
+        store = options.get("offsets")
 
         def decorate(handler: Any) -> Any:
             check_reader(handler, payload, options)
             check_own_offsets(name, store, (each.offsets for each in program.handlers if each.source == name))
-            codec, limit = options.get("codec"), optional_duration("handler_timeout", options.get("handler_timeout"))
+            codec = options.get("codec")
+            limit = optional_duration("handler_timeout", options.get("handler_timeout"))
             received = Input(handler, name, payload, codec, limit, is_stream=True, offsets=store)
             part = HandlerPart(received, lambda mq: mq.stream(name, payload).read(handler, **options), Topology())
             program.add(part, f"handler {callable_name(handler)!r}")

@@ -64,20 +64,26 @@ class Run:
         """Whether no caller sees the error of a failed start, so that it has to be logged."""
         self.left_running: Callable[[], Collection[asyncio.Task[Any]]] = tuple
         """Gives the tasks that handlers have started and not awaited. A stop waits for them for a short time."""
-        self._program, self._runtime, self._consume, self._wait = program, runtime_of(mq), consume, wait
+        self._program = program
+        self._runtime = runtime_of(mq)
+        self._consume = consume
+        self._wait = wait
         self._runs_jobs = runs_jobs
         self._parts: list[tuple[Stage, Started]] = []
         self._consumers: WeakSet[AnyConsumer] = WeakSet()
         """Consumers of the parts, services and hooks. They stop before the services end."""
         self._workers_of_services: WeakSet[AttachedWorker] = WeakSet()
-        self._runtime.consumers.on_add, self._runtime.scope_rules.on_worker = self._adopt, self._adopt_worker
+        self._runtime.consumers.on_add = self._adopt
+        self._runtime.scope_rules.on_worker = self._adopt_worker
         self.workers: list[Worker] = []
         self._services: list[_Service] = []
         self._are_start_hooks_done = self._ran_out_of_time = False
         self._opened: asyncio.Future[None] = loop.create_future()
         self._started: asyncio.Future[None] = loop.create_future()
         self._told_to_stop: asyncio.Future[None] = loop.create_future()
-        self._deadline, self._deadline_of_handlers, self._deadline_of_tasks = Deadline(), Deadline(), Deadline()
+        self._deadline = Deadline()
+        self._deadline_of_handlers = Deadline()
+        self._deadline_of_tasks = Deadline()
         self.task = asyncio.create_task(self._live(), name=f"{program.name} App")
 
     def hide_connection(self) -> None:
@@ -180,7 +186,8 @@ class Run:
     async def _start(self) -> None:
         rules = self._runtime.scope_rules
         await opening(self._connection)
-        self.is_open, rules.consumes = True, self._consume
+        self.is_open = True
+        rules.consumes = self._consume
         self._runtime.on_close(self._connection_closes)
         self._opened.set_result(None)
         with rules.in_force():
@@ -199,7 +206,8 @@ class Run:
         log.info("%s has started%s%s", self._program.name, consumes, works)
 
     async def _start_services(self) -> None:
-        program, mq = self._program, self.mq
+        program = self._program
+        mq = self.mq
         for topology, mode in program.topologies:
             await mq.declare(topology, mode=mode)
         for hook in program.start_hooks:
@@ -268,7 +276,9 @@ class Run:
         text = f"{why} {type(error).__name__}: {without_secrets(reason_text(error))}"
         is_first = self.failure is None
         if is_first:
-            self.failure, self.why_failed, self.failed_in_program = error, text, in_program
+            self.failure = error
+            self.why_failed = text
+            self.failed_in_program = in_program
         if self.is_alone or self.is_started or not is_first:
             trace = (type(error), error, own_traceback(error)) if in_program else None
             log.error("%s stops, because %s", self._program.name, text, exc_info=trace)
@@ -280,7 +290,8 @@ class Run:
         self.stop()  # if the program has closed it, nothing is left to run
 
     async def _stop(self) -> DrainResult:
-        self.is_stopping, self._runtime.scope_rules.waits = True, False
+        self.is_stopping = True
+        self._runtime.scope_rules.waits = False
         self.within(self._runtime.time_left())
         if not self.is_open:
             if self.failure is None:

@@ -28,7 +28,9 @@ class Access:
     """The sources, the next steps and the output of one command."""
 
     def __init__(self, finder: SourceFinder, timeout: timedelta, as_json: bool, wide: bool) -> None:
-        self.finder, self.timeout, self.steps = finder, timeout, StepWriter(finder)
+        self.finder = finder
+        self.timeout = timeout
+        self.steps = StepWriter(finder)
         self.output = Output(as_json=as_json, wide=wide, complete=self.steps.complete)
 
 
@@ -50,7 +52,8 @@ class BrokerAccess(Access):
     def run(self, work: Callable[[AceMQ], Awaitable[T]], *, creates_tables: bool = False, **options: Any) -> T:
         """Run `work` with an open connection. Ctrl-C and SIGTERM cancel it, so that it cleans up."""
         self.finder.refuse_ignored(uses_schema=not self.finder.own_jobs)
-        url, options = self.finder.broker_url(creates_tables=creates_tables), self.finder.connect_options() | options
+        url = self.finder.broker_url(creates_tables=creates_tables)
+        options = self.finder.connect_options() | options
 
         async def run() -> T:
             async with connect(url, name="acemq-cli", connect_timeout=self.timeout, **options) as mq:
@@ -113,7 +116,8 @@ class OutboxAccess(Access):
 
         Raises `ConnectionFailedError` if the database does not answer or refuses the work.
         """
-        store, seconds = self.store, self.timeout.total_seconds()
+        store = self.store
+        seconds = self.timeout.total_seconds()
         from acemq._drivers.sql.address import endpoint_of
 
         async def run() -> T:

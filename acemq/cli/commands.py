@@ -101,7 +101,8 @@ app.command("asyncapi", epilog=asyncapi.EPILOG)(asyncapi.print_asyncapi)
 @command(app, "queues", example="acemq queues orders shipping", codes="0, 2, 4", without=NO_AUDIT)
 def show_queues(broker: BrokerAccess, names: Names = None) -> None:
     """Count ready, dead-lettered and parked messages."""
-    output, names = broker.output, names or _known_queues(broker)
+    output = broker.output
+    names = names or _known_queues(broker)
     lines = broker.run(lambda mq: queues.list_queues(mq, names))
     output.json_items("queues", lines)
     output.table(
@@ -118,7 +119,8 @@ def _known_queues(broker: BrokerAccess) -> list[str]:
 @command(dlq, "ls", example="acemq dlq ls orders", codes="0, 2, 4", without=NO_AUDIT)
 def list_dead_letters(broker: BrokerAccess, names: Names = None) -> None:
     """List dead-letter and parked queues."""
-    output, names = broker.output, names or _known_queues(broker)
+    output = broker.output
+    names = names or _known_queues(broker)
     lines = broker.run(lambda mq: queues.list_dead_letter_queues(mq, names))
     output.json_items("dlq", lines)
     if lines:
@@ -149,7 +151,9 @@ def show_dead_letters(
     most: OldLimit = None,
 ) -> None:
     """Show messages with their reasons. With an id: one message, with its headers and body."""
-    output, limit, wanted = broker.output, limit if most is None else most, [*map(filters.parse, where or ())]
+    output = broker.output
+    limit = limit if most is None else most
+    wanted = [*map(filters.parse, where or ())]
     check_range("limit", limit, 1, MAX_ITEMS)
     if id is not None:
         if where:
@@ -159,7 +163,8 @@ def show_dead_letters(
         _show_dead_letter(found, output)
         return
     scan = broker.run(lambda mq: dead_letters.search(mq, source, wanted, limit))
-    messages, read = scan.messages, scan.extent
+    messages = scan.messages
+    read = scan.extent
     extent = f"Looked at all messages ({read.total:,})."
     if read.hidden:
         extent = f"Looked at {read.read:,} of {read.total:,} messages. As for the others, {looks.HIDDEN}."
@@ -251,7 +256,8 @@ def replay(
     by: By = None,
 ) -> None:
     """Put dead-lettered or parked messages back. By default, each returns to the queue in which it failed."""
-    output, actor = broker.output, operator(by)
+    output = broker.output
+    actor = operator(by)
     request = ReplayRequest(
         source=source,
         into=into,
@@ -266,7 +272,8 @@ def replay(
     # The topology is only checked: the broker knows the partitions, also where the program is not installed.
     if broker.finder.topology:
         broker.finder.find_topology()
-    results, missed = list[ReplayResult](), 0
+    results = list[ReplayResult]()
+    missed = 0
 
     async def preview(mq: AceMQ) -> replays.ReplayPreview:
         found = await replays.preview(mq, request)
@@ -352,7 +359,8 @@ def _replay_summary(result: ReplayResult) -> str:
 )
 def show_topology(broker: BrokerAccess) -> None:
     """List the objects that your topology describes. No broker is needed."""
-    output, (described, _) = broker.output, broker.finder.require_topology()
+    output = broker.output
+    (described, _) = broker.finder.require_topology()
     described.validate()
     objects = described.describe()
     output.json_items("topology", objects)
@@ -386,7 +394,8 @@ def plan_topology(broker: BrokerAccess) -> None:
 )
 def apply_topology(broker: BrokerAccess, yes: Yes = False) -> None:
     """Declare what is missing. If an object differs from your topology, nothing is declared."""
-    output, (described, parts) = broker.output, broker.finder.require_topology()
+    output = broker.output
+    (described, parts) = broker.finder.require_topology()
     plan = _plan_to_apply(broker, described, yes)
     missing = [finding.name for finding in plan.findings if finding.verdict == "missing"]
     if missing and not plan.drifted:
@@ -420,9 +429,11 @@ def _plan_to_apply(broker: BrokerAccess, described: Topology, yes: bool) -> Plan
 
 def _report_partly_applied(error: BaseException, before: Plan, look_again: Callable[[], Plan]) -> None:
     """Raise `PartlyDone` with the objects that were created, if there are any."""
-    kind, text = type(error).__name__, without_secrets(str(error))
+    kind = type(error).__name__
+    text = without_secrets(str(error))
     if isinstance(error, KeyboardInterrupt):
-        kind, text = "Interrupted", "interrupted"
+        kind = "Interrupted"
+        text = "interrupted"
     try:
         found = outcome_between(before, look_again())
     except (KeyboardInterrupt, AcemqError):
@@ -456,7 +467,8 @@ def _show_plan(kind: str, plan: Plan, output: Output) -> None:
 @command(app, "health", example="acemq health", without=["topology", *NO_AUDIT])
 def health(broker: BrokerAccess) -> None:
     """Check whether the broker answers and accepts messages."""
-    output, found = broker.output, broker.run(lambda mq: mq.health())
+    output = broker.output
+    found = broker.run(lambda mq: mq.health())
     output.json_items("health", found.parts, status=found.status)
     output.table(("PART", "STATUS", "DETAIL"), [(part.name, part.status, part.detail) for part in found.parts])
     if found.status != "up":
@@ -477,8 +489,11 @@ def doctor(
     ] = None,
 ) -> None:
     """Check connection, topology and dead letters. Also shows what the transport can do. Nothing is changed."""
-    output, finder = broker.output, broker.finder
-    described, url, options = finder.find_topology(), finder.broker_url(), finder.connect_options()
+    output = broker.output
+    finder = broker.finder
+    described = finder.find_topology()
+    url = finder.broker_url()
+    options = finder.connect_options()
     found = asyncio.run(doctors.run_checks(url, described, within=broker.timeout, workers=workers or (), **options))
     output.json_items("doctor", found.checks, answered=found.answered, abilities=found.capabilities, notes=found.notes)
     rows: list[tuple[str, ...]] = [(each.what, each.verdict, output.complete(each.detail)) for each in found.checks]

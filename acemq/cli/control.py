@@ -53,7 +53,8 @@ NEEDS_ALL = 'The processes need control="all", or ACEMQ_CONTROL=all.'
 @command(consumers, "ls", example="acemq consumers ls", codes="0, 2, 4", without=["topology", *NO_AUDIT])
 def list_consumers(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
     """List the consumers of each process, with states and counters."""
-    output, found = broker.output, broker.run(partial(control.read_processes, wait=wait))
+    output = broker.output
+    found = broker.run(partial(control.read_processes, wait=wait))
     output.json_items("consumers", found.answers, answered=len(found.answers))
     rows = [
         (
@@ -111,7 +112,8 @@ def _no_consumer(queue: str) -> str:
 @command(ordered, "ls", example="acemq ordered ls", without=["topology"])
 def list_partitions(broker: BrokerAccess, wait: Wait = ANSWER_WAIT) -> None:
     """List the partitions with their processes. A halted one shows its message."""
-    output, found = broker.output, broker.run(partial(control.read_processes, wait=wait))
+    output = broker.output
+    found = broker.run(partial(control.read_processes, wait=wait))
     partitions = found.partitions
     output.json_items("ordered", partitions, answered=len(found.answers))
     if partitions:
@@ -253,7 +255,9 @@ def run_act(
 
     `not_here`: the error if it concerns no process that has answered. `silent`: the error without any answer.
     """
-    output, actor, began = broker.output, operator(by), None
+    output = broker.output
+    actor = operator(by)
+    began = None
 
     async def send(mq: AceMQ, jobs: Jobs | None) -> ControlResult:
         nonlocal began
@@ -271,7 +275,8 @@ def run_act(
     if not result.answers:
         raise ConnectionFailedError(silent)
     _raise_unless_acted(result, not_here, output)
-    count, note = len(result.answers), output.complete(note)
+    count = len(result.answers)
+    note = output.complete(note)
     output.json_result(
         result.affected, skipped=result.skipped, took=took, answered=count, answers=result.answers, note=note
     )

@@ -130,7 +130,8 @@ class SourceFinder:
         """Return the job store, for the caller to close. `may_be_new`: a SQLite file need not exist."""
         if (found := self.job_store_url) is None:
             return self._first(self.own_jobs, "job store", "--jobs")
-        url, prefix = found.url, self.prefix
+        url = found.url
+        prefix = self.prefix
         if backend_of(url) != "sql":  # then the schema is that of the outbox
             return Jobs(job_store_at(url) if prefix == PREFIX else job_store_at(url, prefix=prefix))
         check_database_url(url, may_be_new=may_be_new)

@@ -107,4 +107,5 @@ Names = Annotated[
 
 SOURCE_HELP = "The queue, such as orders.dlq. For an ordered queue, that name covers all partitions."
 TEN_SECONDS = timedelta(seconds=10)
-PREFIX, OUTBOX_TABLE = "acemq_", "acemq_outbox"
+PREFIX = "acemq_"
+OUTBOX_TABLE = "acemq_outbox"

@@ -35,7 +35,8 @@ Ids = Annotated[list[str] | None, typer.Argument(metavar="[ID]...", help="Ids of
 @command(outbox, "status", example="acemq outbox status --table shop_outbox", without=["jobs", "prefix"])
 def show_status(access: OutboxAccess) -> None:
     """Count pending and retired records. Also shows the age of the oldest, and why it waits."""
-    output, line = access.output, access.run(outboxes.summarize)
+    output = access.output
+    line = access.run(outboxes.summarize)
     output.json_items("outbox", [line])
     output.table(
         ("OUTBOX", "PENDING", "RETIRED", "OLDEST THAT IS TRIED"),
@@ -65,7 +66,8 @@ def show_retired(
     most: OldLimit = None,
 ) -> None:
     """Show retired records with their errors. With an id: one retired or failing record, with headers and body."""
-    output, limit = access.output, check_limit(limit if most is None else most)
+    output = access.output
+    limit = check_limit(limit if most is None else most)
     if id is not None:
         found = access.run(lambda store: outboxes.find(store, id))
         output.json_items("outbox.record", [found])

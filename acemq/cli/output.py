@@ -178,7 +178,8 @@ def format_value(value: object) -> str:
 
 def _write(kind: str, fields: Mapping[str, Any], *, to_error: bool = False) -> None:
     whole = {"acemq": 1, "kind": kind, "at": datetime.now(UTC), **fields}
-    text, stream = as_json(to_json(whole)).decode(), sys.stderr if to_error else sys.stdout
+    text = as_json(to_json(whole)).decode()
+    stream = sys.stderr if to_error else sys.stdout
     if not (stream.encoding or "").lower().startswith("utf"):
         text = json.dumps(json.loads(text))  # `dumps` writes only ASCII.
     print(text, file=stream, flush=True)

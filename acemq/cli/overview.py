@@ -24,7 +24,8 @@ commands = typer.Typer()
 @command(commands, "overview", example="acemq overview --app shop:app", codes="0, 1, 2")
 def show_overview(access: SourcesAccess) -> None:
     """List what needs attention, with next steps. It reads the broker, the job store and the outbox."""
-    output, found = access.output, access.run(partial(read_overview, within=access.timeout))
+    output = access.output
+    found = access.run(partial(read_overview, within=access.timeout))
     check_any_source(any(each.state != "absent" for each in found.sources))
     steps = [(_with_options(entry, access), access.command_line(entry.next_step)) for entry in found.entries]
     notes = [*found.notes, *access.notes]
@@ -81,7 +82,8 @@ def explain_id(
     access: SourcesAccess, id: Annotated[str, typer.Argument(metavar="ID", help="The whole id of a job or a message.")]
 ) -> None:
     """Show the recorded history of a job or a message."""
-    output, found = access.output, access.run(lambda sources: explain(sources, id, within=access.timeout))
+    output = access.output
+    found = access.run(lambda sources: explain(sources, id, within=access.timeout))
     check_any_source(any(each.state != "absent" for each in found.sources))
     looked = [place for trace in found.traces for place in trace.looked]
     steps = [access.command_line(step) for trace in found.traces for step in trace.next_steps]

@@ -35,7 +35,9 @@ def purge_messages(
     by: By = None,
 ) -> None:
     """Delete dead-lettered or parked messages for good."""
-    output, selection, actor = broker.output, bulk_messages.MessageSelection(source, tuple(where or ())), operator(by)
+    output = broker.output
+    selection = bulk_messages.MessageSelection(source, tuple(where or ()))
+    actor = operator(by)
     # This connection is closed before the question, so that none stays open while the operator decides.
     preview = broker.run(lambda mq: bulk_messages.preview(mq, "purge", selection))
     rows = [(output.listed_id(each.id), each.type, each.error) for each in preview.examples]

@@ -27,7 +27,8 @@ Name = Annotated[str, typer.Argument(metavar="NAME", help="Name of a schedule.")
 @command(schedules, "ls", example="acemq schedules ls")
 def list_schedules(store: StoreAccess) -> None:
     """List the schedules, with their next due times. It ends with 1 if an occurrence is overdue."""
-    output, found = store.output, store.run(ops.list_all)
+    output = store.output
+    found = store.run(ops.list_all)
     output.json_items("schedules.ls", [_as_json(each) for each in found])
     if not found:
         output.line("There are no schedules. A worker stores those of its program when it starts.")
@@ -86,7 +87,8 @@ def list_next(
 @command(schedules, "history", example="acemq schedules history nightly --limit 50")
 def history(store: StoreAccess, name: Name, limit: Limit = 20) -> None:
     """List the occurrences of a schedule: made, skipped or missed."""
-    output, page = store.output, store.run(lambda jobs: ops.history(jobs, name, limit))
+    output = store.output
+    page = store.run(lambda jobs: ops.history(jobs, name, limit))
     output.json_items("schedules.history", page.rows, more=page.next is not None)
     if not page.rows:
         output.line(f"Schedule {name} has no recorded occurrences.")

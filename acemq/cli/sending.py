@@ -66,7 +66,8 @@ def send_message(
     if delay is not None:
         options["delay"] = delay
     body = _body(payload, file)
-    program, own = broker.finder.program, broker.finder.connect_options("topology")
+    program = broker.finder.program
+    own = broker.finder.connect_options("topology")
     if broker.finder.app and program is None:
         raise ConfigurationError(f"{broker.finder.app} is a Jobs, which takes no messages; name an App")
     if exchange is None:

@@ -89,8 +89,10 @@ class SourcesAccess(Access):
         return self.steps.line(step)
 
     def _sources(self, closing: AsyncExitStack) -> Sources:
-        finder, if_present = self.finder, set[SourceName]()
-        topology, broker = finder.find_topology(), self._broker(closing)
+        finder = self.finder
+        if_present = set[SourceName]()
+        topology = finder.find_topology()
+        broker = self._broker(closing)
         if (jobs := finder.find_jobs()) is not None:
             closing.push_async_callback(jobs.close)
         if (outbox := finder.find_outbox()) is not None:
@@ -121,7 +123,9 @@ class SourcesAccess(Access):
         # The margin lets the transport say why it cannot connect.
         options = self.finder.connect_options()
         options |= {"name": "acemq-cli", "connect_timeout": self.timeout * 0.9}
-        url, turn, opened = self.finder.broker_url(), asyncio.Lock(), list[AceMQ]()
+        url = self.finder.broker_url()
+        turn = asyncio.Lock()
+        opened = list[AceMQ]()
         connect(url, **options).drop()  # a wrong URL is wrong usage, and is found here
 
         async def connection() -> AceMQ:

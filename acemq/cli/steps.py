@@ -59,7 +59,8 @@ class StepWriter:
         return text
 
     def _sources_for(self, command: str, source: SourceName | None = None) -> list[str]:
-        finder, takes = self._finder, SHARED_OPTIONS[command]
+        finder = self._finder
+        takes = SHARED_OPTIONS[command]
         given = {
             "app": finder.app,
             "url": finder.url if finder.url and finder.url != finder.default_url else None,
@@ -97,7 +98,8 @@ class StepWriter:
 
     def _name_of_jobs(self) -> str | None:
         """A job store of an option or a setting is not found with `--app`."""
-        app, own = self._finder.app, self._finder.own_jobs
+        app = self._finder.app
+        own = self._finder.own_jobs
         if not (app and own):
             return None
         return (len(own) > 1 and name_beside(app, own[0])) or app
@@ -137,7 +139,8 @@ class StepWriter:
 
     def _starting_worker(self, queue: str) -> str:
         """Return the command that starts a worker. It must name the program, which alone has the tasks."""
-        finder, name = self._finder, self._finder.app
+        finder = self._finder
+        name = self._finder.app
         if not (name and finder.own_jobs):
             self._note("`acemq jobs work MODULE:NAME QUEUE` starts a worker; with --app, the step has these names.")
         elif finder.program and any(queue in each.queues for each in finder.program.workers):

@@ -108,7 +108,8 @@ def create_tables(access: TablesAccess) -> None:
     """Create the tables, or add what this version needs. Safe to repeat."""
     began = time.monotonic()
     reports = access.examine(create=True)
-    created, took = sum(each.state == "created" for each in reports), timedelta(seconds=time.monotonic() - began)
+    created = sum(each.state == "created" for each in reports)
+    took = timedelta(seconds=time.monotonic() - began)
     access.output.json_result(created, skipped={}, took=took, items=reports)
 
 

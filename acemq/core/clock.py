@@ -147,7 +147,11 @@ class _MovableTimer:
     __slots__ = ("at", "call", "cancelled", "loop", "number")
 
     def __init__(self, at: float, number: int, call: Callable[[], None], loop: asyncio.AbstractEventLoop) -> None:
-        self.at, self.number, self.call, self.loop, self.cancelled = at, number, call, loop, False
+        self.at = at
+        self.number = number
+        self.call = call
+        self.loop = loop
+        self.cancelled = False
 
     def __lt__(self, other: _MovableTimer) -> bool:
         return (self.at, self.number) < (other.at, other.number)

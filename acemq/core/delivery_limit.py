@@ -60,7 +60,8 @@ def equal_copy(delivery: Delivery, clock: Clock, *, unexplained: int = 0, queue:
 
     `unexplained`: deliveries so far that may have ended in a crash. They still count towards `max_deliveries`.
     """
-    envelope, headers = envelope_of(delivery, clock), h.without_broker_headers(delivery.headers)
+    envelope = envelope_of(delivery, clock)
+    headers = h.without_broker_headers(delivery.headers)
     headers.pop(h.CC_HEADER, None)
     headers.setdefault(h.TYPE, envelope.type)  # without it, the type is the routing key, which changes
     if (expires_at := expiry_of(delivery, envelope)) is not None:

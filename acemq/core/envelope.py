@@ -125,7 +125,9 @@ class Envelope(msgspec.Struct, frozen=True, kw_only=True):
         `now` counts as the time of the first publish if the headers have none. Default: the system's clock.
         """
         headers = headers or h.NONE
-        get, text, integer = headers.get, _text, h.integer
+        get = headers.get
+        text = _text
+        integer = h.integer
         identity = message_id_in(headers, message_id) or new_id()
         seen = integer(get(h.FIRST_SEEN))
         known = seen is not None and 0 < seen < MAX_EPOCH_MS

@@ -155,7 +155,8 @@ class Message(Generic[T_co]):
     @property
     def deliveries(self) -> int | None:
         """The broker's count of deliveries, including this one. `None` if it does not count."""
-        counted, headers = self.delivery.deliveries, self.delivery.headers
+        counted = self.delivery.deliveries
+        headers = self.delivery.headers
         return (counted or 1) + h.count(headers, h.EARLIER_DELIVERIES) if h.EARLIER_DELIVERIES in headers else counted
 
     @property

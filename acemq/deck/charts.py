@@ -41,6 +41,8 @@ class BarChart(msgspec.Struct, frozen=True):
 
 
 def trend_chart(trend: Trend, now: datetime, step: timedelta = MINUTE, steps: int = TREND_MINUTES) -> BarChart:
-    last, runs, failed = first_step(now, step, 1), dict(enumerate(trend.runs)), dict(enumerate(trend.failed))
+    last = first_step(now, step, 1)
+    runs = dict(enumerate(trend.runs))
+    failed = dict(enumerate(trend.failed))
     bars = [ChartBar(last - ago * step, runs.get(ago, 0), failed.get(ago, 0)) for ago in range(steps)]
     return BarChart(bars[::-1], steps)

@@ -69,7 +69,9 @@ class Deck:
             raise ConfigurationError("authorize= must be a function that returns the Operator of a request, or None")
         if not isinstance(title, str):  # pyright: ignore[reportUnnecessaryIsInstance]
             raise ConfigurationError(f"title={title!r} must be a text")
-        self._sources, self._authorize, self._title = sources_of(source, topology, jobs, outbox), authorize, title
+        self._sources = sources_of(source, topology, jobs, outbox)
+        self._authorize = authorize
+        self._title = title
         self._readings = SharedReadings()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -90,7 +92,8 @@ class Deck:
         except HTTPException as refusal:
             return render(request, "closed.html", refusal.status_code, title=self._title, reason=refusal.detail)
         visit = Visit(request, operator, FormFields(()), Sources(), self._readings, self._title)
-        began, names = time.monotonic(), list[str]()
+        began = time.monotonic()
+        names = list[str]()
         try:
             visit = replace(visit, sources=self._sources())
             route, names = route_of(request.method, path)

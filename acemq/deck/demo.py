@@ -22,7 +22,9 @@ from acemq import App, FatalError, MemoryJobStore, Message, MovableClock, Partit
 from acemq.core.connection import runtime_of
 from acemq.jobs import JobContext, Jobs, Misfire, Overlap, Place
 
-SECOND, MINUTE, HOUR = timedelta(seconds=1), timedelta(minutes=1), timedelta(hours=1)
+SECOND = timedelta(seconds=1)
+MINUTE = timedelta(minutes=1)
+HOUR = timedelta(hours=1)
 TICK_SECONDS = 0.1
 DEPARTURE_INTERVAL = 3 * SECOND
 FAULT_INTERVAL = 2 * MINUTE
@@ -97,7 +99,8 @@ class Airline:
         self._report = self.jobs.task("reports.render", queue="reports")(self._render)
         board = self.jobs.task("board.publish", queue="notices")(self._publish_board)
         self.jobs.schedule("departure-board", "*/30 * * * *", board.call())
-        hourly, nightly = self._report.call("JFK", pages=3), self._report.call("EWR", pages=8)
+        hourly = self._report.call("JFK", pages=3)
+        nightly = self._report.call("EWR", pages=8)
         self.jobs.schedule("hourly-report", "0 * * * *", hourly, misfire=Misfire.SKIP, overlap=Overlap.ALLOW)
         self.jobs.schedule("nightly-report", "30 2 * * *", nightly)
 
@@ -185,7 +188,8 @@ class Airline:
 
     async def _run_past_day(self, end: datetime) -> None:
         """A worker runs only when something is due: a day of its heartbeats would take too long."""
-        hour, end = end.replace(minute=0, second=0, microsecond=0), end.replace(second=0, microsecond=0)
+        hour = end.replace(minute=0, second=0, microsecond=0)
+        end = end.replace(second=0, microsecond=0)
         for due in (hour + halves * 30 * MINUTE for halves in range(-46, 0)):
             if due <= end - HOUR:
                 await self._advance_to(due + 3 * MINUTE if due == hour - 5 * HOUR else due)  # too late once

@@ -45,7 +45,8 @@ def prose(text: str, subject: str, now: datetime) -> Markup:
     """Return a sentence of the attention list with its subject in bold, and with ids and times as in the tables."""
     found = re.search(rf"(?<![\w.-]){re.escape(subject)}(?![\w-])", text) if subject else None
     if found is not None:
-        before, after = prose(text[: found.start()], "", now), prose(text[found.end() :], "", now)
+        before = prose(text[: found.start()], "", now)
+        after = prose(text[found.end() :], "", now)
         return Markup("{}<strong>{}</strong>{}").format(before, subject, after)
     parts = _ID_OR_TIME.split(text)
     return Markup().join(_id_or_time(each, now) if number % 2 else each for number, each in enumerate(parts))
@@ -71,7 +72,8 @@ def span(length: timedelta, units: int = 2) -> str:
     seconds = max(length.total_seconds(), 0)
     if seconds < 10:
         return f"{round(seconds, 1):g}\xa0s"
-    left, parts = int(seconds), list[str]()
+    left = int(seconds)
+    parts = list[str]()
     for unit, size in [each for each in _UNITS if each[1] <= seconds][:units]:
         count, left = divmod(left, size)
         parts += [f"{count}\xa0{unit}"] if count else []

@@ -30,7 +30,8 @@ _kept: WeakKeyDictionary[SharedReadings, KeptLooks] = WeakKeyDictionary()
 
 
 def kept_looks(visit: Visit) -> KeptLooks:
-    kept, since = _kept.setdefault(visit.readings, KeptLooks()), time.monotonic() - KEPT_SECONDS
+    kept = _kept.setdefault(visit.readings, KeptLooks())
+    since = time.monotonic() - KEPT_SECONDS
     kept.scans = {source: each for source, each in kept.scans.items() if each[0] > since}
     kept.previews = dict([*kept.previews.items()][-PREVIEWS_KEPT:])
     return kept
@@ -52,7 +53,8 @@ async def scan(visit: Visit, source: str, within: timedelta) -> QueueScan:
 
 def known_depth(visit: Visit, source: str) -> int:
     """Return the largest depth that this Deck has seen lately."""
-    kept, last = kept_looks(visit).scans.get(source), visit.readings.recent(KEPT_SECONDS)
+    kept = kept_looks(visit).scans.get(source)
+    last = visit.readings.recent(KEPT_SECONDS)
     counted = 0 if last is None else depths_in(last).get(source, 0)
     return max(counted, 0 if kept is None else kept[2].extent.total)
 

@@ -15,7 +15,8 @@ class StepLink(NamedTuple):
 
 
 def step_of(entry: Entry) -> StepLink:
-    step, subject = entry.next_step, entry.subject
+    step = entry.next_step
+    subject = entry.subject
     match entry.source, entry.what:
         case _, "no answer":
             return StepLink(f"acemq {step.command}", None)

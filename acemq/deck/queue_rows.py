@@ -44,7 +44,9 @@ def queue_rows(found: Snapshot) -> list[ListedQueue]:
         if entry.what in _ABOUT_A_QUEUE:
             about[entry.source, entry.subject].append(entry)
     rows = [_job_row(each, about["job store", each.queue.name]) for each in found.job_queues]
-    counted, ordered, consumers = found.broker_queues, found.ordered, consumers_by_queue(found.processes)
+    counted = found.broker_queues
+    ordered = found.ordered
+    consumers = consumers_by_queue(found.processes)
     unread = set(found.overview.broker.unread if found.overview.broker else ())
     for name, parts in _broker_queues(found, {*counted, *unread}).items():
         names = parts or (name,)
@@ -71,7 +73,8 @@ def queue_rows(found: Snapshot) -> list[ListedQueue]:
 
 
 def _job_row(report: QueueReport, entries: Sequence[Entry]) -> ListedQueue:
-    queue, lag = report.queue, report.lag.runnable
+    queue = report.queue
+    lag = report.lag.runnable
     running = queue.fetched + queue.running
     return ListedQueue(
         name=queue.name, kind="jobs", entries=entries, lag=lag, running=running, trend=report.trend, report=report
@@ -80,7 +83,8 @@ def _job_row(report: QueueReport, entries: Sequence[Entry]) -> ListedQueue:
 
 def _broker_queues(found: Snapshot, names: set[str]) -> dict[str, tuple[str, ...]]:
     """Return the name of each row, with its parts."""
-    wholes, consumed = found.ordered, set(found.processes.queues)
+    wholes = found.ordered
+    consumed = set(found.processes.queues)
     for name in names:
         low, _, high = lanes = lane_queues_of(name)
         if {low, high} <= names and consumed.isdisjoint((low, high)):

@@ -78,7 +78,9 @@ class SharedReadings:
 
     def forget(self) -> None:
         """Drop the readings after an act. A reading that has begun before the act is not kept either."""
-        self._last, self._schedules, self._changed = None, None, time.monotonic()
+        self._last = None
+        self._schedules = None
+        self._changed = time.monotonic()
 
     def turn(self, name: str) -> asyncio.Lock:
         """Return the lock of this name in this event loop."""
@@ -115,7 +117,8 @@ class SharedReadings:
                 notes.append(f"The job queues were not read: {read.status.detail}")
             return read.value or []
 
-        notes, asked_at = list[str](), datetime.now(UTC)
+        notes = list[str]()
+        asked_at = datetime.now(UTC)
         overview, queues = await asyncio.gather(
             read_overview(sources, check_schedules=self._check_schedules, waits_in_full=True), job_queues()
         )
@@ -127,7 +130,8 @@ class SharedReadings:
     async def _check_schedules(
         self, jobs: Jobs, workers: Sequence[WorkerRecord], since: datetime, now: datetime
     ) -> Findings:
-        began, kept = time.monotonic(), self._schedules
+        began = time.monotonic()
+        kept = self._schedules
         if kept is None or kept[0] < max(began - SCHEDULES_KEPT_SECONDS, self._changed):
             kept = self._schedules = began, await schedule_findings(jobs, workers, since, now)
         return kept[1]

@@ -58,7 +58,9 @@ cast("dict[str, object]", _templates.filters).update(
 
 def render(request: Request, template: str, status: int = 200, /, **values: object) -> Response:
     """Return a page. A template that extends `bare.html` needs only `title`, which is that of the Deck."""
-    root, now, theme = root_of(request), datetime.now(UTC), request.cookies.get(THEME_COOKIE)
+    root = root_of(request)
+    now = datetime.now(UTC)
+    theme = request.cookies.get(THEME_COOKIE)
 
     def link(*parts: object, **query: object) -> str:
         return root + address(*parts, **query)

@@ -34,7 +34,11 @@ class TokenGate:
 
     def __init__(self, token: str, operator: Operator, *, asks: bool, title: str = "", clock: Clock = SYSTEM) -> None:
         """`asks`: a form asks for the token and a name. Otherwise a link signs in `operator`."""
-        self._token, self._operator, self._asks, self._title, self._clock = _bytes(token), operator, asks, title, clock
+        self._token = _bytes(token)
+        self._operator = operator
+        self._asks = asks
+        self._title = title
+        self._clock = clock
         self._last_wrong = -math.inf
 
     def around(self, deck: ASGIApp) -> ASGIApp:
@@ -90,7 +94,8 @@ class TokenGate:
 
         No attempt is refused for the guesses of others, as behind a proxy all come from one address.
         """
-        is_right, now = hmac.compare_digest(_bytes(token), self._token), self._clock.monotonic()
+        is_right = hmac.compare_digest(_bytes(token), self._token)
+        now = self._clock.monotonic()
         was_wary = now - self._last_wrong < WARY_SECONDS
         if not is_right:
             self._last_wrong = now
@@ -117,7 +122,8 @@ class TokenGate:
         return hmac.new(self._token, _bytes(f"acemq deck cookie {text}"), "sha256").hexdigest()
 
     def _form(self, request: Request, given: Mapping[str, str], **errors: str) -> Response:
-        name, to = given.get("name", ""), given.get("next", "")
+        name = given.get("name", "")
+        to = given.get("next", "")
         return render(request, "sign_in.html", 403, title=self._title, name=name, next=to, errors=errors)
 
     def _closed(self, request: Request, reason: str, status: int = 403) -> Response:

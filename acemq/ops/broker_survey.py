@@ -88,7 +88,9 @@ async def survey_broker(
 class _Survey:
     def __init__(self, mq: AceMQ, sources: Sources, least_wait: timedelta | None) -> None:
         self._least_wait = least_wait
-        self._mq, self._depths, self._loop = mq, DepthReader(mq), asyncio.get_running_loop()
+        self._mq = mq
+        self._depths = DepthReader(mq)
+        self._loop = asyncio.get_running_loop()
         self._named = list(dict.fromkeys((*consumed_queues(sources.topology), *sources.queues)))
         self._processes = Processes()
         self._note: str | None = "The time was over before all processes could answer, so a halt may be missing."
@@ -123,7 +125,8 @@ class _Survey:
             notes.append("No queue of the broker is known, as no app, topology or process names one.")
         queues = tuple(self._queues[name] for name in self._names if name in self._queues)
         unread = tuple(name for name in self._names if name in self._unread)
-        now, transport = runtime_of(self._mq).clock.now(), self._mq.capabilities.transport
+        now = runtime_of(self._mq).clock.now()
+        transport = self._mq.capabilities.transport
         return BrokerSurvey(now, self._processes, queues, tuple(notes), unread, transport)
 
     def _start(self, work: Coroutine[Any, Any, None]) -> None:
@@ -135,7 +138,8 @@ class _Survey:
             await asyncio.gather(*self._tasks)
 
     async def _ask_processes(self, wait: timedelta, on_asked: Callable[[], None]) -> None:
-        least, asked_at = self._least_wait, inf
+        least = self._least_wait
+        asked_at = inf
 
         def is_enough(processes: Processes) -> bool:
             nonlocal asked_at
@@ -156,12 +160,14 @@ class _Survey:
             self._note = None if self._processes.answers else silence
 
     def _take(self, processes: Processes) -> None:
-        self._processes, self.has_answer = processes, True
+        self._processes = processes
+        self.has_answer = True
         self._add(processes.queues)
 
     def _has_all(self) -> bool:
         """Whether each consumer that the broker counts has answered, and nothing waits for another."""
-        processes, consumers = self._processes, consumers_by_queue(self._processes)
+        processes = self._processes
+        consumers = consumers_by_queue(self._processes)
 
         def is_explained(queue: BrokerQueue) -> bool:
             answering = sum(each.state != "paused" for each in consumers.get(queue.queue, ()))
@@ -190,7 +196,8 @@ class _Survey:
             elif (depth := await self._depths.of(name)) is None:
                 self._missing.add(name)
             else:
-                self._counted_at[name], self.has_answer = self._loop.time(), True
+                self._counted_at[name] = self._loop.time()
+                self.has_answer = True
                 found = self._queues[name] = BrokerQueue(name, depth.ready, None, None, depth.consumers, depth.held)
                 dead, parked = await self._depths.beside(name, depth)
                 self._queues[name] = replace(found, dead=dead, parked=parked)
@@ -207,12 +214,15 @@ class _Survey:
 
         On SQS, processes do not answer by default. So a consumed queue has some seconds to show a falling count.
         """
-        name, at, peak = first.queue, self._counted_at[first.queue], first.ready or 0
+        name = first.queue
+        at = self._counted_at[first.queue]
+        peak = first.ready or 0
         await asyncio.sleep(at + RECOUNT_SECONDS - self._loop.time())
         end = self._loop.time() + extra_seconds_of(self._mq) - 2
         with suppress(AcemqError):  # the last count stands
             while (depth := await self._depths.of(name)) is not None:
-                now, fallen = self._loop.time(), peak - depth.ready
+                now = self._loop.time()
+                fallen = peak - depth.ready
                 drains_in = timedelta(seconds=depth.ready * (now - at) / fallen) if fallen > 0 else None
                 self._queues[name] = replace(
                     first, ready=depth.ready, consumers=depth.consumers, held=depth.held, drains_in=drains_in
@@ -220,7 +230,8 @@ class _Survey:
                 if now > end or not (first.held or depth.held) or (drains_in is not None and drains_in <= LATE_AFTER):
                     return
                 if fallen < 0:
-                    at, peak = now, depth.ready
+                    at = now
+                    peak = depth.ready
                 await asyncio.sleep(1)
 
 

@@ -117,12 +117,14 @@ class Tally:
 
     def __init__(self, asked: int, pace: Pace) -> None:
         self.result = BulkResult(asked=asked)
-        self._pace, self._began = pace, time.monotonic()
+        self._pace = pace
+        self._began = time.monotonic()
 
     @property
     def goes_on(self) -> bool:
         """Whether items and time are left. Each slice makes one change, so that the act ends with any limit."""
-        within, result = self._pace.within, self.result
+        within = self._pace.within
+        result = self.result
         return result.left > 0 and (within is None or result.left == result.asked or result.took < within)
 
     async def read(self, call: Awaitable[T]) -> T:

@@ -74,7 +74,8 @@ async def preview(jobs: Jobs, verb: JobVerb, selection: JobSelection) -> Preview
         scope = BulkScope(most=len(ticked), before=now)
         examples = [readable(job, tasks_of(jobs)) for job in ticked[:MAX_EXAMPLES]]
         return Preview(verb=verb, scope=scope, examples=examples, more=False)
-    count, page = await store.count(place, match, MAX_ITEMS), await list_jobs(jobs, place, match, MAX_EXAMPLES)
+    count = await store.count(place, match, MAX_ITEMS)
+    page = await list_jobs(jobs, place, match, MAX_EXAMPLES)
     return Preview(verb=verb, scope=BulkScope(most=count.value, before=now), examples=page.rows, more=not count.exact)
 
 
@@ -110,7 +111,8 @@ async def requeue(
     jobs: Jobs, selection: JobSelection, scope: BulkScope, how: Requeue, *, by: Actor, pace: Pace = UNLIMITED
 ) -> BulkResult:
     """Requeue the newest dead jobs in the order of enqueue, so that a job follows those that it waits for."""
-    tally, found = Tally(scope.most, pace), list[tuple[datetime, str]]()
+    tally = Tally(scope.most, pace)
+    found = list[tuple[datetime, str]]()
     async with aclosing(_pages(jobs, "requeue", selection, replace(scope, after=None), tally)) as pages:
         async for page in pages:
             keys = ((job.created_at, job.id) for job in page)
@@ -158,7 +160,8 @@ async def _pages(
     jobs: Jobs, verb: JobVerb, selection: JobSelection, scope: BulkScope, tally: Tally
 ) -> AsyncGenerator[Sequence[JobRecord]]:
     store = await tally.read(opened_store(jobs))  # `jobs.read` would decode the arguments of each job
-    search, after = selection.search(verb, scope.before), scope.after
+    search = selection.search(verb, scope.before)
+    after = scope.after
     if selection.ids:
         yield await tally.read(_ticked(store, selection.ids, *search, after))
         return

@@ -71,7 +71,9 @@ async def preview(
 ) -> Preview[DeadLetter]:
     """Count the matches among the messages that `look` reads. The scope binds the act to them."""
     scope = BulkScope(most=0, before=runtime_of(mq).clock.now())
-    accepts, examples, covered = selection.accepts(scope), list[DeadLetter](), list[int]()
+    accepts = selection.accepts(scope)
+    examples = list[DeadLetter]()
+    covered = list[int]()
 
     def see(place: int, message: Message[bytes]) -> None:
         if accepts(message):
@@ -115,7 +117,8 @@ async def replay(
     jobs: Jobs | None = None,
 ) -> BulkResult:
     """Replay the messages into the queues that they failed in, at most `rate` a second."""
-    tally, reader = Tally(scope.most, pace), selection.reader(mq, scope)
+    tally = Tally(scope.most, pace)
+    reader = selection.reader(mq, scope)
     reader = reader if rate is None else reader.at_rate(rate)
     try:
         await _change(reader, tally, pace, lambda each: each.run(scope.most))

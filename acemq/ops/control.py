@@ -274,8 +274,10 @@ async def _ask(
 ) -> None:
     """Publish a request, and put the last answer of each process into `answers`."""
     wait = check_duration("wait", wait)
-    runtime, loop = runtime_of(mq), asyncio.get_running_loop()
-    transport, queue = runtime.transport, messages.answer_queue_of(request)
+    runtime = runtime_of(mq)
+    loop = asyncio.get_running_loop()
+    transport = runtime.transport
+    queue = messages.answer_queue_of(request)
     if not await mq.exists(messages.EXCHANGE, "exchange"):
         return  # no process has ever listened
     try:

@@ -155,7 +155,9 @@ async def find(mq: Connection, source: str, id: str, *, within: timedelta | None
 
 
 def dead_letter_of(place: int, message: Message[bytes]) -> DeadLetter:
-    failure, envelope, wire = message.failure, message.envelope, message.wire_headers
+    failure = message.failure
+    envelope = message.envelope
+    wire = message.wire_headers
     return DeadLetter(
         place=place,
         id=envelope.id,

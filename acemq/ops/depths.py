@@ -26,7 +26,8 @@ class DepthReader:
     def __init__(self, mq: Connection) -> None:
         self._runtime = runtime_of(mq)
         self._turn = asyncio.Semaphore(MAX_DATABASE_CALLS if mq.capabilities.transactions else MAX_CALLS)
-        since, known = time.monotonic() - MISSING_KEPT_SECONDS, _missing.get(self._runtime, {})
+        since = time.monotonic() - MISSING_KEPT_SECONDS
+        known = _missing.get(self._runtime, {})
         self._missing = _missing[self._runtime] = {key: at for key, at in known.items() if at > since}
 
     async def of(self, queue: str) -> Depth | None:

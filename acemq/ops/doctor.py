@@ -192,7 +192,8 @@ async def _check_topology(mq: AceMQ, topology: Topology) -> tuple[list[DoctorChe
 
 def _check_retentions(mq: AceMQ, queues: Sequence[str]) -> list[DoctorCheck]:
     """Return a check for each queue that deletes its messages sooner than a queue that acemq creates."""
-    transport, usual = runtime_of(mq).transport, mq.capabilities.retention
+    transport = runtime_of(mq).transport
+    usual = mq.capabilities.retention
     checks: list[DoctorCheck] = []
     for queue in dict.fromkeys(queues):
         retention = transport.capabilities_of("queue", queue).retention

@@ -85,7 +85,9 @@ async def explain(sources: Sources, id: str, *, within: Duration = SOURCE_LIMIT)
     if not id.strip() or len(id) > MAX_ID_CHARACTERS or storable(id) != id:
         raise ConfigurationError(f"the id must be a text of 1 to {MAX_ID_CHARACTERS:,} characters; give a whole id")
     within = check_duration("within", within)
-    began, is_job, has_tried_job = time.monotonic(), False, asyncio.Event()
+    began = time.monotonic()
+    is_job = False
+    has_tried_job = asyncio.Event()
 
     async def in_jobs(jobs: Jobs) -> Trace:
         nonlocal is_job
@@ -210,7 +212,8 @@ def _events_of_record(
     record: OutboxRecord, ended_at: datetime | None, where: str, *, is_retired: bool
 ) -> Iterator[Event]:
     yield Event(record.created_at, "written", where, f"for {describe_target(record.exchange, record.routing_key)}")
-    error, failures = record.last_error or "", counted(record.attempts, "failed attempt")
+    error = record.last_error or ""
+    failures = counted(record.attempts, "failed attempt")
     if ended_at is None:
         behind = f" or for an earlier record with key {record.key!r}" if record.key and not record.attempts else ""
         state = "retired" if is_retired else f"waits for a relay{behind}"
@@ -225,7 +228,9 @@ def _events_of_record(
 
 
 async def _trace_in_broker(mq: Connection, survey: BrokerSurvey, id: str) -> Trace:
-    events, steps, gaps = list[Event](), list[NextStep](), list(survey.notes)
+    events = list[Event]()
+    steps = list[NextStep]()
+    gaps = list(survey.notes)
     if survey.unread:
         gaps.append(f"The dead letters of these queues were not read: {', '.join(survey.unread)}.")
     for halt in survey.processes.halts:

@@ -44,7 +44,9 @@ def parse(text: str) -> MessageFilter:
         raise ConfigurationError(
             f"invalid filter {text!r}; write FIELD=VALUE, FIELD!=VALUE or FIELD~TEXT, where FIELD is {_field_names()}"
         )
-    read, operator, value = _reader(form["field"].strip()), form["operator"], form["value"]
+    read = _reader(form["field"].strip())
+    operator = form["operator"]
+    value = form["value"]
     match operator:
         case "=":
             return lambda message: read(message) == value

@@ -59,7 +59,8 @@ def grouped(points: Iterable[Point], key: Callable[[Point], K]) -> dict[K, list[
 
 
 def trend_of(points: Iterable[Point], now: datetime, step: timedelta = MINUTE, steps: int = TREND_MINUTES) -> Trend:
-    runs, failed = [0] * steps, [0] * steps
+    runs = [0] * steps
+    failed = [0] * steps
     for point in points:
         if (back := max((now - point.at) // step, 0)) < steps:  # a new step may have begun since `now`
             runs[back] += point.count
@@ -76,7 +77,8 @@ def runs_by_task(points: Iterable[Point]) -> list[TaskRuns]:
     """The task that has taken the most time is first."""
     rows: list[TaskRuns] = []
     for task, own in grouped(points, lambda each: each.task).items():
-        runs, failed = sum(each.count for each in own), sum(each.count for each in own if each.outcome in FAILURES)
+        runs = sum(each.count for each in own)
+        failed = sum(each.count for each in own if each.outcome in FAILURES)
         total = sum((each.total for each in own), timedelta())
         rows.append(TaskRuns(task, runs, failed, total / (runs or 1), max(each.longest for each in own)))
     return sorted(rows, key=lambda row: (-row.mean * row.runs, row.task))

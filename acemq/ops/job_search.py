@@ -37,7 +37,8 @@ class JobQuery(NamedTuple):
         named = _NAMED.fullmatch(self.argument)
         if named and (values := list(_values_named(named[1], job.arguments or _decoded(job.payload)))):
             return any(named[2] in (value, _as_json(value)) for value in values)
-        shown, escaped = arguments_text(job).casefold(), _as_json(self.argument)[1:-1]
+        shown = arguments_text(job).casefold()
+        escaped = _as_json(self.argument)[1:-1]
         return self.argument.casefold() in shown or escaped.casefold() in shown
 
 
@@ -71,12 +72,15 @@ async def search_jobs(
     among: int = MAX_LOOKED_AT,
 ) -> FoundJobs:
     """Return the newest `most` jobs that are selected `among` so many of the filter, with redacted arguments."""
-    rows, looked_at, characters = list[JobRecord](), 0, 0
+    rows = list[JobRecord]()
+    looked_at = 0
+    characters = 0
     while True:
         page = await jobs.read.page(place, match, after, most if search == EVERY_JOB else PAGE_LIMIT)
         after = page.next
         for job in page.rows:
-            looked_at, characters = looked_at + 1, characters + len(job.payload)
+            looked_at = looked_at + 1
+            characters = characters + len(job.payload)
             rows += [with_plain_arguments(job)] if search.selects(job) else []
             if len(rows) == most and job is not page.rows[-1]:
                 return FoundJobs(rows, Cursor(job.finished_at or job.created_at, job.id), looked_at)

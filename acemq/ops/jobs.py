@@ -107,7 +107,8 @@ async def details(jobs: Jobs, job_id: str, *, revealed_by: Actor | None = None) 
         if saga is not None
         else sorted(each for each in await jobs.store.steps(job_id) if not each.startswith(PREFIX))
     )
-    history, waits = await jobs.read.explain(job_id), await jobs.read.waits(job_id)
+    history = await jobs.read.explain(job_id)
+    waits = await jobs.read.waits(job_id)
     return JobDetails(job, history, steps, _next_step(job, saga), saga, waits)
 
 
@@ -221,13 +222,15 @@ async def edit(
 
 
 async def list_queues(jobs: Jobs) -> list[QueueReport]:
-    queues, now = await jobs.queues.all(), await jobs.store.now()
+    queues = await jobs.queues.all()
+    now = await jobs.store.now()
     trends = await queue_trends(jobs.store, now)
     return [await report_of(jobs, queue, trends.get(queue.name, Trend()), now) for queue in queues]
 
 
 async def queue_report(jobs: Jobs, name: str) -> QueueReport:
-    queue, now = await find_queue(jobs, name), await jobs.store.now()
+    queue = await find_queue(jobs, name)
+    now = await jobs.store.now()
     return await report_of(jobs, queue, (await queue_trends(jobs.store, now, name)).get(name, Trend()), now)
 
 
@@ -250,10 +253,12 @@ async def cap_groups(jobs: Jobs, name: str, most: int | None, *, by: Actor) -> t
 
 async def set_retention(jobs: Jobs, name: str, *, done: Duration | None, dead: Duration | None, by: Actor) -> None:
     """Change one or both times of a queue. Without either, return to the retention of the workers."""
-    done, dead = optional_duration("done", done), optional_duration("dead", dead)
+    done = optional_duration("done", done)
+    dead = optional_duration("dead", dead)
     queue = await find_queue(jobs, name)
     if done or dead:
-        done, dead = done or queue.keep_done, dead or queue.keep_dead
+        done = done or queue.keep_done
+        dead = dead or queue.keep_dead
     await jobs.queues.keep(name, done=done, dead=dead, by=by)
 
 

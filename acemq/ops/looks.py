@@ -63,7 +63,8 @@ async def look(
             raise _Enough
         return False
 
-    total, is_drained = await count(mq, source, known), False
+    total = await count(mq, source, known)
+    is_drained = False
     with suppress(_Enough):
         reader = Replay(mq, source, filters=(refuse,), hold=min(most, MAX_ITEMS), deadline=within)
         is_drained = (await run_without_copies(reader, None, dry=True)).stopped is ReplayStopReason.DRAINED
@@ -76,12 +77,15 @@ async def run_and_count_missed(
     mq: Connection, source: str, run: Callable[[], Awaitable[ReplayResult]], *, known: int
 ) -> tuple[ReplayResult, int]:
     """Return the result of a run, and how many messages it has not seen although it ended as drained."""
-    is_old, before = failed_before(runtime_of(mq).clock.now()), await count(mq, source, known)
+    is_old = failed_before(runtime_of(mq).clock.now())
+    before = await count(mq, source, known)
     ended = await run()
     if ended.stopped is not ReplayStopReason.DRAINED:
         return ended, 0
     removed = 0 if ended.dry else ended.replayed
-    total, left, old = await _count_again(mq, source, before, removed), ended.looked_at - removed, list[bool]()
+    total = await _count_again(mq, source, before, removed)
+    left = ended.looked_at - removed
+    old = list[bool]()
     if total > max(before, ended.looked_at):
         # Either hidden messages are back, or new ones have failed. Those lie behind all that the run has left.
         with suppress(AcemqError):

@@ -127,7 +127,8 @@ async def preview(store: OutboxKeeper, verb: str, ids: Collection[str] = ()) -> 
     newest = max((each.created_at for each in found), default=datetime.now(UTC))
     scope = BulkScope(most=len(found), before=newest + timedelta.resolution)
     examples = [_retired_record(each) for each in found[:MAX_EXAMPLES]]
-    more, ticked = not ids and len(retired) == MAX_MESSAGES, tuple(each.id for each in found if ids)
+    more = not ids and len(retired) == MAX_MESSAGES
+    ticked = tuple(each.id for each in found if ids)
     return Preview(verb=verb, scope=scope, examples=examples, more=more, ids=ticked)
 
 

@@ -79,7 +79,8 @@ async def _send_ordered(
     *,
     is_of_program: bool = False,
 ) -> Receipt:
-    name, value = described.name, _read(body, described.payload, options)
+    name = described.name
+    value = _read(body, described.payload, options)
     if is_of_program and (count := await count_partitions(mq, name)) != described.count:
         raise TopologyError(
             f"the ordered queue {name!r} has {described.count} partitions in the program, and {count} on this broker",

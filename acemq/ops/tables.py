@@ -95,7 +95,8 @@ def parts_among(objects: Iterable[object], default_url: str | None) -> list[Part
 def sql_of(part: Part) -> str:
     """Return the SQL that creates the tables of a part. Connects nowhere."""
     url, schema, *_ = part[1].location
-    text, first = part[1].create_table_sql(), script(creating_schema(schema, url.get_backend_name()))
+    text = part[1].create_table_sql()
+    first = script(creating_schema(schema, url.get_backend_name()))
     return text if schema is None or text.startswith(first) else f"{first}\n{text}"
 
 
@@ -105,7 +106,9 @@ async def examine(part: Part, *, within: Duration, create: bool) -> TablesReport
     Raises `ConnectionFailedError` if the database does not answer in time, or refuses.
     """
     name, owner = part
-    database, table, seconds = _database_of(owner), _table_of(owner), check_duration("within", within).total_seconds()
+    database = _database_of(owner)
+    table = _table_of(owner)
+    seconds = check_duration("within", within).total_seconds()
     try:
         with reaching(database, seconds):
             async with asyncio.timeout(seconds):

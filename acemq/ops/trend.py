@@ -23,7 +23,8 @@ class Trend(msgspec.Struct, frozen=True):
     @staticmethod
     def sum_of(trends: Iterable[Trend]) -> Trend:
         parts = list(trends)
-        runs, failed = zip_longest(*(each.runs for each in parts), fillvalue=0), [each.failed for each in parts]
+        runs = zip_longest(*(each.runs for each in parts), fillvalue=0)
+        failed = [each.failed for each in parts]
         return Trend(tuple(map(sum, runs)), tuple(map(sum, zip_longest(*failed, fillvalue=0))))
 
     def per_minute(self, second: int) -> tuple[float, float]:
@@ -41,5 +42,6 @@ class Trend(msgspec.Struct, frozen=True):
         for minute, (ended, bad) in enumerate(zip_longest(self.runs, self.failed, fillvalue=0)):
             if minute >= MIN_MINUTES and (runs >= ENOUGH_RUNS or not is_retrying):
                 break
-            runs, failed = runs + ended, failed + bad
+            runs = runs + ended
+            failed = failed + bad
         return (failed, runs) if failed >= MIN_FAILED_RUNS and 2 * failed > runs else None

@@ -54,7 +54,8 @@ class HealthEndpoint:
             raise refusal from None
         if url.scheme not in ("http", "https") or not url.hostname or not has_port or url.username is not None:
             raise refusal
-        self._url, self._name = url, f"worker {url.netloc}"
+        self._url = url
+        self._name = f"worker {url.netloc}"
 
     def read(self, within: timedelta) -> list[HealthPart]:
         """Return the parts that are not up, or one part for a worker that is well or gives no answer. Blocks."""
@@ -67,7 +68,8 @@ class HealthEndpoint:
         return list(answer.problems(self._name)) or [HealthPart(self._name, answer.status, answer.status)]
 
     def _get(self, within: timedelta) -> bytes:
-        url, deadline = self._url, time.monotonic() + within.total_seconds()
+        url = self._url
+        deadline = time.monotonic() + within.total_seconds()
         path = url.path if url.path.strip("/") else _DEFAULT_PATH
         connect = HTTPSConnection if url.scheme == "https" else HTTPConnection
         with closing(connect(url.netloc, timeout=within.total_seconds())) as connection:

@@ -195,11 +195,13 @@ class MessageHarness:
         Jobs and delayed outbox records that are due later stay in their stores. Dead-lettered and parked messages do
         not count. Raises `AssertionError` with the open messages.
         """
-        timeline, began = self._timeline(), self.clock.now()
+        timeline = self._timeline()
+        began = self.clock.now()
         bound = check_duration("bound", bound, zero=True)
         await timeline.settle()
         while (open := self._open()) or await self._has_work_until(timeline, began + bound):
-            ahead, passed = timeline.ahead(), self.clock.now() - began
+            ahead = timeline.ahead()
+            passed = self.clock.now() - began
             if ahead is None or passed + ahead > bound + timedelta.resolution:
                 if not open:
                     return
@@ -319,7 +321,8 @@ def message(payload: T, *, queue: str = "test", **envelope: Unpack[EnvelopeChang
     try:
         body, content_type = Codecs.default().write(payload)
     except EncodeError:
-        body, content_type = b"", None
+        body = b""
+        content_type = None
     wire = made.to_headers()
     if not made.age_known:
         del wire[h.FIRST_SEEN]

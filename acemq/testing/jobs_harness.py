@@ -57,7 +57,8 @@ class JobsHarness:
         check_kind("clock", self.clock, MovableClock)
         if store is not None and not hasattr(store, "capabilities"):
             raise ConfigurationError(f"store= must be a job store, not {type(store).__name__}")
-        self._jobs, self._patience = jobs, check_span("patience", patience)
+        self._jobs = jobs
+        self._patience = check_span("patience", patience)
         self._runtime = runtime_of(jobs)
         self._store = HarnessStore(clock=self.clock) if store is None else store
         self._worker: SteppedWorker | None = None
@@ -149,12 +150,13 @@ async def unfinished_jobs(runtime: JobRuntime, queue: str | None = None) -> Sequ
 
 async def jobs_to_finish(runtime: JobRuntime, end: datetime) -> Sequence[JobRecord]:
     """Return some unfinished jobs. Those that need a signal before `end` do not count, nor do those behind them."""
-    reader, after, blocked, needs_signal = JobReader(runtime), None, list[JobRecord](), False
+    reader = JobReader(runtime)
+    after = None
+    blocked = list[JobRecord]()
+    needs_signal = False
     while True:
-        page, left = (
-            await reader.page(Place.ACTIVE, after=after, most=PAGE_LIMIT if after else MAX_JOBS_IN_ERROR),
-            list[JobRecord](),
-        )
+        page = await reader.page(Place.ACTIVE, after=after, most=PAGE_LIMIT if after else MAX_JOBS_IN_ERROR)
+        left = list[JobRecord]()
         for job in page.rows:
             if await awaited_signal(reader, job, end):
                 needs_signal = True

@@ -23,7 +23,8 @@ class MessageWork:
 
     def __init__(self, runtime: Runtime, log: Log, patience: timedelta) -> None:
         self._runtime, self._log = runtime, log
-        self._patience, self._relays = Patience(patience, self._busy), PacedRelays(runtime)
+        self._patience = Patience(patience, self._busy)
+        self._relays = PacedRelays(runtime)
 
     @staticmethod
     def on(clock: Clock) -> list[MessageWork]:

@@ -62,7 +62,8 @@ class _Pace:
     """Doubles the wait of a relay after each empty batch, and ends it when a delayed record is due."""
 
     def __init__(self, clock: Clock) -> None:
-        self._clock, self._pause = clock, 0.0
+        self._clock = clock
+        self._pause = 0.0
         self.due: datetime | None = None
 
     async def __call__(self, store: OutboxStore, interval: float, batch: OutboxBatch) -> float:

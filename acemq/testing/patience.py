@@ -22,7 +22,8 @@ class Patience:
     """Waits in real time for busy runs, for `limit` at most. After that, it ignores them."""
 
     def __init__(self, limit: timedelta, busy: Busy) -> None:
-        self.seconds, self._busy = limit.total_seconds(), busy
+        self.seconds = limit.total_seconds()
+        self._busy = busy
         self.exhausted: set[Hashable] = set()
         """Runs that were still busy at the limit."""
 
@@ -35,7 +36,8 @@ class Patience:
         left = self._busy().keys() - self.exhausted
         if not left:
             return False
-        loop, changed = asyncio.get_running_loop(), changed or asyncio.Event()
+        loop = asyncio.get_running_loop()
+        changed = changed or asyncio.Event()
         began = loop.time()
         await asyncio.sleep(0)  # most runs end within one turn of the event loop, and need no timer
         while left := left.intersection(busy := self._busy()):

@@ -60,7 +60,8 @@ class Log:
         """Names of handlers, by queue, as they were when a message arrived."""
         self.progress = 0
         """Grows when an attempt is settled."""
-        self._clock, self._instant = clock, clock.monotonic()
+        self._clock = clock
+        self._instant = clock.monotonic()
         self._repeats = Counter[tuple[str, str | None]]()
         """Attempts without an acknowledgement at this instant, by queue and message id."""
 
@@ -165,7 +166,8 @@ class LoopErrors:
         self._loop.set_exception_handler(self._on_error)
 
     def stop(self) -> None:
-        loop, self._loop = self._loop, None
+        loop = self._loop
+        self._loop = None
         if loop is not None and loop.get_exception_handler() == self._on_error:
             loop.set_exception_handler(self._before)
 

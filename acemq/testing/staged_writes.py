@@ -18,7 +18,8 @@ class StagedWrites:
     """The writes of one transaction, each with the function that carries it out after the commit."""
 
     def __init__(self, connection: Connection) -> None:
-        self._connection, self._transaction = connection, connection.get_transaction() or connection.begin()
+        self._connection = connection
+        self._transaction = connection.get_transaction() or connection.begin()
         self.writes: list[tuple[Callable[[Any], None], object]] = []
         self._savepoints: list[int] = []
         """Number of writes before each open savepoint. One that is older than this object has none before it."""

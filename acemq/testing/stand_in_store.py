@@ -60,7 +60,8 @@ class StandInStore(HarnessStore):
 
     def _stage_jobs(self, jobs: Sequence[NewJob], connection: Connection, committer: Committer) -> list[Inserted]:
         check_new_jobs(jobs, self.capabilities.max_payload)
-        writes, inserted = _staged_in(connection, committer).writes, list[Inserted]()
+        writes = _staged_in(connection, committer).writes
+        inserted = list[Inserted]()
         for job in jobs:
             holder = self._holder_of(job, [value for _, value in writes])
             inserted.append(Inserted(holder or job.id, was_new=holder is None))
@@ -76,7 +77,8 @@ class StandInStore(HarnessStore):
         return self._data.twin_of(job, {}, self._data.now()) or self._data.twin_of(job, keys, self._data.now())
 
     def _stage_signal(self, signal: Signal, connection: Connection, committer: Committer) -> bool:
-        writes, row = _staged_in(connection, committer).writes, self._data.find(signal.job_id)
+        writes = _staged_in(connection, committer).writes
+        row = self._data.find(signal.job_id)
         state, steps = (row.state, dict(row.recorded_steps or {})) if row else (None, {})
         for _, earlier in writes:
             if isinstance(earlier, NewJob) and earlier.id == signal.job_id:

@@ -59,10 +59,13 @@ class SteppedWorker:
         threads: HandlerThreads | None = None,
     ) -> None:
         """`queues`: those that it serves. Default: all. `threads` replace those that call plain functions."""
-        self.runtime, self.clock, self.queues = runtime, runtime.clock, queues
+        self.runtime = runtime
+        self.clock = runtime.clock
+        self.queues = queues
         self.progress = 0
         """Grows when jobs start or end."""
-        self._patience, self._fetching = Patience(patience, self._busy), asyncio.Lock()
+        self._patience = Patience(patience, self._busy)
+        self._fetching = asyncio.Lock()
         self._record = WorkerRecord(
             id=_free_id(), node=schedules.node, host="harness", pid=os.getpid(), version="", queues=(), tasks=(),
             concurrency=concurrency, in_flight=0, started_at=runtime.clock.now(),
@@ -70,7 +73,8 @@ class SteppedWorker:
         self._context = WorkerContext(runtime, middlewares, _SETTINGS, lambda: self._record, _interrupt_test)
         self._context.threads = threads or self._context.threads
         self._runs, self._heartbeats, self._fetcher, self._ticker = worker_parts(self._context, schedules)
-        self._runs.concurrency, self._death_hooks = concurrency, DeathHooks(self._context)
+        self._runs.concurrency = concurrency
+        self._death_hooks = DeathHooks(self._context)
         self._context.life = asyncio.create_task(self._runs.settler.run(), name="acemq harness records ends")
 
     @staticmethod
@@ -85,7 +89,8 @@ class SteppedWorker:
 
     async def run_due(self) -> datetime | None:
         """Run all that is due at this instant. Returns when the next job or occurrence is due."""
-        store, started = self._context.store, 0
+        store = self._context.store
+        started = 0
         while True:
             await self._tick()
             # This saves every second fetch of a schedule.
@@ -113,7 +118,8 @@ class SteppedWorker:
                 await self._tick()
                 if (found := await self._fetch()).jobs or not await self._death_hooks.are_fetched():
                     continue
-                seen, due = found.seen, self._next_due(found)
+                seen = found.seen
+                due = self._next_due(found)
             longest = NEVER if due is None else due - self.clock.now()
             waits = [
                 asyncio.create_task(self._context.store.wait(self._record.queues, longest, since=seen)),
@@ -150,7 +156,8 @@ class SteppedWorker:
 
     async def _serve_new_queues(self) -> bool:
         """Return whether there were any. A job can name another queue than that of its task."""
-        tasks, queues = self.runtime.tasks, set(self.queues or ())
+        tasks = self.runtime.tasks
+        queues = set(self.queues or ())
         if self.queues is None:
             queues.update(queue.name for queue in await self.runtime.store.queues())
             queues.update(task.defaults.queue for task in tasks.values())

@@ -98,7 +98,8 @@ class _StreamLog:
     def __init__(self, transport: Transport) -> None:
         self.entries: list[Delivery] = []
         self.readers: list[_LogSubscription] = []
-        self._transport, self._acknowledging = transport, TaskSet()
+        self._transport = transport
+        self._acknowledging = TaskSet()
 
     def offset_at(self, start: StreamOffset, now: datetime) -> int:
         if isinstance(start, timedelta):
@@ -127,7 +128,8 @@ class _LogSubscription:
     ) -> None:
         self.queue, self._log, self._sink, self._prefetch, self._clock = queue, log, sink, prefetch, clock
         self._unsettled: dict[Delivery, int] = {}
-        self._phase, self._since = SubscriptionPhase.PAUSED, clock.now()
+        self._phase = SubscriptionPhase.PAUSED
+        self._since = clock.now()
         self.seek(offset)
         log.readers.append(self)
         self.resume()

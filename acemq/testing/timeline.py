@@ -20,7 +20,9 @@ class Timeline:
     """A clock, and the jobs and messages that run on it."""
 
     def __init__(self, clock: MovableClock, workers: Sequence[SteppedWorker]) -> None:
-        self._clock, self._workers, self._messages = clock, workers, MessageWork.on(clock)
+        self._clock = clock
+        self._workers = workers
+        self._messages = MessageWork.on(clock)
         self._job_due: datetime | None = None
         self._relays_woken_at: int | None = None
         """The progress when the relays were last woken. Whatever has run since may have committed records."""

@@ -112,7 +112,8 @@ async def run(
             report.check("1. All departures sent", first, expected)
             report.show_dead_letters(first.dead_letters)
             logbook.note("replay", "all of them")
-            before, waiting = ended(running), 0
+            before = ended(running)
+            waiting = 0
 
         airports |= tables.read_airports(data / "missing-airports.csv")
         with report.progress("replayed", expected.dead) as show:

@@ -79,7 +79,8 @@ class Account:
                 yield f"{what}: {found:,}, expected {wanted:,}"
 
         dead = Counter(letter.departure.key for letter in self.dead_letters)
-        once, seen = Counter(set(self.flights)), self.recorded + self.ended_early + dead
+        once = Counter(set(self.flights))
+        seen = self.recorded + self.ended_early + dead
         yield from _named("missing", once - seen)
         yield from _named("twice, or not from the file", seen - once)
 

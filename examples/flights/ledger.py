@@ -49,7 +49,9 @@ class Journal:
     """The ledger: a file to which each process appends one line at a time."""
 
     def __init__(self, folder: Path, process: str = "") -> None:
-        self._path, self._grounded, self._process = folder / "ledger", folder / "grounded", process
+        self._path = folder / "ledger"
+        self._grounded = folder / "grounded"
+        self._process = process
         self._path.touch()
 
     def write(self, what: str, aircraft: str, text: str) -> None:
@@ -219,7 +221,8 @@ async def run(url: str, rows: Sequence[Row], folder: Path, show: Callable[[int],
     """Return the ledger once every row with an aircraft is applied. `folder`: for the file of the ledger."""
     in_memory = url.startswith("memory://")
     url = "memory://aircraft" if in_memory else url
-    journal, grounded = Journal(folder), grounded_of(rows)
+    journal = Journal(folder)
+    grounded = grounded_of(rows)
     journal.ground(grounded.key)
 
     async def until(holds: Callable[[], bool]) -> None:

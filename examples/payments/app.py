@@ -34,7 +34,9 @@ class Booking(Base):
 url = os.environ.get("DATABASE_URL", "sqlite+aiosqlite:///payments.db?timeout=30")
 engine = acemq.with_savepoints(create_async_engine(url))
 sessions = async_sessionmaker(engine)
-records, inbox, job_store = acemq.DbOutboxStore(engine), acemq.DbIdempotencyStore(engine), acemq.DbJobStore(engine)
+records = acemq.DbOutboxStore(engine)
+inbox = acemq.DbIdempotencyStore(engine)
+job_store = acemq.DbJobStore(engine)
 
 app = acemq.App(os.environ.get("ACEMQ_URL", "sqlite:///broker.db"), name="payments")
 app.declare(acemq.Topology().queue("reminders"))

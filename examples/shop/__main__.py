@@ -35,7 +35,8 @@ class Deaths(Counter[str]):
 
 async def place_all(shop: Shop, mq: AceMQ, rows: list[dict[str, str]]) -> set[str]:
     """Write each order in a transaction of its own, and roll it back if the item is not in stock."""
-    outbox, committed = mq.outbox(shop.outbox), set[str]()
+    outbox = mq.outbox(shop.outbox)
+    committed = set[str]()
     for row in rows:
         async with shop.session() as session:
             order = Order(id=row["id"], customer=row["customer"], cents=int(row["cents"]))
@@ -100,7 +101,8 @@ async def proof(shop: Shop, mq: AceMQ, committed: set[str]) -> list[str]:
 
 
 async def story(broker: str, database: str, most_deaths: int) -> int:
-    shop, deaths = Shop(database), Deaths()
+    shop = Shop(database)
+    deaths = Deaths()
     with DATA.open(newline="") as file:
         rows = list(csv.DictReader(file))
     await shop.create()

@@ -37,7 +37,10 @@ from acemq import (
 )
 
 DATA = Path(__file__).parent / "data" / "orders.csv"
-PRICES, BANK, REMINDERS, SCANS = "shop.prices", "shop.bank", "shop.reminders", "shop.scans"
+PRICES = "shop.prices"
+BANK = "shop.bank"
+REMINDERS = "shop.reminders"
+SCANS = "shop.scans"
 QUEUES = (PRICES, BANK, REMINDERS, SCANS)
 AT_ONCE = 8
 """Orders that are placed at the same time."""
@@ -165,7 +168,8 @@ class Arrived:
         self.problems: list[str] = []
 
     async def remind(self, message: Message[Reminder]) -> None:
-        reminder, waited = message.payload, time.time() - message.payload.sent
+        reminder = message.payload
+        waited = time.time() - message.payload.sent
         self.reminded[reminder.order] += 1
         # On RabbitMQ, the scheduler's delay queues may deliver up to a second early.
         if waited < REMINDED_AFTER.total_seconds() - 1:
@@ -247,8 +251,10 @@ def proof(
 async def story(broker: str, folder: str) -> int:
     with DATA.open(newline="") as file:
         rows = list(csv.DictReader(file))
-    orders, cents = [Order.of(row) for row in rows], {row["item"]: int(row["cents"]) for row in rows}
-    bank, arrived = Bank(), Arrived()
+    orders = [Order.of(row) for row in rows]
+    cents = {row["item"]: int(row["cents"]) for row in rows}
+    bank = Bank()
+    arrived = Arrived()
 
     async def price(message: Message[PriceWanted]) -> Price:
         item = message.payload.item

@@ -38,7 +38,8 @@ class Shop:
 
     def __init__(self, url: str) -> None:
         self.engine = _engine(url)
-        self.outbox, self.inbox = DbOutboxStore(self.engine, lease=LEASE), DbIdempotencyStore(self.engine)
+        self.outbox = DbOutboxStore(self.engine, lease=LEASE)
+        self.inbox = DbIdempotencyStore(self.engine)
 
     def session(self) -> AsyncSession:
         return AsyncSession(self.engine)

@@ -17,7 +17,8 @@ from acemq import AceMQ, Message, Topology, UnitOfWork
 from acemq.connection import runtime_of
 from examples.shop.tables import Invoice, Shop
 
-ORDERS, INVOICES = "shop.orders", "shop.invoices"
+ORDERS = "shop.orders"
+INVOICES = "shop.invoices"
 
 
 class OrderPlaced(msgspec.Struct):

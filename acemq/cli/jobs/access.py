@@ -58,7 +58,8 @@ class StoreAccess(Access):
 
         `has_own_limits`: the work applies the time limit to each of its calls.
         """
-        jobs, seconds = self._jobs(may_be_new), self.timeout.total_seconds()
+        jobs = self._jobs(may_be_new)
+        seconds = self.timeout.total_seconds()
 
         async def run() -> T:
             began = time.monotonic()

@@ -56,7 +56,8 @@ def cancel_jobs(
     by: By = None,
 ) -> None:
     """Cancel a job, or the pending jobs of a filter. A running one is asked to stop, wherever it runs."""
-    match, actor = JobFilter(queue=queue, task=task, tag=tag), operator(by)
+    match = JobFilter(queue=queue, task=task, tag=tag)
+    actor = operator(by)
     if id is None:
         chosen = JobSelection(match=match, older_than=older_than, everything=everything)
 
@@ -99,7 +100,8 @@ def requeue_jobs(
     by: By = None,
 ) -> None:
     """Let dead jobs run again, with all their attempts."""
-    match, actor = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault), operator(by)
+    match = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault)
+    actor = operator(by)
     how = check_requeue(inspected, delay, priority, rate)
     if not ids:
         chosen = JobSelection(match=match, older_than=older_than, everything=everything)
@@ -134,7 +136,8 @@ def purge_jobs(
     by: By = None,
 ) -> None:
     """Delete dead jobs, with their history."""
-    match, actor = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault), operator(by)
+    match = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault)
+    actor = operator(by)
     if not ids:
         chosen = JobSelection(match=match, older_than=older_than, everything=everything)
 
@@ -173,8 +176,10 @@ def _by_filter(
     yes: bool,
 ) -> None:
     # This connection is closed before the question, so that none stays open while the operator decides.
-    output, preview = store.output, store.run(lambda jobs: bulk_jobs.preview(jobs, verb, chosen))
-    scope, fault = preview.scope, chosen.match.fault
+    output = store.output
+    preview = store.run(lambda jobs: bulk_jobs.preview(jobs, verb, chosen))
+    scope = preview.scope
+    fault = chosen.match.fault
     if not scope.most and fault is not None and chosen == JobSelection(match=JobFilter(fault=fault)):
         raise ConfigurationError(f"no dead job has fault {fault!r}; `acemq jobs faults` lists the faults")
     rows = [

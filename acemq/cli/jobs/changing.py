@@ -39,7 +39,8 @@ def enqueue_job(
     by: By = None,
 ) -> None:
     """Enqueue a job. Its arguments are checked against the task, so it needs --app."""
-    arguments, actor = dict(map(_assignment, assignments or ())), operator(by)
+    arguments = dict(map(_assignment, assignments or ()))
+    actor = operator(by)
     try:
         job = store.run(
             lambda jobs: ops.enqueue(
@@ -64,7 +65,8 @@ def edit_job(
     by: By = None,
 ) -> None:
     """Change a job that waits or is dead. New arguments are checked against the task, so they need --app."""
-    changes, actor = dict(map(_assignment, assignments or ())), operator(by)
+    changes = dict(map(_assignment, assignments or ()))
+    actor = operator(by)
     if now and delay is not None:
         raise ConfigurationError("--now and --delay exclude each other; give one of them")
     delay = timedelta() if now else delay

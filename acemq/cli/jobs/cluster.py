@@ -24,10 +24,12 @@ def list_workers(store: StoreAccess) -> None:
         return await jobs.workers.all(), await jobs.store.now()
 
     def row(worker: WorkerRecord) -> tuple[object, ...]:
-        age, running = now - (worker.heartbeat_at or now), f"{worker.in_flight} of {worker.concurrency}"
+        age = now - (worker.heartbeat_at or now)
+        running = f"{worker.in_flight} of {worker.concurrency}"
         return worker.id, worker.state, running, age, worker.longest_block, ", ".join(worker.queues)
 
-    output, (workers, now) = store.output, store.run(read)
+    output = store.output
+    (workers, now) = store.run(read)
     output.json_items("jobs.workers", workers)
     if not workers:
         output.line("There are no workers. Start one: acemq jobs work MODULE:NAME QUEUE")
@@ -50,7 +52,8 @@ def breakers(
         found = store.run(lambda jobs: (jobs.breakers.open if to_open else jobs.breakers.close)(task, by=operator(by)))
         store.acted(f"The circuit breaker of {task} is {found.state}.", state=found.state)
         return
-    output, states = store.output, store.run(lambda jobs: jobs.breakers.all())
+    output = store.output
+    states = store.run(lambda jobs: jobs.breakers.all())
     output.json_items("jobs.breakers", states)
     if not states:
         output.line("No circuit breaker has counted a run.")
@@ -62,7 +65,8 @@ def breakers(
 @command(commands, "audit", example="acemq jobs audit --limit 50")
 def list_audit(store: StoreAccess, limit: Limit = 20) -> None:
     """List the actions of operators."""
-    output, page = store.output, store.run(lambda jobs: jobs.audit.page(most=limit))
+    output = store.output
+    page = store.run(lambda jobs: jobs.audit.page(most=limit))
     output.json_items("jobs.audit", page.rows, more=page.next is not None)
     if not page.rows:
         output.line("The audit has no records.")

@@ -27,7 +27,8 @@ QueueName = Annotated[str, typer.Argument(metavar="QUEUE", help="Name of a queue
 @command(commands, "queues", example="acemq jobs queues")
 def list_queues(store: StoreAccess) -> None:
     """List the queues with their lag, their counts and their pauses. It ends with 1 at a lag of over 60 s."""
-    output, reports = store.output, store.run(ops.list_queues)
+    output = store.output
+    reports = store.run(ops.list_queues)
     output.json_items(
         "jobs.queues", [{**asdict(each.queue), "lag": each.lag, "dead_24h": each.dead} for each in reports]
     )
@@ -42,7 +43,8 @@ def list_queues(store: StoreAccess) -> None:
 
 
 def _row(report: ops.QueueReport) -> tuple[object, ...]:
-    queue, lag = report.queue, report.lag
+    queue = report.queue
+    lag = report.lag
     counts = Count(queue.pending, queue.is_exact), report.dead
     pending, dead = (f"{count.value:,}{'' if count.exact else '+'}" for count in counts)
     note = f": {queue.note}" if queue.note else ""
@@ -69,7 +71,8 @@ def list_groups(
     async def read(jobs: Jobs) -> tuple[int | None, list[GroupView]]:
         return (await ops.find_queue(jobs, queue)).group_cap, await jobs.queues.groups(queue, limit)
 
-    output, (cap, groups) = store.output, store.run(read)
+    output = store.output
+    (cap, groups) = store.run(read)
     output.json_items("jobs.groups", groups, group_cap=cap)
     if groups:
         numbers = ("PENDING", "RUNNING")

@@ -51,7 +51,8 @@ def list_jobs(
     limit: Limit = 20,
 ) -> None:
     """List jobs. Without an option: those that wait or run."""
-    output, dead = store.output, dead or (reason is not None and not retrying) or fault is not None
+    output = store.output
+    dead = dead or (reason is not None and not retrying) or fault is not None
     if retrying and (dead or done):
         raise ConfigurationError("--retrying selects jobs that have not ended; leave out --dead, --done and --fault")
     if dead and done:
@@ -63,7 +64,8 @@ def list_jobs(
     else:
         place = Place.ACTIVE
     match = JobFilter(queue=queue, task=task, tag=tag, reason=reason, fault=fault)
-    search, start = JobQuery(retrying, arg), None if after is None else _cursor(after)
+    search = JobQuery(retrying, arg)
+    start = None if after is None else _cursor(after)
     found = store.run(lambda jobs: search_jobs(jobs, place, match, search, start, most=limit, among=MAX_LOOKED_AT))
     position = found.next and f"{found.next.at.astimezone(UTC):%Y-%m-%dT%H:%M:%S.%fZ},{found.next.id}"
     output.json_items("jobs", found.rows, more=position is not None, next=position, looked_at=found.looked_at)
@@ -85,7 +87,8 @@ def list_jobs(
 
 
 def _row(job: JobRecord, *, is_whole: bool) -> tuple[object, ...]:
-    text, error = arguments_text(job), error_line(job.error_type, job.last_error)
+    text = arguments_text(job)
+    error = error_line(job.error_type, job.last_error)
     shown = text if is_whole or len(text) <= LISTED_CHARACTERS else f"{text[: LISTED_CHARACTERS - 1]}…"
     return job.id, job.task, job.queue, state_of(job), job.attempt, shown, error
 
@@ -101,7 +104,8 @@ def _cursor(position: str) -> Cursor:
 @command(commands, "faults", example="acemq jobs faults --queue reports")
 def list_faults(store: StoreAccess, queue: OfQueue = None, task: OfTask = None) -> None:
     """Group the newest 5,000 dead jobs by their cause."""
-    output, faults = store.output, store.run(lambda jobs: jobs.dead.faults(JobFilter(queue=queue, task=task)))
+    output = store.output
+    faults = store.run(lambda jobs: jobs.dead.faults(JobFilter(queue=queue, task=task)))
     output.json_items("jobs.faults", faults)
     if not faults:
         output.line("There are no such dead jobs.")
@@ -127,7 +131,8 @@ def show_job(
     by: By = None,
 ) -> None:
     """Show the state, arguments and history of a job. A dead one also has a next step."""
-    output, revealed_by = store.output, operator(by) if reveal else None
+    output = store.output
+    revealed_by = operator(by) if reveal else None
     job, history, steps, next_step, saga, waits = found = store.run(
         lambda jobs: ops.details(jobs, id, revealed_by=revealed_by)
     )
@@ -143,7 +148,8 @@ def show_job(
 @command(commands, "attempts", example="acemq jobs attempts ID")
 def list_attempts(store: StoreAccess, id: JobId) -> None:
     """List the runs of a job that did not succeed: the newest 50."""
-    output, runs = store.output, store.run(lambda jobs: ops.attempts(jobs, id))
+    output = store.output
+    runs = store.run(lambda jobs: ops.attempts(jobs, id))
     output.json_items("jobs.attempts", runs)
     if not runs:
         output.line("No run of this job has failed.")

@@ -87,7 +87,8 @@ def parse_run_arguments(words: Sequence[str]) -> dict[str, Any] | None:
     Typer's pydantic takes a third of the time until a worker is ready.
     """
     given: dict[str, Any] = {}
-    rest, programs = list(words), list[str]()
+    rest = list(words)
+    programs = list[str]()
     while rest:
         word = rest.pop(0)
         name, equals, value = word.partition("=")

@@ -37,7 +37,8 @@ class Child:
     def __init__(
         self, process: asyncio.subprocess.Process, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
-        self.pid, self.started_at = process.pid, time.monotonic()
+        self.pid = process.pid
+        self.started_at = time.monotonic()
         self.said: dict[str, float] = {}
         """When it has last sent each word, such as `READY`."""
         self.on_word: Callable[[], object] = lambda: None

@@ -36,7 +36,9 @@ class Lifetime:
 
     def __init__(self, socket_of_parent: int | None, *, is_for_jobs: bool) -> None:
         """`is_for_jobs`: it is `acemq jobs work`, which ends with its worker, and has exit codes of its own."""
-        self._is_for_jobs, self._deadline, self._forced_end = is_for_jobs, Deadline(), ForcedEnd()
+        self._is_for_jobs = is_for_jobs
+        self._deadline = Deadline()
+        self._forced_end = ForcedEnd()
         self.signals = StopSignals(self._interrupt_import)
         self.signals.begin()
         # It is registered before the program's own exit functions, so it runs after them.
@@ -60,7 +62,8 @@ class Lifetime:
             code = ExitCode.UNREACHABLE if is_away else ExitCode.ATTENTION
             if self._is_for_jobs and isinstance(error, AcemqError):
                 code = ExitCode.UNREACHABLE if isinstance(error, StoreUnavailableError) else exit_code_of(error)
-        self._forced_end.code, before = code, self.signals.count
+        self._forced_end.code = code
+        before = self.signals.count
         self.signals.react_by(lambda: self._forced_end.within(HURRIED_LIMIT) if self.signals.count > before else None)
         self._forced_end.within(run.time_left)
         return code

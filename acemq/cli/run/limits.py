@@ -39,7 +39,8 @@ class LimitWatch:
 
     def __init__(self, run: Run, max_jobs: int | None, max_memory: int | None, *, is_only_process: bool) -> None:
         self._runtime = run._runtime  # pyright: ignore[reportPrivateUsage]
-        self._run, self._started_at = run, time.monotonic()
+        self._run = run
+        self._started_at = time.monotonic()
         self._max_jobs, self._max_memory = max_jobs, max_memory
         self._drains = TaskSet()
         if max_memory is not None and max_memory < (least := int(resident_bytes() * LEAST_GROWTH)):

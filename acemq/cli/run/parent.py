@@ -12,21 +12,32 @@ from contextlib import suppress
 from acemq._util.aio.signals import StopSignals
 from acemq.cli.run.probes import RunProbes
 
-READY, STOPPING, FINISHED, TURNED, HEALTH, STOP = "ready", "stopping", "finished", "turned", "health", "stop"
-"""First words of the lines between parent and child. `FINISHED`: it has no more work, as with `--until-idle`."""
-NOT_READY = "not ready"
-"""Follows `TURNED` while the child is not ready, as when its job store is away."""
-DUE, LEAVE = "due", "leave"
-"""The child has reached a limit, and the parent answers when it is its turn to be replaced."""
+# Each line between parent and child begins with one of these words.
+READY = "ready"
+STOPPING = "stopping"
+FINISHED = "finished"
+"""The child has no more work, as with `--until-idle`."""
+TURNED = "turned"
+HEALTH = "health"
+STOP = "stop"
+DUE = "due"
+"""The child has reached a limit."""
+LEAVE = "leave"
+"""The parent answers `DUE` with this word when it is the child's turn to be replaced."""
 MAKES_ROOM = "room"
 """The child only finishes its work, and its successor may start. Its concurrency follows."""
+
+NOT_READY = "not ready"
+"""Follows `TURNED` while the child is not ready, as when its job store is away."""
 
 
 class Parent:
     """Tells the parent of this process how its run goes, and stops it when the parent says so or is gone."""
 
     def __init__(self, descriptor: int, signals: StopSignals, probes: RunProbes) -> None:
-        self._socket, self._signals, self._probes = socket.socket(fileno=descriptor), signals, probes
+        self._socket = socket.socket(fileno=descriptor)
+        self._signals = signals
+        self._probes = probes
         self._socket.set_inheritable(False)  # Processes that the program starts must not get it.
         self._turn: Future[None] = Future()
         self._turn.set_running_or_notify_cancel()  # a waiter that is cancelled leaves it as it is

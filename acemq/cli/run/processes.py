@@ -99,12 +99,14 @@ class ChildProcesses:
                 self._stop_children()
             ending = asyncio.create_task(child.ended())
             if self._files is None and await self._makes_room(number, child, ending):
-                self._children[number], self._was_ready = None, True
+                self._children[number] = None
+                self._was_ready = True
                 self._old[number][child] = asyncio.create_task(self._follow_old(number, child, ending))
                 pauses.reset()
                 continue
             code = await ending
-            self._children[number], ready_at = None, child.said.get(READY)
+            self._children[number] = None
+            ready_at = child.said.get(READY)
             self._was_ready |= ready_at is not None
             if ready_at is None and code in ENDED_BY_SIGNAL:
                 code = ExitCode.DONE  # it came before the process could handle it, and nothing ran yet

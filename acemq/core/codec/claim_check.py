@@ -23,7 +23,8 @@ from acemq.errors import ConfigurationError, DecodeError, PayloadStoreError
 T = TypeVar("T")
 
 DEFAULT_THRESHOLD_BYTES = 65_536
-INLINE, STORED = b"\xac\x01\x00", b"\xac\x01\x01"
+INLINE = b"\xac\x01\x00"
+STORED = b"\xac\x01\x01"
 
 _PARTIAL = ".partial"
 PAYLOAD_KEY = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}")

@@ -69,7 +69,8 @@ def _field_names(kind: Any) -> list[str]:
 
 def parts_of(annotation: Any, *, fields_of: Callable[[Any], bool] = lambda _: True) -> Iterator[Any]:
     """Yield an annotation and all that it is made of, also the fields of the classes that `fields_of` selects."""
-    left, seen = [annotation], dict[int, Any]()
+    left = [annotation]
+    seen = dict[int, Any]()
     while left:
         each = left.pop()
         if id(each) in seen:

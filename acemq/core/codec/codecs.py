@@ -29,7 +29,8 @@ class Codecs:
     """Encodes with one codec and decodes with several: the first that can read the content type."""
 
     def __init__(self, write: AnyCodec, *also_read: AnyCodec) -> None:
-        self._write, self._read = write, (write, *also_read)
+        self._write = write
+        self._read = (write, *also_read)
         for codec in self._read:
             check_object("codec", codec)
         self.content_type = write.content_type

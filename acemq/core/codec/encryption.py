@@ -16,7 +16,8 @@ if TYPE_CHECKING:
     from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 _MAGIC = b"\xae\x01"
-_NONCE, _TAG = 12, 16
+_NONCE = 12
+_TAG = 16
 _KEY_SIZE = 32
 _ID_LIMIT = 255
 
@@ -104,9 +105,11 @@ class EncryptedCodec:
                 "ClaimCheckCodec(EncryptedCodec(…), store)"
             )
         self._inner: Any = inner
-        self._keyring, self.names_records = keyring, names_records(inner)
+        self._keyring = keyring
+        self.names_records = names_records(inner)
         self._wraps = implements(inner, WrappingCodec)
-        self._aesgcm, self._invalid = AESGCM, InvalidTag
+        self._aesgcm = AESGCM
+        self._invalid = InvalidTag
         self._ciphers: dict[bytes, AESGCM] = {}
 
     def can_decode(self, content_type: str | None) -> bool:
@@ -152,7 +155,8 @@ class EncryptedCodec:
         key = self._keyring.get(key_id) if key_id is not None else None
         if key_id is not None and key is not None:
             head = len(_MAGIC) + 1 + body[2]
-            nonce, sealed = body[head : head + _NONCE], body[head + _NONCE :]
+            nonce = body[head : head + _NONCE]
+            sealed = body[head + _NONCE :]
             if len(sealed) >= _TAG:
                 try:
                     return self._cipher(key).decrypt(nonce, sealed, body[:head])

@@ -35,7 +35,8 @@ _MAY_BE_EMPTY = (inspect.ListType, inspect.SetType, inspect.FrozenSetType, inspe
 
 def _types_in(into: Any, *, needed: bool = False) -> Iterator[inspect.Type]:
     """Yield the type and those that it contains by its annotations. `needed`: only those that every value contains."""
-    left, seen = [inspect.type_info(into)], set[int]()
+    left = [inspect.type_info(into)]
+    seen = set[int]()
     while left:
         node: Any = left.pop()
         if id(node) in seen:

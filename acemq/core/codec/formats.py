@@ -140,7 +140,7 @@ class MsgpackCodec:
     def encode(self, payload: object) -> bytes:
         try:
             return _encode(self._encoder, payload)
-        except Exception as error:  # `JsonCodec` explains why any error is caught.
+        except Exception as error:  # An encoding hook of the payload's own class may raise anything.
             raise EncodeError(f"{type(payload).__name__} cannot be written as MessagePack: {text_of(error)}") from error
 
     def decode(self, body: bytes, into: Any) -> Any:

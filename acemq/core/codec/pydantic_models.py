@@ -79,7 +79,8 @@ def contains_rows(annotation: Any) -> bool:
 
 
 def _has_json(schema: Any) -> bool:
-    left, seen = [schema], set[int]()
+    left = [schema]
+    seen = set[int]()
     while left:
         node = left.pop()
         if node.__class__ in (dict, list, tuple) and id(node) not in seen:
@@ -120,7 +121,8 @@ def _warn_of_aliases(kind: Any) -> None:
     """
     by_name = kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name")
     for name, field in kind.model_fields.items():
-        written, alias = field.serialization_alias or name, field.validation_alias or name
+        written = field.serialization_alias or name
+        alias = field.validation_alias or name
         is_read = written in getattr(alias, "choices", (alias,)) or (by_name and written == name)
         if not (is_read or field.is_required() or field.exclude):
             log.warning(

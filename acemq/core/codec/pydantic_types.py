@@ -172,9 +172,11 @@ def _look_alike(one: Any, other: Any) -> bool:
     shapes = {_shape(one), _shape(other)}
     if None in shapes or shapes == {dict, list}:
         return False
-    types, other_types = field_types(one), field_types(other)
+    types = field_types(one)
+    other_types = field_types(other)
     for name in types.keys() & other_types.keys():
-        tags, other_tags = types[name], other_types[name]
+        tags = types[name]
+        other_tags = other_types[name]
         if get_origin(tags) is get_origin(other_tags) is Literal and not {*get_args(tags)} & {*get_args(other_tags)}:
             return False
     return not (_required(one) - other_types.keys() and _required(other) - types.keys())

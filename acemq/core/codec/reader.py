@@ -79,7 +79,8 @@ class Reader(Generic[T]):
         self._names: Mapping[str, Any] | None = None
         self._into: Any = payload
         if isinstance(payload, PayloadType):
-            self._into, self._names = payload.into, payload.names
+            self._into = payload.into
+            self._names = payload.names
         if self._into is object:
             self._into = Any  # The codec then returns its own values: dicts, lists and numbers.
         for into in self._names.values() if self._names else (self._into,):

@@ -53,7 +53,8 @@ def check_not_subclass(payload: object, into: Any, codec: AnyCodec | Codecs) -> 
 def _subclasses_in(value: Any, declared: _Classes) -> dict[type, type]:
     """Return the classes in a value that extend a declared class, each with that class."""
     found: dict[type, type] = {}
-    left, seen = [(value, declared)], set[int]()
+    left = [(value, declared)]
+    seen = set[int]()
     while left:
         value, declared = left.pop()
         if id(value) in seen:

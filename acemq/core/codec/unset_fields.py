@@ -92,7 +92,8 @@ def _visit_models(value: Any, plain: Any, visit: Callable[[Any, Layout, dict[str
 
     Parts that a validator or serializer has given another shape are left out, and so are sets, which have no order.
     """
-    kind, shape = value.__class__, plain.__class__
+    kind = value.__class__
+    shape = plain.__class__
     if (layout := layout_of(kind)) is not None:
         if layout.is_root:
             _visit_models(value.root, plain, visit)

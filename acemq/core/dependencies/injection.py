@@ -34,7 +34,9 @@ class Injection:
 
         Raises `HandlerTypeError` for a cycle, and for a parameter that nothing supplies.
         """
-        self._function, self._parameters, self._supplied = function, tuple(parameters), supplied
+        self._function = function
+        self._parameters = tuple(parameters)
+        self._supplied = supplied
         self._plan = DependencyPlan(function, self._parameters, supplied, overridden=False)
 
     def without(self, names: Container[str]) -> Injection:

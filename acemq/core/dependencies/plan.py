@@ -46,7 +46,8 @@ class DependencyPlan:
 
     def _arguments_of(self, parameters: Iterable[inspect.Parameter], path: tuple[Any, ...]) -> Arguments:
         """`path`: the function with these parameters, after those that depend on it."""
-        annotations, arguments = Annotations(path[-1]), list[tuple[str, int]]()
+        annotations = Annotations(path[-1])
+        arguments = list[tuple[str, int]]()
         bound = bound_names(path[-1])
         for parameter in parameters:
             if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD) or parameter.name in bound:
@@ -106,7 +107,8 @@ def _check_dependency(call: Any, parameter: inspect.Parameter, path: tuple[Any, 
 
 
 def _call_of(call: Any, arguments: Arguments) -> DependencyCall:
-    layers, name = tuple(layers_of(call)), callable_name(call)
+    layers = tuple(layers_of(call))
+    name = callable_name(call)
     is_async = any(map(inspect.isasyncgenfunction, layers))
     is_generator = is_async or any(map(inspect.isgeneratorfunction, layers))
     if is_generator and any(getattr(each, "__code__", None) in _CONTEXT_MANAGERS for each in layers):

@@ -51,7 +51,8 @@ class Credentials:
         def from_file() -> Credentials:
             text = _text_of(path)
             if user is not None:
-                found, password = user, text
+                found = user
+                password = text
             else:
                 found, colon, password = text.partition(":")
                 if not colon:

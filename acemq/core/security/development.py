@@ -114,7 +114,8 @@ def _elements(data: bytes) -> Iterator[tuple[int, bytes]]:
     """Yield tag and content of each DER element. X.509 has no tags of several bytes."""
     at = 0
     while at < len(data):
-        tag, length = data[at], data[at + 1]
+        tag = data[at]
+        length = data[at + 1]
         at += 2
         if length & 0x80:
             size = length & 0x7F

@@ -64,7 +64,8 @@ def _parse(key: str, text: str) -> object:
 
 
 def _make_tls(settings: dict[str, Any]) -> Tls:
-    is_verified, checks_name = settings.pop("verify", True), settings.pop("check_name", True)
+    is_verified = settings.pop("verify", True)
+    checks_name = settings.pop("check_name", True)
     if is_verified and (not checks_name or settings.get("server_name") == "disable"):
         raise SecurityError(
             "acemq checks no certificate without its name. In place of turning that check off, write the name in the "

@@ -132,9 +132,11 @@ class Reporter:
     def _attach(self, record: logging.LogRecord, name: str, failure: BaseException) -> None:
         """Error trackers read `exc_info`. A formatter prints `exc_text` as it is, so that repeats stay short."""
         if (trace := self._tracebacks.new(name, failure)) is not None:
-            record.exc_info, record.exc_text = (type(failure), failure, trace), traceback_text(failure, trace)
+            record.exc_info = (type(failure), failure, trace)
+            record.exc_text = traceback_text(failure, trace)
         elif record.levelno >= logging.ERROR and (trace := own_traceback(failure)) is not None:
-            record.exc_info, record.exc_text = (type(failure), failure, trace), "  (traceback as before)"
+            record.exc_info = (type(failure), failure, trace)
+            record.exc_text = "  (traceback as before)"
 
     def tell(self, diagnostic: Diagnostic) -> None:
         """Call `on_diagnostic` only."""

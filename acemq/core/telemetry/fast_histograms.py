@@ -35,9 +35,11 @@ class Distribution:
     __slots__ = ("began_ns", "counts", "highest", "lowest", "sum")
 
     def __init__(self, buckets: int) -> None:
-        self.began_ns, self.counts = time.time_ns(), [0] * buckets
+        self.began_ns = time.time_ns()
+        self.counts = [0] * buckets
         self.sum: float = 0
-        self.lowest, self.highest = math.inf, -math.inf
+        self.lowest = math.inf
+        self.highest = -math.inf
 
     def add(self, ascending: Sequence[float], bounds: Sequence[float]) -> None:
         counted = 0
@@ -47,7 +49,8 @@ class Distribution:
             self.counts[bucket] += end - counted
             counted = end
         self.sum += sum(ascending)
-        self.lowest, self.highest = min(self.lowest, ascending[0]), max(self.highest, ascending[-1])
+        self.lowest = min(self.lowest, ascending[0])
+        self.highest = max(self.highest, ascending[-1])
 
 
 class FastHistogram:
@@ -109,8 +112,10 @@ class SdkReaders:
 
     def __init__(self, provider: Any) -> None:
         """Raises `AttributeError`, and changes nothing, if the provider is of another make."""
-        self._config, self._consumer = provider._sdk_config, provider._measurement_consumer
-        self._collect_from_sdk, self._views = self._consumer.collect, self._config.views
+        self._config = provider._sdk_config
+        self._consumer = provider._measurement_consumer
+        self._collect_from_sdk = self._consumer.collect
+        self._views = self._config.views
         self._histograms: dict[str, FastHistogram] = {}
         for reader in self:
             reader._set_collect_callback(self._collect)
@@ -133,7 +138,8 @@ class SdkReaders:
         ours = [metric for each in fast if (metric := each.collect(reader))]
         if not ours:
             return data
-        resource, scope = self._config.resource, fast[0].instrument.instrumentation_scope
+        resource = self._config.resource
+        scope = fast[0].instrument.instrumentation_scope
         first, *others = data.resource_metrics if data else [export.ResourceMetrics(resource, [], resource.schema_url)]
         return export.MetricsData([_with_metrics(first, scope, ours), *others])
 

@@ -41,7 +41,8 @@ def operation(name: str, type: str) -> dict[str, str]:
     return {"messaging.operation": name, "messaging.operation.name": name, "messaging.operation.type": type}
 
 
-_PUBLISH, _REQUEST = operation("publish", "send"), operation("request", "send")
+_PUBLISH = operation("publish", "send")
+_REQUEST = operation("request", "send")
 _PROCESS = operation("process", "process")
 
 
@@ -69,17 +70,20 @@ class Telemetry:
     def __init__(self, transport: str) -> None:
         self.tracing = self.metering = False
         known = TRANSPORTS.get(transport)
-        self._transport, self._system = transport, transport if known is None else known.messaging_system
+        self._transport = transport
+        self._system = transport if known is None else known.messaging_system
         self.outbox_oldest: dict[object, float] = {}
         """Age of the oldest outbox record in seconds, by relay, at its last query. The gauge reads it."""
-        self._type, self._routing_key = LimitedNames(MAX_TYPES), LimitedNames(MAX_ROUTING_KEYS)
+        self._type = LimitedNames(MAX_TYPES)
+        self._routing_key = LimitedNames(MAX_ROUTING_KEYS)
         self._publish_series = lru_cache(SERIES_CACHE_SIZE)(self._find_publish_series)
         self._consume_series = lru_cache(SERIES_CACHE_SIZE)(self._find_consume_series)
         self._settle_series = lru_cache(SERIES_CACHE_SIZE)(self._find_settle_series)
 
     def begin(self) -> None:
         """Look for an SDK and create the instruments. Called when the connection opens: it may exist before the SDK."""
-        tracer_provider, meter_provider = trace.get_tracer_provider(), metrics.get_meter_provider()
+        tracer_provider = trace.get_tracer_provider()
+        meter_provider = metrics.get_meter_provider()
         self.tracing = is_sdk(tracer_provider)
         self.metering = is_sdk(meter_provider)
         self.tracer = tracer_provider.get_tracer(SCOPE)
@@ -189,7 +193,8 @@ class Telemetry:
         """Open the consumer's span, child of the publish that the headers name."""
         if (span := self._unsampled.continuing(message.delivery.headers)) is not None:
             return span
-        queue, parent = message.queue, span_context_in(message.wire_headers)
+        queue = message.queue
+        parent = span_context_in(message.wire_headers)
         return self._unsampled.child_of(parent) or self.tracer.start_span(
             f"{queue} process",
             context=context_of(parent),

@@ -13,8 +13,9 @@ from typing import Protocol
 
 from acemq.core.message import current_message
 
-MAX_LINE_CHARS, MAX_TRACEBACK_TEXT_CHARS = 1_000, 10_000
-"""Characters of a line and of an exception's text in a traceback: it may quote a whole message."""
+MAX_LINE_CHARS = 1_000
+MAX_TRACEBACK_TEXT_CHARS = 10_000
+"""Most characters of an exception's text in a traceback. The text may quote a whole message."""
 REPEAT_SECONDS = 60.0
 """After this time, the traceback of an exception from the same place is logged again."""
 _MAX_PLACES = 1_000
@@ -54,7 +55,8 @@ class Tracebacks:
         while last.tb_next is not None:
             last = last.tb_next
         places = [(each.tb_frame.f_code.co_filename, each.tb_lineno) for each in (trace, last)]
-        now, place = time.monotonic(), (what, type(error).__name__, *places)
+        now = time.monotonic()
+        place = (what, type(error).__name__, *places)
         logged = self._logged.get(place)
         if logged is not None and now < logged + REPEAT_SECONDS:
             return None

@@ -56,7 +56,9 @@ class SeriesBuffer:
 
     def __init__(self, hand_over: Callable[[list[float]], None], waiting: set[SeriesBuffer]) -> None:
         """`waiting`: the buffers that the next collection flushes."""
-        self._hand_over, self._waiting, self._is_waiting = hand_over, waiting, False
+        self._hand_over = hand_over
+        self._waiting = waiting
+        self._is_waiting = False
         self._values: list[float] = []
 
     def record(self, value: float) -> None:
@@ -99,7 +101,8 @@ class SeriesCount(SeriesBuffer):
             self._flush_and_wait()
 
     def _take(self) -> list[float]:
-        before, self._taken = self._taken, self._sum
+        before = self._taken
+        self._taken = self._sum
         return [self._taken - (before or 0)] if self._taken != before else []
 
 
@@ -143,7 +146,8 @@ class BufferedMeter:
 
     def create_counts(self, name: str, *, may_fall: bool = False) -> Callable[[Tags], SeriesCount]:
         """Create a counter for an event of each message. Return the call that makes the count of one of its series."""
-        meter, text = self._meter, HELP_TEXTS.get(name, "")
+        meter = self._meter
+        text = HELP_TEXTS.get(name, "")
         counter = meter.create_up_down_counter(name, "", text) if may_fall else meter.create_counter(name, "", text)
         return lambda tags: SeriesCount(partial(_add_sum, counter, tags), self._waiting)
 

@@ -15,7 +15,8 @@ class PerProvider(Generic[T]):
     """Makes one object for each provider, as an SDK keeps only the first callback of a gauge."""
 
     def __init__(self, make: Callable[[MeterProvider], T]) -> None:
-        self._make, self._lock = make, threading.Lock()
+        self._make = make
+        self._lock = threading.Lock()
         # The key is the id, as some providers have no hash. The id stays unique while the entry holds its provider.
         self._made: dict[int, tuple[MeterProvider, T]] = {}
 

@@ -44,7 +44,8 @@ class UnsampledSpans:
     def __init__(self, tracer: Any) -> None:
         follows_parent = _follows_parent(getattr(tracer, "sampler", None))
         self._ids: Any = getattr(tracer, "id_generator", None) if follows_parent else None
-        self._tracer, self._ratio = tracer, None if self._ids is None else _ratio_sampler(tracer)
+        self._tracer = tracer
+        self._ratio = None if self._ids is None else _ratio_sampler(tracer)
         self._is_enabled = getattr(tracer, "_is_enabled", lambda: True)  # old SDKs cannot disable a tracer
         self._root_flags = "02" if hasattr(self._ids, "is_trace_id_random") else "00"
 
@@ -52,10 +53,13 @@ class UnsampledSpans:
         """Return the span of a new trace that is dropped, and name it in `headers`. `None`: the tracer starts one."""
         if self._ratio is None or not self._is_enabled():
             return None, self._tracer
-        trace_id, span_id = self._ids.generate_trace_id(), self._ids.generate_span_id()
+        trace_id = self._ids.generate_trace_id()
+        span_id = self._ids.generate_span_id()
         if self._ratio.should_sample(Context(), trace_id, "").decision.is_recording():
-            tracer, ids = copy(self._tracer), copy(self._ids)
-            tracer.id_generator, ids.generate_trace_id = ids, lambda: trace_id  # a new id would be sampled again
+            tracer = copy(self._tracer)
+            ids = copy(self._ids)
+            tracer.id_generator = ids
+            ids.generate_trace_id = lambda: trace_id  # A new id would be sampled again.
             return None, tracer
         text = headers["traceparent"] = f"00-{trace_id.to_bytes(16).hex()}-{span_id:016x}-{self._root_flags}"
         return _UnreadSpan(text, span_id), self._tracer
@@ -64,7 +68,8 @@ class UnsampledSpans:
         """Return a span that only carries the context on. `None`: the SDK must decide."""
         if self._ids is None or not parent.is_valid or (flags := parent.trace_flags) & TraceFlags.SAMPLED:
             return None
-        span_id, inherited = self._ids.generate_span_id(), _FLAGS[flags & _RANDOM_TRACE_ID]
+        span_id = self._ids.generate_span_id()
+        inherited = _FLAGS[flags & _RANDOM_TRACE_ID]
         return NonRecordingSpan(SpanContext(parent.trace_id, span_id, False, inherited, parent.trace_state))
 
     def continuing(self, headers: Headers) -> Span | None:

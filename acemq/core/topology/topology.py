@@ -162,7 +162,8 @@ class Topology(msgspec.Struct, frozen=True):
             return
         whole = self.spelled_out()
         yield from _unnameable(whole)
-        queues, exchanges = {q.name for q in whole.queues}, {e.name for e in whole.exchanges}
+        queues = {q.name for q in whole.queues}
+        exchanges = {e.name for e in whole.exchanges}
         for binding in whole.bindings:
             if binding.queue not in queues and not _returns_from_retry(binding):
                 yield f"binding of queue {binding.queue!r}: no such queue is described; add .queue({binding.queue!r})"
@@ -317,7 +318,8 @@ def without(topology: Topology, kind: Literal["queue", "exchange"], *names: str)
 # Queues that the library adds
 
 
-SCHEDULE_EXCHANGE, SCHEDULE_QUEUE = "acemq.schedule", "acemq.schedule.due"
+SCHEDULE_EXCHANGE = "acemq.schedule"
+SCHEDULE_QUEUE = "acemq.schedule.due"
 
 
 def _schedule() -> Topology:

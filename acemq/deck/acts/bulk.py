@@ -84,7 +84,8 @@ class SoFar(msgspec.Struct, frozen=True):
 
 
 async def show_preview(name: str, act: BulkAct, visit: Visit, trouble: Trouble | None = None) -> Response:
-    preview, selection = await act.preview(visit), act.selection(visit.fields)
+    preview = await act.preview(visit)
+    selection = act.selection(visit.fields)
     most = preview.scope.most
     if preview.ids:
         selection["id"] = [packed(each) for each in preview.ids]
@@ -105,7 +106,8 @@ async def show_preview(name: str, act: BulkAct, visit: Visit, trouble: Trouble |
 
 async def carry_out(name: str, act: BulkAct, visit: Visit) -> Response:
     """Work on one slice. Its numbers are reported also if it is interrupted."""
-    so_far, trouble = SoFar.read(visit.fields), None
+    so_far = SoFar.read(visit.fields)
+    trouble = None
     result = BulkResult(asked=so_far.scope.most)
 
     def progress(newest: BulkResult) -> None:

@@ -63,8 +63,10 @@ async def _enqueue_form(visit: Visit) -> ActForm:
 
 async def _enqueue(visit: Visit) -> Response:
     fields = visit.fields
-    task, arguments = fields.required("task"), fields.json_object("arguments")
-    priority, delay = fields.number("priority", -100, 100), fields.number("delay", 0, MAX_DELAY_SECONDS)
+    task = fields.required("task")
+    arguments = fields.json_object("arguments")
+    priority = fields.number("priority", -100, 100)
+    delay = fields.number("delay", 0, MAX_DELAY_SECONDS)
     if hidden := [name for name, value in arguments.items() if value == REDACTED]:
         raise WrongField("arguments", f"The value of “{hidden[0]}” is redacted. Give it anew.")
     if queue := fields.text("queue"):
@@ -74,7 +76,8 @@ async def _enqueue(visit: Visit) -> Response:
         with blaming("group"):
             check_text("group", group, GROUP_LIMIT)
     with blaming("arguments" if task in tasks_of(visit.jobs) else "task"):
-        wait, like = timedelta(seconds=delay) if delay else None, fields.text("like")
+        wait = timedelta(seconds=delay) if delay else None
+        like = fields.text("like")
         job = await ops.enqueue(
             visit.jobs,
             task,
@@ -102,8 +105,11 @@ async def _edit_form(visit: Visit) -> ActForm:
 
 
 async def _edit(visit: Visit) -> Response:
-    jobs, id, arguments = visit.jobs, visit.fields.required("job"), visit.fields.json_object("arguments")
-    job, revision = (await ops.details(jobs, id)).job, visit.fields.number("revision", 1, 2**31) or 1
+    jobs = visit.jobs
+    id = visit.fields.required("job")
+    arguments = visit.fields.json_object("arguments")
+    job = (await ops.details(jobs, id)).job
+    revision = visit.fields.number("revision", 1, 2**31) or 1
     is_dead = job.state is JobState.DEAD
     with blaming("arguments"):
         await (jobs.dead.edit if is_dead else jobs.edit)(id, revision=revision, by=visit.actor, arguments=arguments)
@@ -128,7 +134,8 @@ async def _run_now(visit: Visit) -> Response:
 
 async def _signal_form(visit: Visit) -> ActForm:
     details = await ops.details(visit.jobs, visit.fields.required("job"))
-    job, name = details.job, visit.fields.required("name")
+    job = details.job
+    name = visit.fields.required("name")
     kind = next((f" of type {each.type}" for each in details.waits if each.name == name and each.type), "")
     return ActForm(
         heading=f"Signal {name} to {job.task}",
@@ -141,7 +148,9 @@ async def _signal_form(visit: Visit) -> ActForm:
 
 
 async def _signal(visit: Visit) -> Response:
-    id, name, value = visit.fields.required("job"), visit.fields.required("name"), visit.fields.text("value") or ""
+    id = visit.fields.required("job")
+    name = visit.fields.required("name")
+    value = visit.fields.text("value") or ""
     with blaming("value"):
         _, text = await ops.signal(visit.jobs, id, name, value.strip() or None, by=visit.actor)
     return visit.done(address("jobs", id), text)
@@ -159,7 +168,9 @@ async def _reveal(visit: Visit) -> Response:
 
 
 def _selection(fields: FormFields) -> JobSelection:
-    match, ids, everything = fields.job_filter(), fields.ids(), bool(fields.text("all"))
+    match = fields.job_filter()
+    ids = fields.ids()
+    everything = bool(fields.text("all"))
     if fields.only(*SEARCH_FIELDS):
         raise HTTPException(400, "A search selects no jobs for an action. Go back, and tick the rows.")
     if match == ALL and not (ids or everything):

@@ -26,7 +26,8 @@ _UNREAD = (
 
 
 def _selection(fields: FormFields) -> MessageSelection:
-    where, ids = tuple(f"{name}={value}" for name, value in cause_of(fields.given).items()), fields.ids()
+    where = tuple(f"{name}={value}" for name, value in cause_of(fields.given).items())
+    ids = fields.ids()
     if not (where or ids or fields.text("all")):
         raise HTTPException(400, "No message is selected. Go back, and tick at least one row.")
     return MessageSelection(fields.required("source"), where, frozenset(ids))
@@ -42,7 +43,8 @@ async def _preview(verb: Literal["purge", "replay"], visit: Visit) -> Preview[De
 
 
 async def _act(verb: Literal["purge", "replay"], visit: Visit, scope: BulkScope, pace: Pace) -> BulkResult:
-    selection, rate = _selection(visit.fields), visit.fields.number("rate", 1)
+    selection = _selection(visit.fields)
+    rate = visit.fields.number("rate", 1)
     scope = replace(scope, covered=kept_looks(visit).previews.get((selection, scope.before)))
     if verb == "purge" and scope.covered is None and visit.fields.text("more") and not selection.ids:
         raise HTTPException(

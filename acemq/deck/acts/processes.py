@@ -39,7 +39,8 @@ async def _resume_partition(visit: Visit) -> Response:
 
 
 async def _skip_form(visit: Visit) -> ActForm:
-    name, (partition, id) = visit.fields.required("queue"), _halt_named(visit)
+    name = visit.fields.required("queue")
+    (partition, id) = _halt_named(visit)
     halt = (await visit.snapshot()).processes.halt_of(name, partition)
     if halt is None or halt.message_id != id:
         raise HTTPException(409, _NOT_HALTED)
@@ -73,7 +74,8 @@ async def _resume_reader(visit: Visit) -> Response:
 
 
 async def _skip_entry_form(visit: Visit) -> ActForm:
-    stream, offset = visit.fields.required("queue"), _offset_named(visit)
+    stream = visit.fields.required("queue")
+    offset = _offset_named(visit)
     stops = (each for answer in (await visit.snapshot()).processes.answers for each in answer.stopped_readers)
     if (stop := next((each for each in stops if (each.stream, each.offset) == (stream, offset)), None)) is None:
         raise HTTPException(409, _NOT_STOPPED)

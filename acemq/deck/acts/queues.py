@@ -55,7 +55,8 @@ async def _cap_form(visit: Visit) -> ActForm:
 
 
 async def _cap(visit: Visit) -> Response:
-    name, most = visit.fields.required("queue"), visit.fields.number("cap")
+    name = visit.fields.required("queue")
+    most = visit.fields.number("cap")
     await ops.cap_queue(visit.jobs, name, most, by=visit.actor)
     effect = "has no cap" if most is None else f"runs at most {counted(most, 'job')} at once"
     return visit.done(address("queues", "jobs", name), f"Queue {name} {effect}.")
@@ -74,7 +75,8 @@ async def _group_cap_form(visit: Visit) -> ActForm:
 
 
 async def _cap_groups(visit: Visit) -> Response:
-    name, most = visit.fields.required("queue"), visit.fields.number("cap", 1)
+    name = visit.fields.required("queue")
+    most = visit.fields.number("cap", 1)
     _, text = await ops.cap_groups(visit.jobs, name, most, by=visit.actor)
     return visit.done(address("queues", "jobs", name), text)
 

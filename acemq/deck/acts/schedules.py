@@ -30,15 +30,18 @@ async def _trigger_form(visit: Visit) -> ActForm:
 
 
 async def _trigger(visit: Visit) -> Response:
-    fields, name = visit.fields, visit.fields.required("schedule")
+    fields = visit.fields
+    name = visit.fields.required("schedule")
     is_per_node = (await visit.jobs.schedules.get(name)).scope is Scope.NODE
-    node, force = fields.required("node") if is_per_node else None, bool(fields.text("force"))
+    node = fields.required("node") if is_per_node else None
+    force = bool(fields.text("force"))
     job = await ops.trigger(visit.jobs, name, by=visit.actor, force=force, node=node, scheduled_for=fields.time("for"))
     return visit.done(address("schedules", name), f"Job {job.id} is enqueued in {job.queue}.")
 
 
 async def _set_enabled(enabled: bool, visit: Visit) -> Response:
-    name, state = visit.fields.required("schedule"), "enabled" if enabled else "disabled"
+    name = visit.fields.required("schedule")
+    state = "enabled" if enabled else "disabled"
     is_changed = await ops.set_enabled(visit.jobs, name, enabled, by=visit.actor)
     return visit.done(
         address("schedules", name), f"Schedule {name} {f'is {state}' if is_changed else f'was {state} already'}."

@@ -49,8 +49,12 @@ async def show(visit: Visit) -> Response:
 async def _show_faults(visit: Visit) -> Response:
     if not (visit.has("broker") or visit.has("job store")):
         raise HTTPException(404, "This Deck has no broker and no job store, which this address needs.")
-    of_jobs, depths, scans = list[Fault](), dict[str, int](), dict[str, QueueScan]()
-    notes, silent, uncounted = list[str](), list[str](), list[str]()
+    of_jobs = list[Fault]()
+    depths = dict[str, int]()
+    scans = dict[str, QueueScan]()
+    notes = list[str]()
+    silent = list[str]()
+    uncounted = list[str]()
 
     async def read_jobs() -> None:
         of_jobs.extend(await visit.jobs.dead.faults(newest=JOBS_GROUPED))
@@ -100,7 +104,8 @@ async def _show_faults(visit: Visit) -> Response:
 
 
 async def _show_job_fault(visit: Visit) -> Response:
-    jobs, match = visit.jobs, visit.fields.job_filter()
+    jobs = visit.jobs
+    match = visit.fields.job_filter()
     page = await jobs.dead.page(match, visit.fields.cursor(), PAGE_ROWS)
     count = await jobs.read.count(Place.DEAD, match)
     return visit.page("job_fault.html", page=page, count=count, match=match, filter=visit.fields.only(*FILTER_FIELDS))

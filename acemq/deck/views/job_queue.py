@@ -19,21 +19,24 @@ from acemq.ops.job_runs import MINUTE, first_step, read_runs, runs_by_task, tren
 from acemq.ops.jobs import find_queue, report_of
 
 HOUR = timedelta(hours=1)
-MINUTES_SHOWN, HOURS_SHOWN = 60, 24
+MINUTES_SHOWN = 60
+HOURS_SHOWN = 24
 
 _ended_hours = WeakKeyDictionary[SharedReadings, dict[tuple[str, datetime], list[Point]]]()
 """Each Deck's points of ended hours, by queue and current hour. They take longest to read, and no longer change."""
 
 
 async def show(visit: Visit, name: str) -> Response:
-    queue, store = await find_queue(visit.jobs, name), await opened_store(visit.jobs)
+    queue = await find_queue(visit.jobs, name)
+    store = await opened_store(visit.jobs)
     now = await store.now()
     this_hour = first_step(now, HOUR, 1)
     earlier = await _hours_before(this_hour, visit, name)  # alone, so that it is kept even if the page is late
     hour = await read_runs(store, first_step(now, MINUTE, MINUTES_SHOWN), MINUTE, name)
     retrying = await newest_retrying(visit.jobs, name)
     day = [*earlier, *(replace(each, at=this_hour) for each in hour if each.at >= this_hour)]
-    report, workers = await report_of(visit.jobs, queue, trend_of(hour, now), now), await live_workers(store, now)
+    report = await report_of(visit.jobs, queue, trend_of(hour, now), now)
+    workers = await live_workers(store, now)
     return visit.page(
         "job_queue.html",
         report=report,

@@ -38,7 +38,8 @@ async def show_details(visit: Visit, details: ops.JobDetails) -> Response:
 
 
 async def _page(visit: Visit, place: Place, details: ops.JobDetails | None) -> Response:
-    jobs, match = visit.jobs, visit.fields.job_filter()
+    jobs = visit.jobs
+    match = visit.fields.job_filter()
     search = JobQuery(bool(visit.fields.text("retrying")), (visit.fields.text("arg") or "").strip())
     return visit.page(
         "jobs.html",

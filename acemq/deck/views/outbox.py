@@ -13,7 +13,8 @@ FAILING_SHOWN = 10
 
 
 async def show_list(visit: Visit) -> Response:
-    store, start = visit.outbox, visit.fields.number("from") or 0
+    store = visit.outbox
+    start = visit.fields.number("from") or 0
     return visit.page(
         "outbox.html",
         summary=await ops.summarize(store),

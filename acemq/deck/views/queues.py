@@ -17,7 +17,8 @@ async def show_broker_queue(visit: Visit, name: str) -> Response:
     rows = (each for each in queue_rows(found) if each.kind != "jobs")
     if (row := next((each for each in rows if name == each.name or name in each.parts), None)) is None:
         raise HTTPException(404, f"Neither the topology nor a process that has answered has a queue {name!r}.")
-    names, processes = row.parts or (row.name,), found.processes
+    names = row.parts or (row.name,)
+    processes = found.processes
     consumers = [(each.process, one) for each in processes.answers for one in each.consumers if one.queue in names]
     stops = [(each.process, one) for each in processes.answers for one in each.stopped_readers if one.stream == name]
     return visit.page(

@@ -15,7 +15,8 @@ TIMES_SHOWN = 5
 
 
 async def show_list(visit: Visit) -> Response:
-    start, after = (visit.fields.text("name") or "").strip(), visit.fields.text("after")
+    start = (visit.fields.text("name") or "").strip()
+    after = visit.fields.text("after")
     try:
         found = await ops.beginning_with(visit.jobs, start, after, PAGE_ROWS + 1)
     except JobRefusedError:  # no name begins so
@@ -33,7 +34,8 @@ async def show_list(visit: Visit) -> Response:
 
 async def show_schedule(visit: Visit, name: str) -> Response:
     jobs = visit.jobs
-    report, now = await ops.find(jobs, name), await jobs.store.now()
+    report = await ops.find(jobs, name)
+    now = await jobs.store.now()
     record = report.record
     times = [] if record.unreadable else jobs.schedules.next(record, TIMES_SHOWN, after=now)
     return visit.page(

@@ -16,10 +16,8 @@ from acemq.patterns.control.messages import ConsumerStatus, HaltStatus
 
 
 def broker_findings(survey: BrokerSurvey, sources: Sources) -> Findings:
-    progress, by_queue = (
-        progress_findings(survey, Expected.of(sources, survey.transport)),
-        consumers_by_queue(survey.processes),
-    )
+    progress = progress_findings(survey, Expected.of(sources, survey.transport))
+    by_queue = consumers_by_queue(survey.processes)
     entries = [
         *_halts(survey),
         *_stopped_readers(survey),

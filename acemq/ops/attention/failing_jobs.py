@@ -43,7 +43,8 @@ class Failing(NamedTuple):
 
 
 async def newest_retrying(jobs: Jobs, queue: str | None = None) -> FoundJobs:
-    match, search = JobFilter(queue=queue), JobQuery(retrying=True)
+    match = JobFilter(queue=queue)
+    search = JobQuery(retrying=True)
     return await search_jobs(jobs, Place.ACTIVE, match, search, most=MAX_ACTIVE_JOBS, among=MAX_ACTIVE_JOBS)
 
 
@@ -57,7 +58,8 @@ async def failing_entries(
     """`listed`: tasks that have another entry, each with the type of its error, or with `None` for all errors."""
     if not newest.rows and newest.next is None:
         return []
-    retrying, entries = {job.id: job for job in newest.rows}, list[Entry]()
+    retrying = {job.id: job for job in newest.rows}
+    entries = list[Entry]()
     trends = await _trends(store, newest, now, queue)
     left = list(_mostly_failing(trends)) if newest.next else []
     try:
@@ -71,7 +73,8 @@ async def failing_entries(
         step = NextStep("jobs ls", options={"--retrying": None})
         entries.append(Entry("job store", "unknown", str(left[0].match.queue), detail, step))
 
-    attempts, last = Counter[Route](), dict[Route, JobRecord]()
+    attempts = Counter[Route]()
+    last = dict[Route, JobRecord]()
     for job in sorted(retrying.values(), key=lambda job: job.due_at):
         attempts[job.queue, job.task] += failed_attempts(job)
         last[job.queue, job.task] = job

@@ -38,7 +38,8 @@ async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
     """A part that fails, or is not read in time, is named in an entry `unknown`."""
     store = await opened_store(jobs)
     await store.check()
-    now, listed = await store.now(), set[tuple[str, str | None]]()
+    now = await store.now()
+    listed = set[tuple[str, str | None]]()
 
     async def schedules() -> Findings:
         return await check_schedules(jobs, await live_workers(store, now), now - RECENT, now)
@@ -49,10 +50,12 @@ async def job_findings(jobs: Jobs, check_schedules: ScheduleCheck) -> Findings:
         return Findings(tuple(await failing_entries(store, newest, now, listed=listed)))
 
     async def queues() -> Findings:
-        found, workers = await store.queues(), await live_workers(store, now)
+        found = await store.queues()
+        workers = await live_workers(store, now)
         return Findings(tuple(entry for queue in found for entry in queue_entries(queue, workers, now)))
 
-    dead, breakers = asyncio.create_task(_dead_jobs(store, now, listed)), asyncio.create_task(_breakers(store, listed))
+    dead = asyncio.create_task(_dead_jobs(store, now, listed))
+    breakers = asyncio.create_task(_breakers(store, listed))
     parts, unread = await read_parts(
         {
             "job queues": queues(),
@@ -127,7 +130,9 @@ async def _fault_entry(
 
 def queue_entries(queue: QueueView, workers: Sequence[WorkerRecord], now: datetime) -> Iterator[Entry]:
     """A queue that is held or has no worker is also late. Only the cause gets an entry."""
-    name, lag, taken = queue.name, lag_of(queue, now).runnable, queue.fetched + queue.running
+    name = queue.name
+    lag = lag_of(queue, now).runnable
+    taken = queue.fetched + queue.running
     pending = f"{'' if queue.is_exact else 'over '}{counted(queue.pending, 'pending job')}"
     if queue.paused_since is not None:
         detail = f"job queue {name} is paused by {queue.paused_by}{f': {quoted(queue.note)}' if queue.note else ''}"

@@ -13,12 +13,14 @@ from acemq.stores import OutboxKeeper
 
 async def outbox_findings(store: OutboxKeeper) -> Findings:
     await store.check()
-    summary, entries = await summarize(store), list[Entry]()
+    summary = await summarize(store)
+    entries = list[Entry]()
     for oldest in await store.retired(1) if summary.retired else ():
         error = quoted(without_code(oldest.last_error or "no error is stored"))
         detail = f"{store.name} has {counted(summary.retired, 'retired record')}; the oldest: {error}"
         entries.append(Entry("outbox", "retired", store.name, detail, NextStep("outbox release", (), {"--all": None})))
-    waiting, step = summary.pending - summary.retired, NextStep("outbox status")
+    waiting = summary.pending - summary.retired
+    step = NextStep("outbox status")
     detail = f"{store.name} has {counted(waiting, 'waiting record')}"
     if summary.oldest is not None and summary.oldest > OLD_RECORD_AGE:
         entries.append(Entry("outbox", "late", store.name, f"{detail}{_cause(summary)}", step, summary.oldest))

@@ -57,9 +57,11 @@ def _needing_no_consumer(topology: Topology | None) -> Iterator[str]:
 
 
 def progress_findings(survey: BrokerSurvey, expected: Expected) -> Findings:
-    by_queue, counts = consumers_by_queue(survey.processes), {each.queue: each for each in survey.queues}
+    by_queue = consumers_by_queue(survey.processes)
+    counts = {each.queue: each for each in survey.queues}
     ordered = {queue: each.name for one in survey.processes.answers for each in one.ordered for queue in each.queues}
-    entries, unmeasured = list[Entry](), list[str]()
+    entries = list[Entry]()
+    unmeasured = list[str]()
     for name in survey.processes.queues:
         if consumers := [each for each in by_queue[name] if each.queue == name]:
             ready = sum(counts[each].ready or 0 for each in (name, *consumers[0].lanes) if each in counts)
@@ -112,7 +114,8 @@ def _as_reported(name: str, subject: str, consumers: Sequence[ConsumerStatus], r
 
 
 def _as_counted(queue: BrokerQueue, subject: str, expected: Expected, *, is_consumed: bool) -> Entry | None:
-    name, start = queue.queue, NextStep("run", (queue.queue,))
+    name = queue.queue
+    start = NextStep("run", (queue.queue,))
     is_draining = queue.drains_in is not None and queue.drains_in <= LATE_AFTER
     if queue.ready and not is_draining and name not in expected.unconsumed:
         has = f"{name} has {counted(queue.ready, 'ready message')}"

@@ -32,7 +32,9 @@ async def schedule_findings(jobs: Jobs, workers: Sequence[WorkerRecord], since: 
     records = await jobs.schedules.all(most=MAX_SCHEDULES)
     has_more = len(records) == MAX_SCHEDULES and bool(await jobs.schedules.all(records[-1].name, most=1))
     notes = [f"Only the first {MAX_SCHEDULES} schedules are checked; `acemq schedules ls` shows all."] * has_more
-    share, turns, cut = MAX_OCCURRENCES // max(len(records), 1), asyncio.Semaphore(CONCURRENT_READS), list[str]()
+    share = MAX_OCCURRENCES // max(len(records), 1)
+    turns = asyncio.Semaphore(CONCURRENT_READS)
+    cut = list[str]()
 
     async def check(record: ScheduleRecord) -> list[Entry]:
         async with turns:
@@ -69,12 +71,15 @@ async def check_schedule(
 
 
 def _unserved(found: ScheduleReport, workers: Sequence[WorkerRecord], now: datetime) -> Iterator[Entry]:
-    record, call, overdue = found.record, found.record.call, found.overdue_since
+    record = found.record
+    call = found.record.call
+    overdue = found.overdue_since
     if not record.enabled:
         return
     step = NextStep("jobs workers")
     if record.unreadable is not None:
-        cause, step = quoted(record.unreadable), NextStep("schedules show", (record.name,))
+        cause = quoted(record.unreadable)
+        step = NextStep("schedules show", (record.name,))
     elif not any(call.task in worker.tasks and call.queue in worker.queues for worker in workers):
         cause = f"no live worker has {call.task} and queue {call.queue}"
         if not any(call.queue in worker.queues for worker in workers):
@@ -104,14 +109,16 @@ async def _history(jobs: Jobs, name: str, since: datetime, due: int, most: int) 
     while len(found) < most:
         page = await jobs.schedules.occurrences(name, after, min(size, PAGE_LIMIT, most - len(found)))
         found += page.rows
-        after, size = page.next, PAGE_LIMIT
+        after = page.next
+        size = PAGE_LIMIT
         if after is None or any(each.due_at <= since and each.triggered_by is None for each in page.rows):
             return found, True
     return found, False
 
 
 def _missed(record: ScheduleRecord, history: Sequence[Occurrence], since: datetime, now: datetime) -> Iterator[Entry]:
-    cron, by_scope = cron_of(record), dict[str, list[datetime]]()
+    cron = cron_of(record)
+    by_scope = dict[str, list[datetime]]()
     made = {(each.scope, each.due_at) for each in history if each.outcome == "made"}
     for each in history:
         if each.outcome == "missed":
@@ -119,7 +126,8 @@ def _missed(record: ScheduleRecord, history: Sequence[Occurrence], since: dateti
             by_scope.setdefault(each.scope, []).extend(times)
     for scope, missed in by_scope.items():
         if missed:
-            oldest, node = min(missed), scope.removeprefix("node/") if record.scope is Scope.NODE else None
+            oldest = min(missed)
+            node = scope.removeprefix("node/") if record.scope is Scope.NODE else None
             time = oldest.astimezone(cron.tzinfo).isoformat()
             where = record.name if node is None else f"{record.name} on {node}"
             detail = f"{where}: {counted(len(missed), 'occurrence')} without a job, from {time}"

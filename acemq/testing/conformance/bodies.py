@@ -55,10 +55,12 @@ def same(found: Any, sent: Any) -> bool:
     if type(found) is not type(sent):
         return False
     if isinstance(sent, dict):
-        wanted, got = cast("dict[str, Any]", sent), cast("dict[str, Any]", found)
+        wanted = cast("dict[str, Any]", sent)
+        got = cast("dict[str, Any]", found)
         return got.keys() == wanted.keys() and all(same(got[name], wanted[name]) for name in wanted)
     if isinstance(sent, list):
-        items, others = cast("Sequence[Any]", sent), cast("Sequence[Any]", found)
+        items = cast("Sequence[Any]", sent)
+        others = cast("Sequence[Any]", found)
         return len(others) == len(items) and all(map(same, others, items))
     return bool(found == sent)
 
@@ -136,7 +138,8 @@ class BodyScenarios(Hooks):
 
     @scenario("C-031", "a message of exactly the largest size", "max_message")
     async def test_c031_the_largest_size(self, workbench: Workbench) -> None:
-        queue, limit = await workbench.queue(), workbench.capabilities.max_message or 0
+        queue = await workbench.queue()
+        limit = workbench.capabilities.max_message or 0
         refused = await workbench.publish_one(outgoing(queue, b"x" * (limit + 1)))
         assert isinstance(refused.error, MessageTooLarge)
         beside = refused.error.size - limit - 1  # bytes that count besides the body
@@ -167,7 +170,8 @@ class BodyScenarios(Hooks):
 
     @scenario("C-033", "a message of another client")
     async def test_c033_a_foreign_message(self, workbench: Workbench) -> None:
-        queue, raw = await workbench.queue(), b"raw" if workbench.suite.text_only else b"\0raw\xff"
+        queue = await workbench.queue()
+        raw = b"raw" if workbench.suite.text_only else b"\0raw\xff"
         await workbench.suite.put_raw(queue, raw)
         got = await workbench.take_one(queue)
         assert (got.body, got.fault) == (raw, None)

@@ -54,7 +54,8 @@ class CancellationScenarios(Hooks):
 
     @scenario("C-110", "every call is cancelled")
     async def test_c110_every_verb_is_cancelled(self, workbench: Workbench) -> None:
-        queue, topology = await workbench.queue(), workbench.queue_topology(workbench.name("beside"))
+        queue = await workbench.queue()
+        topology = workbench.queue_topology(workbench.name("beside"))
         await workbench.send(queue, *numbered(50))
         for got in await workbench.take(queue, 50):
             await cancelled(workbench, workbench.accept([got]))

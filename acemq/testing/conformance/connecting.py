@@ -44,7 +44,8 @@ class ConnectingScenarios(Hooks):
 
     @scenario("C-137", "ten consumers while new connections are refused")
     async def test_c137_attempts_do_not_grow_with_the_consumers(self, workbench: Workbench) -> None:
-        proxy, queue = _proxy_of(workbench), await workbench.queue()
+        proxy = _proxy_of(workbench)
+        queue = await workbench.queue()
         async with workbench.refused():
             subscribing = asyncio.gather(
                 *(workbench.transport.subscribe(queue, workbench.sink(), prefetch=1) for _ in range(10)),

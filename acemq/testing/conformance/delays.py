@@ -22,7 +22,8 @@ ROUNDING = 1e-5
 class DelayScenarios(Hooks):
     @scenario("C-089", "a delayed message", "publish_delay")
     async def test_c089_delayed(self, workbench: Workbench) -> None:
-        delay, queue = 2 * workbench.step, await workbench.queue()
+        delay = 2 * workbench.step
+        queue = await workbench.queue()
         exchange, (bound,) = await workbench.fan_out("bound")
         delayed = [(queue, outgoing(queue, delay=delay))]
         if workbench.transport.capabilities_of("exchange", exchange).publish_delay:
@@ -39,7 +40,8 @@ class DelayScenarios(Hooks):
 
     @scenario("C-090", "several delays, each in its own time", "publish_delay")
     async def test_c090_each_in_its_own_time(self, workbench: Workbench) -> None:
-        queue, steps = await workbench.queue(), (8, 4, 2, 1)
+        queue = await workbench.queue()
+        steps = (8, 4, 2, 1)
         sink, _ = await workbench.consume(queue, accept=True)
         began = workbench.now()
         for count in steps:
@@ -65,7 +67,8 @@ class DelayScenarios(Hooks):
 
     @scenario("C-092", "a delay that outlives the server", "publish_delay", "durable")
     async def test_c092_outlives_the_server(self, workbench: Workbench) -> None:
-        queue, delay = await workbench.queue(), workbench.timing.recovery
+        queue = await workbench.queue()
+        delay = workbench.timing.recovery
         sink, _ = await workbench.consume(queue, accept=True)
         began = workbench.now()
         await workbench.send(queue, b"later", delay=delay)
@@ -78,7 +81,8 @@ class DelayScenarios(Hooks):
 
     @scenario("C-093", "a delayed message is not ready", "publish_delay")
     async def test_c093_not_ready(self, workbench: Workbench) -> None:
-        queue, longest = await workbench.queue(), workbench.capabilities.publish_delay or ZERO
+        queue = await workbench.queue()
+        longest = workbench.capabilities.publish_delay or ZERO
         await workbench.send(queue, *numbered(3), delay=min(timedelta(minutes=5), longest))
         await workbench.send(queue, b"ready", b"ready")
         if workbench.capabilities.depth != "none":
@@ -98,7 +102,8 @@ class DelayScenarios(Hooks):
 
     @scenario("C-095", "a message that expires", "expiry")
     async def test_c095_expires(self, workbench: Workbench) -> None:
-        plain, lettered = await workbench.queue("plain"), await workbench.queue("lettered", dead_letter=True)
+        plain = await workbench.queue("plain")
+        lettered = await workbench.queue("lettered", dead_letter=True)
         for queue in (plain, lettered):
             await workbench.send(queue, b"old", expires_in=workbench.step)
         await workbench.sleep(3 * workbench.step)
@@ -146,10 +151,8 @@ class DelayScenarios(Hooks):
     @scenario("C-098", "a priority that the queue does not have", "priorities")
     async def test_c098_a_priority_it_does_not_have(self, workbench: Workbench) -> None:
         async with workbench.connection() as mq:
-            levels, plain = (
-                workbench.queue_topology(workbench.name("levels"), priorities=5),
-                workbench.queue_topology(workbench.name("plain")),
-            )
+            levels = workbench.queue_topology(workbench.name("levels"), priorities=5)
+            plain = workbench.queue_topology(workbench.name("plain"))
             await workbench.apply(levels | plain, via=runtime_of(mq).transport)
             for queue, priority in ((levels.queues[0].name, 5), (plain.queues[0].name, 1)):
                 with pytest.raises(CapabilityError, match=queue):

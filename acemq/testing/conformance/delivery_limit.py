@@ -133,7 +133,8 @@ class DeliveryLimitScenarios(Hooks):
 
     @scenario("C-134", "two neighbours that crash the process are given up, and no other message")
     async def test_c134_neighbours_that_crash(self, workbench: Workbench) -> None:
-        queue, fatal = await _counting_queue(workbench), MESSAGES[2:4]
+        queue = await _counting_queue(workbench)
+        fatal = MESSAGES[2:4]
         await workbench.send(queue, *MESSAGES)
         handled: set[bytes] = set()
         dead: set[bytes] = set()

@@ -58,7 +58,8 @@ async def _check_never_empty(workbench: Workbench, queue: str) -> None:
 class EngineScenarios(Hooks):
     @scenario("C-122", "three attempts, then the dead-letter queue", small=True)
     async def test_c122_three_attempts(self, workbench: Workbench) -> None:
-        queue, wait = await workbench.queue(dead_letter=True), 2 * workbench.step
+        queue = await workbench.queue(dead_letter=True)
+        wait = 2 * workbench.step
         attempts: list[tuple[int, float]] = []
 
         async def fail(message: Message[bytes]) -> Ack | None:
@@ -88,7 +89,8 @@ class EngineScenarios(Hooks):
 
     @scenario("C-123", "a body that does not decode between two good ones")
     async def test_c123_undecodable(self, workbench: Workbench) -> None:
-        queue, handled = await workbench.queue(dead_letter=True), list[dict[str, int]]()
+        queue = await workbench.queue(dead_letter=True)
+        handled = list[dict[str, int]]()
 
         async def handle(message: Message[dict[str, int]]) -> Ack | None:
             handled.append(message.payload)
@@ -110,8 +112,10 @@ class EngineScenarios(Hooks):
 
     @scenario("C-124", "a send delayed by more than the broker supports")
     async def test_c124_a_long_delay(self, workbench: Workbench) -> None:
-        queue, can = await workbench.queue(), workbench.capabilities_of("")
-        longest, delay = can.publish_delay, 4 * workbench.step
+        queue = await workbench.queue()
+        can = workbench.capabilities_of("")
+        longest = can.publish_delay
+        delay = 4 * workbench.step
         if longest is None:
             delay = SHORTEST_SCHEDULE  # The delay queues of the scheduler then hold the message.
         elif longest != FOREVER:
@@ -154,10 +158,12 @@ class EngineScenarios(Hooks):
     async def test_c125_lanes(self, workbench: Workbench) -> None:
         queue = await workbench.queue(priorities="lanes")
         low, _, high = lane_queues_of(queue)
-        shares, waiting = {low: 1, high: 3}, {low: 60, high: 0}
+        shares = {low: 1, high: 3}
+        waiting = {low: 60, high: 0}
         starts: list[tuple[str, int]] = []
         consumers: list[Consumer] = []
-        urgent_are_sent, unsettled = asyncio.Event(), 0
+        urgent_are_sent = asyncio.Event()
+        unsettled = 0
 
         def is_full(running: str) -> bool:
             nonlocal unsettled
@@ -200,7 +206,8 @@ class EngineScenarios(Hooks):
 
     @scenario("C-126", "an expired message is never handled")
     async def test_c126_expired(self, workbench: Workbench) -> None:
-        queue, handled = await workbench.queue(dead_letter=True), list[bytes]()
+        queue = await workbench.queue(dead_letter=True)
+        handled = list[bytes]()
 
         async def handle(message: Message[bytes]) -> Ack | None:
             handled.append(message.payload)

@@ -13,7 +13,8 @@ from acemq.testing.conformance.receiving import numbered
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import Workbench
 
-DONE, STALE = Settled.DONE, Settled.STALE
+DONE = Settled.DONE
+STALE = Settled.STALE
 
 
 def terms(workbench: Workbench) -> LeaseTerms:
@@ -40,7 +41,9 @@ async def lapsed(workbench: Workbench, queue: str) -> tuple[Delivery, Delivery]:
 class LeaseScenarios(Hooks):
     @scenario("C-079", "a lease that is not renewed", "lease")
     async def test_c079_not_renewed(self, workbench: Workbench) -> None:
-        queue, other, lease = await workbench.queue(), await workbench.open(), short(workbench)
+        queue = await workbench.queue()
+        other = await workbench.open()
+        lease = short(workbench)
         await workbench.send(queue, b"x")
         asked_at = workbench.now()  # the lease begins between now and the arrival of the delivery
         first, subscription = await workbench.consume(queue, prefetch=1, lease=lease)
@@ -57,7 +60,9 @@ class LeaseScenarios(Hooks):
 
     @scenario("C-080", "a lease that is renewed", "lease")
     async def test_c080_renewed(self, workbench: Workbench) -> None:
-        queue, other, lease = await workbench.queue(), await workbench.open(), short(workbench)
+        queue = await workbench.queue()
+        other = await workbench.open()
+        lease = short(workbench)
         await workbench.send(queue, b"x")
         (held,) = await workbench.transport.pull(queue, most=1, wait=workbench.settle_limit, lease=lease)
         sink, _ = await workbench.consume(queue, via=other)
@@ -106,7 +111,8 @@ class LeaseScenarios(Hooks):
 
     @scenario("C-084", "an expired lease that no other consumer took", "lease", "fenced")
     async def test_c084_nobody_else_took_it(self, workbench: Workbench) -> None:
-        queue, lease = await workbench.queue(), short(workbench)
+        queue = await workbench.queue()
+        lease = short(workbench)
         await workbench.send(queue, b"x")
         (held,) = await workbench.transport.pull(queue, most=1, wait=workbench.settle_limit, lease=lease)
         await workbench.sleep(2 * lease)
@@ -116,7 +122,9 @@ class LeaseScenarios(Hooks):
 
     @scenario("C-085", "a lease begins with the delivery", "lease")
     async def test_c085_begins_with_the_message(self, workbench: Workbench) -> None:
-        queue, other, lease = await workbench.queue(), await workbench.open(), short(workbench)
+        queue = await workbench.queue()
+        other = await workbench.open()
+        lease = short(workbench)
 
         sent_at: list[float] = []
 
@@ -133,7 +141,8 @@ class LeaseScenarios(Hooks):
 
     @scenario("C-086", "25 renewed at once, one of them lost", "lease")
     async def test_c086_renewed_at_once(self, workbench: Workbench) -> None:
-        queue, lease = await workbench.queue(), terms(workbench).default
+        queue = await workbench.queue()
+        lease = terms(workbench).default
         await workbench.send(queue, *numbered(25))
         held = await workbench.take(queue, 25)
         assert await workbench.requeue(held[7]) == [DONE]
@@ -167,7 +176,9 @@ class LeaseScenarios(Hooks):
 
     @scenario("C-088", "two leases, each in its own time", "lease")
     async def test_c088_each_in_its_own_time(self, workbench: Workbench) -> None:
-        queue, short_one, long_one = await workbench.queue(), short(workbench, 2), short(workbench, 6)
+        queue = await workbench.queue()
+        short_one = short(workbench, 2)
+        long_one = short(workbench, 6)
         await workbench.send(queue, b"one", b"two")
         began = workbench.now()
         (first,) = await workbench.transport.pull(queue, most=1, wait=workbench.settle_limit, lease=long_one)

@@ -69,7 +69,8 @@ class MemoryConformance(TransportConformance):
             broker = MemoryBroker(
                 clock=MovableClock(), profile=self.profile, lease=self.lease, max_message=2 * 1024 * 1024
             )
-            self._broker, self._names = broker, dict[int, str]()
+            self._broker = broker
+            self._names = dict[int, str]()
         return broker
 
     def make(self, **options: object) -> Transport:

@@ -54,7 +54,8 @@ def verbs(t: Transport, queue: str, sink: object) -> dict[str, Callable[[], Awai
 
 async def _share_of_a_core(idling: Awaitable[None]) -> float:
     """Return the share of a processor core that the process uses meanwhile."""
-    busy, began = time.process_time(), time.monotonic()
+    busy = time.process_time()
+    began = time.monotonic()
     await idling
     return (time.process_time() - busy) / (time.monotonic() - began)
 
@@ -67,7 +68,8 @@ async def _waking() -> None:
 class OpeningScenarios(Hooks):
     @scenario("C-001", "the state of an open transport", small=True)
     async def test_c001_what_is_open_says_how_it_is(self, workbench: Workbench) -> None:
-        state, can = workbench.transport.state, workbench.capabilities
+        state = workbench.transport.state
+        can = workbench.capabilities
         assert (state.phase, state.generation, state.outstanding) == (Phase.CONNECTED, 1, 0)
         assert state.since.utcoffset() is not None
         assert "@" not in state.endpoint
@@ -80,7 +82,8 @@ class OpeningScenarios(Hooks):
     async def test_c002_an_address_where_nobody_listens(self, workbench: Workbench) -> None:
         t = workbench.make()
         async with workbench.refused():
-            before, began = asyncio.all_tasks(), workbench.now()
+            before = asyncio.all_tasks()
+            began = workbench.now()
             with pytest.raises(NotConnected) as refusal:
                 await t.open(within=timedelta(seconds=1))
             took = workbench.now() - began
@@ -98,7 +101,8 @@ class OpeningScenarios(Hooks):
 
     @scenario("C-004", "closing several times", small=True)
     async def test_c004_closing_twice(self, workbench: Workbench) -> None:
-        t, queue = await workbench.open(), await workbench.queue()
+        t = await workbench.open()
+        queue = await workbench.queue()
         await workbench.send(queue, b"held")
         sink, _ = await workbench.consume(queue, via=t)
         await workbench.wait_for(sink, 1)
@@ -113,7 +117,8 @@ class OpeningScenarios(Hooks):
 
     @scenario("C-005", "opened three times, the third on another loop")
     async def test_c005_opened_three_times(self, workbench: Workbench) -> None:
-        t, queue = workbench.make(), await workbench.queue()
+        t = workbench.make()
+        queue = await workbench.queue()
 
         async def use() -> None:
             await t.open(within=CALL_LIMIT)
@@ -131,7 +136,8 @@ class OpeningScenarios(Hooks):
 
     @scenario("C-006", "called from another loop")
     async def test_c006_called_from_another_loop(self, workbench: Workbench) -> None:
-        queue, sink = await workbench.queue(), workbench.sink()
+        queue = await workbench.queue()
+        sink = workbench.sink()
 
         async def call() -> None:
             for verb, ask in verbs(workbench.transport, queue, sink).items():
@@ -146,7 +152,8 @@ class OpeningScenarios(Hooks):
 
     @scenario("C-007", "closing one of two transports")
     async def test_c007_one_of_two_closes(self, workbench: Workbench) -> None:
-        other, queue = await workbench.open(), await workbench.queue()
+        other = await workbench.open()
+        queue = await workbench.queue()
         mine, _ = await workbench.consume(queue, accept=True)
         await workbench.send(queue, b"1", via=other)
         await workbench.wait_for(mine, 1)
@@ -166,7 +173,8 @@ class OpeningScenarios(Hooks):
 
     @scenario("C-009", "wrong arguments are refused by name")
     async def test_c009_wrong_arguments_are_refused_by_name(self, workbench: Workbench) -> None:
-        queue, sink = await workbench.queue(), workbench.sink()
+        queue = await workbench.queue()
+        sink = workbench.sink()
         with pytest.raises((ConfigurationError, TypeError), match="nonsense"):
             workbench.make(nonsense=1)
         with pytest.raises(ConfigurationError, match="prefetch"):
@@ -199,7 +207,8 @@ class OpeningScenarios(Hooks):
 
     @scenario("C-128", "opened without a server")
     async def test_c128_opened_while_nobody_listens(self, workbench: Workbench) -> None:
-        t, queue = workbench.make(), await workbench.queue()
+        t = workbench.make()
+        queue = await workbench.queue()
         if not implements(t, OpensAtOnce):
             with pytest.raises(CapabilityError, match="wait=False"):
                 async with workbench.connection(wait=False):

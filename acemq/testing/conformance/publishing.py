@@ -13,7 +13,10 @@ from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.timing import time_factor
 from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench, outgoing, sent_headers
 
-ROUTED, UNROUTABLE, REFUSED, FAILED = Published.ROUTED, Published.UNROUTABLE, Published.REFUSED, Published.FAILED
+ROUTED = Published.ROUTED
+UNROUTABLE = Published.UNROUTABLE
+REFUSED = Published.REFUSED
+FAILED = Published.FAILED
 
 
 def outcomes(results: list[PublishResult]) -> list[Published]:
@@ -71,7 +74,8 @@ class PublishingScenarios(Hooks):
 
     @scenario("C-015", "a key that matches no binding", "unroutable", "topic_patterns")
     async def test_c015_a_key_that_matches_nothing(self, workbench: Workbench) -> None:
-        exchange, queue = workbench.name("x"), workbench.name("q")
+        exchange = workbench.name("x")
+        queue = workbench.name("q")
         await workbench.apply(
             Topology().exchange(exchange, "topic").bind(queue, exchange, "a.*") | workbench.queue_topology(queue)
         )
@@ -82,7 +86,8 @@ class PublishingScenarios(Hooks):
 
     @scenario("C-016", "one publish to an exchange that does not exist")
     async def test_c016_an_exchange_that_does_not_exist(self, workbench: Workbench) -> None:
-        queue, generation = await workbench.queue(), workbench.transport.state.generation
+        queue = await workbench.queue()
+        generation = workbench.transport.state.generation
         good = [asyncio.create_task(workbench.publish_one(outgoing(queue))) for _ in range(50)]
         bad = await workbench.publish_one(outgoing("key", exchange=workbench.name("missing")))
         assert bad.outcome is REFUSED

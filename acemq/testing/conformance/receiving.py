@@ -31,7 +31,8 @@ def phase_of(subscription: Subscription) -> SubscriptionPhase:
 class ReceivingScenarios(Hooks):
     @scenario("C-052", "pulling from an empty queue", small=True)
     async def test_c052_an_empty_queue(self, workbench: Workbench) -> None:
-        queue, wait = await workbench.queue(), 2 * workbench.step
+        queue = await workbench.queue()
+        wait = 2 * workbench.step
         began = workbench.now()
         assert list(await workbench.transport.pull(queue, most=10, wait=wait)) == []
         took = workbench.now() - began
@@ -82,7 +83,8 @@ class ReceivingScenarios(Hooks):
         waits: list[float] = []
         for number in range(30):
             await workbench.sleep(timedelta(milliseconds=random.randrange(5, 60)))
-            began, really = workbench.now(), time.perf_counter()
+            began = workbench.now()
+            really = time.perf_counter()
             await workbench.send(queue, b"%d" % number)
             await workbench.wait_for(sink, number + 1)
             assert sink.times[-1] - began <= workbench.late.total_seconds()
@@ -118,7 +120,8 @@ class ReceivingScenarios(Hooks):
             assert subscription.state.held == len(held)
             random.shuffle(held)
             most = random.randint(1, 7)
-            done, held = held[:most], held[most:]
+            done = held[:most]
+            held = held[most:]
             assert set(await workbench.accept(done)) <= {Settled.DONE}
             for _ in range(random.randrange(3)):
                 await asyncio.sleep(0)
@@ -143,7 +146,8 @@ class ReceivingScenarios(Hooks):
 
     @scenario("C-060", "the deliveries of one consumer are hidden from others", small=True)
     async def test_c060_what_one_holds(self, workbench: Workbench) -> None:
-        queue, other = await workbench.queue(), await workbench.open()
+        queue = await workbench.queue()
+        other = await workbench.open()
         await workbench.send(queue, *numbered(10))
         held = await workbench.take(queue, 5)
         sink, _ = await workbench.consume(queue, prefetch=20, via=other, accept=True)
@@ -187,7 +191,8 @@ class ReceivingScenarios(Hooks):
 
     @scenario("C-063", "closing a subscription requeues its messages", small=True)
     async def test_c063_closing_gives_back(self, workbench: Workbench) -> None:
-        queue, other = await workbench.queue(), await workbench.open()
+        queue = await workbench.queue()
+        other = await workbench.open()
         await workbench.send(queue, *numbered(10))
         sink, subscription = await workbench.consume(queue, prefetch=10)
         await workbench.wait_for(sink, 10)
@@ -200,7 +205,8 @@ class ReceivingScenarios(Hooks):
 
     @scenario("C-064", "closing a transport requeues pulled messages", small=True)
     async def test_c064_closing_gives_back_what_was_pulled(self, workbench: Workbench) -> None:
-        queue, other = await workbench.queue(), await workbench.open()
+        queue = await workbench.queue()
+        other = await workbench.open()
         await workbench.send(queue, *numbered(5))
         await workbench.take(queue, 5, via=other)
         await other.close(SECOND)
@@ -209,7 +215,8 @@ class ReceivingScenarios(Hooks):
 
     @scenario("C-065", "one of two exclusive consumers is on standby", "exclusive")
     async def test_c065_exclusive(self, workbench: Workbench) -> None:
-        queue, other = await workbench.queue(), await workbench.open()
+        queue = await workbench.queue()
+        other = await workbench.open()
         first, one = await workbench.consume(queue, prefetch=3, accept=True, exclusive=True)
         second, two = await workbench.consume(queue, prefetch=3, via=other, accept=True, exclusive=True)
         assert two.state.phase is SubscriptionPhase.WAITING
@@ -229,7 +236,9 @@ class ReceivingScenarios(Hooks):
 
     @scenario("C-066", "the active exclusive consumer disappears", "exclusive")
     async def test_c066_an_exclusive_holder_disappears(self, workbench: Workbench) -> None:
-        queue, holder, other = await workbench.queue(), await workbench.open(), await workbench.open()
+        queue = await workbench.queue()
+        holder = await workbench.open()
+        other = await workbench.open()
         await workbench.send(queue, *numbered(20))
         first, _ = await workbench.consume(queue, prefetch=5, via=holder, exclusive=True)
         await workbench.wait_for(first, 5)

@@ -58,7 +58,8 @@ class RecoveryScenarios(Hooks):
 
     @scenario("C-101", "connections are refused for six seconds")
     async def test_c101_refused_for_a_while(self, workbench: Workbench) -> None:
-        queue, attempts = await workbench.queue(), list[int]()
+        queue = await workbench.queue()
+        attempts = list[int]()
         async with workbench.refused():
             await workbench.faults.cut()
             await workbench.eventually(
@@ -78,7 +79,8 @@ class RecoveryScenarios(Hooks):
 
     @scenario("C-102", "closing while it reconnects")
     async def test_c102_closing_while_it_dials(self, workbench: Workbench) -> None:
-        queue, t = await workbench.queue(), await workbench.open()
+        queue = await workbench.queue()
+        t = await workbench.open()
         async with workbench.refused():
             await workbench.faults.cut()
             await workbench.wait_for_phase(Phase.RECONNECTING, via=t)
@@ -117,7 +119,8 @@ class RecoveryScenarios(Hooks):
         await workbench.wait_for_phase(Phase.CONNECTED, within=3 * workbench.timing.recovery)
         await workbench.wait_until_active(subscription, within=3 * workbench.timing.recovery)
         # Unacknowledged messages stay leased, or are delivered again if they belonged to the connection.
-        handled, seen = set[bytes](), 0
+        handled = set[bytes]()
+        seen = 0
         while len(handled) < 50:
             await workbench.wait_for(sink, seen + 1)
             fresh = sink.deliveries[seen:]
@@ -146,7 +149,8 @@ class RecoveryScenarios(Hooks):
 
     @scenario("C-106", "the queue of a subscription is deleted")
     async def test_c106_its_queue_is_deleted(self, workbench: Workbench) -> None:
-        queue, other = await workbench.queue(), await workbench.open()
+        queue = await workbench.queue()
+        other = await workbench.open()
         sink, subscription = await workbench.consume(queue, accept=True)
         assert await other.delete(queue)
         await workbench.eventually(
@@ -183,7 +187,8 @@ class RecoveryScenarios(Hooks):
 
     @scenario("C-108", "a broker that accepts no publishes")
     async def test_c108_blocked(self, workbench: Workbench) -> None:
-        queue, other = await workbench.queue(), await workbench.open()
+        queue = await workbench.queue()
+        other = await workbench.open()
         await workbench.send(queue, *numbered(50))
         async with workbench.blocked():
             # Some brokers report that they are blocked only to publishers.

@@ -94,7 +94,8 @@ def counts(report: ResultData) -> Counter[str]:
 
 def summary(report: ResultData, written: Iterable[Path] = ()) -> list[str]:
     """Return the lines for the end of a run."""
-    count, scenarios = counts(report), report["scenarios"]
+    count = counts(report)
+    scenarios = report["scenarios"]
     gaps = [each["id"] for each in scenarios if each["outcome"] == "gap"]
     failed = [each["id"] for each in scenarios if each["outcome"] == "failed"]
     lines = [

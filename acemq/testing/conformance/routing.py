@@ -41,7 +41,9 @@ PATTERNS: tuple[tuple[str, str, bool], ...] = (
 class RoutingScenarios(Hooks):
     @scenario("C-045", "a direct exchange", small=True)
     async def test_c045_direct(self, workbench: Workbench) -> None:
-        exchange, a, b = workbench.name("x"), workbench.name("a"), workbench.name("b")
+        exchange = workbench.name("x")
+        a = workbench.name("a")
+        b = workbench.name("b")
         await workbench.apply(
             (workbench.queue_topology(a) | workbench.queue_topology(b))
             .exchange(exchange)
@@ -82,7 +84,8 @@ class RoutingScenarios(Hooks):
 
     @scenario("C-048", "two bindings that both match make one copy")
     async def test_c048_one_copy(self, workbench: Workbench) -> None:
-        exchange, queue = workbench.name("x"), workbench.name("q")
+        exchange = workbench.name("x")
+        queue = workbench.name("q")
         kind: ExchangeKind = "topic" if workbench.capabilities.topic_patterns != "none" else "fanout"
         topology = workbench.queue_topology(queue).exchange(exchange, kind)
         for key in ("a.*", "*.b") if kind == "topic" else ("one", "two"):
@@ -117,12 +120,10 @@ class RoutingScenarios(Hooks):
 
     @scenario("C-050", "a new binding reaches every publish that starts after it")
     async def test_c050_a_new_binding(self, workbench: Workbench) -> None:
-        other, exchange, old, new = (
-            await workbench.open(),
-            workbench.name("x"),
-            workbench.name("old"),
-            workbench.name("new"),
-        )
+        other = await workbench.open()
+        exchange = workbench.name("x")
+        old = workbench.name("old")
+        new = workbench.name("new")
         await workbench.apply(workbench.queue_topology(old).exchange(exchange, "fanout").bind(old, exchange))
         sent: list[tuple[bytes, float]] = []
 
@@ -158,7 +159,8 @@ class RoutingScenarios(Hooks):
 
     @scenario("C-051", "a queue and an exchange of one name", small=True)
     async def test_c051_one_name(self, workbench: Workbench) -> None:
-        name, other = await workbench.queue(), workbench.name("other")
+        name = await workbench.queue()
+        other = workbench.name("other")
         await workbench.apply(workbench.queue_topology(other).exchange(name, "fanout").bind(other, name))
         await workbench.send(name, b"sent")
         await workbench.publish_one(outgoing("key", b"published", exchange=name))

@@ -89,19 +89,25 @@ def result_of(suite: Suite, which: Scenario, run: Callable[[ScenarioResult], Non
     try:
         run(result)
     except Undeclared as missing:
-        result.outcome, result.reason = "skipped", f"not declared: {missing}"
+        result.outcome = "skipped"
+        result.reason = f"not declared: {missing}"
     except NotSupplied as missing:
         required = os.environ.get("ACEMQ_REQUIRE_SERVICES") == "1" and not isinstance(missing, Impossible)
-        result.outcome, result.reason, result.error = "failed" if required else "skipped", str(missing), missing
+        result.outcome = "failed" if required else "skipped"
+        result.reason = str(missing)
+        result.error = missing
     except (Exception, pytest.fail.Exception) as error:
-        result.outcome, result.error = "failed", error
+        result.outcome = "failed"
+        result.error = error
         result.reason = f"{type(error).__name__}: {error}"[:500]
     result.seconds = round(time.perf_counter() - began, 3)
     gap = suite.known_gaps.get(which.id)
     if gap is not None and result.outcome == "failed":
-        result.outcome, result.reason = "gap", gap
+        result.outcome = "gap"
+        result.reason = gap
     elif gap is not None and result.outcome == "passed":
-        result.outcome, result.reason = "failed", f"{which.id} passes: take it out of known_gaps"
+        result.outcome = "failed"
+        result.reason = f"{which.id} passes: take it out of known_gaps"
     return result
 
 

@@ -56,7 +56,8 @@ class Scenario(msgspec.Struct, frozen=True):
 
     @property
     def group(self) -> str:
-        kind, number = self.id[0], int(self.id[2:5])
+        kind = self.id[0]
+        number = int(self.id[2:5])
         return next(group for group, last in _LAST_OF_GROUP[kind].items() if number <= last)
 
     def undeclared(self, can: Capabilities) -> list[str]:
@@ -98,9 +99,12 @@ def as_test(this: Scenario, body: Any, run: Callable[[Any, Scenario, Any], Scena
         record_property(KEY, result.as_dict())
         result.raise_outcome()
 
-    test.__name__, test.__qualname__, test.__module__ = body.__name__, body.__qualname__, body.__module__
+    test.__name__ = body.__name__
+    test.__qualname__ = body.__qualname__
+    test.__module__ = body.__module__
     test.__doc__ = f"{this.id}: {this.title}"
-    test.scenario, test.body = this, body  # type: ignore[attr-defined]  # pyright: ignore[reportFunctionMemberAccess]
+    test.scenario = this  # type: ignore[attr-defined]  # pyright: ignore[reportFunctionMemberAccess]
+    test.body = body  # type: ignore[attr-defined]  # pyright: ignore[reportFunctionMemberAccess]
     return test
 
 

@@ -13,13 +13,16 @@ from acemq.testing.conformance.receiving import numbered
 from acemq.testing.conformance.scenario import scenario
 from acemq.testing.conformance.workbench import CALL_LIMIT, Workbench
 
-DONE, STALE, FAILED = Settled.DONE, Settled.STALE, Settled.FAILED
+DONE = Settled.DONE
+STALE = Settled.STALE
+FAILED = Settled.FAILED
 
 
 class SettlingScenarios(Hooks):
     @scenario("C-068", "an acknowledged message is never delivered again", small=True)
     async def test_c068_accepted(self, workbench: Workbench) -> None:
-        queue, t = await workbench.queue(), await workbench.open()
+        queue = await workbench.queue()
+        t = await workbench.open()
         await workbench.send(queue, b"x")
         assert await workbench.accept(await workbench.take(queue, 1, via=t), via=t) == [DONE]
         await t.close(timedelta(seconds=1))
@@ -51,7 +54,8 @@ class SettlingScenarios(Hooks):
 
     @scenario("C-070", "requeued with a delay", "requeue_delay")
     async def test_c070_requeued_with_a_delay(self, workbench: Workbench) -> None:
-        queue, delay = await workbench.queue(), 2 * workbench.step
+        queue = await workbench.queue()
+        delay = 2 * workbench.step
         await workbench.send(queue, b"x")
         sink, _ = await workbench.consume(queue, prefetch=1)
         await workbench.wait_for(sink, 1)
@@ -137,7 +141,8 @@ class SettlingScenarios(Hooks):
         await workbench.send(queue, *numbered(10))
         sink, subscription = await workbench.consume(queue, prefetch=10)
         await workbench.wait_for(sink, 10)
-        held, generation = list(sink.deliveries), workbench.transport.state.generation
+        held = list(sink.deliveries)
+        generation = workbench.transport.state.generation
         await workbench.lose_connection()
         await workbench.eventually(
             lambda: (
@@ -167,7 +172,8 @@ class SettlingScenarios(Hooks):
 
     @scenario("C-078", "the deliveries of a dead client are delivered again")
     async def test_c078_a_dead_client(self, workbench: Workbench) -> None:
-        queue, dead = await workbench.queue(), await workbench.open()
+        queue = await workbench.queue()
+        dead = await workbench.open()
         await workbench.send(queue, *numbered(20))
         await workbench.take(queue, 20, via=dead)
         await workbench.faults.abandon(dead)

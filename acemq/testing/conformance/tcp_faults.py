@@ -136,7 +136,8 @@ class TcpFaults:
         await asyncio.to_thread(self._call, what)
 
     def _new_listener(self) -> _Listener:
-        host, port = self._upstream.hostname, self._upstream.port
+        host = self._upstream.hostname
+        port = self._upstream.port
         if host is None or port is None:
             raise ValueError("upstream must be a URL with a host and a port")
         listener = _Listener(host, port)

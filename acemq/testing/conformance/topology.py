@@ -19,7 +19,9 @@ ODD_NAMES = ("a.b", "a-b", "a_b", "Orders", "orders", "x", "x ", "a/b", "a:b", "
 
 def small_map(workbench: Workbench) -> Topology:
     """Return an exchange with two queues and two bindings."""
-    exchange, first, second = workbench.name("x"), workbench.name("a"), workbench.name("b")
+    exchange = workbench.name("x")
+    first = workbench.name("a")
+    second = workbench.name("b")
     queues = workbench.queue_topology(first) | workbench.queue_topology(second)
     return queues.exchange(exchange, "direct").bind(first, exchange, "one").bind(second, exchange, "two")
 
@@ -56,8 +58,10 @@ class TopologyScenarios(Hooks):
 
     @scenario("C-039", "a queue that exists with other arguments")
     async def test_c039_drift(self, workbench: Workbench) -> None:
-        queue, other = workbench.name("q"), workbench.name("r")
-        one, two = timedelta(minutes=1), timedelta(minutes=2)
+        queue = workbench.name("q")
+        other = workbench.name("r")
+        one = timedelta(minutes=1)
+        two = timedelta(minutes=2)
         options: tuple[QueueOptions, QueueOptions] = {}, {"dead_letter": True}
         if workbench.capabilities.expiry:
             options = {"ttl": one}, {"ttl": two}
@@ -111,7 +115,8 @@ class TopologyScenarios(Hooks):
 
     @scenario("C-043", "an argument that the transport does not support")
     async def test_c043_an_argument_it_cannot_honour(self, workbench: Workbench) -> None:
-        bad, good = workbench.name("bad"), workbench.name("good")
+        bad = workbench.name("bad")
+        good = workbench.name("good")
         with pytest.raises(CapabilityError) as refusal:
             await workbench.apply(
                 workbench.queue_topology(good) | Topology(queues=(unfit(bad, workbench.capabilities),))

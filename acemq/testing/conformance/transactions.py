@@ -70,7 +70,8 @@ class TransactionScenarios(Hooks):
     async def test_c119_left_open(self, workbench: Workbench) -> None:
         if workbench.suite.one_writer:
             raise Impossible("the broker has one writer at a time, which waits for the open transaction")
-        queue, other = await workbench.queue(), await workbench.open()
+        queue = await workbench.queue()
+        other = await workbench.open()
 
         async def in_time(call: Awaitable[object], what: str) -> None:
             began = workbench.now()

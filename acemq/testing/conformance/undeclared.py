@@ -24,7 +24,8 @@ HOUR = timedelta(hours=1)
 class UndeclaredScenarios(Hooks):
     @scenario("C-120", "undeclared capabilities are refused", small=True)
     async def test_c120_what_is_not_declared(self, workbench: Workbench) -> None:
-        queue, refused = await workbench.queue(), list[str]()
+        queue = await workbench.queue()
+        refused = list[str]()
         for capability, ask in _asks(workbench, queue).items():
             if not IS_DECLARED[capability](workbench.capabilities_of(queue)):
                 with pytest.raises(CapabilityError) as refusal:
@@ -46,7 +47,8 @@ class UndeclaredScenarios(Hooks):
 
     @scenario("C-121", "batches above the limit of the broker are split", "max_batch")
     async def test_c121_batches(self, workbench: Workbench) -> None:
-        queue, most = await workbench.queue(), workbench.capabilities.max_batch or 1
+        queue = await workbench.queue()
+        most = workbench.capabilities.max_batch or 1
         for count in (most, most + 1, 3 * most):
             sent = [b"%d" % number for number in range(count)]
             results = await workbench.publish(*(outgoing(queue, body) for body in sent))

@@ -70,7 +70,8 @@ class RecordingSink:
         self.violations: list[str] = []
         self.ended = False
         self.on_delivery: Callable[[Delivery], object] | None = None
-        self._waiter, self._inside = waiter, False
+        self._waiter = waiter
+        self._inside = False
 
     def deliver(self, batch: Sequence[Delivery], /) -> None:
         self._enter("deliver")
@@ -126,7 +127,9 @@ class Workbench:
         self._movable = suite.clock()
         self.waiter = Waiter(self._movable)
         self.timing = suite.timing.grown()
-        self.step, self.late, self.settle_limit = self.timing.step, self.timing.late, self.timing.settle
+        self.step = self.timing.step
+        self.late = self.timing.late
+        self.settle_limit = self.timing.settle
         self.measured: dict[str, float | int | str] = {}
         """Measured values for the report."""
         self.logs = LogRecorder()
@@ -249,7 +252,8 @@ class Workbench:
 
     async def fan_out(self, *words: str) -> tuple[str, list[str]]:
         """Declare a fanout exchange with a queue for each word."""
-        exchange, queues = self.name("x"), [self.name(word) for word in words]
+        exchange = self.name("x")
+        queues = [self.name(word) for word in words]
         topology = Topology().exchange(exchange, "fanout")
         for queue in queues:
             topology |= self.queue_topology(queue)
@@ -289,7 +293,8 @@ class Workbench:
         self, queue: str, *, prefetch: int = 10, via: Transport | None = None, accept: bool = False, **options: Any
     ) -> tuple[RecordingSink, Subscription]:
         """Subscribe to a queue. With `accept`, each delivery is acknowledged in a task of its own."""
-        sink, transport = self.sink(), via or self.transport
+        sink = self.sink()
+        transport = via or self.transport
         if accept:
             sink.on_delivery = lambda delivery: self.run_soon(transport.settle([Settlement(delivery, Verb.ACCEPT)]))
         return sink, await transport.subscribe(queue, sink, prefetch=prefetch, **options)
@@ -334,7 +339,8 @@ class Workbench:
         self, queue: str, expected: int | None = None, *, via: Transport | None = None, within: timedelta | None = None
     ) -> list[Delivery]:
         """Fetch and acknowledge all ready messages. With `expected`, wait for this many, and fail if there are more."""
-        transport, drained = via or self.transport, list[Delivery]()
+        transport = via or self.transport
+        drained = list[Delivery]()
         if expected:
             drained = await self.take(queue, expected, via=via, within=within)
             await self.accept(drained, via=via)

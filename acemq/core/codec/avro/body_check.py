@@ -94,7 +94,8 @@ def _number(body: bytes, at: int) -> tuple[int, int]:
     """Return a number in zigzag encoding, and the position after it."""
     if (bits := body[at]) < 0x80:
         return (bits >> 1) ^ -(bits & 1), at + 1
-    end, bits = _skip_number(body, at, 0), 0
+    end = _skip_number(body, at, 0)
+    bits = 0
     for byte in reversed(body[at:end]):
         bits = bits << 7 | byte & 0x7F
     return (bits >> 1) ^ -(bits & 1), end
@@ -162,7 +163,8 @@ def _blocks(item: Skip) -> Skip:
             if count == 0:  # The zero was written in more bytes than it needs.
                 return at
             if count < 0:  # the size of the block follows
-                count, at = -count, _skip_number(body, at, depth)
+                count = -count
+                at = _skip_number(body, at, depth)
             if count > len(body) - at:
                 raise ValueError(f"it claims {count:,} items with {len(body) - at:,} bytes left")
             for _ in range(count):

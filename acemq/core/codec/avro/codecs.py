@@ -113,7 +113,8 @@ class AvroCodec:
             raise DecodeError(said + class_hint(error, into), content_type=self.content_type) from cause
 
     def _reader_of(self, into: Any) -> _Read:
-        making, schema = self._schema.making(into), self._schema
+        making = self._schema.making(into)
+        schema = self._schema
         reader: _Read
         if (make := making.make) is None:
             reader = schema.read, converter_of(into)

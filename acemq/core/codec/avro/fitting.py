@@ -34,7 +34,9 @@ _LOSSY = {"double": 1, "float": 2}
 
 class _MisfitError(ValueError):
     def __init__(self, reason: str, *, is_ambiguous: bool = False) -> None:
-        self.reason, self.is_ambiguous, self.path = reason, is_ambiguous, ""
+        self.reason = reason
+        self.is_ambiguous = is_ambiguous
+        self.path = ""
 
     def __str__(self) -> str:
         return f"{self.reason} - at `${self.path}`" if self.path else self.reason
@@ -78,7 +80,8 @@ class Fitting:
             for key in required:
                 if key not in value:
                     raise _MisfitError(f"Object missing required field `{key}`")
-            names, fitted = attribute_names(source.__class__), dict[str, Any]()
+            names = attribute_names(source.__class__)
+            fitted = dict[str, Any]()
             for key, fit_field in fields.items():
                 if key in value:
                     inner = source.get(key) if _is(source, dict) else getattr(source, names.get(key, key), None)
@@ -107,7 +110,8 @@ class Fitting:
                 named = [each for each in others if value[_NAME_KEY] in names_of(each)]
             else:
                 named = branches_named_as(source.__class__, others)
-            fitted, misfits = list[tuple[Node, Any]](), list[_MisfitError]()
+            fitted = list[tuple[Node, Any]]()
+            misfits = list[_MisfitError]()
             for branch in named or others:
                 try:
                     written = fits[_name_of(branch)](value, source)
@@ -209,7 +213,8 @@ def _in_scale(number: Decimal, scale: int, precision: int) -> Decimal:
     if (surplus := -exponent - scale) > 0:
         if any(digits[-surplus:]):
             raise _MisfitError(f"the decimal has more places than the scale of {scale}; round it")
-        digits, exponent = digits[:-surplus], -scale
+        digits = digits[:-surplus]
+        exponent = -scale
     if len(digits) + exponent + scale > precision:
         raise _MisfitError(f"the decimal has more digits than the precision of {precision}")
     return Decimal((sign, digits, exponent))

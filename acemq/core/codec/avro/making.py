@@ -41,7 +41,8 @@ class Making:
         self.make = self._make_of(into, schema)
         """`None`: the converter of the class is enough."""
         if self.make is not None:
-            self._records, self._assumes_plain = {}, False
+            self._records = {}
+            self._assumes_plain = False
             self.make = self._make_of(into, schema)
 
     def _make_of(self, into: Any, schema: object) -> Make | None:
@@ -61,7 +62,8 @@ class Making:
         return next(filter(None, (self._container(each, node) for each in members)), None)
 
     def _container(self, into: Any, node: Node) -> Make | None:
-        kind, parts = get_origin(into), get_args(into)
+        kind = get_origin(into)
+        parts = get_args(into)
         if getattr(into, "__pydantic_root_model__", False):
             root = self._make_of(field_types(into)["root"], node)
             return root and (lambda value, names: validated(adapter_of(into), root(value, names)))

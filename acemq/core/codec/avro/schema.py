@@ -80,7 +80,8 @@ class AvroSchema:
 
     def __init__(self, definition: str, sent_as: str | None = None) -> None:
         """`sent_as`: its name in errors, if it is only a sender's schema. Its defaults then have no use."""
-        self._fastavro, self._definition = _fastavro(), definition
+        self._fastavro = _fastavro()
+        self._definition = definition
         if not isinstance(definition, str):  # pyright: ignore[reportUnnecessaryIsInstance]
             raise ConfigurationError(
                 f"definition={type(definition).__name__} must be the text of an Avro schema; use json.dumps(…) for a "
@@ -89,7 +90,8 @@ class AvroSchema:
         self._named: dict[str, Any] = {}
         try:
             self._parsed = _marked(self._fastavro.parse_schema(json.loads(definition), self._named), self._named)
-            self._bodies, self._values = BodyCheck(self._parsed, self._named), ValueCheck(self._parsed, self._named)
+            self._bodies = BodyCheck(self._parsed, self._named)
+            self._values = ValueCheck(self._parsed, self._named)
             if sent_as is None:
                 self._fitting = Fitting(self._parsed, self._named, self._values)
                 self._convert_defaults()
@@ -137,7 +139,8 @@ class AvroSchema:
     def read_with_names(self, body: bytes, writer: AvroSchema) -> tuple[Any, RecordNames]:
         """Decode the body as `read` does, and also return the names of its records."""
         value = self._naming.read(body, self._naming if writer is self else writer)
-        names, left = dict[int, str](), [value]
+        names = dict[int, str]()
+        left = [value]
         while left:
             each = left.pop()
             if each.__class__ is dict:

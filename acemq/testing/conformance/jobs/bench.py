@@ -40,8 +40,12 @@ from acemq.testing.conformance.jobs.hooks import JobStoreHooks
 R = TypeVar("R")
 
 START = datetime(2027, 1, 1, tzinfo=UTC)
-SECOND, MINUTE, HOUR, DAY = timedelta(seconds=1), timedelta(minutes=1), timedelta(hours=1), timedelta(days=1)
-FETCH_LEASE, HEARTBEAT_TIMEOUT = 15 * SECOND, MINUTE
+SECOND = timedelta(seconds=1)
+MINUTE = timedelta(minutes=1)
+HOUR = timedelta(hours=1)
+DAY = timedelta(days=1)
+FETCH_LEASE = 15 * SECOND
+HEARTBEAT_TIMEOUT = MINUTE
 OPERATOR = Actor(by="amy")
 FAILURE = FailureText(error_type="ConnectionError", text="no route to host", traceback="line 1", fault="f1")
 

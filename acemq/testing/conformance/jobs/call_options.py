@@ -137,7 +137,8 @@ class CallOptionScenarios(JobStoreHooks):
 
     @job_scenario("J-238", "replacing in the caller's transaction", "debounce", "transactional")
     async def test_j238_transaction(self, bench: Bench) -> None:
-        store, engine = bench.store, self.engine()
+        store = bench.store
+        engine = self.engine()
         assert implements(store, TransactionalJobWriter)
         (first,) = await bench.insert(_call(bench, 1))
         try:

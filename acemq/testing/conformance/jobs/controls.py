@@ -43,7 +43,8 @@ class ControlScenarios(JobStoreHooks):
     @job_scenario("J-063", "a cancel request reaches the worker that has the job")
     async def test_j063_watch(self, bench: Bench) -> None:
         await bench.add(2)
-        mine, other = await bench.run_one("mine"), await bench.run_one("other")
+        mine = await bench.run_one("mine")
+        other = await bench.run_one("other")
         assert (await bench.store.watch("mine", ("q",))).cancels == {}
         await (await bench.open()).cancel(mine.id, OPERATOR)
         assert (await bench.store.watch("mine", ("q",))).cancels == {mine: "amy"}
@@ -146,7 +147,8 @@ class ControlScenarios(JobStoreHooks):
     async def test_j068_audit(self, bench: Bench) -> None:
         store = bench.store
         dead = await bench.add_dead(3)
-        pending, running = await bench.add(), await bench.add()
+        pending = await bench.add()
+        running = await bench.add()
         run = await bench.run_one()
         actor = Actor(by="bob", via="cli", request="r-1")
         wanted: list[tuple[str, str, int, int]] = []
@@ -197,7 +199,8 @@ class ControlScenarios(JobStoreHooks):
     async def test_j239_record_act(self, bench: Bench) -> None:
         if not implements(store := bench.store, ActRecorder):
             raise Undeclared("record_act")
-        actor, sample = Actor(by="bob", via="cli", request="r-1"), tuple(f"m {each}" for each in range(12))
+        actor = Actor(by="bob", via="cli", request="r-1")
+        sample = tuple(f"m {each}" for each in range(12))
         acted = Acted(affected=40, skipped={"filter": 2, "gone": 1}, sample=sample)
         await store.record_act(actor, "replay", "orders.dlq", acted, "into orders")
         await bench.forward(SECOND)

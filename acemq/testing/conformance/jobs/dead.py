@@ -49,7 +49,8 @@ class DeadJobScenarios(JobStoreHooks):
         await bench.forward(10 * DAY)
         acted = await bench.store.requeue([job], Requeue(), OPERATOR)
         assert acted == Acted(affected=1, sample=(job,))
-        record, now = await bench.get(job), await bench.store.now()
+        record = await bench.get(job)
+        now = await bench.store.now()
         assert (record.state, record.attempt, record.interruptions, record.fence) == (JobState.PENDING, 0, 0, 3)
         assert record.due_at == record.eligible_since == now
         assert (record.created_at, record.requeued_by, record.cancel_requested_by) == (START, "amy", None)
@@ -112,7 +113,8 @@ class DeadJobScenarios(JobStoreHooks):
             ids = await bench.add_dead(4, reason, queue=queue, task=task, tags=(reason.value,), created_by=task)
             rows += [await bench.get(job) for job in ids]
             await bench.forward(timedelta(microseconds=7))
-        middle, last = rows[40].finished_at, rows[80].finished_at
+        middle = rows[40].finished_at
+        last = rows[80].finished_at
         assert middle is not None
         assert last is not None
         in_time: Callable[[datetime | None], bool] = lambda at: at is not None and middle <= at < last  # noqa: E731

@@ -34,7 +34,8 @@ class DependencyScenarios(JobStoreHooks):
     @job_scenario("J-210", "a job waits until all its dependencies have succeeded")
     async def test_j210_after(self, bench: Bench) -> None:
         (top,) = await bench.add()
-        left, right = bench.job(after=(top,)), bench.job(after=(top,))
+        left = bench.job(after=(top,))
+        right = bench.job(after=(top,))
         bottom = bench.job(after=(right.id, left.id, top))
         await bench.insert(left, right, bottom)
         await bench.succeed(*await bench.run(9))

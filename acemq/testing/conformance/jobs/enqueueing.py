@@ -227,7 +227,8 @@ class EnqueueScenarios(JobStoreHooks):
 
     @job_scenario("J-013", "no job in another database", "transactional")
     async def test_j013_wrong_database(self, bench: Bench) -> None:
-        store, engine = bench.store, self.other_engine()
+        store = bench.store
+        engine = self.other_engine()
         assert implements(store, TransactionalJobWriter)
         try:
             async with engine.begin() as connection:

@@ -140,7 +140,8 @@ class FetchScenarios(JobStoreHooks):
         jobs = await bench.add(60)
         await bench.store.cap("q", 3, 1, OPERATOR)
         inside: set[str] = set()
-        most, done = 0, 0
+        most = 0
+        done = 0
 
         async def work(store: JobStore, worker: int) -> None:
             nonlocal most, done

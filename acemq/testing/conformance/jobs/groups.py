@@ -54,7 +54,8 @@ class GroupScenarios(JobStoreHooks):
 
     @job_scenario("J-251", "priorities come first, and a group alone fills a fetch in its order", "groups")
     async def test_j251_alone(self, bench: Bench) -> None:
-        low, ids = await _add(bench, "b", priority=-1), list[str]()
+        low = await _add(bench, "b", priority=-1)
+        ids = list[str]()
         for task in "tut":
             ids += await _add(bench, "a", 10, task=task)
             await bench.forward(SECOND)
@@ -84,7 +85,8 @@ class GroupScenarios(JobStoreHooks):
         await _add(bench, "locked", lock="l")
         await _add(bench, "dependant", after=(runs["locked"].id,))
         await _add(bench, "delayed", delay=10 * SECOND)
-        (edited,), (cancelled,) = await _add(bench, "edited", delay=HOUR), await _add(bench, "cancelled")
+        (edited,) = await _add(bench, "edited", delay=HOUR)
+        (cancelled,) = await _add(bench, "cancelled")
         await store.cancel(cancelled, OPERATOR)
         empty = await bench.request()
         assert (empty.jobs, empty.next_due) == ((), START + 10 * SECOND)
@@ -110,7 +112,8 @@ class GroupScenarios(JobStoreHooks):
 
     @job_scenario("J-255", "a cap limits each group, and hides no other job", "groups")
     async def test_j255_cap(self, bench: Bench) -> None:
-        store, cap = bench.store, _controls(bench).cap_groups
+        store = bench.store
+        cap = _controls(bench).cap_groups
         await _add(bench, "a", 300)
         await _add(bench, "a", task="u", priority=1)
         assert [await cap("q", 2, OPERATOR) for _ in range(2)] == [True, False]
@@ -161,7 +164,8 @@ class GroupScenarios(JobStoreHooks):
 
     @job_scenario("J-258", "the groups of a task with a rate limit take turns beside a task without one", "groups")
     async def test_j258_limited_task(self, bench: Bench) -> None:
-        rates, limited = {"t": RateLimit(task_rate_key("t"), Rate(1, per=MINUTE))}, list[str]()
+        rates = {"t": RateLimit(task_rate_key("t"), Rate(1, per=MINUTE))}
+        limited = list[str]()
         for name in "abcd":
             await _add(bench, name, 4)
         await _add(bench, "other", 50, task="u")

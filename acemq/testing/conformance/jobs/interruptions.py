@@ -78,7 +78,8 @@ class FailureScenarios(JobStoreHooks):
         if self.one_writer:
             raise Impossible("the store has one writer at a time")
         await bench.add()
-        finishing, engine = await bench.run_one(), self.engine()
+        finishing = await bench.run_one()
+        engine = self.engine()
         try:
             async with engine.connect() as connection, asyncio.timeout(15 * time_factor()):
                 await store.insert_in(connection, [bench.job(dedupe=Dedupe("open", until=Until.DONE))])
@@ -99,6 +100,7 @@ class FailureScenarios(JobStoreHooks):
     async def test_j126_two_runs(self, bench: Bench) -> None:
         await bench.add()
         (fetched,) = await bench.fetch()
-        old, new = FencedId(fetched.job.id, fetched.job.fence - 1), fetched.job
+        old = FencedId(fetched.job.id, fetched.job.fence - 1)
+        new = fetched.job
         assert await bench.start(old, new) == [False, True]
         assert await bench.settle(Succeed(job=old), Succeed(job=new)) == [False, True]

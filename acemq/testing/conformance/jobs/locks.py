@@ -146,7 +146,8 @@ class JobLockScenarios(JobStoreHooks):
     @job_scenario("J-206", "a duplicate or a repeated insert takes no place behind a lock")
     async def test_j206_duplicates(self, bench: Bench) -> None:
         key = Dedupe("k", Until.DONE)
-        first, second = bench.job(lock="a", dedupe=key), bench.job(lock="a")
+        first = bench.job(lock="a", dedupe=key)
+        second = bench.job(lock="a")
         await bench.insert(first, second)
         await bench.insert(first, second, repeated=True)
         await bench.add(lock="b", dedupe=key)

@@ -97,7 +97,8 @@ class LostWorkerScenarios(JobStoreHooks):
     @job_scenario("J-059", "the worker's own record does not matter")
     async def test_j059_worker_record(self, bench: Bench) -> None:
         await bench.add(2)
-        gone, new = await bench.run_one("gone"), await bench.run_one("other")
+        gone = await bench.run_one("gone")
+        new = await bench.run_one("other")
         await bench.heartbeat(gone, worker="gone")
         await bench.heartbeat(new, worker="other")
         await bench.store.unregister("gone")

@@ -26,7 +26,8 @@ from acemq.jobs.values import (
     Until,
 )
 
-FETCH_LEASE, HEARTBEAT_TIMEOUT = timedelta(seconds=15), timedelta(minutes=1)
+FETCH_LEASE = timedelta(seconds=15)
+HEARTBEAT_TIMEOUT = timedelta(minutes=1)
 IN_FLIGHT = (JobState.FETCHED, JobState.RUNNING)
 ENDED = (JobState.SUCCEEDED, JobState.DEAD)
 
@@ -52,7 +53,8 @@ class ModelJob(msgspec.Struct):
     max_age: timedelta | None = None
 
     def wait(self, due_at: datetime) -> bool:
-        self.state, self.due_at = JobState.PENDING, due_at
+        self.state = JobState.PENDING
+        self.due_at = due_at
         return True
 
     def is_too_late(self, due_at: datetime) -> bool:
@@ -98,7 +100,8 @@ class Model:
 
     def _end(self, job: ModelJob, state: JobState, reason: DeadReason | None = None) -> bool:
         self._free_key(job, Until.DONE, Until.STARTED)
-        job.state, job.reason = state, reason
+        job.state = state
+        job.reason = reason
         return True
 
     def fetch(self, queue: str, tasks: Sequence[str], most: int) -> list[FencedId]:
@@ -112,7 +115,8 @@ class Model:
         due.sort(key=lambda job: (-job.priority, job.due_at, job.created_at, job.id))
         taken = [] if queue in self.paused else due[: min(most, room)]
         for job in taken:
-            job.state, job.lease_until = JobState.FETCHED, self.now + FETCH_LEASE
+            job.state = JobState.FETCHED
+            job.lease_until = self.now + FETCH_LEASE
             job.fence += 1
         return [FencedId(job.id, job.fence) for job in taken]
 
@@ -127,9 +131,12 @@ class Model:
         if job.queue in self.paused:
             return False
         self._free_key(job, Until.STARTED)
-        job.state, job.lease_until = JobState.RUNNING, self.now + HEARTBEAT_TIMEOUT
+        job.state = JobState.RUNNING
+        job.lease_until = self.now + HEARTBEAT_TIMEOUT
         job.attempt += 1
-        job.max_attempts, job.max_age, job.is_idempotent = max_attempts, max_age, is_idempotent
+        job.max_attempts = max_attempts
+        job.max_age = max_age
+        job.is_idempotent = is_idempotent
         return True
 
     def release(self, run: FencedId) -> bool:

@@ -26,14 +26,17 @@ from acemq.testing.conformance.jobs.model import Model
 from acemq.testing.conformance.jobs.runner import job_scenario
 
 STEPS = 2_000
-QUEUES, TASKS, WORKERS = ("q", "r"), ("t", "u"), ("w1", "w2", "w3", "w4")
+QUEUES = ("q", "r")
+TASKS = ("t", "u")
+WORKERS = ("w1", "w2", "w3", "w4")
 
 
 class RandomSteps:
     """Makes each step on both, and compares the results."""
 
     def __init__(self, bench: Bench, seed: int) -> None:
-        self.bench, self.model = bench, Model(START)
+        self.bench = bench
+        self.model = Model(START)
         self.random = random.Random(seed)
         self.runs: deque[FencedId] = deque(maxlen=40)
         """The latest runs, also those that have ended or lost their job."""
@@ -67,7 +70,8 @@ class RandomSteps:
         self.jobs.append(job.id)
 
     async def fetch(self) -> None:
-        queue, tasks = self.random.choice(QUEUES), self.random.choice([TASKS, TASKS[:1]])
+        queue = self.random.choice(QUEUES)
+        tasks = self.random.choice([TASKS, TASKS[:1]])
         most = 1 if queue in self.model.caps else self.random.randint(1, 3)
         worker = self.random.choice(WORKERS)
         fetched = [job.job for job in await self.bench.fetch(most, worker, queues=(queue,), tasks=tasks)]
@@ -84,7 +88,8 @@ class RandomSteps:
 
     async def settle(self) -> None:
         if self.runs:
-            run, delay = self.random.choice(self.runs), self.random.choice([0, 5, 50, 4_000]) * SECOND
+            run = self.random.choice(self.runs)
+            delay = self.random.choice([0, 5, 50, 4_000]) * SECOND
             outcomes: list[JobOutcome] = [
                 *[Succeed(job=run)] * 3,
                 *[retry(run, delay)] * 3,
@@ -109,7 +114,8 @@ class RandomSteps:
         self.compare("recover", await self.bench.store.recover(1_000), self.model.recover())
         for job in running:
             if job.state is JobState.PENDING:  # a store may spread the retries over five times their delay
-                due_at, now = (await self.bench.get(job.id)).due_at, self.model.now
+                due_at = (await self.bench.get(job.id)).due_at
+                now = self.model.now
                 self.compare(f"{job.id} is due in time", job.due_at <= due_at <= now + 5 * (job.due_at - now), True)
                 job.due_at = due_at
 

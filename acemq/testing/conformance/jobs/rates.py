@@ -31,7 +31,8 @@ class RateScenarios(JobStoreHooks):
             await bench.forward(chance.choice((0, 1, 10, 20, 29, 30, 60)) * SECOND)
             if number % 5 == 0:
                 await bench.store.purge_expired(Retention(), 100)
-            now, wanted = bench.clock.now(), chance.randint(1, 4)
+            now = bench.clock.now()
+            wanted = chance.randint(1, 4)
             allowed = min(wanted, 3 - sum(at > now - MINUTE for at in starts))
             assert await _run_limited(bench, wanted) == allowed, f"at {now}, after {starts}"
             starts += [now] * allowed

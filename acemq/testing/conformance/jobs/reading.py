@@ -297,7 +297,8 @@ class ReadingScenarios(JobStoreHooks):
 
     @job_scenario("J-117", "odd text")
     async def test_j117_odd_text(self, bench: Bench) -> None:
-        longest, odd = "a" * 128, "🎈 \u202eabc\u202c é"
+        longest = "a" * 128
+        odd = "🎈 \u202eabc\u202c é"
         same = bench.job(task=longest, queue=longest, node="n" * 64, created_by="ü" * 128, tags=("é" * 64, odd))
         await bench.insert(same)
         record = await bench.get(same.id)

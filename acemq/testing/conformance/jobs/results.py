@@ -69,7 +69,8 @@ class ResultScenarios(JobStoreHooks):
     @job_scenario("J-162", "a result commits with the caller's transaction", "transactional")
     async def test_j162_finish_in(self, bench: Bench) -> None:
         (job,) = await bench.add()
-        run, store = await bench.run_one(), bench.store
+        run = await bench.run_one()
+        store = bench.store
         assert implements(store, TransactionalJobWriter)
         async with AsyncExitStack() as stack:
             engine = self.engine()
@@ -116,7 +117,8 @@ class ResultScenarios(JobStoreHooks):
 
     @job_scenario("J-165", "results and steps are deleted with their job")
     async def test_j165_deleted(self, bench: Bench) -> None:
-        ids, store = await bench.add(4), bench.store
+        ids = await bench.add(4)
+        store = bench.store
         runs = await bench.run(4)
         for run in runs:
             assert await store.record_step(run, "a", ONE)

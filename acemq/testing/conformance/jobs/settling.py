@@ -328,7 +328,8 @@ class OutcomeScenarios(JobStoreHooks):
         store = bench.store
         assert implements(store, TransactionalJobWriter)
         await bench.add()
-        job, engine = await bench.run_one(), self.other_engine()
+        job = await bench.run_one()
+        engine = self.other_engine()
         try:
             async with engine.begin() as connection:
                 try:

@@ -57,7 +57,8 @@ class SignalScenarios(JobStoreHooks):
     @job_scenario("J-240", "a suspended job uses no attempt, does not expire, and is due at its time", "signals")
     async def test_j240_suspended(self, bench: Bench) -> None:
         run = await _suspend(bench.store, await _begin_wait(bench))
-        job, due = await bench.get(run), START + MONTH
+        job = await bench.get(run)
+        due = START + MONTH
         assert (job.view, job.attempt, job.until, job.eligible_since) == (JobView.SUSPENDED, 0, due, due)
         await bench.forward(MONTH - HOUR)
         assert await bench.fetch() == []
@@ -119,7 +120,8 @@ class SignalScenarios(JobStoreHooks):
                     return False
 
             results = await bench.at_once(3, act)
-            stored, first = signals_for("ok", await bench.store.steps(run.id)), results.index(True)
+            stored = signals_for("ok", await bench.store.steps(run.id))
+            first = results.index(True)
             assert results.count(True) == 1
             assert (stored == [TIMED_OUT]) if first == number % 3 else (stored[0] == as_entry(first))
             assert TIMED_OUT not in stored[1:]
@@ -129,7 +131,8 @@ class SignalScenarios(JobStoreHooks):
 
     @job_scenario("J-245", "a signal that no wait can take is refused, and changes nothing", "signals")
     async def test_j245_refused(self, bench: Bench) -> None:
-        store, (done, dead, late, waiting) = bench.store, [await _begin_wait(bench) for _ in range(4)]
+        store = bench.store
+        (done, dead, late, waiting) = [await _begin_wait(bench) for _ in range(4)]
         await bench.succeed(done)
         await bench.bury(dead)
         assert await _time_out(store, late)
@@ -144,7 +147,8 @@ class SignalScenarios(JobStoreHooks):
 
     @job_scenario("J-246", "a job takes a limited number of signals, and always the awaited one", "signals")
     async def test_j246_limit(self, bench: Bench) -> None:
-        store, run = bench.store, await _begin_wait(bench)
+        store = bench.store
+        run = await _begin_wait(bench)
         for number in range(MAX_SIGNALS_PER_JOB - 1):
             await store.record_step(run, signal_entry(f"s{number}", 1), as_entry(1))
         assert await _send(store, run, name="last")
@@ -154,7 +158,8 @@ class SignalScenarios(JobStoreHooks):
 
     @job_scenario("J-247", "a cancel ends a wait, and a requeued job waits again", "signals")
     async def test_j247_cancel(self, bench: Bench) -> None:
-        store, (asleep, running) = bench.store, [await _begin_wait(bench) for _ in range(2)]
+        store = bench.store
+        (asleep, running) = [await _begin_wait(bench) for _ in range(2)]
         await store.cancel(running.id, OPERATOR)
         for run in (asleep, running):
             await _suspend(store, run)
@@ -166,7 +171,8 @@ class SignalScenarios(JobStoreHooks):
 
     @job_scenario("J-248", "a signal commits with the caller's transaction", "signals", "transactional")
     async def test_j248_transaction(self, bench: Bench) -> None:
-        store, engine = cast("TransactionalSignals", bench.store), self.engine()
+        store = cast("TransactionalSignals", bench.store)
+        engine = self.engine()
         try:
             for commits, is_late in ((False, False), (True, False), (True, not self.one_writer)):
                 run = await _begin_wait(bench)

@@ -204,7 +204,8 @@ class TickScenarios(JobStoreHooks):
 
     @job_scenario("J-144", "a full store refuses a tick whole", "max_active")
     async def test_j144_full(self, bench: Bench) -> None:
-        bench, outer = Bench(self), bench  # the census does not see the small store
+        outer = bench
+        bench = Bench(self)  # The census does not see the small store.
         outer.stores.append(await bench.begin(await self.make_small(bench.clock, 2)))
         await save(bench, overlap=Overlap.ALLOW)
         await bench.add()
