@@ -169,7 +169,14 @@ class LoopErrors:
         loop = self._loop
         self._loop = None
         if loop is not None and loop.get_exception_handler() == self._on_error:
-            loop.set_exception_handler(self._before)
+            loop.set_exception_handler(self._handler_to_restore())
+
+    def _handler_to_restore(self) -> Callable[[asyncio.AbstractEventLoop, dict[str, Any]], object] | None:
+        """Return the earlier handler, but skip those of harnesses that have ended meanwhile."""
+        earlier = getattr(self._before, "__self__", None)
+        if isinstance(earlier, LoopErrors) and earlier._loop is None:
+            return earlier._handler_to_restore()
+        return self._before
 
     def _on_error(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
         if self._loop is None:  # a harness opened later still calls this one as its predecessor

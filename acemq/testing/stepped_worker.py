@@ -18,6 +18,7 @@ from acemq.jobs.stores.memory import MemoryJobStore
 from acemq.jobs.values import Fetched, JobRecord, WorkerRecord
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.death_hooks import DeathHooks
+from acemq.jobs.worker.executors import follow_executor_calls
 from acemq.jobs.worker.options import WorkerSettings
 from acemq.jobs.worker.threads import HandlerThreads
 from acemq.jobs.worker.worker import worker_parts
@@ -84,6 +85,8 @@ class SteppedWorker:
 
     async def open(self) -> None:
         _open_workers.append(self)
+        restore_loop = follow_executor_calls(self._context.loop)
+        self._context.life.add_done_callback(lambda _: restore_loop())
         await self._serve_new_queues()
         await self._ticker.refresh()
 

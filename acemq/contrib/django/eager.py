@@ -8,7 +8,7 @@ import threading
 from collections.abc import Awaitable, Callable, Generator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from datetime import datetime, timedelta
-from functools import cache, partial
+from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 from unittest.mock import patch
 
@@ -39,6 +39,8 @@ MAX_SKIPPED_DELAYS = 100
 
 _WAITING = "acemq_eager_projects"
 """Attribute of a connection: the projects that its transaction has written to."""
+_UNDO_REDIRECT = "acemq_undo_redirect"
+"""Attribute of a connection whose jobs wait for the end of a block: the function that restores `Atomic.__exit__`."""
 
 _lock = threading.Lock()
 _threads: dict[Project, int] = {}
@@ -59,8 +61,9 @@ def run_at_commit(project: Project) -> None:
         transaction.on_commit(partial(_run_waiting, database), project.store.alias)
     elif _is_of_test(database.atomic_blocks[-1]):
         _run_waiting(database)
-    else:
-        _watch_atomic_blocks()
+    elif _UNDO_REDIRECT not in vars(database):
+        # Django has no hook for the end of an inner block, and the `with` that is under way has its `__exit__` already.
+        vars(database)[_UNDO_REDIRECT] = redirect(transaction.Atomic.__exit__, _leave_block)
 
 
 def _is_of_test(block: object) -> bool:
@@ -68,19 +71,19 @@ def _is_of_test(block: object) -> bool:
     return getattr(block, "_from_testcase", False)
 
 
-@cache
-def _watch_atomic_blocks() -> None:
-    """Django has no hook for the end of an inner block, and the `with` that is under way has its `__exit__` already."""
-
-    def leave(original: Callable[..., None], block: Any, *error: object) -> None:
-        original(block, *error)
-        database = connections[block.using or DEFAULT_DB_ALIAS]
-        if not _is_of_test(block) and database.atomic_blocks and _is_of_test(database.atomic_blocks[-1]):
-            if error[0] is not None or database.needs_rollback:
-                vars(database).pop(_WAITING, None)
-            _run_waiting(database)
-
-    redirect(transaction.Atomic.__exit__, leave)
+def _leave_block(original: Callable[..., None], block: Any, *error: object) -> None:
+    """End an `atomic()` block. After the program's outermost block in a test, restore Django and run the jobs."""
+    database = connections[block.using or DEFAULT_DB_ALIAS]
+    blocks = database.atomic_blocks
+    is_outermost = not _is_of_test(block) and len(blocks) > 1 and _is_of_test(blocks[-2])
+    if is_outermost and _UNDO_REDIRECT in vars(database):
+        undo_redirect = vars(database).pop(_UNDO_REDIRECT)
+        undo_redirect()
+    original(block, *error)
+    if is_outermost:
+        if error[0] is not None or database.needs_rollback:
+            vars(database).pop(_WAITING, None)
+        _run_waiting(database)
 
 
 def _run_waiting(database: object) -> None:

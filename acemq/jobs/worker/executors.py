@@ -1,7 +1,7 @@
 """Follows the calls that an `async` handler leaves to a thread pool, as by `asyncio.to_thread` or `sync_to_async`.
 
 asyncio forgets such a call when its caller is cancelled, but the thread goes on. All of them pass through the event
-loop's `run_in_executor`, so a worker wraps that method. Outside of jobs it changes nothing.
+loop's `run_in_executor`, so a worker wraps that method while it runs. Outside of jobs it changes nothing.
 """
 
 from __future__ import annotations
@@ -10,18 +10,15 @@ import asyncio
 import socket
 from collections.abc import Callable
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
-from contextlib import suppress
-from functools import partial
 from typing import Any
 
+from acemq._util.aio.loop_methods import wrap_method
 from acemq.jobs.context import CURRENT_JOB, run_of
 
 
-def follow_executor_calls(loop: asyncio.AbstractEventLoop) -> None:
-    """Make the loop give the end of each such call to the run that has made it. Safe to repeat."""
-    if getattr(loop.run_in_executor, "func", None) is not _run_in_executor:
-        with suppress(TypeError):  # a loop without attributes
-            vars(loop)["run_in_executor"] = partial(_run_in_executor, loop.run_in_executor)
+def follow_executor_calls(loop: asyncio.AbstractEventLoop) -> Callable[[], None]:
+    """Make the loop give the end of each such call to the run that has made it. Returns a function that ends this."""
+    return wrap_method(loop, "run_in_executor", _run_in_executor)
 
 
 def _run_in_executor(

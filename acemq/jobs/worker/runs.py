@@ -33,7 +33,6 @@ from acemq.jobs.values import (
 )
 from acemq.jobs.worker.breakers import BreakerReports, counts_as_failure
 from acemq.jobs.worker.context import WorkerContext
-from acemq.jobs.worker.executors import follow_executor_calls
 from acemq.jobs.worker.failures import Abandoned, decide, describe, timeout_error
 from acemq.jobs.worker.job_run import JobRun, OnEnd
 from acemq.jobs.worker.reporter import JobReporter
@@ -55,7 +54,6 @@ class Runs:
         self._tasks, self._telemetry, self._reporter = runtime.tasks, runtime.telemetry, JobReporter(runtime)
         self._outage, self._context = worker.outages.of("settle"), copy_context()
         self._deaths = deaths_of(worker.store)
-        follow_executor_calls(self._loop)
         self._on_end: OnEnd = self._ended  # bound once, not for each job
         self.concurrency, self._until_idle = worker.settings.concurrency, worker.settings.until_idle
         self.leased: dict[FencedId, JobRun] = {}

@@ -29,6 +29,7 @@ from acemq.jobs.values import Retention, WorkerRecord
 from acemq.jobs.worker.children.pool import ChildPool
 from acemq.jobs.worker.context import WorkerContext
 from acemq.jobs.worker.death_hooks import DeathHooks
+from acemq.jobs.worker.executors import follow_executor_calls
 from acemq.jobs.worker.fetcher import JobFetcher, OnIdle
 from acemq.jobs.worker.heartbeats import Heartbeats
 from acemq.jobs.worker.maintenance import Maintenance
@@ -121,8 +122,10 @@ class Worker(Closable):
             await self._ticker.tick()  # otherwise the first fetch could stop the worker before the first tick
         await self._heartbeats.send()
         self._loop_watch.begin()
+        restore_loop = follow_executor_calls(self._context.loop)
         self._start_loops()
         self._life = asyncio.create_task(self._live(), name="acemq worker")
+        self._life.add_done_callback(lambda _: restore_loop())
         self._context.life = self._life
         self._reporter.worker_started(self.id, self.queues)
 

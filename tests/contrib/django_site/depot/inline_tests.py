@@ -1,7 +1,7 @@
 """Jobs that run in the thread of a test: under `TaskHarness`, and with the option `eager`, which the caller sets."""
 
 import threading
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -22,6 +22,7 @@ from depot.models import Parcel, labels
 from depot.tasks import MINUTE, Damaged, book, count, echo, fail, flaky, pack, pack_async, release
 
 DAY = timedelta(days=1)
+CODE_OF_DJANGO = (timezone.now.__code__, transaction.Atomic.__exit__.__code__)
 
 
 @task
@@ -170,6 +171,42 @@ class EarlierClock(TestCase):
             with TaskHarness(at=datetime(2020, 1, 1, tzinfo=UTC)) as harness:
                 harness.run()
         assert labels() == ["due"]
+
+
+class DjangoIsPutBack(TestCase):
+    def tearDown(self):
+        assert (timezone.now.__code__, transaction.Atomic.__exit__.__code__) == CODE_OF_DJANGO
+        assert not {"close", "_commit", "_rollback"} & vars(transaction.get_connection()).keys()
+
+    def test_after_eager_tasks_in_nested_blocks(self):
+        with transaction.atomic():
+            with transaction.atomic():
+                pack.enqueue("first")
+            pack.enqueue("second")
+        assert labels() == ["first", "second"]
+
+    def test_after_an_interrupted_block(self):
+        with suppress(KeyboardInterrupt), transaction.atomic():
+            pack.enqueue("undone")
+            raise KeyboardInterrupt
+
+    def test_after_an_eager_task_that_raises(self):
+        with with_option(eager=True, eager_propagates=True), pytest.raises(Damaged), transaction.atomic():
+            fail.enqueue("own")
+
+    def test_after_an_error_within_a_harness(self):
+        with suppress(Damaged), TaskHarness() as harness:
+            harness.run()
+            raise Damaged
+
+    def test_after_two_harnesses_of_which_the_first_ends_first(self):
+        at = datetime(2020, 1, 1, tzinfo=UTC)
+        backends = dict.fromkeys(("default", "other"), settings.TASKS["default"])
+        with override_settings(TASKS=backends), ExitStack() as first:
+            first.enter_context(TaskHarness(at=at))
+            with TaskHarness("other", at=at + DAY):
+                first.close()
+                assert timezone.now() == at + DAY
 
 
 class AtCommit:
