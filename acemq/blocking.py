@@ -487,11 +487,25 @@ class BlockingReplay:
     def pending(self) -> int:
         return self._call(self._replay.pending)
 
-    def run(self, limit: int | None = None) -> ReplayResult:
-        return self._call(lambda: self._replay.run(limit))
+    def run(
+        self,
+        limit: int | None = None,
+        *,
+        where: MessageFilter | None = None,
+        into: str | None = None,
+        hold: int | None = None,
+    ) -> ReplayResult:
+        return self._call(lambda: self._replay.run(limit, where=where, into=into, hold=hold))
 
-    def dry_run(self, limit: int | None = None) -> ReplayResult:
-        return self._call(lambda: self._replay.dry_run(limit))
+    def dry_run(
+        self,
+        limit: int | None = None,
+        *,
+        where: MessageFilter | None = None,
+        into: str | None = None,
+        hold: int | None = None,
+    ) -> ReplayResult:
+        return self._call(lambda: self._replay.dry_run(limit, where=where, into=into, hold=hold))
 
     def _call(self, work: Callable[[], Awaitable[T]]) -> T:
         return self._mq.run(lambda _: work())

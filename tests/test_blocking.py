@@ -116,6 +116,10 @@ def test_it_replays(ops: BlockingMQ, orders: str) -> None:
     replay = ops.replay(f"{orders}.dlq").where(lambda message: message.body != b"2")
     assert replay.pending() == 5
     assert replay.dry_run().replayed == 4
+    for run in (replay.dry_run, replay.run):
+        assert run(where=lambda _: False, hold=2).put_back == 2
+        with pytest.raises(ConfigurationError, match="onto itself"):
+            run(into=f"{orders}.dlq")
     told: list[ReplayStopReason] = []
     result = (
         replay.at_rate(1_000)

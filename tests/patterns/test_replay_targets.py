@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 import acemq
-from acemq import Ack, ReplayError, Topology
+from acemq import Ack, ConfigurationError, ReplayError, Topology
 from acemq.core import headers as h
 from acemq.testing import MessageHarness
 from tests.core.also_on_redis import url as url
@@ -57,6 +57,32 @@ async def test_into_overrides_the_queue_that_a_message_names(shared):
     await bury(shared, "refunds", "gone")
     result = await shared.replay("charges.dlq").into("charges").run()
     assert (result.other_targets, result.missing_targets, await left(shared, "charges")) == ({}, {}, [0, 1])
+
+
+async def test_a_run_takes_a_filter_and_a_target_for_itself_alone(shared):
+    await bury(shared, None, None, None)
+    replay = shared.replay("charges.dlq").where(lambda message: message.body != b"0")
+    for run in (replay.dry_run, replay.run):
+        result = await run(where=lambda message: message.body != b"1", into="payouts")
+        assert (result.replayed, result.target) == (1, "payouts")
+    await replay.run()
+    assert [await left(shared, each) for each in ("charges.dlq", "charges", "payouts")] == [[0], [1], [2]]
+
+
+async def test_a_run_holds_as_many_messages_as_it_or_its_definition_says(shared):
+    await bury(shared, None, None, None)
+    replay = shared.replay("charges.dlq").where(lambda _: True, hold=1)
+    for hold, held in ((None, 1), (2, 2)):
+        result = await replay.run(where=lambda _: False, hold=hold)
+        assert (result.stopped, result.put_back) == ("held", held)
+
+
+@pytest.mark.parametrize("options", [{"where": False}, {"into": ""}, {"into": "charges.dlq"}, {"hold": 0}], ids=str)
+async def test_a_run_with_a_wrong_option_moves_nothing(shared, options):
+    await bury(shared, None)
+    with pytest.raises(ConfigurationError):
+        await shared.replay("charges.dlq").run(**options)
+    assert await left(shared, "charges.dlq") == [0]
 
 
 async def test_a_message_that_failed_in_the_source_itself_leaves_it(shared):

@@ -25,7 +25,7 @@ from acemq.patterns.replay.run import ReplayRun
 from acemq.patterns.replay.sources import source_depths
 
 MAX_HELD_MESSAGES = 10_000
-"""Messages that a run may skip before a run stops, as each stays unacknowledged until the end."""
+"""Messages that a run may skip before it stops, as each stays unacknowledged until the end."""
 MAX_BATCH_SIZE = 1_000
 
 MessageFilter = Callable[[Message[bytes]], Awaitable[bool] | bool]
@@ -55,15 +55,13 @@ class Replay(msgspec.Struct, frozen=True):
         __await__ = __aenter__ = __aexit__ = described(".run()")
 
     def into(self, queue: str) -> Replay:
-        """Set one target for all messages. Default: each returns to the queue in which it failed."""
+        """Return a copy with one target for all messages. Prefer `run(into=…)`, which has no copy to lose."""
         return replace(self, target=check_name("queue", queue))
 
     def where(self, accepts: MessageFilter, *, hold: int = MAX_HELD_MESSAGES) -> Replay:
-        """Replay only messages for which `accepts` returns true. Of several filters, all must. The rest keeps its
-        place.
+        """Return a copy with one more filter. Prefer `run(where=…)`, which has no copy to lose.
 
-        `accepts` is `async def`, or a plain function that does not block. Refused messages stay unacknowledged until
-        the run ends. With `hold` of them, it stops as `HELD`.
+        A message is replayed only if all filters accept it, also that of `run`. `hold` is as in `run`.
         """
         check_range("hold", hold, 1)
         if not callable(accepts):
@@ -109,21 +107,51 @@ class Replay(msgspec.Struct, frozen=True):
         """Return how many messages wait in the source, as the broker counts them."""
         return sum(depth.ready for depth in (await source_depths(self.connection, self.queue)).values())
 
-    async def run(self, limit: int | None = None) -> ReplayResult:
+    async def run(
+        self,
+        limit: int | None = None,
+        *,
+        where: MessageFilter | None = None,
+        into: str | None = None,
+        hold: int | None = None,
+    ) -> ReplayResult:
         """Replay the messages that wait now, in order, `limit` at most.
+
+        `where` selects the messages, and the rest keeps its place. It is `async def`, or a plain function that does not
+        block. Refused messages stay unacknowledged until the run ends. With `hold` of them (default: 10,000), it stops
+        as `HELD`. `into` is one target for all messages. Default: each returns to the queue in which it failed.
 
         A message that fails again and comes back is not replayed twice, so the run ends by itself. Raises
         `ReplayError`, with the result so far, if a copy or the connection fails. A message leaves the source only after
         its copy is confirmed. If the run is cancelled, it first finishes the current messages and returns the others.
         """
-        return await self._run(limit, dry=False)
+        return await self._with(where, into, hold)._run(limit, dry=False)
 
-    async def dry_run(self, limit: int | None = None) -> ReplayResult:
-        """Check messages without publishing any, and return all of them.
+    async def dry_run(
+        self,
+        limit: int | None = None,
+        *,
+        where: MessageFilter | None = None,
+        into: str | None = None,
+        hold: int | None = None,
+    ) -> ReplayResult:
+        """Check messages without publishing any, and return all of them. The options are those of `run`.
 
-        They stay unacknowledged meanwhile, so it stops as `HELD` at 10,000, or at `hold` of `where()`.
+        They stay unacknowledged meanwhile, so it stops as `HELD` at 10,000, or at `hold`.
         """
-        return await self._run(limit, dry=True)
+        return await self._with(where, into, hold)._run(limit, dry=True)
+
+    def _with(self, where: MessageFilter | None, into: str | None, hold: int | None) -> Replay:
+        """Return the definition with the options of one run."""
+        replay = self
+        if where is not None:
+            replay = replay.where(where, hold=self.hold)
+        if into is not None:
+            replay = replay.into(into)
+        if hold is not None:
+            check_range("hold", hold, 1)
+            replay = replace(replay, hold=hold)
+        return replay
 
     async def _run(self, limit: int | None, *, dry: bool) -> ReplayResult:
         if limit is not None:
@@ -131,7 +159,7 @@ class Replay(msgspec.Struct, frozen=True):
         target = self.target or target_of(self.queue)
         if target == self.queue:
             raise ConfigurationError(
-                f"replaying {self.queue!r} onto itself would never end; name a target with .into(queue)"
+                f"replaying {self.queue!r} onto itself would never end; name a target with run(into=queue)"
             )
         return await ReplayRun(self, target, limit, dry).go()
 
@@ -144,5 +172,5 @@ def target_of(queue: str) -> str:
             return queue.removesuffix(suffix)
     raise ConfigurationError(
         f"{queue!r} does not end in {', '.join(DEAD_LETTER_SUFFIXES)}, so where its messages came from is not known; "
-        "name a target with .into(queue), on the command line --into QUEUE"
+        "name a target with run(into=queue), on the command line --into QUEUE"
     )

@@ -13,5 +13,5 @@ def of_acme(message: Message[bytes]) -> bool:
 
 
 async def replay_acme(mq: AceMQ) -> int:
-    result = await mq.replay("orders.dlq").where(of_acme).run(limit=100)
+    result = await mq.replay("orders.dlq").run(where=of_acme, limit=100)
     return result.replayed
