@@ -17,7 +17,7 @@ _MAX_STEPS = 50
 
 
 class Unresolved:
-    """In place of a name that only type checkers know, such as a local class or an import under `TYPE_CHECKING`."""
+    """Stands in for a name that only type checkers know, such as a local class or an import under `TYPE_CHECKING`."""
 
     def __init__(self, text: str, arguments: tuple[Any, ...] = ()) -> None:
         self.__name__, self.__arguments__ = text, arguments  # any other name could be one that an annotation asks for

@@ -74,7 +74,7 @@ def is_union(annotation: Any) -> bool:
 
 def type_name(kind: Any) -> str:
     """Return the name of a class or an annotation, for an error."""
-    if is_union(kind):  # whose `__name__` is "Union"
+    if is_union(kind):  # The `__name__` of a union is only "Union".
         return " | ".join(map(type_name, typing.get_args(kind)))
     return "None" if kind is type(None) else str(getattr(kind, "__name__", None) or kind)
 

@@ -78,7 +78,7 @@ class Arguments:
         return bound
 
     def bind_direct(self, args: tuple[object, ...], kwargs: Mapping[str, object]) -> dict[str, object]:
-        """The same for a direct call, which may also give values for dependencies."""
+        """Bind the arguments of a direct call, which may also give values for dependencies."""
         given = self._with_dependencies.bind_partial(*args, **kwargs).arguments
         self.bind((), {name: value for name, value in given.items() if name in self.names})
         return given
@@ -160,7 +160,7 @@ def _annotations(
     function = inspect.unwrap(function)
     target = function if inspect.isroutine(function) else getattr(function, "__call__", function)  # noqa: B004
     try:
-        if marked:  # whose classes may be imported for type checkers only
+        if marked:  # The classes of marked parameters may be imported for type checkers only.
             written = {each.name: each.annotation for each in parameters if each.name not in marked}
             return Annotations(function).hints(written, include_extras=True)
         return typing.get_type_hints(target, include_extras=True)

@@ -48,7 +48,7 @@ class BlockingJobs:
 
     def enqueue_many(self, calls: Iterable[Call]) -> list[JobHandle]:
         """Store calls in one transaction, all or none. At most 10,000."""
-        given = check_batch(calls)  # in this thread: the iterable may read a database
+        given = check_batch(calls)  # The iterable may read a database, so it is read in the caller's thread.
         enqueuer = self._jobs._enqueuer.with_context_read()  # pyright: ignore[reportPrivateUsage]
         return self.run(lambda _: enqueuer.enqueue_many(given))
 

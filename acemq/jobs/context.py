@@ -94,7 +94,7 @@ class JobContext:
 
     @property
     def arguments(self) -> Mapping[str, object]:
-        """By parameter name, read-only."""
+        """The arguments of the job by parameter name, read-only."""
         return MappingProxyType(self._run.arguments)
 
     @property
@@ -147,7 +147,7 @@ class JobContext:
 
     @property
     def scheduled_for(self) -> datetime:
-        """When the job was first due."""
+        """The time at which the job was first due."""
         return self._job.scheduled_for
 
     @property
@@ -179,12 +179,12 @@ class JobContext:
 
     @property
     def step_results(self) -> Mapping[str, Any]:
-        """In a saga, the results of its completed steps, by name."""
+        """The results of the steps that a saga has completed, by name."""
         return self._run.step_results
 
     @property
     def headers(self) -> Mapping[str, str]:
-        """Those of `headers=` and of `Jobs(context=…)`, and acemq's own, read-only."""
+        """The headers from `headers=` and `Jobs(context=…)`, and acemq's own, read-only."""
         return MappingProxyType(self._job.headers)
 
     @property
@@ -228,7 +228,7 @@ class JobContext:
             return await self._run.steps.run(name, partial(call, *args, **kwargs))
 
     def step_sync(self, name: str, call: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
-        """The same for a handler that is a plain function. The call runs in the handler's thread."""
+        """Run a step as `step` does, in a handler that is a plain function. The call runs in the handler's thread."""
         if is_async(call):
             raise FatalError(f"step {name!r} must be awaited; make the handler async, and use `await job.step(…)`")
         with within_step(name, call):
@@ -284,7 +284,7 @@ class JobContext:
         await self._run.finish_in(within, result)
 
     def finish_in_sync(self, within: Session | Connection, *, result: object = UNSET) -> None:
-        """The same for a plain function."""
+        """Finish the job as `finish_in` does, in a handler that is a plain function."""
         self._run.finish_in_sync(within, result)
 
     def __repr__(self) -> str:
@@ -358,7 +358,7 @@ class _UnrecordedSteps:
 
 
 class DirectCall:
-    """In place of a run, when a program calls a task like a function. There is no job to report on or to finish."""
+    """Stands in for a run when a program calls a task like a function. There is no job to report on or to finish."""
 
     cancelled: CancelReason | None = None
     has_lease = True

@@ -57,7 +57,8 @@ def _queue(queue: QueueView, now: datetime, limits: tuple[timedelta, timedelta])
 
 def _breaker(breaker: BreakerState) -> HealthPart:
     name = f"jobs.breaker {breaker.task}"
-    if breaker.state == "half_open":  # without jobs it stays so; with too many, their lag degrades the health
+    # A breaker without jobs stays half open. If too many jobs wait, their lag degrades the health.
+    if breaker.state == "half_open":
         return HealthPart(name, "up", "half open: only its probes run, until they succeed")
     return HealthPart(name, "degraded", f"opened by {breaker.forced_by or 'failures'}")
 

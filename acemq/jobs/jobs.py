@@ -143,7 +143,7 @@ class Jobs:
         harness has no children, and does not call it.
         """
         store = job_store_at(store) if isinstance(store, str) else store
-        if not hasattr(store, "capabilities"):  # not shown: it may be a URL with a password
+        if not hasattr(store, "capabilities"):  # The error does not show the value, which may be a URL with a password.
             raise ConfigurationError(
                 f"store must be a job store or its URL, not {type(store).__name__}: Jobs(DbJobStore(engine))"
             )
@@ -412,12 +412,12 @@ class Jobs:
         return await cast("SignalReceiver", await self._runtime.opened()).signal(signal)
 
     async def signal_in(self, within: AsyncTransaction, job_id: str, name: str, value: object = None) -> bool:
-        """The same in your own transaction: the signal counts once you commit."""
+        """Send a signal in your own transaction. It counts once you commit."""
         signal = new_signal(self._runtime, job_id, name, value)
         return await transactional(self._runtime.store, "signal_in").signal_in(within, signal)
 
     def signal_in_sync(self, within: SyncTransaction, job_id: str, name: str, value: object = None) -> bool:
-        """The same for a synchronous session or connection."""
+        """Send a signal in the transaction of a synchronous session or connection."""
         signal = new_signal(self._runtime, job_id, name, value)
         return transactional(self._runtime.store, "signal_in_sync").signal_in_sync(within, signal)
 
@@ -560,7 +560,7 @@ class Jobs:
         for worker, loop in workers.items():
             if loop is asyncio.get_running_loop():
                 worker.stop()
-        if any(worker.runs_caller for worker in workers):  # which cannot wait for its own end
+        if any(worker.runs_caller for worker in workers):  # A job cannot wait for its own end.
             self._closing = asyncio.create_task(self.close(), context=Context())
             return
         try:

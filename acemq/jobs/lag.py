@@ -13,7 +13,7 @@ LATE_AFTER = timedelta(seconds=60)
 
 
 class Lag(msgspec.Struct, frozen=True):
-    """For how long the oldest due job of a queue has waited. Jobs that are due later do not count."""
+    """The time for which the oldest due job of a queue has waited. Jobs that are due later do not count."""
 
     runnable: timedelta
     """Lag of the jobs that wait only for a worker."""

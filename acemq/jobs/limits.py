@@ -53,7 +53,7 @@ class JobLimits(msgspec.Struct, frozen=True, kw_only=True):
     tags: int = 16
     idempotency_retention: timedelta = timedelta(days=30)
     lag: Mapping[str, tuple[timedelta, timedelta]] = {}
-    """By queue: from which lag on its health is degraded, and from which on it is down."""
+    """Two limits for each queue: the lag from which its health is degraded, and the lag from which it is down."""
 
     if TYPE_CHECKING:  # the constructor also takes seconds
 
@@ -76,7 +76,7 @@ class JobLimits(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def _check_lag(queue: str, limits: object) -> tuple[timedelta, timedelta]:
-    with suppress(TypeError, ValueError):  # not a pair, or not of durations
+    with suppress(TypeError, ValueError):  # The value may not be a pair of durations.
         degraded, down = (check_duration("lag", limit) for limit in cast("Iterable[object]", limits))
         if degraded <= down:
             return degraded, down

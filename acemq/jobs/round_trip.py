@@ -64,7 +64,8 @@ def _parts(given: Any, decoded: Any) -> Iterator[tuple[str, object, object]]:
     if all(issubclass(kind, COLLECTIONS) for kind in kinds):
         yield from (("[…]", *pair) for pair in zip(given, decoded, strict=False))
     elif all(issubclass(kind, dict) for kind in kinds):
-        converted = (key for key in decoded if key not in given)  # such as 1 to "1"; they keep their order
+        # A codec may convert keys, such as 1 to "1". They keep their order.
+        converted = (key for key in decoded if key not in given)
         for key, value in given.items():
             arrived = key if key in decoded else next(converted, None)
             yield "[…]", key, arrived

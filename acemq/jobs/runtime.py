@@ -70,7 +70,7 @@ class JobRuntime:
         """Tasks by name and by alias."""
         self.deaths = DeathReports(self.tasks, report, self.telemetry)
         self.death_hooks: dict[str, Callable[[JobRecord], Call]] = {}
-        """For the tasks with a hook, by the same names: the call that follows a dead job."""
+        """Functions that return the call that follows a dead job, by the names of the tasks that have a hook."""
         self.rates: dict[str, RateLimit] = {}
         """Rate limits of tasks, by the same names."""
         self.on_child_start: Callable[[], object] | None = None
@@ -78,7 +78,7 @@ class JobRuntime:
         self.worker_contexts: WeakSet[Any] = WeakSet()
         """The contexts of its workers, also of ended ones."""
         self._uses = [StoreUse(StoreLoop.of(store), clock)]
-        """Its own store, then the replacements. The last one is in use."""
+        """The runtime's own store comes first, then the replacements. The last one is in use."""
         self._is_direct = False
         self._use_last()
         after_fork(self, JobRuntime._forget_parent)

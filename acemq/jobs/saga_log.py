@@ -66,7 +66,10 @@ class SagaProgress(msgspec.Struct, frozen=True):
     """How far the saga of a job has come."""
 
     steps: dict[str, SagaStepState]
-    """In the order of the saga, without those that it has not reached. A step without an undo function stays `done`."""
+    """The states of the steps that the saga has reached, in their order.
+
+    A step without an undo function stays `done`.
+    """
     is_half_done: bool
     """The job is dead, and its steps may be neither all done nor all undone. A requeue continues it."""
 

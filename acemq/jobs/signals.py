@@ -58,5 +58,5 @@ def new_signal(runtime: JobRuntime, job_id: str, name: str, value: object, by: s
 def _in_json_types(value: object) -> object:
     try:
         return msgspec.json.decode(Codecs.default().encode({"result": value}))["result"]
-    except (EncodeError, msgspec.DecodeError):  # only the program's own codec can write it
+    except (EncodeError, msgspec.DecodeError):  # Only the program's own codec can write the value.
         return msgspec.UNSET

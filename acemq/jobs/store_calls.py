@@ -21,7 +21,7 @@ _LOG_AGAIN_SECONDS = 60.0
 
 
 class Outages:
-    """Which loops of a worker get no response from the store. It reports one outage for all of them."""
+    """Tracks which loops of a worker get no response from the store. It reports one outage for all of them."""
 
     def __init__(self, store: str, clock: Clock, report: Reporter) -> None:
         self._store, self._clock, self._report = store, clock, report

@@ -37,7 +37,7 @@ class Stay:
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self.loop = loop
         self.ready: OwnLoop | None = None
-        """Set while the store takes calls."""
+        """The loop of the store while it takes calls, otherwise `None`."""
         self.calls = 0
         self.is_held = self.has_loop_ended = False
         self.is_shared = False
@@ -169,7 +169,7 @@ class StoreLoop:
         if implements(self.store, RenewableJobStore):
             self.store.forget_connections()
 
-    # In the loop of the store
+    # Methods that run in the loop of the store
 
     async def _serve(self, stay: Stay, work: Callable[[], Awaitable[T]]) -> T:
         if stay.closing is not None:
@@ -192,12 +192,12 @@ class StoreLoop:
             stay.calls -= 1
 
     async def _serve_other_loop(self, stay: Stay, work: Callable[[], Awaitable[T]]) -> T:
-        """Such a call may come after `asyncio.run` has cancelled all tasks, and before it closes all generators."""
+        """Serve a call. It may come after `asyncio.run` has cancelled all tasks, and before it closes generators."""
         await asyncio.sleep(0)  # lets the guard go first
         try:
             return await self._serve(stay, work)
         except Exception as error:
-            if stay.has_loop_ended:  # which closes the generators of a driver, in the middle of its work
+            if stay.has_loop_ended:  # The end of a loop closes the generators of a driver, in the middle of its work.
                 raise LoopEndedError from error
             raise
 

@@ -57,7 +57,7 @@ class JobIdempotency(msgspec.Struct, frozen=True, kw_only=True):
     """Keeps two jobs of a task from doing the same work."""
 
     key: Callable[..., str]
-    """Called with those of the task's parameters that it names. An empty key claims nothing."""
+    """Returns the key, and is called with the parameters of the task that it names. An empty key claims nothing."""
     retention: timedelta
     """How long a completed key is remembered."""
 
@@ -284,7 +284,7 @@ class ConfiguredTask(Generic[P, R_co]):
     @overload
     def enqueue_in_sync(self, within: SyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R_co]: ...
     def enqueue_in_sync(self, within: SyncTransaction, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle:
-        """The same for a synchronous session. It needs no event loop."""
+        """Enqueue a job in the transaction of a synchronous session. It needs no event loop."""
         return self._enqueuer.enqueue_in_sync(within, self.call(*args, **kwargs))
 
     @overload
@@ -389,7 +389,7 @@ class Task(ConfiguredTask[P, R_co]):
 
     @property
     def names(self) -> tuple[str, ...]:
-        """Its name, then its aliases."""
+        """The name of the task, followed by its aliases."""
         return (self.name, *self.defaults.aliases)
 
     @property

@@ -79,7 +79,7 @@ class JobTelemetry:
     def __init__(self) -> None:
         self.tracing = self.metering = self._has_begun = False
         self.workers: dict[str, Callable[[], WorkerGauges]] = {}
-        """What the gauges read, by the id of a worker."""
+        """The functions that the gauges read, by the id of a worker."""
         self._limited = {
             "queue": LimitedNames(MAX_QUEUES),
             "task": LimitedNames(MAX_TASKS),

@@ -230,7 +230,7 @@ class Requester:
         options: RequestOptions,
     ) -> Message[bytes]:
         runtime = self._runtime
-        # Before the publish, as a reply may arrive before the confirm.
+        # The waiter exists before the publish, as a reply may arrive before the confirm.
         waiter: asyncio.Future[Message[bytes]] = ClockWait()
         self._waiting[identity] = waiter
         self.counters.waiting = len(self._waiting)
@@ -289,7 +289,7 @@ class Requester:
             self._runtime.on_close(self._end)
         if consumer is None:
             if self._opening is None:
-                # In a task of its own, which goes on if the request that started it times out.
+                # The work has a task of its own, which goes on if the request that started it times out.
                 # The consumer serves all requests, so it gets nothing of the context of this handler or service.
                 self._opening = asyncio.create_task(self._open(queue), name=f"opens {queue.name}", context=Context())
                 self._opening.add_done_callback(self._opened)

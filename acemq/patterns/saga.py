@@ -305,7 +305,7 @@ async def _until_stopped(stop: asyncio.Event, doing: Awaitable[Any]) -> Any:
         try:
             return await doing, None
         except (SystemExit, KeyboardInterrupt) as ending:
-            return None, ending  # raised in this task, it would end the event loop before any step is undone
+            return None, ending  # If this task raised the error, it would end the event loop before any step is undone.
 
     running, stopping = asyncio.ensure_future(end()), asyncio.ensure_future(stop.wait())
     with suppress(asyncio.CancelledError):  # the task counts it, and the caller checks that after the step

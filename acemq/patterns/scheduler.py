@@ -268,7 +268,7 @@ class Scheduler(Closable):
         self._runtime.telemetry.scheduled("kept")
         place = copy.exchange, copy.routing_key
         if place in self._failing:
-            return  # reported once, until a message reaches it again
+            return  # A destination is reported once, until a message reaches it again.
         if len(self._failing) >= MAX_FAILING_DESTINATIONS:
             del self._failing[next(iter(self._failing))]
         self._failing[place] = None

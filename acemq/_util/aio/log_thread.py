@@ -44,7 +44,7 @@ class LogThread:
             if not isinstance(logger, logging.Logger) or name.partition(".")[0] not in _LOOP_LOGGERS:
                 continue
             if _pass_on not in logger.filters:
-                # Before the program's own filters, which then see each record once.
+                # The filter goes before the program's own, which then see each record once.
                 logger.filters.insert(0, _pass_on)
 
     def submit(self, call: Callable[[], object]) -> None:
@@ -67,8 +67,8 @@ class LogThread:
             try:
                 call()
             except Exception:
-                traceback.print_exc()  # as `logging` does with what a handler raises
-            del call  # or it would stay in memory while the thread waits
+                traceback.print_exc()  # `logging` does the same with the error of a handler.
+            del call  # The call would otherwise stay in memory while the thread waits.
             if self._dropped and self._calls.empty():
                 dropped, self._dropped = self._dropped, 0
                 log.warning("%d log lines and diagnostics were dropped: their handlers are too slow", dropped)

@@ -71,7 +71,7 @@ class Portal:
                 task.cancel()
 
         try:
-            self._loop.call_soon_threadsafe(start)  # in the context of this thread
+            self._loop.call_soon_threadsafe(start)  # The callback runs in the context of this thread.
         except RuntimeError:
             raise self._closed() from None
         try:
@@ -257,7 +257,7 @@ class LoopThread:
             finally:
                 self._over.set()
 
-        # In a context of its own, as the stop does not belong to the handler that may have asked for it.
+        # The stop gets a context of its own, as it does not belong to the handler that may have asked for it.
         Context().run(asyncio.run_coroutine_threadsafe, end(), self._loop)
 
     def join(self) -> None:
@@ -267,7 +267,7 @@ class LoopThread:
             self._log.join(_STOP_SECONDS)
 
     async def ended(self) -> None:
-        """Like `join`, for a coroutine. It polls, because a program that ends may start no more threads."""
+        """Wait as `join` does, in a coroutine. It polls, because a program that ends may start no more threads."""
 
         def is_alive(thread: threading.Thread | None) -> bool:
             return thread is not None and thread.is_alive()

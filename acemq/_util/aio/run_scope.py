@@ -1,4 +1,4 @@
-"""What surrounds each run of a handler, task or step, such as the database connections of a framework."""
+"""The scope around each run of a handler, task or step, such as the database connections of a framework."""
 
 from __future__ import annotations
 

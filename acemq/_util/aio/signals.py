@@ -43,7 +43,7 @@ class StopSignals:
         if threading.current_thread() is threading.main_thread():
             _listeners.add(self)
             for number in _DEFAULT_HANDLERS:
-                # Not `add_signal_handler`, which Windows lacks, and which a blocked event loop would not call.
+                # Windows lacks `add_signal_handler`, and a blocked event loop would not call such a handler.
                 _earlier_handlers.setdefault(number, signal.signal(number, self._receive) or signal.SIG_DFL)
 
     def end(self) -> None:

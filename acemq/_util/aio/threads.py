@@ -59,7 +59,7 @@ class ThreadPool:
                 end = partial(outcome.set_exception, error)
             with suppress(RuntimeError):  # the loop has ended before it
                 loop.call_soon_threadsafe(self._ended, outcome, end)
-            del end, outcome  # or an error would keep itself alive: its traceback has this frame
+            del end, outcome  # An error would otherwise keep itself alive, as its traceback has this frame.
 
         try:
             self._pool.submit(run)
@@ -94,7 +94,7 @@ def run_in_own_thread(call: Callable[[], R], name: str) -> Future[R]:
 
 
 async def in_own_thread(call: Callable[[], R], name: str) -> R:
-    """Like `asyncio.to_thread`, but the call never waits behind those of the program."""
+    """Make the call in a thread. Unlike with `asyncio.to_thread`, it never waits behind the calls of the program."""
     return await asyncio.wrap_future(run_in_own_thread(call, name))
 
 
@@ -136,13 +136,13 @@ def _complete(outcome: Future[R], call: Callable[[], R]) -> None:
         outcome.set_result(call())
     except BaseException as error:
         outcome.set_exception(error)
-        del outcome  # or the error would keep itself alive: its traceback has this frame
+        del outcome  # The error would otherwise keep itself alive, as its traceback has this frame.
 
 
 def _work(calls: SimpleQueue[Callable[[], None] | None]) -> None:
     while (call := calls.get()) is not None:
         call()
-        del call  # or it would stay in memory while the thread waits
+        del call  # The call would otherwise stay in memory while the thread waits.
 
 
 def call_handler(call: Callable[[], R]) -> R:

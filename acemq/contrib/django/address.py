@@ -17,7 +17,7 @@ _NOT_FOR_LIBPQ = frozenset({
 })  # fmt: skip
 """Keys of `OPTIONS` that concern only Django's own connections to PostgreSQL."""
 _SOCKET_FOLDERS = ("/var/run/postgresql", "/run/postgresql", "/tmp")
-"""Where the builds of libpq look for a server without a host."""
+"""The folders in which the builds of libpq look for a server without a host."""
 
 
 def url_of(vendor: str, alias: str, database: Mapping[str, Any]) -> str:

@@ -72,7 +72,7 @@ class _Savepoints:
             self._send("RELEASE SAVEPOINT")
 
     def _send(self, *commands: str) -> None:
-        """Past Django's cursor, so that `assertNumQueries` does not count them."""
+        """Send the commands past Django's cursor, so that `assertNumQueries` does not count them."""
         with self._database.wrap_database_errors, closing(self._database.connection.cursor()) as cursor:
             for command in commands:
                 cursor.execute(f"{command} acemq_{id(self)}")

@@ -65,7 +65,8 @@ class TaskBackend(BaseTaskBackend):
         if job.was_new:
             task_enqueued.send(type(self), task_result=result)
         if self._project.is_on("eager"):
-            self._project.wrote()  # after the signal, which would otherwise follow those of the run
+            # The run comes after the signal of the enqueue, which would otherwise follow the signals of the run.
+            self._project.wrote()
             result.refresh()
         return result
 

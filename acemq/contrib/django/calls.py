@@ -20,7 +20,7 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 _PROGRAM = "code"
-"""In the audit, unless the caller names a person."""
+"""The actor in the audit, unless the caller names a person."""
 
 
 class SavedScheduleOptions(TypedDict, total=False):

@@ -33,7 +33,7 @@ def _set_up() -> None:
 
 
 def _import_tasks(backend: str) -> None:
-    from acemq.contrib.django.project import project_of  # which imports this module
+    from acemq.contrib.django.project import project_of  # That module imports this one.
 
     project_of(backend).import_tasks()
 

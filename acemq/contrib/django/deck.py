@@ -99,7 +99,7 @@ class _MountedDeck:
     def _start(self) -> tuple[Deck, Portal]:
         for project in projects():
             if project.jobs is self._jobs:
-                project.import_tasks()  # for the forms that enqueue and edit
+                project.import_tasks()  # The forms that enqueue and edit need the tasks.
         if named_url() is not None:
             mq, loop = connection().run(_with_loop)
         else:

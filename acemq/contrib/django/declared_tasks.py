@@ -52,7 +52,7 @@ class DeclaredTasks:
         self._defaults: dict[str, Any] = {"retry": RetryPolicy.none(), "keep_result": keep, **defaults}
         self._by_path: dict[str, Declared] = {}
         self.by_name: dict[str, Declared] = {}
-        """By the names that jobs store."""
+        """The declared tasks, by the names that jobs store."""
         self._lock = threading.Lock()
         self.deaths = TaskDeaths(project)
 

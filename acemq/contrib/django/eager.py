@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 log = logging.getLogger("acemq")
 
 MAX_SKIPPED_DELAYS = 100
-"""In a row. A task may retry without a limit, or enqueue itself again."""
+"""Most delays that are skipped in a row. A task may retry without a limit, or enqueue itself again."""
 
 _WAITING = "acemq_eager_projects"
 """Attribute of a connection: the projects that its transaction has written to."""
@@ -46,7 +46,7 @@ _lock = threading.Lock()
 _threads: dict[Project, int] = {}
 """The projects whose jobs run now, each with its thread."""
 _run_again: set[Project] = set()
-"""Those of them in which another thread has committed, perhaps after their last fetch."""
+"""The running projects in which another thread has committed, perhaps after their last fetch."""
 _left_waiting: set[tuple[str, datetime]] = set()
 """Id and due time of the jobs that have reached `MAX_SKIPPED_DELAYS`. Later runs do not skip their delays."""
 
@@ -194,7 +194,7 @@ class _EagerWorker(InlineWorker):
 
     async def close(self) -> None:
         await super().close()
-        if not is_testing():  # or the store would list this worker as alive
+        if not is_testing():  # The store would otherwise list this worker as alive.
             await self.runtime.store.unregister(self._record.id)
 
 

@@ -1,4 +1,4 @@
-"""What a store knows of one job."""
+"""The history of one job, as its store knows it."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ class History(msgspec.Struct, frozen=True):
     """Its latest runs that have not succeeded, the oldest first."""
     result: TaskResult | None
     now: datetime
-    """By the clock of the store."""
+    """The time of the read, by the clock of the store."""
 
 
 async def read_history(store: JobStore, job_id: str) -> History | None:

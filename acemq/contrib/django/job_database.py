@@ -97,7 +97,7 @@ class DjangoJobDatabase:
 
     def signal(self, signal: Signal) -> bool:
         """Store a signal in the open transaction, or commit it."""
-        with self._writing(savepoint=True) as tx:  # so that a refusal does not undo the caller's work
+        with self._writing(savepoint=True) as tx:  # With a savepoint, a refusal does not undo the caller's work.
             return signals.send(tx, signal)
 
     def history(self, job_id: str) -> History | None:

@@ -23,7 +23,7 @@ def closing_old_connections(handler: Callable[P, R]) -> Callable[P, R]:
     """
     check = functools.partial(async_runs.check_beside_others, is_async=is_async(handler))
     if is_async(handler):
-        close = sync_to_async(check)  # in the thread that runs the queries of `async` functions
+        close = sync_to_async(check)  # The check must run in the thread that runs the queries of `async` functions.
 
         @functools.wraps(handler)
         async def handle(*args: P.args, **options: P.kwargs) -> Any:

@@ -92,7 +92,7 @@ class Project:
     def declared(self) -> DeclaredTasks:
         """The tasks of `django.tasks`."""
         if self._declared is None:
-            from acemq.contrib.django.declared_tasks import DeclaredTasks  # which needs that API
+            from acemq.contrib.django.declared_tasks import DeclaredTasks  # That module needs Django's task API.
 
             with _lock:
                 self._declared = self._declared or DeclaredTasks(self, self._given(_OF_TASKS))
@@ -140,7 +140,7 @@ class Project:
     def wrote(self) -> None:
         """Note a change after which a job may be due."""
         if self.is_on("eager"):
-            from acemq.contrib.django.eager import run_at_commit  # which imports this module
+            from acemq.contrib.django.eager import run_at_commit  # That module imports this one.
 
             run_at_commit(self)
 
@@ -155,7 +155,7 @@ class Project:
 
 
 _projects: list[Project] = []
-"""Also those of settings that a test has overridden: their tasks are declared only once, on import."""
+"""All projects. Those of settings that a test has overridden stay, as their tasks are declared only once, on import."""
 _lock = threading.RLock()
 
 
@@ -185,7 +185,7 @@ def aliases() -> list[str]:
     """Return the aliases in `TASKS` whose backend is that of acemq."""
     if not _entries():
         return []
-    from acemq.contrib.django.backend import TaskBackend  # which needs Django's task API
+    from acemq.contrib.django.backend import TaskBackend  # That module needs Django's task API.
 
     return [alias for alias, entry in _entries().items() if issubclass(import_string(entry["BACKEND"]), TaskBackend)]
 

@@ -169,7 +169,8 @@ class DjangoJobStore:
         if self.other is not None:
             return job_store_at(self.other, **self._table_options) if isinstance(self.other, str) else self.other
         vendor = self.database.vendor
-        from acemq.contrib.django.address import url_of  # after `database`, which reports a missing SQLAlchemy
+        # The import comes after `database`, which reports a missing SQLAlchemy.
+        from acemq.contrib.django.address import url_of
 
         url = self._url or url_of(vendor, self.alias, connections[self.alias].settings_dict)
         return job_store_at(url, create_schema=False, **self._table_options)

@@ -46,7 +46,8 @@ class _Call:
         """`atomic_in`: the database in whose transaction the function runs and its job ends."""
         self._alias, self._task, self._atomic_in = alias, task, atomic_in
         self.sender = import_string(getattr(settings, "TASKS")[alias]["BACKEND"])  # noqa: B009
-        self.__module__, self.__qualname__ = task.func.__module__, task.func.__qualname__  # for logs and faults
+        # Logs and faults show these names.
+        self.__module__, self.__qualname__ = task.func.__module__, task.func.__qualname__
 
     def __reduce__(self) -> tuple[Callable[..., object], tuple[str, ...]]:
         return _in_child_process, (self._alias, self._task.func.__module__, self.job_task.name)
@@ -132,7 +133,7 @@ class AsyncTaskCall(_Call):
 
 
 def _in_child_process(alias: str, module: str, name: str) -> Callable[..., Any]:
-    from acemq.contrib.django.project import project_of  # which imports this module
+    from acemq.contrib.django.project import project_of  # That module imports this one.
 
     declared = project_of(alias).declared
     import_module(module)

@@ -37,7 +37,7 @@ class TaskDeaths:
                 hooks.pop(name, None)
                 continue
             if self._task is None:
-                queue = declared.job_task.defaults.queue  # so that workers get no further queue
+                queue = declared.job_task.defaults.queue  # With the task's own queue, workers need no further one.
                 self._task = jobs.task(DEATH_TASK, queue=queue, retry=JOB_RETRY, retry_after_crash=True)(self._follow)
             hooks[name] = self._call_for
 
@@ -66,7 +66,8 @@ def _has_sent_failure(history: History, *, in_child: bool) -> bool:
     job, run = history.job, next(reversed(history.attempts), None)
     if run is None or run.outcome != "dead" or run.ended_at != job.finished_at or job.abandoned:
         return False
-    if job.reason in (DeadReason.EXPIRED, DeadReason.EXHAUSTED, DeadReason.INTERRUPTED):  # instead of a next run
+    # With these reasons, the job has died in place of its next run.
+    if job.reason in (DeadReason.EXPIRED, DeadReason.EXHAUSTED, DeadReason.INTERRUPTED):
         return False
     if in_child and job.error_type != SoftTimeoutError.__name__:
         return job.reason not in _ENDED_BY_WORKER and job.error_type != ChildDiedError.__name__

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from acemq.contrib.django.tasks_api import Task, TaskResult
 
 _TIMEZONE_NOW = timezone.now
-"""Kept, as a test may have put a mock in its place."""
+"""Django's own function is kept here, as a test may have put a mock in its place."""
 
 
 class TaskHarness:

@@ -127,7 +127,7 @@ class DeclaredSchedules:
         """Return why this program cannot run a stored schedule, and what to do. `None`: it can."""
         try:
             cron_of(record)
-        except ScheduleError as error:  # for example a zone that only the host of the editor has
+        except ScheduleError as error:  # For example, only the host of the editor may have the zone.
             return str(error)
         call, task = record.call, self._runtime.tasks.get(record.call.task)
         if task is None:

@@ -36,7 +36,10 @@ class Deaths:
         self._expected: dict[FencedId, Death | None] = {}
 
     def listen(self, listener: DeathListener) -> None:
-        """Safe to repeat. Of the programs that share a store, the newest one that knows the task hears of a death."""
+        """Add a listener. The call is safe to repeat.
+
+        Of the programs that share a store, the newest one that knows the task hears of a death.
+        """
         self._listeners = [ref(listener), *(each for each in self._listeners if each() not in (None, listener))]
 
     def announce(self, deaths: Iterable[Death]) -> None:

@@ -82,7 +82,7 @@ class JobStore(Protocol):
 
     async def open(self) -> None: ...
     async def close(self) -> None:
-        """Safe to repeat. A call after it raises `StoreUnavailableError`."""
+        """Close the store. This is safe to repeat. A call after it raises `StoreUnavailableError`."""
         ...
 
     async def create(self) -> bool:
@@ -372,7 +372,7 @@ class AliasClaims(Protocol):
     """An optional method. Without it, a renamed task forgets its idempotency keys."""
 
     async def claim_with_aliases(self, task: str, aliases: Sequence[str], key: str, job: FencedId) -> JobClaim:
-        """The same as `claim`, but claims under the other names of the task count too.
+        """Claim a key as `claim` does, but let claims under the other names of the task count too.
 
         A job that is refused gives up its own claim, so that no two jobs wait for each other.
         """

@@ -21,7 +21,9 @@ WORKER_KEPT = timedelta(days=1)
 ATTEMPTS_KEPT = 50
 """Most attempt records of a job. The newest are kept."""
 FENCE_EPOCH, FENCE_TICK = 1_767_225_600_000_000, 250_000
-"""In microseconds. A fencing token is at least the quarter seconds since 2026, so that a server which has lost a fetch
+"""Both times are in microseconds.
+
+A fencing token is at least the quarter seconds since 2026, so that a server which has lost a fetch
 does not give its token again. Programs keep tokens in columns of their own: these fit into 32 bits until 2043."""
 SAMPLE_SIZE = 10
 """Most ids in the sample of an audit record."""

@@ -34,7 +34,7 @@ def as_read(record: _Record) -> _Record:
 
 
 def is_compensated(reason: DeadReason, failure: FailureText | None) -> bool:
-    """In either form."""
+    """Whether a saga was undone, by its reason or by the mark in its error type."""
     is_marked = failure is not None and failure.error_type.startswith(_mark(DeadReason.COMPENSATED))
     return reason is DeadReason.COMPENSATED or is_marked
 

@@ -15,7 +15,7 @@ R = TypeVar("R")
 
 MAX_SHARED_JOBS = 1_000
 MAX_JOBS_OF_SHARING_CALL = 50
-"""For more jobs, the commit is a small part of the cost."""
+"""A call with more jobs shares no commit, because that is a small part of its cost."""
 _Call: TypeAlias = tuple[Sequence[T], asyncio.Future[list[R]]]
 
 

@@ -24,7 +24,7 @@ PREFIX = "acemq."
 BEGAN, ENDED, _SIGNAL = f"{PREFIX}wait ", f"{PREFIX}waited ", f"{PREFIX}signal "
 """The name of the wait follows."""
 TIMED_OUT = EncodedResult("", "timeout")
-"""In the place of a signal."""
+"""The value that is stored in place of a signal when a wait times out."""
 
 
 class StoredWait(msgspec.Struct, frozen=True):

@@ -144,7 +144,7 @@ class StoredBreaker(msgspec.Struct, frozen=True, gc=False):
     generation: int = 0
     probes: int = 1
     is_open: bool = False
-    """Also true while it is half-open."""
+    """Whether the breaker is open or half-open."""
     until: datetime | None = None
     forced_by: str | None = None
     window_since: datetime | None = None
@@ -209,7 +209,7 @@ class Surroundings(msgspec.Struct, frozen=True, kw_only=True):
 
     breakers: Mapping[str, StoredBreaker]
     held_until: Mapping[str, datetime]
-    """Until when each rate limit was last used up, by its key."""
+    """The time until which each rate limit was last used up, by its key."""
     paused: Container[str]
     live_workers: Sequence[WorkerRecord]
 

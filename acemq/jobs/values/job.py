@@ -32,7 +32,7 @@ class Dedupe(msgspec.Struct, frozen=True):
 
     key: str
     until: Until | timedelta = msgspec.field()
-    """When the key is free again. A duration counts from the enqueue, even if the job ends sooner."""
+    """Decides when the key is free again. A duration counts from the enqueue, even if the job ends sooner."""
     replace: bool = False
     """Debounce: the job that waits with this key gets the arguments, headers and due time of the new one.
 
@@ -101,11 +101,11 @@ class Inserted(msgspec.Struct, frozen=True, gc=False):
     was_new: bool = True
     """False: `id` is the job that has the dedupe key."""
     created_at: datetime | None = None
-    """By the store's clock. A store need not say it."""
+    """The time of the insert, by the store's clock. A store need not say it."""
 
 
 class JobState(StrEnum):
-    """Where a job is. A store keeps exactly one state for each job."""
+    """The stage that a job has reached. A store keeps exactly one state for each job."""
 
     PENDING = "pending"
     FETCHED = "fetched"

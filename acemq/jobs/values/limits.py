@@ -114,7 +114,7 @@ class BreakerState(msgspec.Struct, frozen=True, kw_only=True):
     generation: int = 0
     """Grows with each opening."""
     until: datetime | None = None
-    """When it becomes half-open. `None` while an operator keeps it open."""
+    """The time at which the breaker becomes half-open. `None` while an operator keeps it open."""
     forced_by: str | None = None
 
 

@@ -34,7 +34,7 @@ class JobRecord(msgspec.Struct, frozen=True, kw_only=True):
     priority: int
     state: JobState
     view: JobView | None = None
-    """Only for a pending job."""
+    """Only a pending job has a view."""
     until: datetime | None = None
     """When the reason in `view` ends, if that is known."""
     reason: DeadReason | None = None
@@ -76,7 +76,10 @@ class JobRecord(msgspec.Struct, frozen=True, kw_only=True):
     """Ids of its dependencies, also of those that have ended."""
     after_end: bool = False
     arguments: Mapping[str, object] | None = None
-    """By parameter name, with `•••` for redacted values. `None`: they do not decode. `Jobs` sets it, not the store."""
+    """The arguments by parameter name, with `•••` for redacted values.
+
+    `None`: they do not decode. `Jobs` sets it, not the store.
+    """
     payload: str
     """The arguments as they are stored. `Jobs` shows `•••` if the task redacts any."""
     content_type: str
@@ -153,9 +156,9 @@ class QueueView(msgspec.Struct, frozen=True, kw_only=True):
     is_exact: bool = True
     """False: at least so many jobs are pending. A database stops counting at 10,000."""
     locked: int = 0
-    """Of the pending jobs, those behind another with their lock. They cause no lag."""
+    """The number of pending jobs that are behind another job with their lock. They cause no lag."""
     waiting: int = 0
-    """Of the pending jobs, those that wait for a dependency. They cause no lag."""
+    """The number of pending jobs that wait for a dependency. They cause no lag."""
     fetched: int = 0
     running: int = 0
     oldest_due: datetime | None = None
@@ -181,7 +184,7 @@ class GroupView(msgspec.Struct, frozen=True, kw_only=True):
 
     name: str
     pending: int
-    """Also those that are due later, suspended or blocked."""
+    """The number of pending jobs, including those that are due later, suspended or blocked."""
     running: int
     """Fetched or running."""
 

@@ -13,7 +13,7 @@ from acemq.jobs.values.limits import RateLimit
 from acemq.jobs.values.records import Actor
 
 MAX_RESULT_BYTES = 65_536
-"""Before base64, which makes a payload that is not text a third longer."""
+"""The limit applies before base64, which makes a payload that is not text a third longer."""
 STEP_NAME_LIMIT = 128
 
 
@@ -43,7 +43,7 @@ class StartPermit(msgspec.Struct, frozen=True, kw_only=True):
     heartbeat_at: datetime
     """`now` of the worker's last heartbeat."""
     lease: timedelta
-    """Of that heartbeat, and of the started jobs."""
+    """The lease of that heartbeat, which the started jobs get too."""
     tasks: frozenset[TaskLimits]
 
 
@@ -136,7 +136,7 @@ class WorkerRecord(msgspec.Struct, frozen=True, kw_only=True):
     state: Literal["working", "draining"] = "working"
     started_at: datetime
     heartbeat_at: datetime | None = None
-    """Set by the store."""
+    """The time of the last heartbeat. The store sets it."""
     longest_block: timedelta = timedelta()
     """Longest time that a handler has blocked the worker's event loop."""
 
@@ -179,7 +179,7 @@ class Signal(msgspec.Struct, frozen=True, kw_only=True):
     plain: object = None
     """The value in JSON types, for the check of its type. It is not stored."""
     seen: int = 0
-    """For a timeout: how many signals of this name its worker has read."""
+    """A timeout says here how many signals of this name its worker has read."""
     actor: Actor | None = None
     """If given, the audit records a signal that is stored."""
 

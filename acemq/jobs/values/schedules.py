@@ -19,14 +19,14 @@ NODE_KEPT = timedelta(days=90)
 
 
 class Misfire(StrEnum):
-    """Which occurrences of a schedule still get a job when they are late, for example after an outage."""
+    """Decides which occurrences of a schedule still get a job when they are late, for example after an outage."""
 
     SKIP = "skip"
     """None."""
     LATEST = "latest"
     """The newest one within the window."""
     ALL = "all"
-    """Each one within the window, the oldest first."""
+    """Each occurrence within the window gets a job, the oldest first."""
 
 
 class Overlap(StrEnum):
@@ -48,7 +48,7 @@ class Scope(StrEnum):
 
 
 class ScheduledCall(msgspec.Struct, frozen=True, kw_only=True):
-    """What all jobs of a schedule have in common. The fields are those of `NewJob`."""
+    """The values that all jobs of a schedule have in common. The fields are those of `NewJob`."""
 
     task: str
     queue: str
@@ -94,7 +94,7 @@ class ScheduleRecord(msgspec.Struct, frozen=True, kw_only=True):
 
 class ScheduleChange(msgspec.Struct, frozen=True, kw_only=True):
     record: ScheduleRecord
-    """With its new revision. Its `checked_until` is ignored."""
+    """The schedule with its new revision. Its `checked_until` is ignored."""
     restart: bool
     """Advance `checked_until` of every scope to now, never back. The scope `cluster` is created if it is missing."""
     actor: Actor | None = None
@@ -103,7 +103,7 @@ class ScheduleChange(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Occurrence(msgspec.Struct, frozen=True, kw_only=True):
-    """What became of one due instant of a schedule, or of a manual run."""
+    """The outcome of one due instant of a schedule, or of a manual run."""
 
     id: str
     """`{name}:{UTC yyyymmddHHMMSS}:{scope}`, or `{name}:manual:{job id}`.

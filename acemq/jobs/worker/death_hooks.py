@@ -32,7 +32,7 @@ class DeathHooks:
         # The job of an older death may be deleted, and would then run again.
         self._look_back = min(FIRST_LOOK_BACK, retention.done or FIRST_LOOK_BACK)
         self._read_at: dict[timedelta, datetime] = {}
-        """By overlap, the store's time at the start of the last round that had at least that overlap."""
+        """Maps each overlap to the store's time at the start of the last round that had at least that overlap."""
         self._stored: dict[str, datetime] = {}
         """Ids of the hooks that a later round will meet again, with the times of their deaths."""
         self._has_new = False

@@ -40,6 +40,6 @@ def _run_in_executor(
             end.set_result(None)
 
     outcome = submit(executor, call)
-    outcome.add_done_callback(lambda _: end.cancel())  # which succeeds only before the call has begun
+    outcome.add_done_callback(lambda _: end.cancel())  # The cancel succeeds only before the call has begun.
     follow(end)
     return outcome

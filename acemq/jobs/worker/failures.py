@@ -84,7 +84,7 @@ Failure.FATAL, Failure.TRANSIENT = Failure("fatal"), Failure("transient")
 
 
 class Abandoned(msgspec.Struct, frozen=True):
-    """In place of a result: the handler still runs after its time to end."""
+    """Stands in for the result of a handler that still runs after its time to end."""
 
 
 def decide(
@@ -239,7 +239,7 @@ def describe(task: Task[..., object], reason: str, error: BaseException | str | 
 
 def _cause(error: BaseException, task: Task[..., object]) -> str:
     """Return the class of an error, and its deepest place in the task's package. A client raises all at one place."""
-    function = getattr(task.function, "func", task.function)  # of a partial
+    function = getattr(task.function, "func", task.function)  # The function may be a `partial`.
     package = str(getattr(function, "__module__", "")).partition(".")[0]
     deepest, deepest_own, trace = "", "", error.__traceback__
     while trace is not None:

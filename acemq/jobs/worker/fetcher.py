@@ -73,7 +73,8 @@ class JobFetcher:
 
     async def run(self) -> None:
         runs, worker = self._runs, self._describe()
-        await self._begin([run for run in runs.unfinished() if not run.has_begun], self._clock.now())  # after a restart
+        # After a restart of this loop, some fetched jobs may not have begun yet.
+        await self._begin([run for run in runs.unfinished() if not run.has_begun], self._clock.now())
         while not self._is_stopped:
             if runs.room <= 0 and self._open_fetch is None:
                 runs.changed.clear()

@@ -79,7 +79,7 @@ class JobRun:
     refusal: Bury | None = None
     """The outcome of a job that cannot run."""
     expires_at: datetime | None = None
-    """By the worker's clock."""
+    """The time at which the job expires, by the worker's clock."""
     has_begun = False
     is_over = False
     """The run has ended or was abandoned. Its handler can no longer change the job."""
@@ -97,7 +97,7 @@ class JobRun:
     results: Mapping[str, Any] = MappingProxyType({})
     """Results of the jobs that it has waited for."""
     step_results: Mapping[str, Any] = results
-    """Of a saga."""
+    """The results of the steps that a saga has completed."""
     problem = ""
     """Why the suspended job cannot continue until a person acts."""
     _steps: RecordedSteps | None = None
@@ -114,7 +114,7 @@ class JobRun:
     def __init__(self, worker: WorkerContext, job: FetchedJob, task: Task[..., Any], now: float, on_end: OnEnd) -> None:
         self._worker, self.job, self.task, self._on_end = worker, job, task, on_end
         self.renewed_at = now
-        """By the worker's clock, the moment before the last call that began or renewed its lease."""
+        """The moment before the last call that began or renewed its lease, by the worker's clock."""
 
     def begin(self, context: Context) -> None:
         """Run until the handler first waits. Most need no timer."""
@@ -192,7 +192,9 @@ class JobRun:
                 with run_scope.on_loop:
                     result = await (self._call_wrapped(context) if is_wrapped else self._call(context))
         except BaseException as error:
-            if not self._worker.loop.is_closed():  # or the garbage collector ends a handler that was left behind
+            # If the loop is closed, this error comes from the garbage collector, which ends a handler that was left
+            # behind.
+            if not self._worker.loop.is_closed():
                 self._end(await self._after_rest(error))
         else:
             is_all = self._steps is None and self.cancelled is None
@@ -202,7 +204,8 @@ class JobRun:
         """Wait for the work that outlasts the handler. Return its result, or the outcome of its waits."""
         if (steps := self._steps) is not None:
             await steps.close()
-        if self.cancelled not in (None, CancelReason.SHUTDOWN):  # after a stop, the end of the process ends them
+        # After a stop, the end of the process ends the threads.
+        if self.cancelled not in (None, CancelReason.SHUTDOWN):
             await self.wait_for_threads()
         if steps is None:
             return result
@@ -230,7 +233,7 @@ class JobRun:
     async def _read_results(self) -> bool:
         try:
             kept = await try_again(lambda: self._worker.store.results(self.job.after), self._worker.clock)
-        except StoreError:  # which is no failure of the job
+        except StoreError:  # A failure of the store is not a failure of the job.
             return False
         self.results = DependencyResults(self.job.after, kept, self._worker.runtime)
         return True
@@ -318,7 +321,8 @@ class JobRun:
         self._thread = thread = self._worker.threads.start(call)
         try:
             result = await shielded(thread, expected=BaseException)
-        except asyncio.CancelledError:  # by a middleware or the event loop. A retry would run beside the thread.
+        except asyncio.CancelledError:
+            # A middleware or the event loop has cancelled the call. A retry would run beside the thread.
             if not thread.done() and not self.is_over:
                 self.cancel(CancelReason.SHUTDOWN if self._worker.loop_ends else CancelReason.TIMEOUT)
                 self._left = self._worker.loop.create_future()
@@ -330,7 +334,7 @@ class JobRun:
         finally:
             if thread.done():
                 self._thread = None
-            del thread  # or its error would keep itself alive: the traceback has this frame
+            del thread  # The thread's error would otherwise keep itself alive, as its traceback has this frame.
         # A plain decorator around an `async def` has not done the work yet.
         return await result if inspect.isawaitable(result) else result
 
@@ -347,7 +351,7 @@ class JobRun:
                 return None
             if self.claim.answer == "duplicate" and self.claim.job_id is not None:
                 await self._share_result_of(self.claim.job_id)
-        except StoreError:  # which is no failure of the job
+        except StoreError:  # A failure of the store is not a failure of the job.
             return Snooze(job=job, delay=BUSY_DELAY)
         match self.claim.answer:
             case "duplicate":
@@ -376,7 +380,7 @@ class JobRun:
         if keep is not None and (found := await self._worker.store.results([other])):
             self.result = KeptResult(found[other].value, keep)
 
-    # For the context and the heartbeats
+    # Methods for the context and the heartbeats
 
     @property
     def steps(self) -> RecordedSteps:

@@ -32,7 +32,7 @@ LAG_INTERVAL = timedelta(seconds=10)
 
 
 class Maintenance:
-    """Each public method but `catch_up` is an endless loop."""
+    """A worker's upkeep of the store. Each public method but `catch_up` is an endless loop."""
 
     def __init__(self, worker: WorkerContext, heartbeats: Heartbeats, retention: Retention) -> None:
         self._store, self._clock, self._heartbeats = worker.store, worker.clock, heartbeats

@@ -29,7 +29,7 @@ class WorkerOptions(TypedDict, total=False):
     heartbeat_timeout: Duration
     """After this time without a heartbeat, other workers recover its jobs. Default: 60 s."""
     on_heartbeat_lost: Literal["continue", "cancel"]
-    """What happens to its handlers when no heartbeat has succeeded for that time. Default: `continue`."""
+    """Decides what happens to its handlers when no heartbeat has succeeded for that time. Default: `continue`."""
     fetch_lease: Duration
     """Longest time between fetch and start. Default: 15 s."""
     recovery_interval: Duration
@@ -41,7 +41,7 @@ class WorkerOptions(TypedDict, total=False):
 
 
 class WorkerSettings(msgspec.Struct, frozen=True, kw_only=True):
-    """The same, checked and complete."""
+    """The options of a worker, checked and with their defaults."""
 
     concurrency: int = 10
     drain: timedelta = timedelta(seconds=20)

@@ -181,7 +181,7 @@ class Runs:
             run.cancelled = run.cancelled or CancelReason.SHUTDOWN
         try:
             outcome = decide(run.job.job, result, run.task, run.job.attempt + 1, run.cancelled)
-        except Exception as error:  # without an outcome, heartbeats would keep the job running for ever
+        except Exception as error:  # Without an outcome, heartbeats would keep the job running for ever.
             run.error = error
             return _dead(run, DeadReason.FATAL, error)
         if isinstance(outcome, Succeed):
@@ -222,7 +222,7 @@ class Runs:
             self.may_be_due.set()
         death = None if isinstance(outcome, Succeed) else self._deaths.take(outcome.job)
         if not written:
-            if death is not None:  # by a recovery in this process
+            if death is not None:  # A recovery in this process has declared the job dead.
                 self._deaths.announce([death])
             if run.transaction is None:
                 self._reporter.conflict(run)

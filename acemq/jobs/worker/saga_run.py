@@ -61,9 +61,9 @@ class SagaPlan(msgspec.Struct, frozen=True, kw_only=True):
     name: str
     steps: Sequence[StepDefinition]
     codecs: Mapping[str, StepCodec]
-    """For the result of each step."""
+    """The codec for the result of each step."""
     note_codec: StepCodec
-    """For the other entries of the log."""
+    """The codec for the other entries of the log."""
     rules: Task[..., Any]
     """The task with the program's own options. It decides what the failure of a step means."""
     timeout: timedelta | None
@@ -78,7 +78,7 @@ class SagaJobRun:
         self._job, self._attempt = run.job.job, run.job.attempt + 1
         self._log: list[LogEntry] = []
         self._results: dict[str, object] = {}
-        """Of the steps that are done, in their order."""
+        """The results of the steps that are done, in their order."""
         self._cause: FailureText | None = None
         """Why the saga is being undone."""
         self._earlier_runs: Sequence[AttemptRecord] | None = None
@@ -280,7 +280,7 @@ class SagaJobRun:
         if failed:
             note = await self._last_note(failed[-1])
             failure = FailureText(error_type=note["error_type"], text=note["text"])
-            if self._run.error is not None:  # of this run, with its traceback
+            if self._run.error is not None:  # An error of this run still has its traceback.
                 failure = describe(self._plan.rules, "", self._run.error)
             why = error_line(cause.error_type, cause.text)
             names = ", ".join(map(repr, failed))
@@ -290,7 +290,10 @@ class SagaJobRun:
         return Bury(job=self._job, reason=DeadReason.UNRESOLVED, failure=replace(failure, fault=HALF_DONE_FAULT))
 
     async def _undo(self, step: StepDefinition, undo: Callable[..., Awaitable[object]]) -> _End | Retry:
-        """Its own attempts share one run. Those of the saga are retries of the job, which hold no worker."""
+        """Undo a step. The undo function's own attempts share one run.
+
+        Those of the saga are retries of the job, which hold no worker.
+        """
         limit, result = step.undo_timeout or self._plan.call_timeout, self._results[step.name]
         end = await self._call("undo", step.name, undo, limit, result)
         for _ in range(1, step.attempts):
@@ -325,7 +328,7 @@ class SagaJobRun:
         except BaseException as error:
             if isinstance(error, HandlerTimeoutError):
                 await self._run.wait_for_threads()
-            if self._run.cancelled is not None:  # also if the function has caught its cancellation
+            if self._run.cancelled is not None:  # The cancellation counts even if the function has caught it.
                 raise JobStoppedError(self._run.cancelled) from error
             if isinstance(error, asyncio.CancelledError) and (task := asyncio.current_task()) and task.cancelling():
                 raise
@@ -386,7 +389,10 @@ def _doubt_after(run: AttemptRecord | None, step: StepDefinition) -> tuple[bool,
 
 
 def _is_timeout(error: BaseException) -> bool:
-    """By name, as the timeouts of clients have no common base. A client that cannot connect has sent nothing."""
+    """Recognise a timeout by its name, as the timeouts of clients have no common base.
+
+    A client that cannot connect has sent nothing.
+    """
     names = [kind.__name__ for kind in type(error).__mro__]
     return any("Timeout" in name for name in names) and "Connect" not in names[0]
 

@@ -53,7 +53,7 @@ class RecordedSteps:
         self._names_lock, self._reading = threading.Lock(), asyncio.Lock()
         self._threads: set[asyncio.Future[object]] = set()
         self._callers: dict[asyncio.Future[None], asyncio.Task[Any] | None] = {}
-        """By the end of each running step, the task that awaits it. `None` for a thread."""
+        """Maps the end of each running step to the task that awaits it. `None` for a thread."""
         self._waits: set[asyncio.Future[None]] = set()
         self._limits: dict[asyncio.Timeout, Timer | None] = {}
         """The time limit of each call of the store, and the timer that ends it."""
@@ -101,7 +101,7 @@ class RecordedSteps:
     def check_new(self, what: str, *, after_suspension: bool = False) -> None:
         """Raise if a step or wait without a record may not begin."""
         self.check_may_begin()
-        if self.waits.is_suspended and not after_suspension:  # as in a `finally` block
+        if self.waits.is_suspended and not after_suspension:  # The call may come from a `finally` block.
             raise Suspended(f"{what} comes after a wait that has not ended")
         if self._is_closed:
             raise FatalError(f"{what} comes after the end of its handler; await it there")
@@ -238,7 +238,7 @@ class RecordedSteps:
             self._check_not_lost()
             return thread.result()
         finally:
-            del thread  # or its error would keep itself alive: the traceback has this frame
+            del thread  # The thread's error would otherwise keep itself alive, as its traceback has this frame.
 
     async def record(self, name: str, value: object, codec: StepCodec) -> Any:
         """Store a result, also if the run is cancelled meanwhile. Return it as a later run will read it."""

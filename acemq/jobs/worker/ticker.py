@@ -40,7 +40,7 @@ class Ticker:
         self._store, self._clock, self._declared = worker.store, worker.clock, declared
         self._reporter, self._report = JobReporter(worker.runtime), worker.runtime.report
         self._unserved: dict[str, str] = {}
-        """By schedule: its last job that was reported as having no worker."""
+        """The last job of each schedule that was reported as having no worker."""
         self._due: dict[str, tuple[datetime, ScheduleRecord]] = {}
         self._applied = set[str]()
         self._stored = set[str]()
@@ -51,7 +51,10 @@ class Ticker:
 
     @property
     def next_due(self) -> datetime | None:
-        """When `tick` has work next, by the store's clock. It may be in the past. `None`: there is no schedule."""
+        """The next time at which `tick` has work, by the store's clock.
+
+        It may be in the past. `None`: there is no schedule.
+        """
         return _AT_ONCE if self._is_outdated else min((at for at, _ in self._due.values()), default=None)
 
     @property

@@ -63,7 +63,7 @@ class Waits:
         self._open: list[Snooze] = []
         """Several, if the handler awaits them side by side."""
         self._ends: dict[str, EncodedResult] = {}
-        """Of the waits that have ended in this run, until they are stored."""
+        """The outcomes of the waits that have ended in this run, until they are stored."""
         self.is_suspended = False
         self.problem = ""
         """Why the job cannot continue until a person acts."""

@@ -105,7 +105,7 @@ class Worker(Closable):
         self._death_hooks, self._reporter = DeathHooks(context, retention), JobReporter(runtime)
         self._loop_watch = LoopWatch(_LOOP_CHECK_SECONDS, _CHECKS_UNTIL_WARNINGS, self._loop_blocked)
         self.on_stuck: Callable[[str], object] = lambda problem: log.error("worker %s: %s", self.id, problem)
-        """Called with the reason when so many threads hang that only a restart helps."""
+        """The worker calls this with the reason when so many threads hang that only a restart helps."""
         context.threads.on_limit = self._threads_hang
         self._interrupted, self._abandoned = set[str](), set[str]()
         self._stands_by = False
@@ -130,7 +130,7 @@ class Worker(Closable):
         self._reporter.worker_started(self.id, self.queues)
 
     def stand_by(self) -> None:
-        """Instead of `open`: fetch, tick and recover nothing, and only wait for the stop."""
+        """Only wait for the stop, and fetch, tick and recover nothing. Call it instead of `open`."""
 
         async def wait() -> WorkerDrainResult:
             try:
@@ -235,7 +235,7 @@ class Worker(Closable):
             node=self._node,
             host=self._host,
             pid=os.getpid(),
-            version=sys.modules["acemq"].__version__,  # by name: the package stands on this module
+            version=sys.modules["acemq"].__version__,  # The package imports this module, so it is looked up by name.
             queues=self.queues,
             tasks=tuple(self._runtime.tasks),
             concurrency=self.concurrency,

@@ -102,7 +102,7 @@ class Bus:
     def address_of(
         self, payload: object, key: str | None, options: PublishOptions, encoder: Encoder, /
     ) -> MessageAddress:
-        """Called by an outbox that sends to this bus. The class decides between command and event."""
+        """Return the address for an outbox that sends to this bus. The class decides between command and event."""
         return self._sender.address_of(payload, key, options)
 
     # Handling

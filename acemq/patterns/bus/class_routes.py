@@ -47,7 +47,7 @@ class _Table:
     def __init__(self, routes: Iterable[CommandRoute | EventRoute] = ()) -> None:
         self.routes: list[CommandRoute | EventRoute] = []
         self.classes: dict[str, type[Any]] = {}
-        """By type and alias."""
+        """The payload classes, by type and alias."""
         self.routed: dict[tuple[type[ClassRoute], type[Any]], CommandRoute | EventRoute] = {}
         self.lock = Lock()
         for route in routes:
@@ -74,7 +74,10 @@ class _Table:
 
 @builder()
 class Routes(msgspec.Struct, frozen=True, eq=False):
-    """Where commands and events go, by payload class. Each method returns new routes, which you can make at import."""
+    """The destinations of commands and events, by payload class.
+
+    Each method returns new routes, which you can make at import.
+    """
 
     exchange: str = "events"
     """Exchange of events without one of their own."""
@@ -151,7 +154,7 @@ class Routes(msgspec.Struct, frozen=True, eq=False):
 
 
 def check_class(payload: object) -> None:
-    if not isinstance(payload, type) or is_typeddict(payload):  # whose objects are plain dicts
+    if not isinstance(payload, type) or is_typeddict(payload):  # The objects of a `TypedDict` are plain dicts.
         raise ConfigurationError(f"{payload!r} must be a class with objects of its own, such as a dataclass")
 
 

@@ -24,7 +24,7 @@ AnyHandler = Callable[[Message[Any]], Any]
 
 
 class Deliveries(Flag):
-    """Which messages of a class a handler takes: those that were sent, those that were published, or both."""
+    """The messages of a class that a handler takes: those that were sent, those that were published, or both."""
 
     SENT = auto()
     PUBLISHED = auto()

@@ -25,7 +25,7 @@ from acemq.patterns.relay_targets import BUS, bus_topology
 
 
 class Target:
-    """Where the messages of one class go."""
+    """The destination of the messages of one class."""
 
     def __init__(self, route: CommandRoute | EventRoute, *, is_alone: bool) -> None:
         """`is_alone`: no other class goes to that queue."""

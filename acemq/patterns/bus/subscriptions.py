@@ -137,7 +137,7 @@ class Subscriptions:
         shared = f"{exchange}.{runtime.name}"
         queue = f"{shared}.{secrets.token_hex(4)}"
         source = Topology().exchange(exchange, "topic")
-        # Not `auto_delete`: a pause would delete it with the messages in it.
+        # With `auto_delete`, a pause would delete the queue with the messages in it.
         private = Topology().queue(queue, exclusive=True).bind(queue, exchange, pattern)
         (source | private).validate()
         given: ConsumeOptions = {"dead_letter_queue_of": shared, **normalized(options)}
@@ -145,7 +145,7 @@ class Subscriptions:
 
         async def declare() -> None:
             await self.declare(source | self.beside(queue, given), Topology() if is_pattern(pattern) else source)
-            # Also with `topology=VERIFY`: an operator cannot create a queue whose name is new each time.
+            # Even `topology=VERIFY` creates this queue. An operator cannot, as its name is new each time.
             with translate_errors():
                 await runtime.transport.apply(private, ApplyMode.CREATE)
 

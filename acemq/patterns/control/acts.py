@@ -1,4 +1,4 @@
-"""What a process does for an operator, as far as `control=` allows it."""
+"""The actions that a process takes for an operator, as far as `control=` allows them."""
 
 from __future__ import annotations
 

@@ -128,7 +128,7 @@ class Listener:
                 # RabbitMQ 4.2 keeps the queue of the old connection while its node is down.
                 self._queue = f"{messages.EXCHANGE}.{self._process.id}.{secrets.token_hex(4)}"
             try:
-                # Also with `topology=VERIFY`: an operator cannot create a queue whose name is new each time.
+                # Even `topology=VERIFY` creates this queue. An operator cannot, as its name is new each time.
                 await self._transport.apply(messages.private_queue(self._queue, messages.REQUEST_KEY), ApplyMode.CREATE)
                 return await self._transport.subscribe(
                     self._queue, inbox, prefetch=MAX_REQUESTS_AT_ONCE, options={"name": self._queue}

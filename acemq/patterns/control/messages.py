@@ -73,14 +73,14 @@ class Process(msgspec.Struct, frozen=True, kw_only=True):
     pid: int
     version: str
     control: str
-    """What it allows: `resume` or `all`."""
+    """The actions that the process allows: `resume` or `all`."""
 
     def __str__(self) -> str:
         return f"{self.name}@{self.host}:{self.pid}"
 
 
 class ActAnswer(msgspec.Struct, frozen=True):
-    """What one process has done about a request."""
+    """The report of one process on what it has done about a request."""
 
     process: Process
     outcome: Outcome
@@ -113,7 +113,7 @@ class ConsumerStatus(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def dead_lettered(self) -> int:
-        """With those that its handler has rejected."""
+        """The number of dead-lettered messages, including those that the handler has rejected."""
         return self.counters.get("dead_lettered", 0) + self.counters.get("rejected", 0)
 
 

@@ -1,4 +1,4 @@
-"""What a process reports of its consumers, its halted partitions and its health."""
+"""The report of a process on its consumers, its halted partitions and its health."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from acemq.patterns.ordered.partition import Halt
 from acemq.patterns.streams.reader import StreamConsumer
 
 MAX_ERROR_CHARS = 240
-"""Of a consumer's last errors. One answer has those of all consumers of a process."""
+"""Most characters in each of a consumer's last errors. One answer has those of all consumers of a process."""
 
 
 def status_of(process: Process, consumers: ConsumerRegistry, health: Health | None) -> ProcessStatus:

@@ -56,7 +56,7 @@ class PipelineCounters(msgspec.Struct, frozen=True):
 
 
 class _Outcome(msgspec.Struct, frozen=True):
-    """What a step has returned, and where its run goes from there."""
+    """The result of a step, and where its run goes from there."""
 
     result: object
     envelope: Envelope
@@ -100,7 +100,7 @@ class RunningPipeline(Closable, Generic[In, Out]):
         return receipt
 
     def address_of(self, payload: In, key: str | None, options: PublishOptions, encoder: Encoder, /) -> MessageAddress:
-        """Called by an outbox that sends to this pipeline."""
+        """Return the address for an outbox that sends to this pipeline."""
         return replace(self._first_address(encoder, payload, self.steps, options), key=key)
 
     async def resume(self, payload: object, wire_headers: Mapping[str, HeaderValue]) -> Receipt:
@@ -168,7 +168,7 @@ class RunningPipeline(Closable, Generic[In, Out]):
 
     async def _consume(self, step: PipelineStep) -> Consumer:
         options = step.options.copy()
-        options["declare"] = False  # declared for all steps, before the first one takes a message
+        options["declare"] = False  # The queues of all steps are declared before the first step takes a message.
         if "idempotency" in options:
             options["idempotency"] = idempotency_of_step(self._course, step.name, options["idempotency"])
 

@@ -122,14 +122,14 @@ def _can_be_read_as(gives: Any, takes: Any) -> bool:
         return True
     given, taken = _fields_of(gives), _fields_of(takes)
     if given is None or taken is None:
-        # Of other classes, such as `UUID`, `bytes` or a union, only the codec and the value tell.
+        # Only the codec and the value tell whether other classes fit, such as `UUID`, `bytes` or a union.
         return (given is None and gives not in _SCALARS) or (taken is None and takes not in _SCALARS)
     return all(name in given for name, is_required in taken.items() if is_required)
 
 
 def _fields_of(kind: Any) -> Mapping[str, bool] | None:
     """Return the fields of a record class, each with whether it is required. `None`: it is no such class."""
-    if isinstance(fields := getattr(kind, "model_fields", None), dict):  # pydantic
+    if isinstance(fields := getattr(kind, "model_fields", None), dict):  # The class is a model of pydantic.
         return _fields_of_model(kind, fields)  # pyright: ignore[reportUnknownArgumentType]
     if _is_a(kind, msgspec.Struct):
         return {field.encode_name: field.required for field in msgspec.structs.fields(kind)}

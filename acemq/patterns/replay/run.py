@@ -71,7 +71,7 @@ class _Source:
     def __init__(self, queue: str, depth: Depth) -> None:
         self.queue = queue
         self.depth = depth
-        """Its depth at the start of the run."""
+        """The depth of the queue at the start of the run."""
         self.looked_at = self.removed = 0
 
     @property
@@ -110,7 +110,7 @@ class ReplayRun:
         self._pauses = InterruptibleSleep(clock)
 
     async def go(self) -> ReplayResult:
-        # In a task of its own, so that a cancelled caller leaves no copy that is not counted.
+        # The run has a task of its own, so that a cancelled caller leaves no copy that is not counted.
         run = asyncio.create_task(self._run(), name=f"replay of {self._replay.queue}")
         await wait_until_done(run, on_cancel=self._interrupt)
         return run.result()
@@ -463,7 +463,8 @@ class ReplayTargets:
         # A message that has failed in a consumer of the source must not return to the source.
         if failed_in and failed_in != delivery.queue:
             return failed_in
-        return self.default if delivery.queue == self._source else delivery.queue.rpartition(".")[0]  # its partition
+        # A message from the queue of a partition returns to that partition.
+        return self.default if delivery.queue == self._source else delivery.queue.rpartition(".")[0]
 
     async def is_available(self, queue: str) -> bool:
         """Whether the queue exists, and a message may name it. The broker is asked once for each queue."""

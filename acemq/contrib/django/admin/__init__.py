@@ -15,6 +15,6 @@ from acemq.contrib.django.models import Job, Schedule
 __all__ = ["Job", "JobAdmin", "Schedule", "ScheduleAdmin"]
 
 for _model, _admin in ((Job, JobAdmin), (Schedule, ScheduleAdmin)):
-    if site.is_registered(_model):  # by an earlier app that registers all models
+    if site.is_registered(_model):  # An earlier app may have registered all models.
         site.unregister(_model)
     site.register(_model, _admin)

@@ -37,7 +37,7 @@ def listed_project(request: HttpRequest) -> Project:
 
 
 class StoreFilter(SimpleListFilter):
-    """Only offers its choices. The store applies it."""
+    """A filter that only offers its choices. The store applies it."""
 
     def queryset(self, request: HttpRequest, queryset: QuerySet) -> QuerySet:
         return queryset

@@ -1,4 +1,4 @@
-"""What the admins of jobs and of schedules share: keys, actions, permissions, and the page for a store that fails."""
+"""The base of the admins of jobs and schedules: keys, actions, permissions, and the page for a store that fails."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ class StoreAdmin(admin.ModelAdmin):
     acts: Mapping[str, AdminAct]
     search_fields = ("id",)
     sortable_by = ()
-    show_facets = admin.ShowFacets.NEVER if hasattr(admin, "ShowFacets") else None  # since Django 5
+    show_facets = admin.ShowFacets.NEVER if hasattr(admin, "ShowFacets") else None  # Facets exist since Django 5.
 
     def listing(self, request: HttpRequest, search: str, after: str | None) -> Listing:
         raise NotImplementedError
@@ -192,7 +192,7 @@ class StoreAdmin(admin.ModelAdmin):
                 outcomes[outcome] += 1
                 if outcome[0]:
                     self.log_change(request, row, f"{outcome[1].capitalize()}.")
-        finally:  # if the store fails, the user still learns what is done
+        finally:  # If the store fails, the user still learns what is done.
             for (is_done, text), count in outcomes.items():
                 subject = counted(count, self.opts.verbose_name)
                 said = f"{subject} {text}." if is_done else f"{subject} skipped: {text}."
@@ -231,7 +231,7 @@ def split_key(key: str) -> tuple[Project, str]:
     """With an unknown alias, the whole key is the name. No record has it."""
     alias, _, name = key.rpartition(":")
     project, name = next(((each, name) for each in projects() if each.alias == alias), (projects()[0], key))
-    project.import_tasks()  # for the forms, and for `redact=`
+    project.import_tasks()  # The forms and `redact=` need the tasks.
     return project, name
 
 

@@ -84,7 +84,7 @@ class JobData:
         self.workers: dict[str, KnownWorker] = {}
         self.schedules: dict[str, ScheduleRecord] = {}
         self.checked_until: dict[tuple[str, str], datetime] = {}
-        """By schedule and scope."""
+        """The time up to which occurrences were checked, by schedule and scope."""
         self.occurrences: OrderedDict[str, Occurrence] = OrderedDict()
         self.audit: deque[AuditRecord] = deque(maxlen=AUDIT_KEPT)
         self.audit_ids = count(1)

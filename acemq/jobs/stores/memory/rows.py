@@ -83,7 +83,7 @@ class JobRow(msgspec.Struct, kw_only=True):
     unmet: set[str] | None = None
     """Dependencies that have not succeeded, until its wait ends."""
     failed: set[str] | None = None
-    """Those of `unmet` that are dead."""
+    """The jobs in `unmet` that are dead."""
     dependants: list[str] | None = None
     claimed_key: str | None = None
     """Idempotency key that the job has claimed."""
@@ -130,7 +130,8 @@ class JobRow(msgspec.Struct, kw_only=True):
 
     def record(self) -> JobRecord:
         shared: dict[str, Any] = {name: getattr(self, name) for name in _SHARED}
-        if self.state is not JobState.DEAD:  # as in a database, where its attempts have them
+        # As in a database, only the attempts have these fields until the job is dead.
+        if self.state is not JobState.DEAD:
             shared.update(error_type=None, traceback=None, fault=None)
         return JobRecord(dedupe_key=self.dedupe_key, **shared)
 
@@ -180,10 +181,10 @@ class JobQueueRow:
         self.revision = 1
         self.counts: Counter[JobState | JobView] = Counter()
         self.subqueues: dict[tuple[str, str, int, bool], Subqueue] = {}
-        """By task, node, priority, and whether the jobs have a group."""
+        """The sub-queues by task, node, priority, and whether the jobs have a group."""
         self.unfinished_of: Counter[str] = Counter()
         self.in_flight_of: Counter[str] = Counter()
-        """Both count the jobs of each group."""
+        """This counter and `unfinished_of` count the jobs of each group."""
         self.cursors: dict[tuple[int, str, frozenset[str]], dict[str, Turn]] = {}
         """The last turn, by priority, by the node and tasks of the workers, and by the task if it has a limit."""
 

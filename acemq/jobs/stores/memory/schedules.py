@@ -94,7 +94,7 @@ class MemorySchedules(WorkerOperations, Controls):
 
     async def _add_occurrences(self, due: Sequence[NewOccurrence]) -> None:
         data = self._data
-        await self.insert([each.job for each in due if each.job])  # never suspends, so the step stays atomic
+        await self.insert([each.job for each in due if each.job])  # This call never suspends, so the step stays atomic.
         for each in due:
             occurrence = data.occurrences[each.occurrence.id] = each.occurrence
             if each.job is not None:

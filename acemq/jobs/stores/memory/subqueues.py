@@ -24,7 +24,7 @@ Turn: TypeAlias = tuple[int, str]
 
 
 def _turn_of(group: str) -> Turn:
-    """In the order of names, new groups with growing names could keep a round from ever ending."""
+    """Return a group's place in a round. If names decided, new groups with growing names could keep it from ending."""
     return crc32(group.encode()), group
 
 
@@ -118,7 +118,7 @@ class Subqueue(JobHeap):
 
 
 class GroupedSubqueue(Subqueue):
-    """The same for jobs with a group. A second index has the due ones by group."""
+    """A sub-queue of jobs that have a group. A second index has the due ones by group."""
 
     __slots__ = ("_due", "_later", "_round")
 
@@ -152,7 +152,7 @@ class GroupedSubqueue(Subqueue):
         for row in self._later.pop_due(now):
             row.is_later = False
             self._due_of(row.group).push(row)
-        if queue.group_cap == 0:  # with any other cap, the loop passes at most one group for each running job
+        if queue.group_cap == 0:  # With any other cap, the loop passes at most one group for each running job.
             return None
         for each in self._round.after(turn):
             if queue.group_cap is None or queue.in_flight_of[each[1]] < queue.group_cap:

@@ -209,7 +209,7 @@ class WorkerOperations:
         return [row is not None and self._release(row) for row in rows]
 
     def _release(self, row: JobRow) -> bool:
-        if row.state is not JobState.FETCHED:  # named twice in one call
+        if row.state is not JobState.FETCHED:  # One call may name a job twice.
             return False
         self._data.pend(row, row.due_at, None)
         self._data.changes.notify((row.queue,))

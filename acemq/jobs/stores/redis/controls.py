@@ -1,4 +1,4 @@
-"""What operators and the retention change in a job store in Redis."""
+"""The changes that operators and the retention make to a job store in Redis."""
 
 from __future__ import annotations
 

@@ -65,7 +65,7 @@ def _converters(kind: type) -> dict[str, Callable[[Any], object]]:
 
 def _converter(kind: inspect.Type) -> Callable[[Any], object]:
     match kind:
-        case inspect.UnionType():  # with None
+        case inspect.UnionType():  # The other member of the union is `None`.
             return _converter(kind.types[0])
         case inspect.DateTimeType():
             return to_datetime

@@ -37,7 +37,7 @@ from acemq.jobs.values import (
 )
 
 JOBS_PER_READ = 20
-"""Each may have a megabyte."""
+"""One read takes only a few jobs, because each may have a megabyte."""
 RECORDS_PER_READ = 200
 
 _PLACES = {JobState.SUCCEEDED: Place.ARCHIVE, JobState.DEAD: Place.DEAD}

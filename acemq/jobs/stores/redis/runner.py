@@ -97,7 +97,8 @@ class RedisJobRunner(RedisKeyStore):
         # While a slot moves, a cluster runs a script only on a node with all its keys. One key never exists, so no step
         # sees half of the store.
         self._keys = (f"{self._prefix}store:layout", f"{self._prefix}absent")
-        self._channel = f"{self._prefix}notify:{self._make_client().address.database}"  # databases share channels
+        # All databases of a server share their channels.
+        self._channel = f"{self._prefix}notify:{self._make_client().address.database}"
         self.address = f"{self._endpoint} (keys {self._prefix}*)"
         self._clock = clock
         self._created_at: tuple[str, ...] = ()
@@ -140,7 +141,7 @@ class RedisJobRunner(RedisKeyStore):
         return await self.run(step, for_lua(arguments), Any)
 
     async def run(self, step: str, request: object, result: Any) -> Any:
-        """The same for a request that is converted already. `result` is the type of the result."""
+        """Run a step whose request is converted already. `result` is the type of the result."""
         self._check_open()
         time = "" if self._clock is None else to_microseconds(self._clock.now())
         arguments = (self._prefix, self._channel, step, msgspec.msgpack.encode(request), time)

@@ -15,6 +15,6 @@ from acemq.jobs.values import Actor
 
 
 def write_audit(tx: JobTransaction, actor: Actor, action: str, target: str, **details: Unpack[AuditDetails]) -> None:
-    id = f"{time.time_ns():020}-{token_hex(7)}"  # in order, as several may have one time
+    id = f"{time.time_ns():020}-{token_hex(7)}"  # The ids keep the order of the records, as several may have one time.
     record = audit_record(id, to_time(tx.now), actor, action, target, **details)
     tx.insert(tx.tables.audit, [{**asdict(record), "at": tx.now, "sample": to_text(record.sample)}])

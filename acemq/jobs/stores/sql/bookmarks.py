@@ -18,14 +18,14 @@ BOOKMARK_SECONDS = 1.0
 SLOW_LOOK_SECONDS = 0.003
 """The server takes about so long for the entries of 10,000 finished jobs."""
 _SLOW_LOOKS = 3
-"""So many in a row are no accident."""
+"""This many slow looks in a row are no accident."""
 
 _subqueue_of = itemgetter("queue", "task", "node", "rank_key")
 _scope_of = attrgetter("queues", "tasks", "node")
 
 
 class Bookmarks:
-    """Where the last fetch from a backlog began, in each sub-queue. The next one begins there."""
+    """Remembers where the last fetch from a backlog began, in each sub-queue. The next one begins there."""
 
     def __init__(self) -> None:
         self._marks: dict[str, tuple[int, int, str]] = {}
@@ -55,7 +55,7 @@ class Floor(NamedTuple):
 
 
 class Floors:
-    """Where the fetches of workers without a backlog begin, while it is slow to read the whole index."""
+    """Remembers where the fetches of workers without a backlog begin, while it is slow to read the whole index."""
 
     def __init__(self) -> None:
         self._floors: dict[object, Floor] = {}

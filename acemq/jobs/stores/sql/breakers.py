@@ -18,7 +18,8 @@ from acemq.jobs.values import Actor, BreakerReport, BreakerState
 
 def report(tx: JobTransaction, reports: Sequence[BreakerReport]) -> list[BreakerState]:
     made: dict[int, BreakerState] = {}
-    for place, each in sorted(enumerate(reports), key=lambda pair: pair[1].task):  # in order, as the rows are locked
+    # The rows are locked, so all transactions take them in the same order.
+    for place, each in sorted(enumerate(reports), key=lambda pair: pair[1].task):
         before = _lock(tx, each.task)
         made[place] = _write(tx, before, breaker_after(before, each, to_time(tx.now)))
     return [made[place] for place in range(len(reports))]

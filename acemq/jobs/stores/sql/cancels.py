@@ -48,7 +48,7 @@ def follow_up(tx: JobTransaction, ids: Iterable[str]) -> set[str]:
 
 
 def follow_up_now(tx: JobTransaction, job_id: str) -> None:
-    """For the caller, after its commit: a worker whose threads are all busy makes no fetch."""
+    """Follow up a cancel after the caller's commit. A worker whose threads are all busy makes no fetch to do that."""
     t = tx.tables.followups
     left = tx.lock(sa.select(t.c.at, t.c.nonce).where(t.c.kind == "cancel", t.c.name == job_id), skip=True)
     tx.delete_each(t, left)

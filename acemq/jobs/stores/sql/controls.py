@@ -1,4 +1,4 @@
-"""What operators change. Each call leaves an audit record in the same transaction."""
+"""The changes that operators make. Each call leaves an audit record in the same transaction."""
 
 from __future__ import annotations
 
@@ -119,7 +119,8 @@ def edit(tx: JobTransaction, edit: JobEdit, actor: Actor) -> JobRecord:
     changes = edit_row(tx, row, edit, actor, "edit")
     if edit.run_at is not None:
         changes["due_at"] = max(to_microseconds(edit.run_at), tx.now)
-        changes["waiting"] = row["waiting"] or DELAYED  # or it would stay among the due jobs of its group
+        # Without a reason to wait, the job would stay among the due jobs of its group.
+        changes["waiting"] = row["waiting"] or DELAYED
         if not row["attempt"]:
             changes["eligible_since"] = changes["due_at"]
             changes["waiting"] = SUSPENDED if row["waiting"] == SUSPENDED else DELAYED

@@ -65,7 +65,7 @@ class JobDatabase:
         return await self.to_end(self._run(work, read_only))
 
     async def run_apart(self, work: Work[R]) -> R:
-        """The same on a new connection, in any event loop."""
+        """Run `work` in a transaction on a new connection, in any event loop."""
         apart = JobDatabase(with_own_pool(self.engine), self._durability, is_own=self._is_own)
         try:
             return await apart.run(work)

@@ -1,4 +1,4 @@
-"""What operators do with jobs that have ended."""
+"""The actions of operators on jobs that have ended."""
 
 from __future__ import annotations
 
@@ -64,7 +64,8 @@ def requeue(tx: JobTransaction, ids: Sequence[str], how: Requeue, actor: Actor) 
     for chunk in chunks(sorted_ids(ids)):
         rows |= {row["id"]: row for row in tx.lock(sa.select(*columns).where(tx.by_id(d, chunk)).order_by(d.c.id))}
     found = [rows[job_id] for job_id in dict.fromkeys(ids) if job_id in rows]
-    found.sort(key=lambda row: () if row["after_end"] is None else (row["created_at"], row["id"]))  # dependencies first
+    # Dependencies come first.
+    found.sort(key=lambda row: () if row["after_end"] is None else (row["created_at"], row["id"]))
     dependencies = waits.read_dependencies(tx, found)
     hopeful, _ = _choose(found, how, dependencies, held=())
     chosen, skipped = _choose(found, how, dependencies, held=retake_keys(tx, hopeful))

@@ -106,7 +106,8 @@ def _with_waits(tx: JobTransaction, table: sa.Table, rows: Sequence[Row]) -> lis
 
     def one(failed: int) -> sa.Select[Any]:
         any_wait = sa.select(w.c.parent).where(w.c.job_id == table.c.id).limit(1)
-        if tx.dialect == "postgresql":  # only an order keeps it from searching all waits of the job by the primary key
+        # Only an order keeps PostgreSQL from searching all waits of the job by the primary key.
+        if tx.dialect == "postgresql":
             return any_wait.where(w.c.failed.between(failed, failed)).order_by(w.c.failed)
         return any_wait.where(w.c.failed == failed)
 

@@ -44,7 +44,7 @@ class Ends:
         self._archived: defaultdict[tuple[str, str | None], list[Row]] = defaultdict(list)
         self._dead: list[tuple[Row, Values]] = []
         self._pending: defaultdict[tuple[str, ...], list[Values]] = defaultdict(list)
-        """By the columns that change."""
+        """The updates of pending jobs, grouped by the columns that change."""
         self._results: list[Values] = []
         self._completed: list[Values] = []
 
@@ -170,7 +170,7 @@ class Ends:
             self._copy(dead, tables.dead, _bound("dead_at", tx.now), _bound("reason", ""))
             tx.update_each(tables.dead, [details for _, details in self._dead])
         ended = [row for rows in self._archived.values() for row in rows] + dead
-        # By name: a search in a caller's snapshot could miss the key.
+        # The keys are deleted by name, because a search in a caller's snapshot could miss one.
         held = [row for row in ended if row["dedupe_until"] == UNTIL_DONE]
         tx.delete_each(keys, [{"task": r["task"], "dedupe_key": r["dedupe_key"], "job_id": r["id"]} for r in held])
         free_keys(tx, [row["id"] for row in ended if row["dedupe_until"] == UNTIL_STARTED])
@@ -186,7 +186,8 @@ class Ends:
         for chunk in chunks(rows):
             moved = sa.select(*j.c[KEPT], *values).where(tx.by_id(j, (row["id"] for row in chunk)))
             columns, found = (*KEPT, *(each.name for each in values)), tx.through_key(moved)
-            if tx.dialect == "postgresql":  # only there an insert commits by itself, and so may arrive late
+            # Only on PostgreSQL does an insert commit by itself, so that it may arrive late.
+            if tx.dialect == "postgresql":
                 tx.change(tx.dialect_insert(to).from_select(columns, found).on_conflict_do_nothing())
             else:
                 tx.change(sa.insert(to).from_select(columns, found))
@@ -210,7 +211,7 @@ class Ends:
         columns = ("minute", "queue", "task", "outcome", "stripe", "n", "total_us", "max_us")
         rows: list[Values] = [
             dict(zip(columns, (tx.now // MINUTE, *key, *numbers), strict=True))
-            for key, numbers in sorted(self._series.items())  # in order, or two transactions would deadlock
+            for key, numbers in sorted(self._series.items())  # Without a fixed order, two transactions would deadlock.
         ]
         if tx.dialect in MYSQL:
             tx.connection.execute(made.on_duplicate_key_update(**changes), rows)

@@ -25,7 +25,7 @@ _TEXTS = {
 
 
 def kind_of(dialect: str, error: BaseException) -> ErrorKind:
-    if isinstance(error, exc.TimeoutError):  # of the pool
+    if isinstance(error, exc.TimeoutError):  # The wait for a connection of the pool has timed out.
         return ErrorKind.LOST
     if type(error).__name__ in ("InterfaceError", "InternalClientError") and "asyncpg" in type(error).__module__:
         return ErrorKind.LOST  # its connection was closed, and these have no code
@@ -55,7 +55,10 @@ def translate(dialect: str, error: Exception) -> AcemqError:
 
 @contextmanager
 def passing_driver_errors(dialect: str) -> Generator[None]:
-    """For work in a caller's transaction. An error may have ended that, so the call alone must not be tried again."""
+    """Surround work in a caller's transaction.
+
+    An error may have ended that, so the call alone must not be tried again.
+    """
     try:
         yield
     except exc.DBAPIError as error:

@@ -56,11 +56,11 @@ class Subqueue(msgspec.Struct, frozen=True):
     rank_key: int
     cap: int | None
     generation: int | None
-    """Of the task's circuit breaker."""
+    """The generation of the task's circuit breaker."""
     probes: int | None
     """How many jobs of the task may run at once, while its breaker is half-open."""
     rates: tuple[RateLimit, ...]
-    """Of its queue and of its task."""
+    """The rate limits of its queue and of its task."""
     group_cap: int | None
 
 
@@ -335,7 +335,7 @@ def _select_pending(tables: JobTables, number: int, *columns: sa.ColumnElement[A
     c = tables.jobs.c
     return (
         sa.select(*columns)
-        .where(c.state == sa.literal_column(str(PENDING)))  # not bound, so that the partial index is used
+        .where(c.state == sa.literal_column(str(PENDING)))  # The state is not bound, so that the partial index is used.
         .where(*(c[name] == sa.bindparam(f"{name}{number}") for name in SUBQUEUE_KEY))
         .order_by(c.due_at, c.created_at, c.id)
         .limit(sa.bindparam("most", type_=sa.Integer))
@@ -353,7 +353,7 @@ class _Limits:
         self._tx, self._wanted = tx, wanted
         self._starts: dict[str, int] = {}
         self.next_starts: list[int] = []
-        """When the rate limits allow more."""
+        """The times at which the rate limits allow more starts."""
         self.used_up: set[str] = set()
         self._room: dict[tuple[str, str], int] = {}
         self._in_groups: dict[str, Counter[int] | None] = {}

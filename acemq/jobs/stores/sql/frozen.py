@@ -21,7 +21,10 @@ _OWN_NAME = "acemq job store (own transaction)"
 LIMITS = tuple(f"{name} = '{value}'" for name, value in (idle_setting() | {"application_name": _OWN_NAME}).items())
 """Settings of PostgreSQL under which a transaction may be ended. A caller's transaction must never have them."""
 OWN_SETTINGS = {"application_name": _OWN_NAME, "enable_seqscan": "off", "jit": "off"}
-"""Set with the idle limit. A plan that was made for an empty table would read all of it after a burst."""
+"""These settings are made with the idle limit.
+
+A plan that was made for an empty table would read all of it after a burst.
+"""
 
 _END_FROZEN = sa.text("""
 SELECT pg_terminate_backend(pid) FROM pg_stat_activity

@@ -63,7 +63,8 @@ def select_in(
     for dialect in MYSQL:
         found = found.with_hint(j, f"FORCE INDEX ({j.name}_{through or index})", dialect)
     order = ("task", "node", "rank_key", *(("due_at",) if index == "later" else ("turn", "due_at", "created_at", "id")))
-    is_sorted = index != "later" or tables.dialect not in MYSQL  # where it has one range for each reason to wait
+    # On MySQL, the index `later` has one range for each reason to wait.
+    is_sorted = index != "later" or tables.dialect not in MYSQL
     return cast("sa.Select[Any]", found.order_by(*(j.c[name] for name in order if is_sorted and name not in key)))
 
 

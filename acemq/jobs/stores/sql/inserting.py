@@ -38,7 +38,7 @@ def insert(tx: JobTransaction, jobs: Sequence[NewJob], repeated: bool = False) -
         require_groups(tx)
     there = stored_ids(tx, [job.id for job in jobs]) if repeated else set[str]()
     is_ordered = any(job.lock is not None or job.after for job in jobs)
-    # Before any write, since a caller may commit in spite of the error.
+    # The check comes before any write, since a caller may commit in spite of the error.
     dependencies = waits.check_dependencies(tx, jobs, there) if is_ordered else {}
     keyed = [job for job in jobs if job.dedupe is not None and job.id not in there]
     owners = _take_keys(tx, keyed)

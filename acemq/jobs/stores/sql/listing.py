@@ -47,7 +47,7 @@ from acemq.jobs.values import (
 )
 
 MAX_COUNTED_JOBS = 10_000
-"""Of one queue. Health checks and metrics read the queues every few seconds."""
+"""Most jobs that are counted in one queue. Health checks and metrics read the queues every few seconds."""
 _REASONS_OF_RUNS = (DeadReason.TRANSIENT, DeadReason.TIMEOUT, DeadReason.THROTTLED)
 """A job has one of these only with the record of that attempt."""
 
@@ -207,7 +207,7 @@ def _count_pending(tx: JobTransaction, queue: str) -> dict[int, int]:
     """Return the counts by state. That of `PENDING` includes the blocked jobs."""
     c = tx.tables.jobs.c
     pending = sa.select(c.task).where(c.state == sa.literal_column(str(PENDING)), c.queue == queue)
-    # In the order of the index. Otherwise PostgreSQL may search the table for them.
+    # The order is that of the index. Otherwise PostgreSQL may search the table for them.
     pending = pending.order_by(c.task, c.node, c.rank_key, c.due_at)
     blocked = sa.select(c.task).where(c.state < sa.literal_column("0"), c.queue == queue).order_by(c.task)
     counts = (
@@ -259,7 +259,7 @@ def _oldest(tx: JobTransaction) -> tuple[dict[str, datetime], dict[str, datetime
         first = [
             sa.select(sa.literal_column(str(number), sa.Integer).label("number"), j.c.due_at)
             .where(j.c.state == sa.literal_column(str(PENDING)), *(j.c[name] == value for name, value in each.items()))
-            .order_by(j.c.due_at)  # for `min`, PostgreSQL reads all jobs of a sub-queue that it takes to be small
+            .order_by(j.c.due_at)  # For `min`, PostgreSQL would read all jobs of a sub-queue that it takes to be small.
             .limit(1)
             .subquery()
             for number, each in enumerate(chunk)

@@ -21,7 +21,7 @@ def pass_on(tx: JobTransaction, keys: Collection[str]) -> set[str]:
     """Return the locks that have to be tried again, because another transaction is changing their next job."""
     j, t = tx.tables.jobs, tx.tables.locks
     busy: set[str] = set()
-    for chunk in chunks(sorted(keys)):  # in order, or two transactions would deadlock
+    for chunk in chunks(sorted(keys)):  # Without a fixed order, two transactions would deadlock.
         _lock_rows(tx, chunk)
         free = {row["lock_key"]: row["next"] for row in tx.all(_select_free(tx.tables), {"keys": chunk})}
         rows: Sequence[Row] = ()

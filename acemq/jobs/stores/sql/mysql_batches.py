@@ -13,7 +13,7 @@ import sqlalchemy as sa
 from acemq.jobs.stores.sql.rows import Row
 
 _MAX_CHARACTERS = 500_000
-"""Of the values in one statement. The server may limit it to 4 MiB."""
+"""Most characters of the values in one statement. The server may limit it to 4 MiB."""
 
 
 def change_rows(

@@ -147,7 +147,7 @@ class SqlOperatorCalls(Generic[AnyRunner]):
 
     async def pause(self, queue: str, actor: Actor, note: str = "") -> bool:
         is_new = await self._runner.run(partial(controls.pause, queue=queue, actor=actor, note=note))
-        if self._runner.dialect == "postgresql":  # where a fetch from before the pause may still start jobs
+        if self._runner.dialect == "postgresql":  # On PostgreSQL, a fetch from before the pause may still start jobs.
             # One at a time: while this waits for one worker, it must not block the heartbeats of others.
             for worker in await self._runner.read(partial(start_permits.holders, queue=queue)):
                 await self._runner.run(partial(start_permits.revoke, worker=worker))

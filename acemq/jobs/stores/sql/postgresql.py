@@ -87,7 +87,7 @@ class FastSteps:
             return text.format(**names, **{name: part.format(**names) for name, part in parts.items()})
 
         self._insert, self._fetch = ({False: fill(text, WITHOUT_GROUPS), True: fill(text)} for text in (INSERT, FETCH))
-        """By whether the tables have groups."""
+        """The key of these statements says whether the tables have groups."""
         self._insert_grouped = fill(INSERT, FOR_GROUPED_JOBS)
         self._fetch_in_turns, self._start, self._succeed = map(fill, (FETCH_IN_TURNS, START, SUCCEED))
         self._steps, self._wait, self._wake = map(fill, (STEPS, WAIT, WAKE))
@@ -208,7 +208,7 @@ class FastSteps:
             for each in outcomes
         ):
             return [None] * len(outcomes)
-        # In order. Otherwise a heartbeat and a settlement would wait for each other.
+        # The rows are locked in order. Otherwise a heartbeat and a settlement would wait for each other.
         runs = sorted([(each.job.id, each.job.fence, place) for place, each in enumerate(outcomes)])
         ids, fences, places = _columns(runs, 3)
         try:

@@ -194,7 +194,7 @@ FOR_GROUPED_JOBS = WITH_GROUPS | {
     "new_turn": f""", unnest(CASE WHEN is_shared THEN ($9::text::bigint[])[first:last]
       ELSE array_fill({_TURN_OF_KIND}::bigint, ARRAY[last - first + 1]) END)""",
 }
-"""For an insert in which each job has its own headers and turn, so that jobs of many groups are one kind."""
+"""Parts of an insert in which each job has its own headers and turn, so that jobs of many groups are one kind."""
 
 _IS_RUN = "j.id = ANY (ARRAY[b.id]) AND j.fence = b.fence"
 """`ANY` rules out hash and merge joins. Rows are found by their key, and locked in the order of the batch."""

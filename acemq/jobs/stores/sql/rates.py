@@ -28,7 +28,7 @@ class Allowance(msgspec.Struct, frozen=True):
     starts: int
     """How many jobs may start now."""
     next_start: int | None = None
-    """When one more may start, if that is known."""
+    """The time at which one more job may start, if that is known."""
 
 
 def queue_rate(row: Row) -> Rate | None:
@@ -65,7 +65,7 @@ def _select_first_recent(tables: JobTables) -> sa.Executable:
 def admit(tx: JobTransaction, jobs: Mapping[str, Sequence[RateLimit]]) -> set[str]:
     """Count the starts of those jobs that all their limits allow, the first ones first. Returns their ids."""
     limits = {limit.key: limit for of_job in jobs.values() for limit in of_job}
-    started = {key: _lock(tx, key) for key in sorted(limits)}  # in order, or two transactions would deadlock
+    started = {key: _lock(tx, key) for key in sorted(limits)}  # Without a fixed order, two transactions would deadlock.
     room = {key: allowance(tx, limit, len(jobs)).starts for key, limit in limits.items()}
     used: Counter[str] = Counter()
     admitted: set[str] = set()

@@ -14,7 +14,7 @@ from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
 from acemq.jobs.values import EncodedResult, FencedId, TaskResult
 
 MAX_SHARED_STEPS = 100
-"""Of one transaction. Each may have 64 KiB."""
+"""Most steps in one transaction. Each may have 64 KiB."""
 
 
 class NewStep(NamedTuple):

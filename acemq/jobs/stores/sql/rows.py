@@ -125,7 +125,7 @@ def new_row(job: NewJob, now: int) -> Values:
 
 
 def to_fetched(row: Row, breaker: int | None, is_started: bool = False) -> FetchedJob:
-    # By position: Python passes so many keywords in a dictionary, which is slow.
+    # The arguments go by position. Python would pass so many keywords in a dictionary, which is slow.
     return FetchedJob(
         FencedId(row["id"], row["fence"]),
         row["task"],

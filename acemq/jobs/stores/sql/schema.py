@@ -26,7 +26,7 @@ VERSION_ROW = {"name": _VERSION, "value": str(VERSION)}
 
 
 class Found(msgspec.Struct, frozen=True):
-    """What a database has of the tables."""
+    """The parts of the tables that a database has."""
 
     missing: list[sa.Table]
     installation: str | None

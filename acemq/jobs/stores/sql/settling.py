@@ -35,7 +35,8 @@ def settle(tx: JobTransaction, outcomes: Sequence[JobOutcome]) -> list[bool]:
     rows = {FencedId(row["id"], row["fence"]): row for row in lock_runs(tx, (each.job.id for each in outcomes))}
     ends = Ends(tx)
     awaited = [(each.job.id, name) for each in outcomes if isinstance(each, Snooze) for name in each.unless]
-    if signalled := with_one_of(tx, awaited):  # after the lock, so that a later signal finds the job suspended
+    # The signals are read after the lock, so that a later one finds the job suspended.
+    if signalled := with_one_of(tx, awaited):
         outcomes = [_due_now(each) if each.job.id in signalled else each for each in outcomes]
     # Each run ends once, also if a batch names it twice.
     results = [
@@ -52,7 +53,7 @@ def _due_now(outcome: JobOutcome) -> JobOutcome:
 
 def finish(tx: JobTransaction, done: Succeed) -> bool:
     """Settle a run in the caller's transaction, which may stay open for long."""
-    if _has_lost(tx, done.job):  # so that a run that has lost its job locks nothing
+    if _has_lost(tx, done.job):  # The check comes first, so that a run that has lost its job locks nothing.
         return False
     rows = [row for row in lock_runs(tx, [done.job.id]) if row["fence"] == done.job.fence]
     ends = Ends(tx)

@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from acemq._drivers.sql.statements import decode_text
 
 _SWITCH = "innodb_snapshot_isolation"
-"""On by default from MariaDB 11.6.2. The server then rolls back a transaction that locks such a row."""
+"""This setting is on by default from MariaDB 11.6.2. The server then rolls back a transaction that locks such a row."""
 
 
 @contextmanager

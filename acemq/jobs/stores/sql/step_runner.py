@@ -212,7 +212,7 @@ class Runner:
         """Return the time of the clock that replaces the database's, if there is one."""
         return None if self._clock is None else to_microseconds(self._clock.now())
 
-    # In the caller's transaction
+    # Steps in the caller's transaction
 
     async def join(self, within: AsyncTransaction, work: Callable[[JobTransaction], R]) -> R:
         join = partial(self._callers.join, within, partial(self._work_for_caller, work))
@@ -258,7 +258,10 @@ class CallerCheck:
         self._checked: WeakSet[sa.Pool] = WeakSet()
         """Pools that lead to the store's database."""
         self.identity: tuple[str, str] | None = None
-        """Of the store's tables, once the store was open. Until then, the addresses of the engines are compared."""
+        """The identity of the store's tables, once the store was open.
+
+        Until then, the addresses of the engines are compared.
+        """
 
     def prepare(self, connection: sa.Connection) -> None:
         """Raise `WrongDatabaseError` or `SchemaMissingError` if the store cannot write through this connection."""
@@ -276,7 +279,7 @@ class CallerCheck:
                 "both. Create the store with the engine of the session"
             )
         if is_file and self._creates and self.identity is None:
-            if not found.is_complete:  # not remembered, as the caller may roll back
+            if not found.is_complete:  # The creation is not remembered, as the caller may roll back.
                 schema.create(connection, self._tables)
         else:
             found.check(connection.dialect.name)

@@ -365,7 +365,8 @@ def _finish(tx: JobTransaction, done: Succeed) -> bool:
         )
     with latest_rows(tx.connection):
         if is_done := settling.finish(tx, done):
-            refuse_commit_after_rollback(tx.connection)  # or the job would succeed without its work
+            # After a rollback, a commit would let the job succeed without its work.
+            refuse_commit_after_rollback(tx.connection)
         return is_done
 
 

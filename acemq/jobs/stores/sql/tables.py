@@ -253,7 +253,10 @@ class JobTables:
         self.added_parts = {(each.table.name, each.name) for each in self.added}
         self.added_parts |= {(self.jobs.name, f"{self.jobs.name}_{name}") for name in indexes}
         self.conditions: dict[str, tuple[sa.ColumnElement[bool], ...]]
-        """Which jobs each index is read for. No planner must confuse one of them with the index `pending`."""
+        """The conditions on the jobs for which each index is read.
+
+        No planner must confuse one of them with the index `pending`.
+        """
         if self.dialect in MYSQL:
             is_later = c.waiting.in_([sa.literal_column(str(reason)) for reason in (DELAYED, *DELAY_VIEWS)])
             self.conditions = {"turns": (c.state == zero, c.waiting == zero), "later": (c.state == zero, is_later)}

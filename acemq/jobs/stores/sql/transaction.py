@@ -20,7 +20,7 @@ from acemq.jobs.stores.sql.tables import MYSQL, JobTables
 
 T = TypeVar("T")
 Followup: TypeAlias = Literal["lock", "parent", "dependant", "signal", "cancel"]
-"""What has to be looked at: a lock, the waits for a job, the waits of a job, or a signal or cancel for it."""
+"""The subject of a follow-up: a lock, the waits for a job, the waits of a job, or a signal or cancel for it."""
 
 ROWS_PER_STATEMENT = 999
 """Databases limit the parameters of a statement. MariaDB turns a list of 1,000 into a join."""
@@ -40,7 +40,7 @@ class JobTransaction:
         self.wakes: set[str] = set()
         """Queues whose workers are to fetch after the commit."""
         self.deaths: list[Death] = []
-        """To be announced after the commit."""
+        """The deaths to announce after the commit."""
         self.followups: defaultdict[Followup, set[str]] = defaultdict(set)
         self.is_callers = is_callers
         """Whether the application has begun the transaction."""

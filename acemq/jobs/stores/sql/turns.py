@@ -50,12 +50,12 @@ _MIN_PAGE = 8
 _Check: TypeAlias = Callable[[Row], bool]
 """Whether the limits allow one more job like this one."""
 Lane: TypeAlias = tuple[str, int, str | frozenset[str]]
-"""What has a cursor: a queue and `rank_key`, with one task that has a limit, or with all tasks of a worker."""
+"""The owner of a cursor: a queue and `rank_key`, with one task that has a limit, or with all tasks of a worker."""
 by_age = itemgetter("due_at", "created_at", "id")
 
 
 class Turns:
-    """What the fetches of one process remember."""
+    """The turns that the fetches of one process remember."""
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock

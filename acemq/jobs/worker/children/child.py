@@ -119,7 +119,7 @@ class TaskProcess:
         self.ended.set_result(why)
         self._on_end(self)
 
-    # In the thread that reads
+    # Methods that run in the reading thread
 
     def _live(self, first: Message) -> None:
         why: ChildDiedError | NotStartedError
@@ -150,7 +150,7 @@ class TaskProcess:
             case LogLine():
                 try:
                     (request.context if request and message.is_of_job else Context()).run(logs.write, message)
-                except Exception:  # by a filter or handler of the program
+                except Exception:  # A filter or handler of the program has failed.
                     log.exception("a log line of child process %d cannot be written", self.pid)
             case _:
                 pass

@@ -20,7 +20,7 @@ def log_levels() -> dict[str, int]:
 
 
 def write(line: LogLine) -> None:
-    """In the worker: handle a record of the child."""
+    """Handle a record of the child in the worker."""
     record = logging.makeLogRecord(line.fields)
     if line.error is not None:
         error: BaseException = loads(line.error)
@@ -30,7 +30,7 @@ def write(line: LogLine) -> None:
 
 
 class Forwarder(logging.Handler):
-    """In the child: sends each record to the worker."""
+    """Sends each record of the child to the worker."""
 
     def __init__(self, channel: Channel) -> None:
         super().__init__()

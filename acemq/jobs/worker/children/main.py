@@ -38,8 +38,8 @@ from acemq.jobs.worker.children.spawning import STOP_SIGNALS, disconnect, inheri
 
 def main() -> None:
     ChildPool.is_in_child = True
-    with suppress(RuntimeError, OSError):  # without standard error
-        faulthandler.enable()  # which prints the place of a crash
+    with suppress(RuntimeError, OSError):  # The process may have no standard error.
+        faulthandler.enable()  # It prints the place of a crash.
     _Child(inherited_pipe(sys.argv[1]), inherited_pipe(sys.argv[2])).serve()
 
 
@@ -49,7 +49,7 @@ class _Child:
         self._forwarder = Forwarder(self._channel)
         self._functions: dict[str, tuple[Callable[..., object], Injection | None]] = {}
         self._is_prepared = False
-        # Not `SIG_IGN`, which the programs that a task starts would inherit.
+        # The handler does nothing. Unlike `SIG_IGN`, it is not inherited by the programs that a task starts.
         self._signals = StopSignals(lambda: None)
         self._signals.begin()
         listen_for_interrupt()

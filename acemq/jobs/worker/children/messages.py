@@ -13,7 +13,7 @@ import msgspec
 from acemq.jobs.values import FetchedJob, Progress
 from acemq.jobs.worker.children.pickling import MainModule
 
-# To the child
+# Messages to the child
 
 
 class Setup(msgspec.Struct, frozen=True):
@@ -56,7 +56,7 @@ class RunTask(msgspec.Struct, frozen=True):
     """The span of the run, as W3C headers."""
 
 
-# To the worker
+# Messages to the worker
 
 
 class Reply(msgspec.Struct, frozen=True):

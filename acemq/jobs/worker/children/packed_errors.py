@@ -36,7 +36,7 @@ class PackedError(msgspec.Struct, frozen=True, kw_only=True):
 
     whole: bytes
     classes: list[bytes]
-    """Its class, and then the bases of that."""
+    """The class of the error, followed by its bases."""
     module: str
     qualname: str
     text: str
@@ -50,7 +50,7 @@ class PackedError(msgspec.Struct, frozen=True, kw_only=True):
 
     def unpack(self, loads: Loads) -> BaseException:
         error = self._exact(loads) or self._rebuilt(loads)
-        # Not by assignment, which a frozen dataclass refuses.
+        # A frozen dataclass would refuse an assignment.
         for name, value in self.attributes.items():
             with suppress(Exception):
                 vars(error)[name] = loads(value)

@@ -47,7 +47,7 @@ _unloaded_main: list[MainModule] = []
 
 
 def load_when_needed(main: MainModule) -> None:
-    """In a child: import the worker's main module once a value comes from it. Most programs never need that."""
+    """Let a child import the worker's main module once a value comes from it. Most programs never need that."""
     _unloaded_main.append(main)
 
 

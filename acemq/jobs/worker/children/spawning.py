@@ -30,7 +30,7 @@ def spawned() -> Generator[tuple[subprocess.Popen[bytes], Channel]]:
             process = _start(their_incoming, their_outgoing, stack)
         channel = Channel(incoming, outgoing)
         stack.callback(channel.close)
-        stack.callback(kill, process)  # which ends a write that waits for the process
+        stack.callback(kill, process)  # The kill ends a write that waits for the process.
         yield process, channel
 
 
@@ -62,7 +62,7 @@ if sys.platform == "win32":
         for handle in handles:
             os.set_handle_inheritable(handle, True)
         inherited = subprocess.STARTUPINFO(lpAttributeList={"handle_list": handles})
-        flags = subprocess.CREATE_NEW_PROCESS_GROUP  # which gets no Ctrl-C
+        flags = subprocess.CREATE_NEW_PROCESS_GROUP  # A new process group gets no Ctrl-C.
         process = _popen(handles[0], handles[1], stack, startupinfo=inherited, creationflags=flags)
         # Windows kills the processes of this job object when its handle closes, also by the end of the worker.
         kernel = ctypes.WinDLL("kernel32", use_last_error=True)
@@ -122,7 +122,7 @@ else:
 
 
 def disconnect(*pipes: int) -> None:
-    """After a fork: let go of pipes. Their numbers stay in use, as objects still refer to them."""
+    """Let go of pipes after a fork. Their numbers stay in use, as objects still refer to them."""
     nothing = os.open(os.devnull, os.O_RDWR)
     for pipe in pipes:
         os.dup2(nothing, pipe, inheritable=False)

@@ -39,7 +39,7 @@ class Command(BaseCommand):
                     f"Jobs wait for {task!r}, which is no task here; define it in a module `tasks`, "
                     "or list its module as 'imports' in OPTIONS of TASKS."
                 )
-        connections.close_all()  # those of the checks and imports, which this thread does not use again
+        connections.close_all()  # This thread does not use the connections of the checks and imports again.
         words = ["jobs", "work", program_of(project.alias), *queues]
         for option in _options_of_worker():
             if (value := options[option.name]) is not None and value is not False:
