@@ -61,7 +61,8 @@ class Annotations:
             if isinstance(annotation, str | ForwardRef):
                 annotation = self._evaluate(annotation)
             elif origin is Annotated:
-                annotation, metadata = annotation.__origin__, (*annotation.__metadata__, *metadata)
+                metadata = (*annotation.__metadata__, *metadata)
+                annotation = annotation.__origin__
             elif without_alias(origin) is not origin:
                 annotation = origin
             else:
@@ -77,7 +78,9 @@ class Annotations:
             return self.members(kind.__supertype__)
         if is_union(kind):
             return [member for each in typing.get_args(kind) for member in self.members(each)]
-        return [Any if kind is inspect.Parameter.empty else type(None) if kind is None else kind]
+        if kind is inspect.Parameter.empty:
+            return [Any]
+        return [type(None) if kind is None else kind]
 
     def hints(self, annotations: Mapping[str, Any], *, include_extras: bool = False) -> dict[str, Any]:
         """Resolve some annotations in all their parts. Raises what their expressions raise."""

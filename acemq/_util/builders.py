@@ -20,7 +20,8 @@ from acemq.errors import ConfigurationError
 
 C = TypeVar("C", bound=type)
 
-_CACHE, _POP_TOP = dis.opmap["CACHE"], dis.opmap["POP_TOP"]
+_CACHE = dis.opmap["CACHE"]
+_POP_TOP = dis.opmap["POP_TOP"]
 _LOADS = ("LOAD_ATTR", "LOAD_METHOD")
 _ENDS = ("POP_TOP", "STORE_", "RETURN_", "RAISE_")
 """Beginnings of the names of instructions with which a statement ends."""
@@ -69,7 +70,8 @@ def _checked(method: FunctionType, refuses: Collection[str]) -> Callable[..., ob
 
 
 def _drops_result(caller: FrameType) -> bool:
-    code, at = caller.f_code.co_code, caller.f_lasti + 2
+    code = caller.f_code.co_code
+    at = caller.f_lasti + 2
     while at < len(code) and code[at] == _CACHE:
         at += 2
     return at < len(code) and code[at] == _POP_TOP

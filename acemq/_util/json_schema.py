@@ -71,7 +71,8 @@ def _misfit(value: Any, schema: object, named: Mapping[str, Any], place: str) ->
     if value.__class__ is dict:
         if missing := [name for name in rules.get("required", ()) if name not in value]:
             return f"{place} lacks the field {missing[0]!r}"
-        fields, others = rules.get("properties", {}), rules.get("additionalProperties")
+        fields = rules.get("properties", {})
+        others = rules.get("additionalProperties")
         parts = [(value[name], fields[name], f"field {name!r}") for name in fields if name in value]
         parts += [(value[name], others, f"an item of {place}") for name in value if name not in fields]
     elif value.__class__ is list and "prefixItems" not in rules:

@@ -38,7 +38,10 @@ def read_scheme(url: object) -> tuple[str, str]:
             "URL of pydantic, url.render_as_string(hide_password=False) for one of SQLAlchemy"
         )
     if url is None or "://" not in url:
-        unset = ". Is the environment variable set that it comes from?" if not url or "$" in url else ""
+        if not url or "$" in url:
+            unset = ". Is the environment variable set that it comes from?"
+        else:
+            unset = ""
         raise ConfigurationError(
             f"{_shown(url)} is not a URL. A URL begins with a scheme, for example memory:// or amqp://host{unset}"
         )

@@ -31,7 +31,8 @@ class BlockingJobs:
 
     def __init__(self, jobs: Jobs) -> None:
         check_kind("jobs", jobs, Jobs)
-        self._jobs, self._runtime = jobs, runtime_of(jobs)
+        self._jobs = jobs
+        self._runtime = runtime_of(jobs)
         self._has_opened = False
 
     @overload
@@ -43,7 +44,8 @@ class BlockingJobs:
         if isinstance(task, Call):
             raise ConfigurationError("enqueue() takes a task and its arguments; for task.call(), use enqueue_many()")
         check_kind("task", task, ConfiguredTask)
-        call, enqueuer = task.call(*args, **kwargs), task._enqueuer.with_context_read()  # pyright: ignore[reportPrivateUsage]
+        call = task.call(*args, **kwargs)
+        enqueuer = task._enqueuer.with_context_read()  # pyright: ignore[reportPrivateUsage]
         return self.run(lambda _: enqueuer.enqueue(call))
 
     def enqueue_many(self, calls: Iterable[Call]) -> list[JobHandle]:

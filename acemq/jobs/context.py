@@ -319,7 +319,8 @@ def within_step(name: str, call: object, *, of_saga: bool = False) -> Generator[
         raise FatalError(str(error)) from None
     if not callable(call):
         raise FatalError(f"step {name!r} got a {type(call).__name__}; pass the function, and then its arguments")
-    token, saga_token = _CURRENT_STEP.set(name), _SAGA_STEP.set(name if of_saga else None)
+    token = _CURRENT_STEP.set(name)
+    saga_token = _SAGA_STEP.set(name if of_saga else None)
     try:
         yield
     finally:

@@ -27,7 +27,8 @@ class DeathReports:
 
     def report(self, death: Death, error: BaseException | None = None, *, ends_run: bool = False) -> None:
         """A cancellation is no failure. It counts in the metric only if a worker has ended a run for it."""
-        job, reason = death.job, death.reason
+        job = death.job
+        reason = death.reason
         is_cancelled = reason is DeadReason.CANCELLED
         self.count += 1
         cause = reason if error is None else f"{reason}, {type(error).__name__}"

@@ -139,13 +139,16 @@ class Enqueuer:
     """Writes the calls of tasks into the store."""
 
     def __init__(self, runtime: JobRuntime, context: HeaderSource | None = None) -> None:
-        self.runtime, self._telemetry, self._context = runtime, runtime.telemetry, context
+        self.runtime = runtime
+        self._telemetry = runtime.telemetry
+        self._context = context
 
     def with_context_read(self) -> Enqueuer:
         """Return an enqueuer that has this thread's context, for a call in another one: it may be thread-local."""
         if self._context is None:
             return self
-        changed, headers = copy.copy(self), self._context()
+        changed = copy.copy(self)
+        headers = self._context()
         changed._context = lambda: headers
         return changed
 
@@ -183,12 +186,14 @@ class Enqueuer:
 
     async def enqueue_in(self, within: AsyncTransaction, call: Call) -> JobHandle:
         with self._span(call):
-            writer, jobs = self._transactional("enqueue_in"), self._jobs((call,))
+            writer = self._transactional("enqueue_in")
+            jobs = self._jobs((call,))
             return self._handles(jobs, await writer.insert_in(within, jobs))[0]
 
     def enqueue_in_sync(self, within: SyncTransaction, call: Call) -> JobHandle:
         with self._span(call):
-            writer, jobs = self._transactional("enqueue_in_sync"), self._jobs((call,))
+            writer = self._transactional("enqueue_in_sync")
+            jobs = self._jobs((call,))
             return self._handles(jobs, writer.insert_in_sync(within, jobs))[0]
 
     def _span(self, call: Call) -> AbstractContextManager[object]:

@@ -14,7 +14,8 @@ from acemq.errors import ConfigurationError, JobRefusedError
 from acemq.jobs.limits import LONGEST_DELAY, check_job_name
 from acemq.jobs.stores.rules import storable
 
-MAX_HEADERS, MAX_HEADER_CHARACTERS = 32, 1_024
+MAX_HEADERS = 32
+MAX_HEADER_CHARACTERS = 1_024
 
 REDACT_HEADER = "redact"
 """Names the redacted arguments, so that programs without the task hide them too."""
@@ -22,7 +23,8 @@ SAGA_HEADER = "acemq-saga"
 """Marks the job of a saga, so that programs without the task treat it as one."""
 QUEUE_OF_TASK_HEADER = "acemq-queue-of-task"
 """Marks a saved schedule whose call has named no queue, so that it follows its task to another one."""
-_TIMEOUT, _EXPIRES_AT = "acemq-timeout", "acemq-expires-at"
+_TIMEOUT = "acemq-timeout"
+_EXPIRES_AT = "acemq-expires-at"
 _START_WITHIN = "acemq-start-within"
 """Seconds from the first due time. So it counts on the store's clock, and fits each occurrence of a schedule."""
 _RESERVED_NAMES = frozenset((REDACT_HEADER, CORRELATION, "traceparent", "tracestate"))
@@ -40,7 +42,8 @@ def check_headers(source: str, given: object) -> dict[str, str]:
     headers = cast("Mapping[object, object]", given)
     if len(headers) > MAX_HEADERS:
         raise JobRefusedError(source, len(headers), f"headers are too many; give at most {MAX_HEADERS}")
-    field, checked = f"{source}: header", dict[str, str]()
+    field = f"{source}: header"
+    checked = dict[str, str]()
     for key, value in headers.items():
         if is_reserved(name := check_job_name(field, key)):
             raise JobRefusedError(field, name, "belongs to acemq; choose another name")

@@ -28,7 +28,9 @@ async def health_of(runtime: JobRuntime, workers: Collection[Worker], declared: 
     try:
         async with asyncio.timeout(PROBE_LIMIT.total_seconds()):
             store = await runtime.opened()
-            queues, breakers, now = await store.queues(), await store.breakers(), await store.now()
+            queues = await store.queues()
+            breakers = await store.breakers()
+            now = await store.now()
             schedules = [each for each in await declared.read_all() if declared.is_watched(each)]
             unserved = await _unserved_schedules(runtime, queues, now) if schedules else {}
     except (StoreError, TimeoutError) as error:
@@ -109,4 +111,6 @@ def as_one_part(health: Health) -> HealthPart:
     is_down = any(part.status == "down" and not part.name.startswith("jobs.lag") for part in problems)
     deaths = [part for part in health.parts if part.name == "jobs.dead"]
     detail = "; ".join(f"{part.name}: {part.detail}" for part in problems + deaths)
-    return HealthPart("jobs", "down" if is_down else "degraded" if problems else "up", detail)
+    if is_down:
+        return HealthPart("jobs", "down", detail)
+    return HealthPart("jobs", "degraded" if problems else "up", detail)

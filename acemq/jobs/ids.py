@@ -22,7 +22,8 @@ def new_job_id() -> str:
 
 def derived_job_id(key: str, at: datetime) -> str:
     """Return the same id in each process, for a job that must be stored only once."""
-    when, rest = f"{max(int(at.timestamp() * 1_000), 0):012x}", sha256(key.encode()).hexdigest()
+    when = f"{max(int(at.timestamp() * 1_000), 0):012x}"
+    rest = sha256(key.encode()).hexdigest()
     return f"{when[:8]}-{when[8:]}-7{rest[:3]}-8{rest[3:6]}-{rest[6:18]}"
 
 
@@ -36,7 +37,8 @@ def new_job_ids(count: int) -> list[str]:
     with _lock:
         # 48 bits of milliseconds and 12 of their fraction: if the clock stands still or goes back, the next number.
         _last = now = max(time.time_ns() * 4_096 // 1_000_000, _last + 1)
-    when, random = f"{now:015x}", int.from_bytes(os.urandom(8))
+    when = f"{now:015x}"
+    random = int.from_bytes(os.urandom(8))
     head = f"{when[:8]}-{when[8:12]}-7{when[12:]}-{0x8000 | random >> 50:x}-"
     first = random % (2**48 - count)
     return [head + number.to_bytes(6).hex() for number in range(first, first + count)]

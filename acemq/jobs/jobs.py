@@ -158,7 +158,8 @@ class Jobs:
             check_function("on_child_start", on_child_start)
         given = read_variable("ACEMQ_NODE") if node is None else node
         self._node = check_job_name("node", given, NODE_LIMIT) if given else ""
-        self._retry, self._timeout = _check_policy(retry), check_span("timeout", timeout)
+        self._retry = _check_policy(retry)
+        self._timeout = check_span("timeout", timeout)
         self.retention = retention
         codecs = Codecs.default() if codec is None else Codecs.of(codec)
         self._runtime = JobRuntime(store, codecs, limits, clock, Reporter(on_diagnostic))
@@ -186,7 +187,8 @@ class Jobs:
         """Make the jobs of a connection. They share its codec, clock and diagnostics, and end with it."""
         options.setdefault("codec", runtime.codecs)
         jobs = cls(store, clock=runtime.clock, **options)
-        jobs._connection, jobs._runtime.report = runtime, runtime.report
+        jobs._connection = runtime
+        jobs._runtime.report = runtime.report
         jobs._runtime.on_open = jobs._attach
         jobs._attach()
         return jobs
@@ -549,7 +551,8 @@ class Jobs:
         """Return `Jobs` with the same tasks and declarations, whose calls go to a store that never waits."""
         own = self._runtime
         other = Jobs(store, node=self._node, codec=own.codecs, limits=own.limits, retention=self.retention, clock=clock)
-        other._runtime.report, other._declared.records = own.report, self._declared.records
+        other._runtime.report = own.report
+        other._declared.records = self._declared.records
         other._runtime.use_directly(store)
         other._tasks.update(self._tasks)
         return other

@@ -30,8 +30,11 @@ TIMEOUT = timedelta(minutes=15)
 MAX_AGE = timedelta(days=1)
 """Default `max_age` of a task whose policy has no limit of attempts."""
 
-NAME_LIMIT, NODE_LIMIT = 128, 64
-TAG_LIMIT, CREATED_BY_LIMIT, VIA_LIMIT = 64, 128, 16
+NAME_LIMIT = 128
+NODE_LIMIT = 64
+TAG_LIMIT = 64
+CREATED_BY_LIMIT = 128
+VIA_LIMIT = 16
 PRIORITIES = range(-100, 101)
 LONGEST_DELAY = timedelta(days=3_653)
 """About ten years."""
@@ -39,8 +42,11 @@ BATCH_LIMIT = 10_000
 """Calls in one `enqueue_many`."""
 BULK_LIMIT = 1_000
 """Jobs in one action of an operator."""
-ID_LIMIT, NOTE_LIMIT, KEY_LIMIT = 36, 255, 255
-ERROR_LIMIT, TRACEBACK_LIMIT = 4_000, 16_000
+ID_LIMIT = 36
+NOTE_LIMIT = 255
+KEY_LIMIT = 255
+ERROR_LIMIT = 4_000
+TRACEBACK_LIMIT = 16_000
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]*")
 

@@ -19,7 +19,8 @@ REDACTED = "•••"
 def readable(record: JobRecord, tasks: Mapping[str, Task[..., Any]]) -> JobRecord:
     """Return the record with its arguments decoded, and without the values that its task redacts."""
     task = tasks.get(record.task)
-    arguments, hidden = _decoded(record, task), _hidden(record, task)
+    arguments = _decoded(record, task)
+    hidden = _hidden(record, task)
     if not hidden:
         return msgspec.structs.replace(record, arguments=arguments)
     if arguments is not None:

@@ -38,7 +38,8 @@ class ResultCodec:
 
     def __init__(self, kind: Any, codecs: Codecs) -> None:
         """Raises `HandlerTypeError` if nothing can be decoded into `kind`."""
-        self._codecs, self._kind = codecs, Any if kind is object else kind
+        self._codecs = codecs
+        self._kind = Any if kind is object else kind
         try:
             hash(kind)
         except TypeError:  # `Annotated` may hold anything
@@ -109,7 +110,9 @@ class ResultCodec:
             read = self.decode(named, what)
         except UnreadableResultError:
             return None
-        return named if type(read) is type(value) and self._change(value, read) is None else None
+        if type(read) is type(value) and self._change(value, read) is None:
+            return named
+        return None
 
     def _read_subclass(self, encoded: EncodedResult, base: type, name: str, what: str) -> Any:
         # Only loaded subclasses count: a stored name must not import code.
@@ -188,7 +191,8 @@ def result_type(function: Callable[..., object], *classes: type) -> Any:
 def _value_type(annotation: Any) -> Any:
     """Return the type of the value after `await`. An `Ack` is an outcome, and never kept."""
     annotation = without_alias(annotation)
-    origin, parts = typing.get_origin(annotation), typing.get_args(annotation)
+    origin = typing.get_origin(annotation)
+    parts = typing.get_args(annotation)
     if origin in (Awaitable, Coroutine) and parts:
         return _value_type(parts[-1])
     if is_union(annotation):

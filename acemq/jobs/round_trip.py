@@ -39,7 +39,8 @@ def find_garbling(name: str, given: object, decoded: object) -> str | None:
             return f"`{place}` is bytes, and would arrive as base64 text"
         if _is_garbled(after, before):
             return f"`{place}` is text, and would be decoded as base64 into other bytes"
-        kind, arrived = without_parameters(before.__class__), without_parameters(after.__class__)
+        kind = without_parameters(before.__class__)
+        arrived = without_parameters(after.__class__)
         # Unrelated classes with the same fields are another form of the data. In a model, they are members of a union.
         if (
             kind is not arrived

@@ -88,7 +88,8 @@ class JobRuntime:
 
     def _use_last(self) -> None:
         self._use = use = self._uses[-1]
-        self.store_loop, self.clock = use.store_loop, use.clock
+        self.store_loop = use.store_loop
+        self.clock = use.clock
         self.store = cast("JobStore", _StoreInAnyLoop(use.store_loop, self._rejoin))
         """Takes calls from any event loop."""
 
@@ -111,7 +112,8 @@ class JobRuntime:
 
     def use_directly(self, store: JobStore) -> None:
         """Call a store that never waits and needs no opening, so that the calls need no event loop."""
-        self.store, self._is_direct = store, True
+        self.store = store
+        self._is_direct = True
 
     def store_for_worker(self) -> JobStore:
         """Return the store itself if the caller's loop holds it, as it then stays there until workers have drained.
@@ -129,7 +131,8 @@ class JobRuntime:
             self.on_open()
             self.telemetry.begin()
             deaths_of(self.store).listen(self.deaths)
-            self._use.is_open, self._use.closed_in = True, None
+            self._use.is_open = True
+            self._use.closed_in = None
             self.store_loop.join(self)
 
     def _rejoin(self) -> None:
@@ -139,7 +142,8 @@ class JobRuntime:
         self._join()
 
     async def close(self) -> None:
-        self._use.is_open, self._use.closed_in = False, asyncio.get_running_loop()
+        self._use.is_open = False
+        self._use.closed_in = asyncio.get_running_loop()
         await self.store_loop.leave(self)
 
     def _forget_parent(self) -> None:
@@ -204,7 +208,9 @@ class _StoreInAnyLoop:
     """Has the members of a store, and makes each call in the loop in which the store is open."""
 
     def __init__(self, store_loop: StoreLoop, before_opening: Callable[[], None], *, is_patient: bool = False) -> None:
-        self._store_loop, self._store, self._before_opening = store_loop, store_loop.store, before_opening
+        self._store_loop = store_loop
+        self._store = store_loop.store
+        self._before_opening = before_opening
         self._is_patient = is_patient
 
     @property
@@ -215,7 +221,9 @@ class _StoreInAnyLoop:
         member = getattr(self._store, name)
         if name in _IN_LOOP_OF_CALLER or not inspect.iscoroutinefunction(getattr(JobStore, name, member)):
             return member
-        store, store_loop, before_opening = self._store, self._store_loop, self._before_opening
+        store = self._store
+        store_loop = self._store_loop
+        before_opening = self._before_opening
         is_patient = self._is_patient
 
         async def call(*args: object, **kwargs: object) -> object:

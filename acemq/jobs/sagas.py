@@ -50,7 +50,9 @@ class SagaHandler:
     _plan: SagaPlan
 
     def __init__(self, saga: Saga[Any], runtime: JobRuntime) -> None:
-        self._name, self._steps, self._runtime = saga.name, steps_of(saga), runtime
+        self._name = saga.name
+        self._steps = steps_of(saga)
+        self._runtime = runtime
         if len(self._steps) > MAX_SAGA_STEPS:
             raise TaskDefinitionError(f"saga {saga.name!r} has more than {MAX_SAGA_STEPS} steps; split it")
         for step in self._steps:  # a wrong undo function would show only when a saga is half done

@@ -44,7 +44,8 @@ def transactional(store: JobStore, call: str) -> TransactionalSignals:
 
 def new_signal(runtime: JobRuntime, job_id: str, name: str, value: object, by: str | Actor | None = None) -> Signal:
     """Raises `JobRefusedError`, and `CapabilityError` for a store without signals."""
-    job_id, name = check_id(job_id), check_wait_name("signal name", name)
+    job_id = check_id(job_id)
+    name = check_wait_name("signal name", name)
     if not runtime.store.capabilities.signals:
         raise CapabilityError(f"the {runtime.store.name} job store", "signals", "signal()")
     try:

@@ -16,7 +16,8 @@ log = logging.getLogger("acemq")
 T = TypeVar("T")
 
 TRIES = 3
-_FIRST_SECONDS, _LONGEST_SECONDS = 0.5, 30.0
+_FIRST_SECONDS = 0.5
+_LONGEST_SECONDS = 30.0
 _LOG_AGAIN_SECONDS = 60.0
 
 
@@ -40,7 +41,8 @@ class Outages:
         return next((f"the job store {self._store} does not respond: {error}" for error in errors), "")
 
     def failed(self, step: str, error: StoreError) -> None:
-        now, is_first = self._clock.monotonic(), not self.errors
+        now = self._clock.monotonic()
+        is_first = not self.errors
         self.errors[step] = error
         if is_first or now - self._reported_at >= _LOG_AGAIN_SECONDS:
             self._reported_at = now
@@ -62,7 +64,9 @@ class Outage:
     """The failures in a row of one loop, for its back-off."""
 
     def __init__(self, outages: Outages, step: str) -> None:
-        self._outages, self._step, self._failures = outages, step, 0
+        self._outages = outages
+        self._step = step
+        self._failures = 0
 
     @property
     def error(self) -> StoreError | None:

@@ -26,7 +26,8 @@ T = TypeVar("T")
 
 MAX_ENDED_LOOPS = 2
 """When so many loops have ended under the open store, the program probably makes one for each call."""
-_LAST_CALLS_SECONDS, _POLL_SECONDS = 2.0, 0.005
+_LAST_CALLS_SECONDS = 2.0
+_POLL_SECONDS = 0.005
 
 _by_store_id: WeakValueDictionary[int, StoreLoop] = WeakValueDictionary()
 
@@ -95,7 +96,8 @@ class StoreLoop:
             self._users.discard(user)
             if self._users:
                 return
-            self._is_closed, stay = True, self.stay
+            self._is_closed = True
+            stay = self.stay
         try:
             if stay is not None:
                 await self._end(stay)
@@ -108,7 +110,8 @@ class StoreLoop:
         self, work: Callable[[], Awaitable[T]], *, can_repeat: bool, hold: bool = False, is_patient: bool = False
     ) -> T:
         """Run `work` in the loop of the open store. `hold`: make that the caller's loop, unless another holds it."""
-        here, has_begun = asyncio.get_running_loop(), False
+        here = asyncio.get_running_loop()
+        has_begun = False
 
         def begin() -> Awaitable[T]:
             nonlocal has_begun
@@ -135,7 +138,8 @@ class StoreLoop:
     def loop_for_thread(self) -> Generator[asyncio.AbstractEventLoop]:
         """Give a caller without a loop the one that holds the store, or the background loop."""
         with self._lock:
-            stay, self._is_closed = self.stay, False
+            stay = self.stay
+            self._is_closed = False
             is_held = stay is not None and stay.is_held and stay.closing is None and stay.loop.is_running()
             loop = stay.loop if stay is not None and is_held else self._start_background()
             self._blocking_calls += 1
@@ -160,7 +164,8 @@ class StoreLoop:
                 loop = self._start_background() if is_short_lived else here
                 if loop is not self._last_loop and (self._last_loop is not None or loop is self._background):
                     self._renew()
-                self.stay, self._last_loop = Stay(loop), loop
+                self.stay = Stay(loop)
+                self._last_loop = loop
             if hold and self.stay.loop is here:
                 self.stay.is_held = True
             return self.stay
@@ -212,9 +217,11 @@ class StoreLoop:
         try:
             yield
         finally:
-            self, stay = owner(), of_stay()
+            self = owner()
+            stay = of_stay()
             if self is not None and stay is not None and stay is self.stay and stay.closing is None:
-                stay.guard, stay.has_loop_ended = None, True
+                stay.guard = None
+                stay.has_loop_ended = True
                 self._ended_loops += 1
                 if self.store.capabilities.shared:  # a store within the process has no connections
                     await self._close_here(stay, renew=True)
@@ -223,7 +230,8 @@ class StoreLoop:
 
     async def _close_here(self, stay: Stay, *, renew: bool = False) -> None:
         if stay is self.stay and stay.closing is None:
-            stay.ready, stay.closing = None, asyncio.create_task(self._close(stay, renew))
+            stay.closing = asyncio.create_task(self._close(stay, renew))
+            stay.ready = None
             stay.closing.add_done_callback(lambda _: self._forget(stay))
         if stay.closing is not None and not stay.closing.done():
             await shielded(stay.closing)
@@ -265,7 +273,8 @@ class StoreLoop:
     def _start_background(self) -> asyncio.AbstractEventLoop:
         if self._background is None:
             thread = LoopThread("acemq jobs loop")
-            self._background, self._thread = thread.start(), thread
+            self._background = thread.start()
+            self._thread = thread
         return self._background
 
     def _stop_background(self) -> LoopThread | None:
@@ -282,7 +291,8 @@ class StoreLoop:
     def _forget_parent(self) -> None:
         if self.stay is not None:
             never_finalize((copy.copy(self), dict(getattr(self.store, "__dict__", {}))))
-            self.stay, self._was_open_at_fork = None, True
+            self.stay = None
+            self._was_open_at_fork = True
         if self._last_loop is not None:
             self._last_loop = "a loop of the parent"
         self._reset()

@@ -134,7 +134,8 @@ class Call(msgspec.Struct, frozen=True, kw_only=True):
     defaults: TaskOptions
 
     def job(self, id: str, headers: Mapping[str, str]) -> NewJob:
-        options, defaults = self.options, self.defaults
+        options = self.options
+        defaults = self.defaults
         if options.stored_headers:
             headers = {**headers, **options.stored_headers}
         if defaults.is_saga:
@@ -210,17 +211,21 @@ class ConfiguredTask(Generic[P, R_co]):
             check_kind("after_end", after_end, bool)
             if after_end and after is None and not self._options.after:
                 raise ConfigurationError("after_end=True names no job to wait for; give after= with it")
-        delay, expires_in = check_due(delay, run_at), check_expiry(expires_in, expires_at)
+        delay = check_due(delay, run_at)
+        expires_in = check_expiry(expires_in, expires_at)
         if dedupe is not None:
             check_kind("dedupe", dedupe, Dedupe)
             check_text("dedupe key", dedupe.key, KEY_LIMIT)
             if isinstance(dedupe.until, timedelta):
                 check_addable("until", dedupe.until)
-        changed, old = copy.copy(self), self._options
+        changed = copy.copy(self)
+        old = self._options
         if delay is None and run_at is None:
-            delay, run_at = old.delay, old.run_at
+            delay = old.delay
+            run_at = old.run_at
         if expires_in is None and expires_at is None:
-            expires_in, expires_at = old.expires_in, old.expires_at
+            expires_in = old.expires_in
+            expires_at = old.expires_at
         changed._options = EnqueueOptions(
             delay=delay,
             run_at=run_at,
@@ -381,7 +386,8 @@ class Task(ConfiguredTask[P, R_co]):
         given = self.arguments.bind_direct(args, kwargs)
         arguments = {name: value for name, value in given.items() if name in self.arguments.names}
         context = DirectCall(self, arguments).context(self._enqueuer.runtime.clock.now())
-        call, first = partial(self._function, **given), (context,) if self.arguments.takes_context else ()
+        call = partial(self._function, **given)
+        first = (context,) if self.arguments.takes_context else ()
         remaining = dependencies.without(given)
         if self.is_async:
             return remaining.run(call, first, [context], has_succeeded)
@@ -437,7 +443,9 @@ def _key_parameters(task: str, key: Callable[..., str]) -> tuple[str, ...]:
 
 def _start_within(options: EnqueueOptions) -> timedelta | None:
     """Return `expires_in` as a time from the first due time. Refuses a job that would expire before it is due."""
-    run_at, expires_at, expires_in = options.run_at, options.expires_at, options.expires_in
+    run_at = options.run_at
+    expires_at = options.expires_at
+    expires_in = options.expires_in
     if run_at is not None and expires_at is not None and expires_at <= run_at:
         raise ConfigurationError("the job would expire before it is due; give an expires_at= after run_at=")
     if expires_in is None:

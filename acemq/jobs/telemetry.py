@@ -23,8 +23,10 @@ from acemq.core.telemetry.spans import SCOPE, headers_of, is_sdk, span_context_i
 from acemq.jobs.context import CURRENT_JOB
 from acemq.jobs.values import DeadReason, FetchedJob
 
-MAX_QUEUES, MAX_TASKS = 100, 500
-"""Names in the tags of metrics. Further ones count as `other`."""
+# The tags of metrics have at most this many names. Further ones count as `other`.
+MAX_QUEUES = 100
+MAX_TASKS = 500
+
 COUNTERS = (
     *("enqueued", "duplicate", "run", "dead", "conflict", "recovered", "breaker", "idempotency"),
     *("heartbeat.failed", "lease.lost", "abandoned", "tick"),
@@ -89,7 +91,8 @@ class JobTelemetry:
 
     def begin(self) -> None:
         """Look for an SDK, and create the instruments."""
-        tracer_provider, meter_provider = trace.get_tracer_provider(), metrics.get_meter_provider()
+        tracer_provider = trace.get_tracer_provider()
+        meter_provider = metrics.get_meter_provider()
         self._tracer = tracer_provider.get_tracer(SCOPE)
         meter = BufferedMeter.of(meter_provider)
         self._counters = {name: meter.create_counter(f"acemq.job.{name}.total") for name in COUNTERS}
@@ -97,7 +100,9 @@ class JobTelemetry:
             meter.create_histogram(name, "s", buckets=LONG_DURATION_BUCKETS)
             for name in ("acemq.job.run.duration", "acemq.job.wait.duration")
         )
-        self.tracing, self.metering, self._has_begun = is_sdk(tracer_provider), is_sdk(meter_provider), True
+        self.tracing = is_sdk(tracer_provider)
+        self.metering = is_sdk(meter_provider)
+        self._has_begun = True
         if self.metering:
             self.workers = _gauges(meter_provider).workers
 
@@ -125,7 +130,8 @@ class JobTelemetry:
     def headers(self) -> Mapping[str, str]:
         """Return the headers of a job that is enqueued here: its trace, and the correlation id of what enqueues it."""
         headers: dict[str, str] = {}
-        job, message = CURRENT_JOB.get(), current_message()
+        job = CURRENT_JOB.get()
+        message = current_message()
         if job is not None:
             headers[CORRELATION] = job.headers.get(CORRELATION, job.id)
         elif message is not None:

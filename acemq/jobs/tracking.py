@@ -33,7 +33,8 @@ def tracked_job_id(task: str, message_id: object) -> str:
 
 
 def tracking_handler(task: Task[..., Any], enqueuer: Enqueuer) -> TrackingHandler:
-    names, runtime = task.arguments.names, enqueuer.runtime
+    names = task.arguments.names
+    runtime = enqueuer.runtime
     if len(names) != 1:
         raise TaskDefinitionError(
             f"task {task.name!r} takes {', '.join(names) or 'no argument'}; "

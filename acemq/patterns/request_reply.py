@@ -176,7 +176,8 @@ class Requester:
             self.counters.answered += 1
             return result
         except RequestTimeoutError as late:
-            outcome, failure = "timed_out", late
+            outcome = "timed_out"
+            failure = late
             self.counters.timed_out += 1
             raise
         except Exception as error:
@@ -266,7 +267,8 @@ class Requester:
     def _request_options(
         self, address: str, identity: str, timeout: timedelta, options: RequestOptions
     ) -> PublishOptions:
-        producer, handled = self._runtime.producer, current_message()
+        producer = self._runtime.producer
+        handled = current_message()
         given = cast("PublishOptions", {**options})
         given["headers"] = {**options.get("headers", {}), h.REPLY_TO: address}
         given["reply_to"] = address
@@ -283,7 +285,8 @@ class Requester:
         """Return the name of the reply queue, once it is declared and consumed."""
         if self._consumer is not None and self._consumer.state is ConsumerState.RECOVERING:
             await self._replace_if_unavailable(self._consumer, timeout)
-        queue, consumer = self._queue, self._consumer
+        queue = self._queue
+        consumer = self._consumer
         if queue is None:
             queue = self._queue = reply_queue(f"{_REPLY_PREFIX}{new_id()}")
             self._runtime.on_close(self._end)
@@ -303,7 +306,8 @@ class Requester:
         with suppress(TimeoutError):  # without a connection, the publish tells what is wrong
             async with asyncio.timeout(min(timeout.total_seconds() / 2, _MAX_CHECK_SECONDS)):
                 if await self._runtime.topology.is_unavailable(consumer.queue) and self._consumer is consumer:
-                    self._queue, self._consumer = reply_queue(f"{_REPLY_PREFIX}{new_id()}"), None
+                    self._queue = reply_queue(f"{_REPLY_PREFIX}{new_id()}")
+                    self._consumer = None
                     closing = _close_after(consumer, list(self._waiting.values()))
                     self._runtime.run_background(closing, f"leaves {consumer.queue}")
 
@@ -492,8 +496,10 @@ class Responder(Consumer):
         except CodecError:
             if error is None:
                 raise
-            body, content_type = b"null", "application/json"
-        identity, asked = new_id(), message.delivery.amqp
+            body = b"null"
+            content_type = "application/json"
+        identity = new_id()
+        asked = message.delivery.amqp
         return Outgoing(
             exchange="",
             routing_key=address,

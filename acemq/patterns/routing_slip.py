@@ -62,7 +62,8 @@ def envelope_of_hop(handled: Envelope, to: ItineraryStop, *, interop: bool) -> E
 
 def _may_go_back(handled: Envelope, slip: Slip) -> bool:
     """Whether the slip can lead to a stop that the message has passed, without showing that it was there."""
-    addresses, before = addresses_of(slip), readable_slip(handled.to_headers())
+    addresses = addresses_of(slip)
+    before = readable_slip(handled.to_headers())
     if before is None:
         message = current_message()
         return message is not None and ("", message.declared_queue) in addresses[slip.position :]

@@ -66,7 +66,8 @@ class Saga(Generic[S]):
     """Definition of a saga. Each method returns a new one. It can be defined at import, and run many times at once."""
 
     def __init__(self, name: str, subject: type[S]) -> None:
-        self.name, self.subject = _check_name("saga", name), subject
+        self.name = _check_name("saga", name)
+        self.subject = subject
         self._steps: tuple[StepDefinition, ...] = ()
         self._runtime: Runtime | None = None
 
@@ -96,7 +97,8 @@ class Saga(Generic[S]):
         return await _SagaRun(self.name, steps_of(self), self._runtime, subject, stop).run()
 
     def _with(self, made: _Made, steps: tuple[StepDefinition, ...]) -> _Made:
-        made._steps, made._runtime = steps, self._runtime
+        made._steps = steps
+        made._runtime = self._runtime
         return made
 
 
@@ -219,18 +221,21 @@ class _SagaRun:
                 with self._span("step", step.name):
                     given = await self._do(step)
             except asyncio.CancelledError as cancelled:
-                self._failed, self._error = step.name, cancelled
+                self._failed = step.name
+                self._error = cancelled
                 if task.cancelling() > before:
                     return cancelled
                 self._stopped = self._stop is not None and self._stop.is_set()
                 return None
             except Exception as error:
-                self._failed, self._error = step.name, error
+                self._failed = step.name
+                self._error = error
                 return None
             except GeneratorExit:
                 raise
             except BaseException as error:
-                self._failed, self._error = step.name, error
+                self._failed = step.name
+                self._error = error
                 return error
             self._done.append((step, given))
             if task.cancelling() > before:
@@ -307,7 +312,8 @@ async def _until_stopped(stop: asyncio.Event, doing: Awaitable[Any]) -> Any:
         except (SystemExit, KeyboardInterrupt) as ending:
             return None, ending  # If this task raised the error, it would end the event loop before any step is undone.
 
-    running, stopping = asyncio.ensure_future(end()), asyncio.ensure_future(stop.wait())
+    running = asyncio.ensure_future(end())
+    stopping = asyncio.ensure_future(stop.wait())
     with suppress(asyncio.CancelledError):  # the task counts it, and the caller checks that after the step
         await asyncio.wait((running, stopping), return_when=asyncio.FIRST_COMPLETED)
     stopping.cancel()

@@ -52,7 +52,8 @@ class ScheduleOptions(TypedDict, total=False):
     """Id of the message. Default: a new UUID."""
 
 
-_ZERO, _MILLISECOND = timedelta(), timedelta(milliseconds=1)
+_ZERO = timedelta()
+_MILLISECOND = timedelta(milliseconds=1)
 _OPTIONS = frozenset(ScheduleOptions.__annotations__)
 
 
@@ -92,7 +93,8 @@ class Scheduler(Closable):
         if can.publish_delay is None and not can.dead_letter_routes:
             raise CapabilityError(can.transport, "delayed publishes, or queues that can stand in for them", "delay=")
         self.counters = SchedulerCounters()
-        self._runtime, self._uses_delay_queues = runtime_of(connection), can.publish_delay is None
+        self._runtime = runtime_of(connection)
+        self._uses_delay_queues = can.publish_delay is None
         self._has_control_queue = can.publish_delay != FOREVER
         """Whether messages pass the control queue, which the scheduler then consumes."""
         self._consumers: list[Consumer] = []
@@ -146,7 +148,8 @@ class Scheduler(Closable):
         delay = moment - now
         delays.check_max_delay(delay)
         if delay < _ZERO:
-            moment, delay = now, _ZERO
+            moment = now
+            delay = _ZERO
         return await self._schedule(moment, delay, exchange, routing_key, payload, options)
 
     async def close(self, timeout: Duration | None = None) -> DrainResult:

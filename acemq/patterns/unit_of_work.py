@@ -147,9 +147,11 @@ class Once(Generic[T]):
                 f"inbox={type(inbox).__name__} cannot claim in a transaction; pass a DbIdempotencyStore"
             )
         (first, _), further = split_parameters(handler, 2, "two arguments, the payload or Message and the UnitOfWork")
-        self.__name__, self._annotations = callable_name(handler), Annotations(handler)
+        self.__name__ = callable_name(handler)
+        self._annotations = Annotations(handler)
         self._injection = Injection(handler, further, (Message, UnitOfWork)) if further else None
-        self._annotation, kinds = first.annotation, self._annotations.members(first.annotation)
+        self._annotation = first.annotation
+        kinds = self._annotations.members(first.annotation)
         self._takes_payload: bool | None = None
         """`None`: the annotation is known by its name only, which the first message is needed for."""
         annotated: Any = Message
@@ -161,7 +163,8 @@ class Once(Generic[T]):
         self.__signature__ = Signature([Parameter("message", Parameter.POSITIONAL_OR_KEYWORD, annotation=annotated)])
         self._handler: Callable[..., Awaitable[Ack | None]] = handler
         self._session, self._inbox, self._bind_outbox = session, inbox, bind_outbox
-        self._key, self._retention = key, check_duration("retention", retention)
+        self._key = key
+        self._retention = check_duration("retention", retention)
         bind = session.kw.get("bind")
         if bind is not None:
             inbox.check_same(getattr(bind, "engine", bind), "session= is on")
@@ -289,7 +292,8 @@ class _CommitGuard:
     """Refuses a commit by the handler. Savepoints are allowed."""
 
     def __init__(self, session: AsyncSession) -> None:
-        self._session, self._attempts = session.sync_session, list[str]()
+        self._session = session.sync_session
+        self._attempts = list[str]()
 
     def __enter__(self) -> list[str]:
         from sqlalchemy import event

@@ -29,7 +29,8 @@ class LoopWatch:
         each answer, the loop calls `on_answer` with the seconds that the answer has taken.
         """
         self._interval, self._thresholds, self._on_block, self._on_answer = interval, thresholds, on_block, on_answer
-        self.loop, self._thread_id = asyncio.get_running_loop(), threading.get_ident()
+        self.loop = asyncio.get_running_loop()
+        self._thread_id = threading.get_ident()
         self._is_over = threading.Event()
         self._is_answered = True
         self.longest_block = timedelta()
@@ -45,7 +46,8 @@ class LoopWatch:
         missed = 0
         while not self._is_over.wait(self._interval) and not self.loop.is_closed():
             if self._is_answered:
-                self._is_answered, missed = False, 0
+                self._is_answered = False
+                missed = 0
                 with suppress(RuntimeError):  # the loop has just been closed
                     self.loop.call_soon_threadsafe(self._answer, time.monotonic())
             elif (missed := missed + 1) in self._thresholds:

@@ -12,7 +12,8 @@ class OwnLoop:
     """The event loop that runs when this is made."""
 
     def __init__(self) -> None:
-        self.loop, self._thread = asyncio.get_running_loop(), threading.get_ident()
+        self.loop = asyncio.get_running_loop()
+        self._thread = threading.get_ident()
         _all.add(self)
 
     @classmethod

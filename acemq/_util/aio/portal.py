@@ -22,8 +22,11 @@ _LOOP_CHECK_SECONDS = 1.0
 """How often a waiting call checks that its event loop still runs."""
 _BLOCKED_CHECKS = 30
 """So many checks without an answer mean that a loop is blocked. Unlike time, they stop with a suspended process."""
-_BETWEEN_RUNS_CHECKS, _BETWEEN_RUNS_SECONDS = 50, 0.01
-"""`asyncio.run` stops its loop between the steps of its end. On a busy machine that takes a while."""
+
+# `asyncio.run` stops its loop between the steps of its end. On a busy machine that takes a while.
+_BETWEEN_RUNS_CHECKS = 50
+_BETWEEN_RUNS_SECONDS = 0.01
+
 _STOP_SECONDS = 5.0
 """Longest wait for the remaining tasks of a loop that stops."""
 _STOP_CHECK_SECONDS = 0.005
@@ -42,7 +45,10 @@ class Portal:
 
     def __init__(self, loop: asyncio.AbstractEventLoop, what: str, *, is_patient: bool = False) -> None:
         """Unless it `is_patient`, a loop that stays blocked is a `LoopError`: it may be waiting for the caller."""
-        self._loop, self._what, self._process, self._is_patient = loop, what, os.getpid(), is_patient
+        self._loop = loop
+        self._what = what
+        self._process = os.getpid()
+        self._is_patient = is_patient
 
     @property
     def is_of_parent(self) -> bool:
@@ -218,7 +224,8 @@ class LoopThread:
 
     def _serve(self, running: Future[None], starter: int) -> None:
         async def until_over() -> None:
-            self._over, self._loop = asyncio.Event(), asyncio.get_running_loop()
+            self._over = asyncio.Event()
+            self._loop = asyncio.get_running_loop()
             running.set_result(None)
             await self._over.wait()
 

@@ -68,7 +68,8 @@ class StopSignals:
         now = time.monotonic()
         for each in tuple(_listeners):
             if now - each._received_at > SAME_REQUEST_SECONDS:
-                each._received, each._received_at = each._received + 1, now
+                each._received = each._received + 1
+                each._received_at = now
                 each._tell()
 
     def _tell(self) -> None:

@@ -45,7 +45,9 @@ class ThreadPool:
 
     def _submit(self, call: Callable[[], R]) -> asyncio.Future[R] | None:
         """Submit a call. `None`: the machine has reached its limit of threads."""
-        loop, context, begins = asyncio.get_running_loop(), copy_context(), threading.Lock()
+        loop = asyncio.get_running_loop()
+        context = copy_context()
+        begins = threading.Lock()
         future: asyncio.Future[R] = loop.create_future()
         handed_over = [future]
 

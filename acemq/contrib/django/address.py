@@ -30,7 +30,8 @@ def url_of(vendor: str, alias: str, database: Mapping[str, Any]) -> str:
     if vendor == "sqlite":
         query = {"timeout": str(options["timeout"])} if "timeout" in options else {}
         return sa.URL.create(vendor, database=name, query=query).render_as_string()
-    host, port = str(database["HOST"] or ""), str(database["PORT"] or "")
+    host = str(database["HOST"] or "")
+    port = str(database["PORT"] or "")
     query = _of_postgresql(options, host, port) if vendor == "postgresql" else _of_mysql(options, host)
     is_in_query = not query.keys().isdisjoint(("host", "service", "unix_socket"))
     url = sa.URL.create(

@@ -94,7 +94,8 @@ def save_schedule(
     check_option_names("save_schedule", options, SavedScheduleOptions.__annotations__)
     if isinstance(task, ConfiguredTask):
         own = cast("ConfiguredTask[..., object]", task)
-        project, call = project_of_task(own), own.call(*args, **kwargs or {})
+        project = project_of_task(own)
+        call = own.call(*args, **kwargs or {})
     else:
         project = project_of((checked := checked_task(task, "@get_jobs().task(…)")).backend)
         configured, arguments = project.declared.call_of(checked, args, kwargs or {})

@@ -104,7 +104,8 @@ class _MountedDeck:
             mq, loop = connection().run(_with_loop)
         else:
             thread = LoopThread("acemq Deck loop")
-            mq, loop = None, thread.start()
+            mq = None
+            loop = thread.start()
             atexit.register(thread.stop)
         return self._make(mq), Portal(loop, "the Deck", is_patient=True)
 
@@ -143,7 +144,8 @@ def _scope_of(request: HttpRequest, deck_path: str, operator: object) -> Scope:
 
 
 async def _call(deck: Deck, scope: Scope, body: bytes) -> list[Message]:
-    received, sent = asyncio.Queue["Message"](), list["Message"]()
+    received = asyncio.Queue["Message"]()
+    sent = list["Message"]()
     received.put_nowait({"type": "http.request", "body": body})
 
     async def send(message: Message) -> None:

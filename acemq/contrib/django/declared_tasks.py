@@ -64,8 +64,10 @@ class DeclaredTasks:
         return declared
 
     def _declare(self, task: Task) -> Declared:
-        own, project = dict(getattr(task.func, "acemq_options", {})), self._project
-        name, is_atomic = own.pop("name", task.module_path.lstrip("_")), own.pop("atomic", False)
+        own = dict(getattr(task.func, "acemq_options", {}))
+        project = self._project
+        name = own.pop("name", task.module_path.lstrip("_"))
+        is_atomic = own.pop("atomic", False)
         options = {**self._defaults, **own}
         on_death = options.pop("on_death", None)
         if is_atomic or is_async(task.func):
@@ -107,7 +109,9 @@ class DeclaredTasks:
                 f"job {job.id} names {job.task!r}, which is no task of django.tasks here; "
                 "define it in a module `tasks`, or list its module as 'imports' in OPTIONS of TASKS"
             )
-        task, value, arguments = declared.job_task, None, dict[str, Any]()
+        task = declared.job_task
+        value = None
+        arguments = dict[str, Any]()
         if task.result_codec is not None and (keep := task.defaults.keep_result) is not None:
             if history.result is not None:
                 value = task.result_codec.decode(history.result.value, f"the result of job {job.id}")
@@ -128,7 +132,8 @@ class DeclaredTasks:
             declared.signature.bind(*(None,) * task.takes_context, *args, **kwargs)
         except TypeError as error:
             raise TypeError(f"{task.module_path}() {error}") from None
-        options, defaults = dict(call_options_of(task)), declared.job_task.defaults
+        options = dict(call_options_of(task))
+        defaults = declared.job_task.defaults
         if (task.queue_name, task.priority) != (defaults.queue, defaults.priority):
             options.update(queue=task.queue_name, priority=int(task.priority))
         if (run_at := task.run_after) is not None:

@@ -47,7 +47,8 @@ class DjangoJobDatabase:
                 f"DATABASES has no alias {alias!r}; set 'database' in OPTIONS of TASKS to one of: "
                 + ", ".join(connections)
             )
-        self.alias, self.vendor = alias, connections[alias].vendor
+        self.alias = alias
+        self.vendor = connections[alias].vendor
         if self.vendor not in _VENDORS:
             raise ConfigurationError(
                 f"database {alias!r} is not PostgreSQL, MySQL, MariaDB or SQLite, so it cannot keep jobs; "
@@ -109,7 +110,8 @@ class DjangoJobDatabase:
 
     def waiting_tasks(self, queues: Sequence[str]) -> set[str]:
         """Return the tasks of the jobs that wait in these queues."""
-        s, j = self._tables.subqueue_rows, self._tables.jobs
+        s = self._tables.subqueue_rows
+        j = self._tables.jobs
         is_in = [j.c[name] == s.c[name] for name in ("queue", "task", "node", "rank_key")]
         has_job = sa.exists().where(j.c.state == sa.literal_column(str(PENDING)), *is_in)
         with self._borrowed() as tx:

@@ -19,7 +19,8 @@ def create_permissions_last(app_config: AppConfig, using: str, apps: Any = insta
     if app_config is not last or not all(map(installed.is_installed, ("django.contrib.admin", "acemq.contrib.django"))):
         return
     try:
-        content_types, permissions = apps.get_model("contenttypes.ContentType"), apps.get_model("auth.Permission")
+        content_types = apps.get_model("contenttypes.ContentType")
+        permissions = apps.get_model("auth.Permission")
     except LookupError:  # they are not migrated yet
         return
     if not router.allow_migrate_model(using, permissions):

@@ -126,7 +126,8 @@ class Project:
         """Make any calls of `Jobs` from a plain view. `work` must use the `Jobs` that it is given."""
         if not self._uses_django:
             return self._blocking.run(work)
-        database, runtime = self.store.database, runtime_of(self.jobs)
+        database = self.store.database
+        runtime = runtime_of(self.jobs)
         from acemq.contrib.django.request_store import RequestStore, without_loop  # `database` has found SQLAlchemy
 
         store = RequestStore(database, self.store.capabilities, runtime.deaths)

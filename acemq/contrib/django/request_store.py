@@ -45,7 +45,9 @@ class _RequestSteps:
     """Runs each step at once, in the thread of the view."""
 
     def __init__(self, database: DjangoJobDatabase, deaths: DeathReports) -> None:
-        self._database, self._deaths, self.dialect = database, deaths, database.vendor
+        self._database = database
+        self._deaths = deaths
+        self.dialect = database.vendor
         self.has_written = False
 
     async def run(self, work: Callable[[JobTransaction], R]) -> R:
@@ -75,7 +77,8 @@ class RequestStore(SqlOperatorCalls[_RequestSteps]):
 
     def __init__(self, database: DjangoJobDatabase, capabilities: JobStoreCapabilities, deaths: DeathReports) -> None:
         self._runner = _RequestSteps(database, deaths)
-        self.name, self.capabilities = database.vendor, capabilities
+        self.name = database.vendor
+        self.capabilities = capabilities
         self.display_address = f"DATABASES[{database.alias!r}]"
 
     @property

@@ -15,7 +15,8 @@ class StoreOfTest(DbJobStore):
 
     async def open(self) -> None:
         if (tables := self.location[:3]) in self._checked:
-            self._runner._is_open, self._runner._is_closed = True, False  # pyright: ignore[reportPrivateUsage]
+            self._runner._is_open = True  # pyright: ignore[reportPrivateUsage]
+            self._runner._is_closed = False  # pyright: ignore[reportPrivateUsage]
         await super().open()
         self._checked.add(tables)
 

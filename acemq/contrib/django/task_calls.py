@@ -47,7 +47,8 @@ class _Call:
         self._alias, self._task, self._atomic_in = alias, task, atomic_in
         self.sender = import_string(getattr(settings, "TASKS")[alias]["BACKEND"])  # noqa: B009
         # Logs and faults show these names.
-        self.__module__, self.__qualname__ = task.func.__module__, task.func.__qualname__
+        self.__module__ = task.func.__module__
+        self.__qualname__ = task.func.__qualname__
 
     def __reduce__(self) -> tuple[Callable[..., object], tuple[str, ...]]:
         return _in_child_process, (self._alias, self._task.func.__module__, self.job_task.name)
@@ -100,7 +101,8 @@ class TaskCall(_Call):
 
     def _call_atomic(self, job: JobContext, call: Callable[[], object], committed: list[object]) -> object:
         """`committed` gets the value at the commit. After that, a failing `on_commit` function changes nothing."""
-        block, keeps = JobAtomic(), self.job_task.result_codec is not None
+        block = JobAtomic()
+        keeps = self.job_task.result_codec is not None
         try:
             with transaction.atomic(self._atomic_in):
                 transaction.on_commit(lambda: committed.append(value), self._atomic_in)

@@ -30,7 +30,8 @@ class TaskDeaths:
 
     def watch(self) -> None:
         """Have workers follow the deaths of the tasks, by the hooks and receivers that there are now."""
-        jobs, has_receivers = self._project.jobs, len(task_finished.receivers) > _RECEIVERS_OF_DJANGO
+        jobs = self._project.jobs
+        has_receivers = len(task_finished.receivers) > _RECEIVERS_OF_DJANGO
         hooks = runtime_of(jobs).death_hooks
         for name, declared in list(self._project.declared.by_name.items()):
             if not has_receivers and declared.on_death is None:
@@ -63,7 +64,8 @@ class TaskDeaths:
 
 def _has_sent_failure(history: History, *, in_child: bool) -> bool:
     """Whether the function itself has ended the last run, and the job with it."""
-    job, run = history.job, next(reversed(history.attempts), None)
+    job = history.job
+    run = next(reversed(history.attempts), None)
     if run is None or run.outcome != "dead" or run.ended_at != job.finished_at or job.abandoned:
         return False
     # With these reasons, the job has died in place of its next run.

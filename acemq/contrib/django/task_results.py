@@ -70,8 +70,10 @@ def ended(result: TaskResult, outcome: JobOutcome | None, value: object) -> Task
 
 
 def stored_result(alias: str, task: Task, history: History, arguments: dict[str, Any], value: object) -> TaskResult:
-    job, runs = history.job, [each for each in history.attempts if each.counted]
-    starts, workers = [each.started_at for each in runs], [each.worker or "" for each in runs]
+    job = history.job
+    runs = [each for each in history.attempts if each.counted]
+    starts = [each.started_at for each in runs]
+    workers = [each.worker or "" for each in runs]
     if job.state in (JobState.RUNNING, JobState.SUCCEEDED):  # the store lists only runs that have failed
         starts.append(job.started_at)
         workers.append(job.worker or "")

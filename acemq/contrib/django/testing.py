@@ -45,7 +45,8 @@ class TaskHarness:
     """
 
     def __init__(self, backend: str = DEFAULT_BACKEND, *, at: datetime | None = None) -> None:
-        self._project, self._at = project_of(backend), at
+        self._project = project_of(backend)
+        self._at = at
         self._clock: MovableClock | None = None
         self._exit = ExitStack()
 
@@ -56,7 +57,8 @@ class TaskHarness:
             stack.enter_context(self._project.store.on_connection_of_test(clock))
             stack.callback(redirect(_TIMEZONE_NOW, partial(_now, clock)))
             stack.callback(async_to_sync(self._project.jobs.close))
-            self._clock, self._exit = clock, stack.pop_all()
+            self._clock = clock
+            self._exit = stack.pop_all()
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -112,7 +114,8 @@ class TaskHarness:
         async def run(runtime: JobRuntime) -> None:
             await _bring_from_future(runtime)
             async with worker_on(self._project.jobs, NEVER, InlineWorker) as worker:
-                timeline, progress = Timeline(clock, [worker]), 0
+                timeline = Timeline(clock, [worker])
+                progress = 0
                 with held():
                     await work(timeline)
                 # Real time has passed, and a task may have enqueued a job for `timezone.now()`.

@@ -136,7 +136,8 @@ class DeadJobs:
         Older ones are skipped as `over_cap`, which counts up to 10,000. `per_second` spreads the due times, to spare a
         service that has just recovered. Each 100 jobs are one transaction, so repeat a call that was interrupted.
         """
-        match, actor = JobFilter(fault=check_job_name("fault", fault)), actor_of(by)
+        match = JobFilter(fault=check_job_name("fault", fault))
+        actor = actor_of(by)
         how = check_requeue(inspected, delay, priority, per_second)
         check_count("most", most, most=EXACT_COUNT)
         store = await self._runtime.opened()

@@ -85,7 +85,8 @@ class Queues:
 
         `None` returns to the `Retention` of the workers.
         """
-        done, dead = optional_duration("done", done), optional_duration("dead", dead)
+        done = optional_duration("done", done)
+        dead = optional_duration("dead", dead)
         Retention(done=timedelta.resolution if done is None else done, dead=dead)  # checks them as for the whole store
         checked = check_job_name("queue", name), done, dead, actor_of(by)
         await (await self._runtime.opened()).keep(*checked)
@@ -108,7 +109,8 @@ class Breakers:
 
     async def open(self, task: str, *, by: str | Actor) -> BreakerState:
         """Hold the jobs of a task until `close()`. They lose no attempt. The task needs no `breaker=` for this."""
-        name, actor = check_job_name("task", task), actor_of(by)
+        name = check_job_name("task", task)
+        actor = actor_of(by)
         state = await (await self._runtime.opened()).force_breaker(name, True, actor)
         if others := self._other_names(name):
             await follow_operators(self._runtime.store, [(name, *others)])
@@ -116,7 +118,8 @@ class Breakers:
 
     async def close(self, task: str, *, by: str | Actor) -> BreakerState:
         """Let the jobs of a task run again, whether failures or an operator opened its breaker."""
-        name, actor = check_job_name("task", task), actor_of(by)
+        name = check_job_name("task", task)
+        actor = actor_of(by)
         state = await (await self._runtime.opened()).force_breaker(name, False, actor)
         for other in self._other_names(name):
             await self._runtime.store.force_breaker(other, False, actor)

@@ -90,7 +90,8 @@ class JobReader:
 
     async def saga(self, job_id: str) -> SagaProgress | None:
         """Return which steps of a saga are done and undone. `None`: the store has no such job, or it is no saga."""
-        job, store = await self._runtime.get(job_id), self._runtime.store
+        job = await self._runtime.get(job_id)
+        store = self._runtime.store
         if job is None or not is_saga(job):
             return None
         return progress_of(job, await store.steps(job_id), await store.attempts(job_id))
@@ -98,7 +99,9 @@ class JobReader:
     async def waits(self, job_id: str) -> list[JobWait]:
         """Return what a job waits for, the oldest wait first. Empty: it is not suspended, or unknown."""
         job = await self._runtime.get(job_id)
-        return open_waits(await self._runtime.store.steps(job_id)) if job and job.view is JobView.SUSPENDED else []
+        if job and job.view is JobView.SUSPENDED:
+            return open_waits(await self._runtime.store.steps(job_id))
+        return []
 
     async def explain(self, job_id: str) -> list[JobEvent]:
         """Return what has happened to a job, in the order of time. Empty: the store does not have the job."""

@@ -80,7 +80,8 @@ class Schedules:
         )
         if revision is not None:
             check_count("revision", revision, least=0)
-        record, actor = check_schedule(record, window=window, tolerance=tolerance), actor_of(by)
+        record = check_schedule(record, window=window, tolerance=tolerance)
+        actor = actor_of(by)
         check_comes_due(record, self._runtime.clock.now())
         store = await self._runtime.opened()
         record = replace(record, edited_by=actor.by, edited_at=await store.now())
@@ -131,7 +132,9 @@ class Schedules:
         if not changed:
             raise ConfigurationError(f"this edit changes nothing; give one of {'=, '.join(given)}=")
         check_count("revision", revision)
-        actor, old, now = actor_of(by), await self._stored(name), await self._runtime.store.now()
+        actor = actor_of(by)
+        old = await self._stored(name)
+        now = await self._runtime.store.now()
         check_readable(old)
         new = check_schedule(replace(old, **changed, edited_by=actor.by, edited_at=now))
         if cron is not None or zone is not None:
@@ -171,7 +174,9 @@ class Schedules:
         check_switch("unchecked", unchecked)
         check_kind("force", force, bool)
         target = self._declared.node if node is None else check_job_name("node", node, NODE_LIMIT)
-        actor, record, store = actor_of(by), await self._stored(name), self._runtime.store
+        actor = actor_of(by)
+        record = await self._stored(name)
+        store = self._runtime.store
         check_readable(record)
         if record.call.task not in self._runtime.tasks and not unchecked:
             raise UnknownTaskError(record.call.task)
@@ -184,7 +189,8 @@ class Schedules:
             check_past_due(record, check_instant("scheduled_for", scheduled_for), now)
             scheduled_for = scheduled_for.astimezone(UTC)
         run = plan_manual_run(self._declared.with_task_options(record), target, now, actor.by, scheduled_for)
-        job, overlap = run.job, Overlap.ALLOW if force else record.overlap
+        job = run.job
+        overlap = Overlap.ALLOW if force else record.overlap
         assert job is not None
 
         async def write(run: NewOccurrence) -> None:

@@ -15,9 +15,14 @@ from acemq.jobs.cron.parsing import parse
 HORIZON = timedelta(days=8 * 365 + 2)
 """How far ahead the next occurrence is sought. Leap days can be eight years apart."""
 MAX_ZONE_LENGTH = 64
-_EPOCH, _SECOND, _DAY_SECONDS = datetime(1970, 1, 1, tzinfo=UTC), timedelta(seconds=1), 86_400
-_EARLIEST, _LATEST = datetime(1, 1, 2, tzinfo=UTC), datetime(9999, 12, 31, tzinfo=UTC)
-"""Occurrences are sought between these. Beyond them, some zones have no local time."""
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+_SECOND = timedelta(seconds=1)
+_DAY_SECONDS = 86_400
+
+# Occurrences are sought between these times. Beyond them, some zones have no local time.
+_EARLIEST = datetime(1, 1, 2, tzinfo=UTC)
+_LATEST = datetime(9999, 12, 31, tzinfo=UTC)
+
 _NOT_ZONES = ("localtime", "posix", "right/")
 """Beginnings of files among the zones that differ from host to host, or count leap seconds."""
 
@@ -74,7 +79,9 @@ class Cron:
 
         Each step covers the time until the next local midnight or clock change.
         """
-        start, stop, is_wall_clock = _seconds(after) + 1, _seconds(until) + 1, self._pattern.is_wall_clock
+        start = _seconds(after) + 1
+        stop = _seconds(until) + 1
+        is_wall_clock = self._pattern.is_wall_clock
         if interval := self._pattern.interval:
             if instants := range(start + -start % interval, stop, interval):
                 yield instants[0], range(len(instants))
@@ -89,7 +96,8 @@ class Cron:
                 start += 1  # a regular occurrence at this instant is the same one
             if not (is_wall_clock and is_repeated) and (indexes := self._matching(start + offset, end + offset)):
                 yield midnight, indexes
-            start, before = end, offset
+            start = end
+            before = offset
 
     def _clock_at(self, instant: int) -> tuple[int, int]:
         """Return the zone's offset in seconds, and 1 if its clocks show this time for the second time."""

@@ -38,7 +38,9 @@ class CronField(msgspec.Struct, frozen=True):
     names: tuple[str, ...] = ()
 
 
-_SECOND, _MINUTE, _HOUR = CronField("a second", 0, 59), CronField("a minute", 0, 59), CronField("an hour", 0, 23)
+_SECOND = CronField("a second", 0, 59)
+_MINUTE = CronField("a minute", 0, 59)
+_HOUR = CronField("an hour", 0, 23)
 _DAY = CronField("a day of the month", 1, 31)
 _MONTH = CronField(
     "a month", 1, 12, ("JAN", "FEB", "MAR", "APR", "MAY", "JUN", "JUL", "AUG", "SEP", "OCT", "NOV", "DEC")
@@ -64,7 +66,8 @@ class CronPattern(msgspec.Struct, frozen=True, kw_only=True):
     def matches(self, day: date) -> bool:
         if day.month not in self.months:
             return False
-        by_day, by_weekday = any(test(day) for test in self.days), any(test(day) for test in self.weekdays)
+        by_day = any(test(day) for test in self.days)
+        by_weekday = any(test(day) for test in self.weekdays)
         return (by_day or by_weekday) if self.either_day else (by_day and by_weekday)
 
 
@@ -99,7 +102,8 @@ class CronToken(msgspec.Struct, frozen=True):
         raise self.error(f"{field.what} from {field.first} to {field.last}{names}")
 
     def error(self, expected: str) -> ScheduleError:
-        found, position = repr(self.expression[self.start : self.end]) if self.text else "nothing", self.start + 1
+        found = repr(self.expression[self.start : self.end]) if self.text else "nothing"
+        position = self.start + 1
         text = f"CRON expression {self.expression!r} has {found} at position {position}; expected {expected}"
         return ScheduleError(text, expression=self.expression, position=position)
 
@@ -115,7 +119,9 @@ def parse(expression: object) -> CronPattern:
     for token in (second, minute, hour, month):
         if "?" in token.text:  # AWS EventBridge has six fields too, and one of its day fields is always `?`
             raise token.error(f"'?' only in a day field; the order is {_ORDER}, and there is no year")
-    seconds, minutes, hours = _list(second, _SECOND), _list(minute, _MINUTE), _list(hour, _HOUR)
+    seconds = _list(second, _SECOND)
+    minutes = _list(minute, _MINUTE)
+    hours = _list(hour, _HOUR)
     return CronPattern(
         times=array("i", (3_600 * h + 60 * m + s for h in hours for m in minutes for s in seconds)),
         is_wall_clock="*" not in second.text + minute.text + hour.text,
@@ -127,7 +133,8 @@ def parse(expression: object) -> CronPattern:
 
 
 def _every(token: CronToken) -> CronPattern:
-    number, unit = token.text[:-1], _UNIT_SECONDS.get(token.text[-1:], 0)
+    number = token.text[:-1]
+    unit = _UNIT_SECONDS.get(token.text[-1:], 0)
     interval = int(number) * unit if number.isdigit() else 0
     if not 0 < interval <= MAX_INTERVAL_DAYS * _UNIT_SECONDS["D"]:
         raise token.error(f"a whole number with s, m, h or d, such as 90m, from 1s to {MAX_INTERVAL_DAYS}d")
@@ -160,9 +167,11 @@ def _range(item: CronToken, field: CronField) -> Sequence[int]:
     low, *high = span.split("-", 1)
     highest = 6 if field is _WEEKDAY else field.last  # 7 is Sunday again
     if span.text in _ANY:
-        first, last = field.first, highest
+        first = field.first
+        last = highest
     elif high:
-        first, last = low.value(field), high[0].value(field)
+        first = low.value(field)
+        last = high[0].value(field)
         if field is _WEEKDAY and first and high[0].text == "SUN":  # MON-SUN runs upwards, and so may have a step
             last = 7
     else:
@@ -191,7 +200,8 @@ def _day_test(item: CronToken) -> _DayTest:
 def _weekday_test(item: CronToken) -> _DayTest:
     if "#" in item.text:
         name, number = item.split("#", 1)
-        weekday, week = name.value(_WEEKDAY) or 7, number.value(CronField("a number", 1, 5))
+        weekday = name.value(_WEEKDAY) or 7
+        week = number.value(CronField("a number", 1, 5))
         return lambda day: day.isoweekday() == weekday and (day.day + 6) // 7 == week
     if item.text.endswith("L") and item.text != "L":
         weekday = item.without_suffix().value(_WEEKDAY) or 7

@@ -129,7 +129,8 @@ class DeclaredSchedules:
             cron_of(record)
         except ScheduleError as error:  # For example, only the host of the editor may have the zone.
             return str(error)
-        call, task = record.call, self._runtime.tasks.get(record.call.task)
+        call = record.call
+        task = self._runtime.tasks.get(record.call.task)
         if task is None:
             cause = f"names task {call.task!r}, which this program lacks"
         elif not self._has_scope(record):
@@ -161,10 +162,12 @@ class DeclaredSchedules:
 
         Redacted names are only added. Otherwise two builds would undo each other's changes during a deploy.
         """
-        call, task = record.call, self._runtime.tasks.get(record.call.task)
+        call = record.call
+        task = self._runtime.tasks.get(record.call.task)
         if task is None:
             return record
-        options, headers = task.defaults, call.headers
+        options = task.defaults
+        headers = call.headers
         if redacted := dict.fromkeys((*headers.get(REDACT_HEADER, "").split(), *options.redact)):
             headers = {**headers, REDACT_HEADER: " ".join(redacted)}
         call = replace(

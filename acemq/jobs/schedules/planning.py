@@ -45,7 +45,8 @@ def next_tick(record: ScheduleRecord, after: datetime) -> datetime:
 
 def plan_tick(record: ScheduleRecord, node: str, now: datetime) -> Tick:
     """Return the tick that records all occurrences until `now`, or until the 100th job."""
-    cron, seen = cron_of(record), record.checked_until or now
+    cron = cron_of(record)
+    seen = record.checked_until or now
     missed_until = _missed_until(record, seen, now)
     wanted = list(islice(cron.between(missed_until, now), MAX_JOBS_PER_TICK))
     due = [_with_job(record, node, _occurrence(record, node, at, now)) for at in wanted]

@@ -20,11 +20,13 @@ WORKER_KEPT = timedelta(days=1)
 """How long a worker is listed after its last heartbeat."""
 ATTEMPTS_KEPT = 50
 """Most attempt records of a job. The newest are kept."""
-FENCE_EPOCH, FENCE_TICK = 1_767_225_600_000_000, 250_000
-"""Both times are in microseconds.
 
-A fencing token is at least the quarter seconds since 2026, so that a server which has lost a fetch
-does not give its token again. Programs keep tokens in columns of their own: these fit into 32 bits until 2043."""
+# A fencing token is at least the quarter seconds since 2026, so that a server which has lost a fetch does not give its
+# token again. Programs keep tokens in columns of their own: these fit into 32 bits until 2043.
+# Both times are in microseconds.
+FENCE_EPOCH = 1_767_225_600_000_000
+FENCE_TICK = 250_000
+
 SAMPLE_SIZE = 10
 """Most ids in the sample of an audit record."""
 
@@ -127,7 +129,8 @@ def details_of(acted: Acted, detail: str) -> AuditDetails:
 def audit_record(
     id: str, at: datetime, actor: Actor, action: str, target: str, **details: Unpack[AuditDetails]
 ) -> AuditRecord:
-    affected, skipped = details.get("affected", ()), details.get("skipped", 0)
+    affected = details.get("affected", ())
+    skipped = details.get("skipped", 0)
     return AuditRecord(
         id=id,
         at=at,

@@ -72,7 +72,8 @@ class SharedCalls(Generic[T, R]):
 
 class SharedInserts:
     def __init__(self, insert: Callable[[Sequence[NewJob]], Awaitable[list[Inserted]]]) -> None:
-        self._insert, self._shared = insert, SharedCalls(insert, MAX_SHARED_JOBS)
+        self._insert = insert
+        self._shared = SharedCalls(insert, MAX_SHARED_JOBS)
 
     def __call__(self, jobs: Sequence[NewJob]) -> Awaitable[list[Inserted]]:
         # A dedupe key may have to wait for a caller's open transaction. Other jobs must not wait with it.

@@ -21,8 +21,12 @@ from acemq.jobs.values import EncodedResult, JobState, Signal
 MAX_SIGNALS_PER_JOB = 1_000
 PREFIX = "acemq."
 """Begins the name of each entry."""
-BEGAN, ENDED, _SIGNAL = f"{PREFIX}wait ", f"{PREFIX}waited ", f"{PREFIX}signal "
-"""The name of the wait follows."""
+
+# The name of the wait follows each of these prefixes.
+BEGAN = f"{PREFIX}wait "
+ENDED = f"{PREFIX}waited "
+_SIGNAL = f"{PREFIX}signal "
+
 TIMED_OUT = EncodedResult("", "timeout")
 """The value that is stored in place of a signal when a wait times out."""
 
@@ -73,7 +77,8 @@ def entry_for(signal: Signal, state: JobState | None, steps: Mapping[str, Encode
     `state` and `steps` are those of its job. Only the entries of the signal's wait need their payloads.
     Raises `NotWaitingError` and `JobRefusedError`.
     """
-    name, job_id = signal.name, signal.job_id
+    name = signal.name
+    job_id = signal.job_id
     if state is None:
         raise NotWaitingError(job_id, name, "is not in the store; check its id. Ended jobs are deleted after a time")
     earlier = signals_for(name, steps)

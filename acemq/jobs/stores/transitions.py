@@ -31,8 +31,11 @@ from acemq.jobs.values import (
 
 RECOVERY_DELAY_PER_ATTEMPT = timedelta(seconds=10)
 MAX_RECOVERY_DELAY = timedelta(minutes=5)
-RECOVERY_TURNS, TURNS_PER_DELAY = 20, 5
-"""Jobs that are recovered together return in so many turns, each a fifth of the delay after the other."""
+
+# Jobs that are recovered together return in this many turns, each a fifth of the delay after the other.
+RECOVERY_TURNS = 20
+TURNS_PER_DELAY = 5
+
 REASONS_BEFORE_START = (DeadReason.UNREADABLE, DeadReason.EXHAUSTED, DeadReason.EXPIRED)
 """The only reasons for which a worker can bury a job that it has fetched but not started."""
 
@@ -159,10 +162,15 @@ class StoredBreaker(msgspec.Struct, frozen=True, gc=False):
     def holds_jobs(self, now: datetime) -> bool:
         return self.is_open and not self.is_half_open(now)
 
+    def _state_name(self, now: datetime) -> Literal["closed", "open", "half_open"]:
+        if self.is_half_open(now):
+            return "half_open"
+        return "open" if self.is_open else "closed"
+
     def state(self, now: datetime) -> BreakerState:
         return BreakerState(
             task=self.task,
-            state="half_open" if self.is_half_open(now) else "open" if self.is_open else "closed",
+            state=self._state_name(now),
             generation=self.generation,
             until=self.until if self.holds_jobs(now) else None,
             forced_by=self.forced_by,
@@ -188,7 +196,8 @@ def breaker_after(breaker: StoredBreaker, report: BreakerReport, now: datetime) 
         return breaker.closed() if good >= limits.successes else replace(breaker, good=good)
     if breaker.window_since is None or now - breaker.window_since >= limits.within:
         breaker = replace(breaker, window_since=now, failures=0, ended=0)
-    failures, ended = breaker.failures + report.failed, breaker.ended + report.failed + report.succeeded
+    failures = breaker.failures + report.failed
+    ended = breaker.ended + report.failed + report.succeeded
     if failures >= limits.failures and failures >= limits.ratio * ended:
         return breaker.opened(now + limits.open_for)
     return replace(breaker, failures=failures, ended=ended)
@@ -197,7 +206,9 @@ def breaker_after(breaker: StoredBreaker, report: BreakerReport, now: datetime) 
 def breaker_forced(breaker: StoredBreaker, open_: bool, by: str) -> StoredBreaker:
     """Return the breaker after an operator has opened or closed it. It is the same object if nothing changes."""
     if open_:
-        return breaker if breaker.is_open and breaker.forced_by is not None else breaker.opened(None, by)
+        if breaker.is_open and breaker.forced_by is not None:
+            return breaker
+        return breaker.opened(None, by)
     return breaker.closed() if breaker.is_open else breaker
 
 

@@ -12,7 +12,8 @@ from acemq.errors import ConfigurationError
 
 MAX_STARTS_PER_PERIOD = 1_000_000
 """A store remembers each start of the last period."""
-SHORTEST_PERIOD, LONGEST_PERIOD = timedelta(milliseconds=1), timedelta(days=366)
+SHORTEST_PERIOD = timedelta(milliseconds=1)
+LONGEST_PERIOD = timedelta(days=366)
 LONGEST_RETENTION = timedelta(days=36_530)
 
 

@@ -44,8 +44,10 @@ class BreakerReports:
 
     def __init__(self, store: JobStore, clock: Clock, reporter: JobReporter, fetch_again: Callable[[], None]) -> None:
         self._store, self._clock, self._reporter, self._fetch_again = store, clock, reporter, fetch_again
-        self._successes, self._failures = Counter[_Key](), Counter[_Key]()
-        self._has_successes, self._reporting = asyncio.Event(), asyncio.Lock()
+        self._successes = Counter[_Key]()
+        self._failures = Counter[_Key]()
+        self._has_successes = asyncio.Event()
+        self._reporting = asyncio.Lock()
         self._known: dict[str, BreakerState] = {}
         self.tasks: Mapping[str, Task[..., Any]] = {}
         """The tasks of the worker, by name and by alias."""
@@ -105,11 +107,13 @@ class BreakerReports:
 
     def _take(self, key: _Key) -> BreakerReport:
         task, breaker, generation = key
-        failed, succeeded = self._failures.pop(key, 0), self._successes.pop(key, 0)
+        failed = self._failures.pop(key, 0)
+        succeeded = self._successes.pop(key, 0)
         return BreakerReport(task=task, breaker=breaker, generation=generation, failed=failed, succeeded=succeeded)
 
     def _note(self, state: BreakerState, limits: Breaker) -> None:
-        before, self._known[state.task] = self._known.get(state.task), state
+        before = self._known.get(state.task)
+        self._known[state.task] = state
         if state.state == "open" and state != before:
             self._reporter.breaker_opened(state)
             self._clock.call_later(limits.open_for.total_seconds(), self._fetch_again)

@@ -33,9 +33,12 @@ class WorkerContext:
         describe: Callable[[], WorkerRecord],
         stop: Callable[[], object],
     ) -> None:
-        self.runtime, self.store, self.clock = runtime, runtime.store_for_worker(), runtime.clock
+        self.runtime = runtime
+        self.store = runtime.store_for_worker()
+        self.clock = runtime.clock
         self.middlewares, self.settings, self.describe, self.stop = middlewares, settings, describe, stop
-        self.loop, self.loop_thread = asyncio.get_running_loop(), threading.get_ident()
+        self.loop = asyncio.get_running_loop()
+        self.loop_thread = threading.get_ident()
         self.outages = Outages(self.store.name, self.clock, runtime.report)
         self.threads = HandlerThreads()
         self.runs_changed = asyncio.Event()

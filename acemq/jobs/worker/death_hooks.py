@@ -27,7 +27,9 @@ class DeathHooks:
     """Reads nothing unless a task has a hook."""
 
     def __init__(self, worker: WorkerContext, retention: Retention = Retention()) -> None:  # noqa: B008 - frozen
-        self._runtime, self._store, self._clock = worker.runtime, worker.store, worker.clock
+        self._runtime = worker.runtime
+        self._store = worker.store
+        self._clock = worker.clock
         self._outage = worker.outages.of("death hooks")
         # The job of an older death may be deleted, and would then run again.
         self._look_back = min(FIRST_LOOK_BACK, retention.done or FIRST_LOOK_BACK)
@@ -38,9 +40,11 @@ class DeathHooks:
         self._has_new = False
 
     async def run(self) -> None:
-        due, reported = dict.fromkeys(_ROUNDS, self._clock.monotonic()), self._runtime.deaths.count
+        due = dict.fromkeys(_ROUNDS, self._clock.monotonic())
+        reported = self._runtime.deaths.count
         while True:
-            now, count = self._clock.monotonic(), self._runtime.deaths.count
+            now = self._clock.monotonic()
+            count = self._runtime.deaths.count
             rounds = [each for each in _ROUNDS if due[each] <= now]
             try:
                 if rounds or count != reported:
@@ -49,7 +53,8 @@ class DeathHooks:
             except StoreError as error:
                 await self._outage.pause(error)
                 continue
-            due, reported = due | {each: now + each[0] for each in rounds}, count
+            due = due | {each: now + each[0] for each in rounds}
+            reported = count
             await sleep(self._clock, _CHECK_SECONDS)
 
     async def are_fetched(self) -> bool:
@@ -60,7 +65,8 @@ class DeathHooks:
         return not has_new
 
     async def _catch_up(self, overlap: timedelta) -> None:
-        now, last = await self._store.now(), self._read_at.get(overlap)
+        now = await self._store.now()
+        last = self._read_at.get(overlap)
         since = now - self._look_back if last is None else last - min(overlap, self._look_back)
         # A queue may delete its jobs sooner than `Retention.done` says.
         queues = await self._store.queues() if last is None else ()

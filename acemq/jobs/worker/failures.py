@@ -80,7 +80,8 @@ class Failure(msgspec.Struct, frozen=True):
         return Failure("throttled", retry_after)
 
 
-Failure.FATAL, Failure.TRANSIENT = Failure("fatal"), Failure("transient")
+Failure.FATAL = Failure("fatal")
+Failure.TRANSIENT = Failure("transient")
 
 
 class Abandoned(msgspec.Struct, frozen=True):
@@ -111,7 +112,10 @@ def decide(
     if isinstance(result, Ack) and result.verdict is not Verdict.RETRY:
         return _succeeded(job, cancelled)
     error = result.reason if isinstance(result, Ack) else result
-    failure = Failure.TRANSIENT if isinstance(result, Ack) and result.delay else classify(error, task)
+    if isinstance(result, Ack) and result.delay:
+        failure = Failure.TRANSIENT
+    else:
+        failure = classify(error, task)
     if cancelled is CancelReason.CANCELLED:
         return Bury(job=job, reason=DeadReason.CANCELLED, failure=describe(task, "cancelled", error))
     if isinstance(error, BaseException) and contains_error(error, UnreadableResultError):
@@ -123,7 +127,8 @@ def decide(
     if cancelled is CancelReason.HEARTBEAT_LOST and not task.defaults.retry_after_crash:
         return Bury(job=job, reason=DeadReason.ZOMBIE, failure=describe(task, "zombie", error))
     if cancelled is CancelReason.TIMEOUT:
-        reason, error = DeadReason.TIMEOUT, timeout_error(task, error)
+        reason = DeadReason.TIMEOUT
+        error = timeout_error(task, error)
     elif isinstance(error, BaseException) and contains_error(error, SoftTimeoutError):
         reason = DeadReason.TIMEOUT
     else:
@@ -224,7 +229,8 @@ def describe(task: Task[..., object], reason: str, error: BaseException | str | 
     """Return a failure as text, which every store can keep."""
     if not isinstance(error, BaseException):
         return FailureText(error_type="", text=cut(reason_text(error), ERROR_LIMIT), fault=_digest(task.name, reason))
-    kind, trace = type(error).__qualname__, own_traceback(error)
+    kind = type(error).__qualname__
+    trace = own_traceback(error)
     causes = sorted({_cause(each, task) for each in flatten_errors(error)})
     is_group = issubclass(type(error), BaseExceptionGroup)
     return FailureText(
@@ -241,7 +247,9 @@ def _cause(error: BaseException, task: Task[..., object]) -> str:
     """Return the class of an error, and its deepest place in the task's package. A client raises all at one place."""
     function = getattr(task.function, "func", task.function)  # The function may be a `partial`.
     package = str(getattr(function, "__module__", "")).partition(".")[0]
-    deepest, deepest_own, trace = "", "", error.__traceback__
+    deepest = ""
+    deepest_own = ""
+    trace = error.__traceback__
     while trace is not None:
         if not is_foreign(trace):
             module = str(trace.tb_frame.f_globals.get("__name__"))  # the path of a file may change with each deploy

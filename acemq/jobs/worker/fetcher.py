@@ -55,10 +55,18 @@ class JobFetcher:
     """The loop of one worker. It keeps no buffer, so nothing waits in front of a more urgent job."""
 
     def __init__(self, worker: WorkerContext, runs: Runs, heartbeats: Heartbeats, on_idle: OnIdle | None) -> None:
-        self._store, self._clock, self._settings = worker.store, worker.clock, worker.settings
-        self._tasks, self._rates, self._threads = worker.runtime.tasks, worker.runtime.rates, worker.threads
-        self._reporter, self._outage = JobReporter(worker.runtime), worker.outages.of("fetch")
-        self._runs, self._heartbeats, self._describe, self._on_idle = runs, heartbeats, worker.describe, on_idle
+        self._store = worker.store
+        self._clock = worker.clock
+        self._settings = worker.settings
+        self._tasks = worker.runtime.tasks
+        self._rates = worker.runtime.rates
+        self._threads = worker.threads
+        self._reporter = JobReporter(worker.runtime)
+        self._outage = worker.outages.of("fetch")
+        self._runs = runs
+        self._heartbeats = heartbeats
+        self._describe = worker.describe
+        self._on_idle = on_idle
         self._interval = worker.settings.heartbeat.total_seconds()
         self._rotation = 0
         self._is_stopped = False
@@ -72,7 +80,8 @@ class JobFetcher:
         self._runs.may_be_due.set()
 
     async def run(self) -> None:
-        runs, worker = self._runs, self._describe()
+        runs = self._runs
+        worker = self._describe()
         # After a restart of this loop, some fetched jobs may not have begun yet.
         await self._begin([run for run in runs.unfinished() if not run.has_begun], self._clock.now())
         while not self._is_stopped:
@@ -167,7 +176,8 @@ class JobFetcher:
 
     async def _idle(self, wait: Coroutine[Any, Any, object]) -> None:
         """Wait, but not beyond the stop, or an end of a run that may make a job due."""
-        waiting, woken = asyncio.create_task(wait), asyncio.create_task(self._runs.may_be_due.wait())
+        waiting = asyncio.create_task(wait)
+        woken = asyncio.create_task(self._runs.may_be_due.wait())
         try:
             await asyncio.wait((waiting, woken), return_when="FIRST_COMPLETED")
         finally:
@@ -178,12 +188,14 @@ class JobFetcher:
 
     async def _start(self, found: Fetched, asked_at: float) -> None:
         room = self._room  # it may have shrunk during the fetch
-        runs, surplus = [self._runs.prepare(job, asked_at, found.now) for job in found.jobs[:room]], found.jobs[room:]
+        runs = [self._runs.prepare(job, asked_at, found.now) for job in found.jobs[:room]]
+        surplus = found.jobs[room:]
         is_late = self._clock.monotonic() > asked_at + self._interval
         if (surplus or is_late or any(run.refusal for run in runs)) and any(job.is_started for job in found.jobs):
             self._heartbeats.standby.unwanted = [job.job for job in found.jobs]
             return  # the fetch stays open: its starts are undone, and its jobs are read again
-        self._open_fetch, self._heartbeats.standby.unwanted = None, ()
+        self._open_fetch = None
+        self._heartbeats.standby.unwanted = ()
         unstarted: list[JobRun] = []
         for run in self._runs.admit(runs):
             if run.job.is_started and self._is_fresh(run):

@@ -26,10 +26,16 @@ class Heartbeats:
     """The heartbeats of one worker."""
 
     def __init__(self, worker: WorkerContext, runs: Runs) -> None:
-        self._store, self._clock, self._tasks, self._runs = worker.store, worker.clock, worker.runtime.tasks, runs
-        self._describe, self._has_progress = worker.describe, worker.has_progress
-        self._reporter, self._outage = JobReporter(worker.runtime), worker.outages.of("heartbeat")
-        self._interval, self._lease = worker.settings.heartbeat.total_seconds(), worker.settings.heartbeat_timeout
+        self._store = worker.store
+        self._clock = worker.clock
+        self._tasks = worker.runtime.tasks
+        self._runs = runs
+        self._describe = worker.describe
+        self._has_progress = worker.has_progress
+        self._reporter = JobReporter(worker.runtime)
+        self._outage = worker.outages.of("heartbeat")
+        self._interval = worker.settings.heartbeat.total_seconds()
+        self._lease = worker.settings.heartbeat_timeout
         self.standby = Standby(worker, runs)
         self._stored_at = datetime.min.replace(tzinfo=UTC)
         """The time of the store at the last heartbeat."""
@@ -74,7 +80,8 @@ class Heartbeats:
         if self._has_gap(answer.now) or self._steady_since == inf:
             self._steady_since = self._clock.monotonic()
         self.standby.heartbeat_at = sent_at
-        self._stored_at, self._store_ahead = answer.now, answer.now - self._clock.now()
+        self._stored_at = answer.now
+        self._store_ahead = answer.now - self._clock.now()
         if self._store.capabilities.starts_at_fetch:
             self.start_permit = StartPermit(heartbeat_at=answer.now, lease=self._lease, tasks=self._task_limits())
         for job, run in runs.items():
@@ -114,7 +121,8 @@ class Heartbeats:
             try:
                 await self.send()
             except StoreError as error:
-                self._steady_since, self.start_permit = inf, None
+                self._steady_since = inf
+                self.start_permit = None
                 self._reporter.heartbeat_failed(self._runs.task_names())
                 await self._outage.pause(error, longest=self._interval / 2)
             else:

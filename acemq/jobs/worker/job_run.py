@@ -118,7 +118,8 @@ class JobRun:
 
     def begin(self, context: Context) -> None:
         """Run until the handler first waits. Most need no timer."""
-        self.has_begun, self.began_at = True, self._worker.clock.monotonic()
+        self.began_at = self._worker.clock.monotonic()
+        self.has_begun = True
         task = start_eagerly(self._run(), self._worker.loop, name=self.job.task, context=context)
         if not self.is_over:
             self._task = task
@@ -158,7 +159,8 @@ class JobRun:
 
     def leave(self) -> None:
         """Ignore the handler from now on."""
-        self.is_over, self.ended_at = True, self._worker.clock.monotonic()
+        self.ended_at = self._worker.clock.monotonic()
+        self.is_over = True
         self._stop_timer()
         self._task = None  # its context refers to the run, and would keep the arguments in memory
         if self._steps is not None:
@@ -209,8 +211,11 @@ class JobRun:
             await self.wait_for_threads()
         if steps is None:
             return result
-        self.problem, has_failed = steps.waits.problem, isinstance(result, BaseException) and not is_suspension(result)
-        return steps.waits.outcome() if steps.waits.is_suspended and not has_failed else result
+        self.problem = steps.waits.problem
+        has_failed = isinstance(result, BaseException) and not is_suspension(result)
+        if steps.waits.is_suspended and not has_failed:
+            return steps.waits.outcome()
+        return result
 
     def follow(self, end: Future[None]) -> None:
         """Note a call that the handler has left to a thread pool."""
@@ -257,7 +262,9 @@ class JobRun:
         with within_span(self.span):
             result = await proceed()
         # No middleware can change an outcome that an idempotency key or a saga has decided.
-        return result if isinstance(result, Ack) and not isinstance(decided, JobOutcome | BaseException) else decided
+        if isinstance(result, Ack) and not isinstance(decided, JobOutcome | BaseException):
+            return result
+        return decided
 
     async def _call(self, context: JobContext) -> object:
         task = self.task
@@ -278,7 +285,8 @@ class JobRun:
         elif dependencies is None:
             value = await self._call_in_thread(partial(self._call_plain, *first))
         else:
-            call, loop = self._call_plain, self._worker.loop
+            call = self._call_plain
+            loop = self._worker.loop
             run = partial(dependencies.run_in_thread, call, first, [context], self._succeeded, loop)
             value = await self._call_in_thread(run)
         if task.result_codec is not None and not (
@@ -307,7 +315,8 @@ class JobRun:
     async def _call_in_child(self, children: ChildPool) -> object:
         """The time limit stands still while the child starts and imports the function."""
         clock = self._worker.clock
-        self._waits_for_child, asked_at = True, clock.monotonic()
+        self._waits_for_child = True
+        asked_at = clock.monotonic()
         self._set_time_limit()
         try:
             child = await children.take(self.task, self._worker.runtime.on_child_start)
@@ -340,7 +349,8 @@ class JobRun:
 
     async def _claim(self, idempotency: JobIdempotency) -> Succeed | Snooze | None:
         """Claim the idempotency key. Returns the outcome if the handler is not to run."""
-        job, given = self.job.job, self.task.arguments.with_defaults(self.arguments)
+        job = self.job.job
+        given = self.task.arguments.with_defaults(self.arguments)
         key = _storable_key(idempotency.key(**{name: given[name] for name in self.task.key_parameters}))
         if not key:
             return None
@@ -369,7 +379,8 @@ class JobRun:
         return self.task.defaults.is_saga and has_begun(await self._worker.store.attempts(self.job.job.id))
 
     async def _claim_in_store(self, key: str) -> JobClaim:
-        store, job = self._worker.store, self.job
+        store = self._worker.store
+        job = self.job
         aliases = [name for name in (self.task.name, *self.task.defaults.aliases) if name != job.task]
         if aliases and hasattr(store, "claim_with_aliases"):
             return await cast("AliasClaims", store).claim_with_aliases(job.task, aliases, key, job.job)
@@ -436,7 +447,8 @@ class JobRun:
             self.transaction = _transaction_of(within)
 
     def _success(self, result: object) -> Succeed:
-        name, keeps = self.task.name, self.task.result_codec is not None
+        name = self.task.name
+        keeps = self.task.result_codec is not None
         if keeps and result is UNSET:
             raise FatalError(f"task {name!r} keeps its result, which must commit with its end; give finish_in result=")
         if not keeps and result is not UNSET:
@@ -484,7 +496,8 @@ class DependencyResults(Mapping[str, Any]):
     """Decodes a result when it is read, so that one that does not decode fails only a handler that needs it."""
 
     def __init__(self, after: Sequence[str], kept: Mapping[str, TaskResult], runtime: JobRuntime) -> None:
-        self._kept, self._runtime = {job_id: kept[job_id] for job_id in after if job_id in kept}, runtime
+        self._kept = {job_id: kept[job_id] for job_id in after if job_id in kept}
+        self._runtime = runtime
 
     def __getitem__(self, job_id: str) -> Any:
         if job_id not in self._kept:

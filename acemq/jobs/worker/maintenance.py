@@ -19,7 +19,8 @@ from acemq.jobs.worker.reporter import JobReporter
 
 log = logging.getLogger("acemq")
 
-RECOVERED_AT_ONCE, PURGED_AT_ONCE = 100, 1_000
+RECOVERED_AT_ONCE = 100
+PURGED_AT_ONCE = 1_000
 PURGE_PAUSE_SECONDS = 0.1
 FIRST_PAUSE = timedelta(minutes=1)
 """Longest wait for the first round: a worker may be replaced more often than the retention is due."""
@@ -35,11 +36,16 @@ class Maintenance:
     """A worker's upkeep of the store. Each public method but `catch_up` is an endless loop."""
 
     def __init__(self, worker: WorkerContext, heartbeats: Heartbeats, retention: Retention) -> None:
-        self._store, self._clock, self._heartbeats = worker.store, worker.clock, heartbeats
-        self._settings, self._retention, self._reporter = worker.settings, retention, JobReporter(worker.runtime)
+        self._store = worker.store
+        self._clock = worker.clock
+        self._heartbeats = heartbeats
+        self._settings = worker.settings
+        self._retention = retention
+        self._reporter = JobReporter(worker.runtime)
         self.lag: Mapping[str, float] = {}
         """Seconds by queue, at the last read."""
-        self._has_caught_up, self._worker = False, worker
+        self._has_caught_up = False
+        self._worker = worker
 
     async def recover(self) -> None:
         await self._every(self._settings.recovery_interval, self._recover, "recover the jobs of lost workers")
@@ -117,5 +123,6 @@ class Maintenance:
                 return
 
     async def _read_lag(self) -> None:
-        queues, now = await self._store.queues(), await self._store.now()
+        queues = await self._store.queues()
+        now = await self._store.now()
         self.lag = {queue.name: lag_of(queue, now).runnable.total_seconds() for queue in queues}

@@ -46,7 +46,9 @@ class JobReporter:
     """Reports the outcomes of jobs to operators. It never logs their arguments."""
 
     def __init__(self, runtime: JobRuntime) -> None:
-        self._report, self._telemetry, self._count = runtime.report, runtime.telemetry, runtime.telemetry.count
+        self._report = runtime.report
+        self._telemetry = runtime.telemetry
+        self._count = runtime.telemetry.count
         self._deaths = runtime.deaths
 
     def settled(self, run: JobRun, outcome: JobOutcome) -> None:
@@ -61,7 +63,8 @@ class JobReporter:
                 elif run.problem and isinstance(outcome, Snooze):
                     self._event(names.JOB_WAIT_STALLED, "error", f"the job keeps waiting: it {run.problem}", run)
             case Bury(reason=reason):
-                job, why = run.job, self._named(outcome.failure) if outcome.failure else ""
+                job = run.job
+                why = self._named(outcome.failure) if outcome.failure else ""
                 death = Death(job.job, job.task, job.queue, job.attempt + 1, reason, why)
                 self._deaths.report(death, self._error(run), ends_run=True)
                 run.error = None
@@ -75,12 +78,18 @@ class JobReporter:
         """The handler's own transaction has recorded the success. `outcome` is how the handler ended after that."""
         self.settled(run, Succeed(job=outcome.job))
         if not isinstance(outcome, Succeed):
-            why = self._named(outcome.failure) if isinstance(outcome, Retry | Bury) and outcome.failure else "stopped"
+            if isinstance(outcome, Retry | Bury) and outcome.failure:
+                why = self._named(outcome.failure)
+            else:
+                why = "stopped"
             text = f"the job has succeeded by finish_in, but the rest of its handler has not: {why}"
             self._event(names.JOB_FAILED_AFTER_COMMIT, "error", text, run)
 
     def _measure(self, run: JobRun, outcome: JobOutcome) -> None:
-        word = "duplicate" if isinstance(outcome, Succeed) and outcome.duplicate_of else _OUTCOMES[type(outcome)]
+        if isinstance(outcome, Succeed) and outcome.duplicate_of:
+            word = "duplicate"
+        else:
+            word = _OUTCOMES[type(outcome)]
         if self._telemetry.metering and run.has_begun:
             self._telemetry.ended(run.job.queue, run.job.task, word, run.ended_at - run.began_at)
         if run.claim is not None:
@@ -131,7 +140,8 @@ class JobReporter:
             self._report(Diagnostic(names.JOB_RECOVERED, "warning", f"jobs of lost workers: {what}"))
 
     def occurred(self, occurrence: Occurrence, call: ScheduledCall) -> None:
-        name, at = occurrence.name, occurrence.due_at
+        name = occurrence.name
+        at = occurrence.due_at
         self._count("tick", occurrence.count, schedule=name, outcome=occurrence.outcome)
         match occurrence.outcome:
             case "made":

@@ -50,16 +50,24 @@ class Runs:
 
     def __init__(self, worker: WorkerContext) -> None:
         runtime = worker.runtime
-        self._worker, self._store, self._clock, self._loop = worker, worker.store, worker.clock, worker.loop
-        self._tasks, self._telemetry, self._reporter = runtime.tasks, runtime.telemetry, JobReporter(runtime)
-        self._outage, self._context = worker.outages.of("settle"), copy_context()
+        self._worker = worker
+        self._store = worker.store
+        self._clock = worker.clock
+        self._loop = worker.loop
+        self._tasks = runtime.tasks
+        self._telemetry = runtime.telemetry
+        self._reporter = JobReporter(runtime)
+        self._outage = worker.outages.of("settle")
+        self._context = copy_context()
         self._deaths = deaths_of(worker.store)
         self._on_end: OnEnd = self._ended  # bound once, not for each job
-        self.concurrency, self._until_idle = worker.settings.concurrency, worker.settings.until_idle
+        self.concurrency = worker.settings.concurrency
+        self._until_idle = worker.settings.until_idle
         self.leased: dict[FencedId, JobRun] = {}
         """Heartbeats renew all of them: a finished job must not be recovered while its end waits for the store."""
-        self.taken, self.most_taken = 0, sys.maxsize
-        """Jobs that it has admitted since its start, and the limit for that."""
+        self.taken = 0
+        """The number of jobs that the worker has admitted since its start."""
+        self.most_taken = sys.maxsize
         self._settling = 0
         self.changed = worker.runs_changed
         """There may be more room."""

@@ -49,7 +49,8 @@ from acemq.patterns.saga import StepDefinition
 
 SPARE_RUNS = 5
 """Runs of a step beyond its attempts. Only a run that has ended without the step's outcome leads to one."""
-_FAILED, _UNKNOWN = "failed: ", "has an unknown outcome: "
+_FAILED = "failed: "
+_UNKNOWN = "has an unknown outcome: "
 
 _End: TypeAlias = tuple[object] | BaseException | Snooze
 """How a step or an undo function has ended: with its result, with an error, or in a wait."""
@@ -73,9 +74,15 @@ class SagaPlan(msgspec.Struct, frozen=True, kw_only=True):
 
 class SagaJobRun:
     def __init__(self, plan: SagaPlan, run: JobRun, runtime: JobRuntime, subject: object) -> None:
-        self._plan, self._run, self._subject, self._steps = plan, run, subject, run.steps
-        self._clock, self._report, self._spans = runtime.clock, runtime.report, SagaSpans.of(None)
-        self._job, self._attempt = run.job.job, run.job.attempt + 1
+        self._plan = plan
+        self._run = run
+        self._subject = subject
+        self._steps = run.steps
+        self._clock = runtime.clock
+        self._report = runtime.report
+        self._spans = SagaSpans.of(None)
+        self._job = run.job.job
+        self._attempt = run.job.attempt + 1
         self._log: list[LogEntry] = []
         self._results: dict[str, object] = {}
         """The results of the steps that are done, in their order."""
@@ -157,7 +164,9 @@ class SagaJobRun:
     def _why_stop(self, deadline: datetime | None, was_cancelled: bool) -> str | None:
         if was_cancelled or self._run.is_cancel_requested:
             return "was cancelled"
-        return "has reached its timeout" if deadline is not None and self._clock.now() >= deadline else None
+        if deadline is not None and self._clock.now() >= deadline:
+            return "has reached its timeout"
+        return None
 
     async def _deadline(self) -> datetime | None:
         if (timeout := timeout_of(self._run.job.headers) or self._plan.timeout) is None:
@@ -294,7 +303,8 @@ class SagaJobRun:
 
         Those of the saga are retries of the job, which hold no worker.
         """
-        limit, result = step.undo_timeout or self._plan.call_timeout, self._results[step.name]
+        limit = step.undo_timeout or self._plan.call_timeout
+        result = self._results[step.name]
         end = await self._call("undo", step.name, undo, limit, result)
         for _ in range(1, step.attempts):
             if isinstance(end, BaseException):
@@ -304,7 +314,8 @@ class SagaJobRun:
         if isinstance(end, BaseException) and not step.has_own_retries:
             retry = decide(self._job, end, self._plan.rules, self._tries, None)
             if isinstance(retry, Retry):
-                self._run.error, text = end, _about(f"{step.name}/undo", _FAILED) + retry.failure.text
+                self._run.error = end
+                text = _about(f"{step.name}/undo", _FAILED) + retry.failure.text
                 return replace(retry, failure=_with_text(retry.failure, text))
         return end
 
@@ -316,8 +327,10 @@ class SagaJobRun:
         """Call a step or an undo function. Raises if the run itself is to end."""
         self._steps.check_may_begin()
         # Copies: a change by a step would otherwise reach the next one only if no crash came between them.
-        subject, self._run.step_results = copy.deepcopy(self._subject), _Copies(self._results)
-        name, waits = step if what == "step" else f"{step}/undo", self._steps.waits
+        subject = copy.deepcopy(self._subject)
+        self._run.step_results = _Copies(self._results)
+        name = step if what == "step" else f"{step}/undo"
+        waits = self._steps.waits
         span = nullcontext() if self._spans is None else self._spans.span(what, step, self._report)
         try:
             with within_step(name, function, of_saga=True), span, self._steps.freeing_names():

@@ -21,8 +21,11 @@ log = logging.getLogger("acemq")
 
 class Standby:
     def __init__(self, worker: WorkerContext, runs: Runs) -> None:
-        self._store, self._clock, self._describe = worker.store, worker.clock, worker.describe
-        self._runs, self._lease = runs, worker.settings.heartbeat_timeout.total_seconds()
+        self._store = worker.store
+        self._clock = worker.clock
+        self._describe = worker.describe
+        self._runs = runs
+        self._lease = worker.settings.heartbeat_timeout.total_seconds()
         self._patience = max(1.5 * worker.settings.heartbeat.total_seconds(), self._lease / 4)
         self.heartbeat_at = -inf
         """When the last successful heartbeat was sent, by the worker's clock."""
@@ -42,12 +45,14 @@ class Standby:
         is_overdue = now > self.heartbeat_at + self._patience
         if not is_overdue or since <= max(now - self._lease, self.renewed_at, self.heartbeat_at):
             return
-        runs, worker = self._runs.leased.copy(), self._describe()
+        runs = self._runs.leased.copy()
+        worker = self._describe()
         left = timedelta(seconds=since + self._lease - self._clock.monotonic())
         answer = store.standby_heartbeat(Heartbeat(worker=worker, jobs=(*runs, *self.unwanted), lease=left))
         for job in answer.kept & runs.keys():
             runs[job].renewed_at = max(runs[job].renewed_at, since)
-        is_first, self.renewed_at = self.renewed_at < self.heartbeat_at, since
+        is_first = self.renewed_at < self.heartbeat_at
+        self.renewed_at = since
         if is_first:
             log.warning(
                 "the heartbeats of worker %s wait for the event loop or for a connection, so it renews its leases on "

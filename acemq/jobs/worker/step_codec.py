@@ -22,7 +22,8 @@ class StepCodec:
         kind = result_type(call, JobHandle)
         self.kind: object = Any if JobHandle in (kind, get_origin(kind)) else kind
         self._codec = ResultCodec(self.kind, runtime.codecs)
-        self._what, self._runtime = f"the result of step {name!r}", runtime
+        self._what = f"the result of step {name!r}"
+        self._runtime = runtime
 
     def encode(self, value: object) -> EncodedResult:
         if isinstance(value, JobHandle):

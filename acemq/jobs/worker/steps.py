@@ -44,13 +44,16 @@ class RecordedSteps:
     """The steps of one run. They may run side by side, in tasks or in threads."""
 
     def __init__(self, run: JobRun, worker: WorkerContext) -> None:
-        self._run, self._worker, self._job = run, worker, run.job.job
+        self._run = run
+        self._worker = worker
+        self._job = run.job.job
         self._recorded: dict[str, EncodedResult] = {}
         self._is_read = self._job.fence == 1  # the first run has nothing to read
         self._is_lost = False
         self._names: set[str] = set()
         """Names of the steps that run or have returned."""
-        self._names_lock, self._reading = threading.Lock(), asyncio.Lock()
+        self._names_lock = threading.Lock()
+        self._reading = asyncio.Lock()
         self._threads: set[asyncio.Future[object]] = set()
         self._callers: dict[asyncio.Future[None], asyncio.Task[Any] | None] = {}
         """Maps the end of each running step to the task that awaits it. `None` for a thread."""
@@ -131,7 +134,8 @@ class RecordedSteps:
 
     def hurry(self) -> None:
         """Give calls of the store half of the time that the cancelled run has left. Its handler needs the rest."""
-        clock, grace = self._worker.clock, self._worker.settings.stop_grace.total_seconds()
+        clock = self._worker.clock
+        grace = self._worker.settings.stop_grace.total_seconds()
         seconds = max(self._run.cancelled_at + grace - clock.monotonic(), 0) / 2
         for limit, timer in self._limits.items():
             self._limits[limit] = timer or clock.call_later(seconds, partial(limit.reschedule, 0))

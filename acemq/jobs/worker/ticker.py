@@ -28,8 +28,11 @@ HEARTBEATS_PER_REFRESH = 2
 _FIRST_BACK_OFF_SECONDS = 1.0
 _AGAIN_SECONDS = 0.1
 """Pause after a tick that came too early by the store's clock."""
-_SHORTEST_RETRY, _LONGEST_RETRY = timedelta(seconds=1), timedelta(seconds=20)
-"""Wait of a schedule whose tick the store has refused. In between, it waits as long as it is late."""
+
+# A schedule whose tick the store has refused waits as long as it is late, within these limits.
+_SHORTEST_RETRY = timedelta(seconds=1)
+_LONGEST_RETRY = timedelta(seconds=20)
+
 _AT_ONCE = datetime.min.replace(tzinfo=UTC)
 
 
@@ -37,16 +40,21 @@ class Ticker:
     """The schedules of one worker. Between two reads, it calls the store only when one of them is due."""
 
     def __init__(self, worker: WorkerContext, declared: DeclaredSchedules) -> None:
-        self._store, self._clock, self._declared = worker.store, worker.clock, declared
-        self._reporter, self._report = JobReporter(worker.runtime), worker.runtime.report
+        self._store = worker.store
+        self._clock = worker.clock
+        self._declared = declared
+        self._reporter = JobReporter(worker.runtime)
+        self._report = worker.runtime.report
         self._unserved: dict[str, str] = {}
         """The last job of each schedule that was reported as having no worker."""
         self._due: dict[str, tuple[datetime, ScheduleRecord]] = {}
         self._applied = set[str]()
         self._stored = set[str]()
         """Declarations that the store has accepted, and that no operator has removed since."""
-        self._changes_seen, self._read_at = -1, -inf
-        self._sleep, self._is_stopped = InterruptibleSleep(self._clock), False
+        self._changes_seen = -1
+        self._read_at = -inf
+        self._sleep = InterruptibleSleep(self._clock)
+        self._is_stopped = False
         declared.pauses.add(self._sleep)
 
     @property
@@ -63,9 +71,11 @@ class Ticker:
 
     async def refresh(self) -> None:
         """Apply the program's new declarations, and read the schedules."""
-        declared, changes = self._declared, self._declared.changes
+        declared = self._declared
+        changes = self._declared.changes
         await self._apply_new()
-        found, is_starting = await declared.read_all(), self._changes_seen < 0
+        found = await declared.read_all()
+        is_starting = self._changes_seen < 0
         if await self._restore_lost(found) or await declared.store_task_options(found, is_starting=is_starting):
             found = await declared.read_all()
         records = {record.name: record for record in found if declared.is_watched(record)}
@@ -77,7 +87,8 @@ class Ticker:
                 self._remember(record)
         declared.stalled = {name: stall for name, stall in declared.stalled.items() if name in records}
         declared.left_over.intersection_update(records)
-        self._changes_seen, self._read_at = changes, self._clock.monotonic()
+        self._changes_seen = changes
+        self._read_at = self._clock.monotonic()
 
     async def _apply_new(self) -> None:
         """Check all declarations before any is stored: a build that cannot start must not change the running one."""

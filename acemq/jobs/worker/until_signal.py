@@ -25,7 +25,8 @@ def check_kill_after(kill_after: timedelta | None, drain: timedelta) -> None:
 
 
 async def run_until_signal(opening: Opening[Worker]) -> WorkerDrainResult:
-    loop, opened = asyncio.get_running_loop(), asyncio.ensure_future(opening)
+    loop = asyncio.get_running_loop()
+    opened = asyncio.ensure_future(opening)
     signals = StopSignals(lambda: loop.call_soon_threadsafe(opened.cancel))  # the store may not respond
 
     def stop(worker: Worker) -> None:

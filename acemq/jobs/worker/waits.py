@@ -70,7 +70,8 @@ class Waits:
 
     def give_up(self) -> None:
         """End the suspension. A saga decides by itself whether its job waits."""
-        self._open, self.is_suspended = [], False
+        self._open = []
+        self.is_suspended = False
 
     def outcome(self) -> Snooze:
         waits = self._open
@@ -145,7 +146,8 @@ class Waits:
 
     async def _begin(self, name: str, kind: Any, limit: Duration | None, saga_step: str | None) -> Snooze | None:
         """Record a new wait, unless it stands in the place of a recorded one."""
-        steps, span = self._steps, None if limit is None and kind is not UNSET else _check_limit(name, limit)
+        steps = self._steps
+        span = None if limit is None and kind is not UNSET else _check_limit(name, limit)
         await asyncio.sleep(0)  # waits beside this one name themselves first
         for entry in steps.not_reached(BEGAN):
             if StoredWait.of((await steps.read(name))[entry]).saga_step == saga_step:

@@ -91,27 +91,34 @@ class Worker(Closable):
         retention: Retention,
         on_end: Callable[[Worker], None],
     ) -> None:
-        self._node, self._host = node, socket.gethostname()
+        self._node = node
+        self._host = socket.gethostname()
         self.id = f"{node or self._host[:100]}:{os.getpid()}:{os.urandom(4).hex()}"
         """Name in logs and lists. No decision depends on it."""
         self.queues = queues
         self._runtime, self._settings, self._on_end = runtime, settings, on_end
         self._context = context = WorkerContext(runtime, middlewares, settings, self._describe, self.stop)
         self._children = context.children = ChildPool(context.clock)
-        self._clock, self._outages, self._started_at = context.clock, context.outages, context.clock.now()
+        self._clock = context.clock
+        self._outages = context.outages
+        self._started_at = context.clock.now()
         on_idle = self._stop_after_maintenance if settings.until_idle else None
         self._runs, self._heartbeats, self._fetcher, self._ticker = worker_parts(context, schedules, on_idle)
         self._maintenance = Maintenance(context, self._heartbeats, retention)
-        self._death_hooks, self._reporter = DeathHooks(context, retention), JobReporter(runtime)
+        self._death_hooks = DeathHooks(context, retention)
+        self._reporter = JobReporter(runtime)
         self._loop_watch = LoopWatch(_LOOP_CHECK_SECONDS, _CHECKS_UNTIL_WARNINGS, self._loop_blocked)
         self.on_stuck: Callable[[str], object] = lambda problem: log.error("worker %s: %s", self.id, problem)
         """The worker calls this with the reason when so many threads hang that only a restart helps."""
         context.threads.on_limit = self._threads_hang
-        self._interrupted, self._abandoned = set[str](), set[str]()
+        self._interrupted = set[str]()
+        self._abandoned = set[str]()
         self._stands_by = False
-        self._drain_limit, self._drained_by = settings.drain, 0.0
+        self._drain_limit = settings.drain
+        self._drained_by = 0.0
         """End of the time limit of the drain, by the worker's clock."""
-        self._time_limit, self._told_to_stop = InterruptibleSleep(self._clock), asyncio.Event()
+        self._time_limit = InterruptibleSleep(self._clock)
+        self._told_to_stop = asyncio.Event()
 
     async def open(self) -> None:
         store = await self._runtime.opened()

@@ -55,7 +55,8 @@ class _Table:
 
     def add(self, route: CommandRoute | EventRoute) -> None:
         """Refuse a class that is routed twice the same way, and one type for two classes."""
-        payload, known = route.payload, self.routed.get((type(route), route.payload))
+        payload = route.payload
+        known = self.routed.get((type(route), route.payload))
         if isinstance(known, CommandRoute):
             raise ConfigurationError(f"{_name(payload)} is a command to queue {known.queue!r} already")
         if isinstance(known, EventRoute):

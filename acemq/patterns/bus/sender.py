@@ -29,11 +29,14 @@ class Target:
 
     def __init__(self, route: CommandRoute | EventRoute, *, is_alone: bool) -> None:
         """`is_alone`: no other class goes to that queue."""
-        self.type, self.is_alone = route.type, is_alone
+        self.type = route.type
+        self.is_alone = is_alone
         if isinstance(route, CommandRoute):
-            self.exchange, self.key = "", route.queue
+            self.exchange = ""
+            self.key = route.queue
         else:
-            self.exchange, self.key = route.exchange, route.key
+            self.exchange = route.exchange
+            self.key = route.key
         self.topology = bus_topology(self.exchange, self.key)
 
 
@@ -63,7 +66,8 @@ class Sender:
     def address_of(self, payload: object, key: str | None, options: PublishOptions) -> MessageAddress:
         """Return the address of a command or an event for an outbox, which keeps the type also with a delay."""
         kind = type(payload)
-        command, event = self._commands.get(kind), self._events.get(kind)
+        command = self._commands.get(kind)
+        event = self._events.get(kind)
         if command is not None and event is not None:
             raise ConfigurationError(
                 f"{kind.__name__} is routed as a command and as an event, so an outbox cannot choose; write "

@@ -48,7 +48,8 @@ class Subscriptions:
         if group is None:
             return self._subscribe_instance(exchange, pattern, payload, handler, options)
         queue = group_queue(exchange, group)
-        source, target = Topology().exchange(exchange, "topic"), Topology().queue(queue, dead_letter=True)
+        source = Topology().exchange(exchange, "topic")
+        target = Topology().queue(queue, dead_letter=True)
         wanted = group_topology(exchange, pattern, queue)
         wanted.validate()
         may_differ = target if is_pattern(pattern) else source | target

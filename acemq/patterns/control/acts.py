@@ -30,11 +30,14 @@ async def act(request: Request, process: Process, consumers: ConsumerRegistry) -
     """Carry out a request, and log it with the operator's name. Nothing is awaited between its checks and its start."""
     match request.action:
         case "resume_partition" | "skip_message":
-            work, at = _on_partition(request, consumers), f" at message {request.message_id}"
+            work = _on_partition(request, consumers)
+            at = f" at message {request.message_id}"
         case "resume_reader" | "skip_entry":
-            work, at = _on_readers(request, consumers), f" at offset {request.offset}"
+            work = _on_readers(request, consumers)
+            at = f" at offset {request.offset}"
         case _:
-            work, at = _on_consumers(request, consumers), ""
+            work = _on_consumers(request, consumers)
+            at = ""
     if work is None:
         return ActAnswer(process, "not_here")
     what = plain(f"{request.by} (control): {request.action} {request.subject}{at}")

@@ -64,7 +64,8 @@ class Listener:
     """
 
     def __init__(self, runtime: Runtime) -> None:
-        self._runtime, self._transport = runtime, runtime.transport
+        self._runtime = runtime
+        self._transport = runtime.transport
         self._process = Process(
             id=token_hex(8),
             name=runtime.name,

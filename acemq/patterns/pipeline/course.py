@@ -68,10 +68,12 @@ class Course(msgspec.Struct, frozen=True):
 
         A message without a slip is on the full route. Raises `RouteError` if its slip lacks the step, or is too long.
         """
-        slip, envelope = Route.of(message), message.envelope
+        slip = Route.of(message)
+        envelope = message.envelope
         if slip is None:
             return Arrival(RoutingSlip(self.steps, self.steps.index(step), new_id()), envelope)
-        route, position = self._stops_on(slip), slip.position
+        route = self._stops_on(slip)
+        position = slip.position
         if not self._is_at(step, slip, route):
             if step not in route:
                 raise RouteError(
@@ -84,7 +86,8 @@ class Course(msgspec.Struct, frozen=True):
 
     def claim_key(self, message: Message[Any], step: str, identity: str) -> str:
         """Return the idempotency key of one stop of one run. `identity`: the id of the message, or the user's key."""
-        arrival, queue = self.arrival(message, step), self.queue_of(step)
+        arrival = self.arrival(message, step)
+        queue = self.queue_of(step)
         if visit := name_of_visit(self._stops_on(arrival.slip), arrival.slip.position, arrival.envelope.carried):
             return claim_key(queue + visit, identity)
         return StepKey(claim_key(queue, identity), claim_key(step, identity))
@@ -119,7 +122,9 @@ class Course(msgspec.Struct, frozen=True):
         step = known or stop.name
         queue = self.queue_of(step)
         within = (queue, ItineraryStop(self.pipeline, step) if interop else ItineraryStop("", queue))
-        return (within,) if known or len(queue.encode()) > MAX_NAME_BYTES else (within, as_written)
+        if known or len(queue.encode()) > MAX_NAME_BYTES:
+            return (within,)
+        return (within, as_written)
 
     def _is_at(self, step: str, slip: Slip, route: Sequence[object]) -> bool:
         if slip.is_finished:

@@ -52,13 +52,11 @@ class Pipeline(Generic[In, Out]):
         steps: tuple[PipelineStep, ...] = (),
         form: SlipForm = SlipForm.DECLARED,
     ) -> None:
-        self.connection, self.name, self.entry, self.steps, self.form = (
-            connection,
-            check_short_name("pipeline", name),
-            entry,
-            steps,
-            form,
-        )
+        self.connection = connection
+        self.name = check_short_name("pipeline", name)
+        self.entry = entry
+        self.steps = steps
+        self.form = form
         runtime_of(connection).producer.missing_queues.patterns[name] = "pipeline"
 
     @overload

@@ -70,7 +70,8 @@ class RunningPipeline(Closable, Generic[In, Out]):
     def __init__(self, described: Pipeline[In, Out]) -> None:
         self.name = described.name
         self.steps = tuple(step.name for step in described.steps)
-        self._described, self._runtime = described, runtime_of(described.connection)
+        self._described = described
+        self._runtime = runtime_of(described.connection)
         self._course = Course(self.name, self.steps)
         self._consumers: list[Consumer] = []
         self._counters = PipelineCounters()
@@ -202,7 +203,8 @@ class RunningPipeline(Closable, Generic[In, Out]):
         if slip.is_finished:
             return ()
         destinations = self._course.destinations(slip, interop=self._runtime.interop)
-        allowed, is_known = self._runtime.allowed_targets, self._course.current_step(slip) is not None
+        allowed = self._runtime.allowed_targets
+        is_known = self._course.current_step(slip) is not None
         addresses = [address for name, address in destinations if is_known or name in allowed]
         if not addresses:
             allowed.check("", destinations[0][0])
@@ -210,7 +212,8 @@ class RunningPipeline(Closable, Generic[In, Out]):
 
     async def _go_on(self, step: PipelineStep, message: Message[Any], done: _Outcome) -> Ack | None:
         """End the run, or hand the result over. Returning then acknowledges the message."""
-        result, runtime = done.result, self._runtime
+        result = done.result
+        runtime = self._runtime
         if isinstance(result, Ack) and result.verdict is not Verdict.ACCEPT:
             return result
         if inspect.isfunction(result) and result in _UNCALLED_ACKS:
@@ -221,7 +224,8 @@ class RunningPipeline(Closable, Generic[In, Out]):
         elif result is None or isinstance(result, Ack):
             self._finish_run(message, step.name, "ended_early")
         else:
-            slip, policy = done.slip, step.options.get("retry", runtime.retry)
+            slip = done.slip
+            policy = step.options.get("retry", runtime.retry)
             onward = slip.advance(now=runtime.clock.now()) if isinstance(slip, Itinerary) else slip.advance()
             hop = envelope_of_hop(done.envelope, done.addresses[0], interop=runtime.interop)
             envelope = onward.on(hop.replace(attempt=1, error=None))

@@ -103,7 +103,8 @@ def result_of(before: PipelineStep, step: str) -> Any:
 
 
 def misfit(step: str, takes: Any, giver: str, gives: Any) -> PipelineTypeError:
-    takes, gives = type_name(takes), type_name(gives)
+    takes = type_name(takes)
+    gives = type_name(gives)
     return PipelineTypeError(step, takes, gives, f"{step!r} takes {takes}, but {giver} {gives}")
 
 
@@ -120,7 +121,8 @@ def _can_be_read_as(gives: Any, takes: Any) -> bool:
     """Whether a queue of `takes` may read a value of `gives`. The body has no class, so fields that fit are enough."""
     if is_assignable(gives, takes):
         return True
-    given, taken = _fields_of(gives), _fields_of(takes)
+    given = _fields_of(gives)
+    taken = _fields_of(takes)
     if given is None or taken is None:
         # Only the codec and the value tell whether other classes fit, such as `UUID`, `bytes` or a union.
         return (given is None and gives not in _SCALARS) or (taken is None and takes not in _SCALARS)

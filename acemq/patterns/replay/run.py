@@ -88,17 +88,20 @@ class ReplayRun:
         self._copies = copies
         self._replay, self._limit, self._dry = replay, limit, dry
         self._runtime = runtime_of(replay.connection)
-        self._transport, self._settler = self._runtime.transport, self._runtime.pulling.settler
+        self._transport = self._runtime.transport
+        self._settler = self._runtime.pulling.settler
         self._targets = ReplayTargets(self._runtime, replay.queue, target, is_fixed=replay.target is not None)
         clock = self._clock = self._runtime.clock
-        self._began, self._began_at = time.monotonic(), clock.now()
+        self._began = time.monotonic()
+        self._began_at = clock.now()
         is_approximate = self._transport.capabilities.depth == "approximate"
         self._arrivals = NewArrivals(self._began_at) if is_approximate else None
         """`None`: the depth of the source tells where the messages end that were waiting at the start."""
         self._ends_at = _ends_at(replay.deadline, clock)
         self._rate_limit = _RateLimit(replay.rate, clock) if replay.rate is not None and not dry else None
         self._looked_at = self._put_back = self._in_doubt = self._reported_at = 0
-        self._replayed, self._missing_targets = Counter[str](), Counter[str]()
+        self._replayed = Counter[str]()
+        self._missing_targets = Counter[str]()
         self._held: dict[Delivery, None] = {}
         """Unacknowledged messages. The end of the run returns them in the order in which they were taken."""
         self._unconfirmed_acks = 0
@@ -122,7 +125,8 @@ class ReplayRun:
             self._filtering.cancel()
 
     async def _run(self) -> ReplayResult:
-        connection, name = self._replay.connection, self._replay.queue
+        connection = self._replay.connection
+        name = self._replay.queue
         # All are counted first, so that no message is replayed that fails again during the run.
         depths = await source_depths(connection, name)
         if self._copies and self._targets.default in depths:
@@ -228,7 +232,8 @@ class ReplayRun:
             return await broker_call
         except AcemqError as error:
             # A call can fail before the transport notices that its connection is lost.
-            self._in_doubt, self._unconfirmed_acks = self._in_doubt + self._unconfirmed_acks, 0
+            self._in_doubt = self._in_doubt + self._unconfirmed_acks
+            self._unconfirmed_acks = 0
             raise _ReplayStopped(str(error)) from error
 
     def _lose_leases(self, lost: Sequence[Delivery], by: LostBy) -> None:
@@ -303,7 +308,9 @@ class ReplayRun:
 
     async def _copy_and_acknowledge(self, some: Sequence[Delivery]) -> int:
         """Copy and acknowledge messages. Return how many: as many as there were permits for, at least one."""
-        now, keep, interop = self._clock.now(), self._replay.keep_attempts, self._runtime.interop
+        now = self._clock.now()
+        keep = self._replay.keep_attempts
+        interop = self._runtime.interop
         copies = [
             build_replay_copy(each, self._targets.of(each), now=now, keep_attempts=keep, interop=interop)
             for each in some
@@ -403,7 +410,8 @@ class ReplayRun:
 
     def _record(self, result: ReplayResult) -> None:
         if not result.dry:
-            telemetry, failed = self._runtime.telemetry, int(result.stopped is ReplayStopReason.FAILED)
+            telemetry = self._runtime.telemetry
+            failed = int(result.stopped is ReplayStopReason.FAILED)
             for target, count in self._replayed.items():
                 telemetry.replayed(result.source, target, "replayed", count)
             for outcome, count in (("put_back", result.put_back), ("failed", failed)):
@@ -418,7 +426,8 @@ class _RateLimit:
     """Spaces messages evenly, by a clock that tests can move."""
 
     def __init__(self, per_second: float, clock: Clock) -> None:
-        self._gap, self._clock = 1 / per_second, clock
+        self._gap = 1 / per_second
+        self._clock = clock
         self._next = clock.monotonic()
 
     def wait(self) -> float:

@@ -35,7 +35,8 @@ async def sources_of_partitions(connection: Connection, name: str) -> list[str] 
     if not name.endswith(DEAD_LETTER_SUFFIXES):
         return None
     of, _, suffix = name.rpartition(".")
-    sources, number = list[str](), 0
+    sources = list[str]()
+    number = 0
     while True:
         partition = queue_of(of, number)
         if await _exists(connection, source := f"{partition}.{suffix}"):

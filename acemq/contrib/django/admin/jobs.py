@@ -103,7 +103,8 @@ class JobAdmin(StoreAdmin):
     has_change_permission = has_delete_permission = has_add_permission
 
     def listing(self, request: HttpRequest, search: str, after: str | None) -> Listing:
-        project, given = listed_project(request), request.GET
+        project = listed_project(request)
+        given = request.GET
         if search:
             job = ask(project, lambda jobs: jobs.get(search))
             return Listing([] if job is None else [self.row(project, job.id, job)])
@@ -163,7 +164,8 @@ def _cursor(text: str) -> Cursor:
 
 async def _tables(job_id: str, jobs: Jobs) -> list[RecordTable]:
     details = await ops.details(jobs, job_id)
-    job, facts = details.job, job_facts(details)
+    job = details.job
+    facts = job_facts(details)
     arguments = job.payload.encode() if job.arguments is None else msgspec.json.encode(job.arguments)
     history = [(each.at, each.kind, each.by, each.attempt, each.detail) for each in details.history]
     return [

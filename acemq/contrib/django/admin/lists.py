@@ -79,7 +79,8 @@ class CursorList(ChangeList):
             listing: Listing = self.model_admin.listing(request, self.query.strip(), request.GET.get(AFTER) or None)
         except JobRefusedError:  # nothing has such a name
             listing = Listing()
-        self.result_list, self.total = listing.rows, listing.total
+        self.result_list = listing.rows
+        self.total = listing.total
         self.first_page = self.get_query_string() if AFTER in request.GET else None
         self.next_page = listing.after and self.get_query_string({AFTER: listing.after})
         # With a higher count, the admin would offer to select the rows of all pages.

@@ -100,12 +100,15 @@ class ScheduleForm(forms.Form):
             return None
 
     def _save(self, given: dict[str, Any], by: Actor) -> tuple[Project, ScheduleRecord]:
-        project, stored, options = self._project, self._stored, {name: given[name] for name in _OF_EDIT}
+        project = self._project
+        stored = self._stored
+        options = {name: given[name] for name in _OF_EDIT}
         if project is not None and stored is not None and not set(_OF_CALL) & set(self.changed_data):
             # `edit` also takes a declared schedule, an unknown task and redacted arguments.
             changed = {name: value for name, value in options.items() if value != getattr(stored, name)}
             if changed:
-                name, revision = stored.name, given["revision"]
+                name = stored.name
+                revision = given["revision"]
                 stored = ask(project, lambda jobs: jobs.schedules.edit(name, revision=revision, by=by, **changed))
             return project, stored
         project, task = split_key(given["task"])

@@ -83,7 +83,8 @@ class ScheduleAdmin(StoreAdmin):
 
     def _tables(self, row: StoredModel, links_jobs: bool) -> list[RecordTable]:
         report: ScheduleReport = row.record
-        record, project = report.record, row.project
+        record = report.record
+        project = row.project
 
         def job(id: str | None) -> object:
             if id is None or not links_jobs:
@@ -112,7 +113,8 @@ class ScheduleAdmin(StoreAdmin):
         return [f"Schedule: {row}" for row in objs], {"schedules": len(objs)}, set[str](), list[str]()
 
     def delete_model(self, request: HttpRequest, obj: StoredModel) -> None:
-        record, by = obj.record.record, actor_for(request)
+        record = obj.record.record
+        by = actor_for(request)
         ask(obj.project, lambda jobs: jobs.schedules.remove(record.name, revision=record.revision, by=by))
 
     def name(self, row: StoredModel) -> object:

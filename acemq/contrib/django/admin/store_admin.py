@@ -110,7 +110,8 @@ class StoreAdmin(admin.ModelAdmin):
 
     def row(self, project: Project, name: str, record: object) -> StoredModel:
         row: StoredModel = self.model(pk=key_of(project, name))
-        row.project, row.record = project, record
+        row.project = project
+        row.record = record
         return row
 
     def get_object(self, request: HttpRequest, object_id: str, from_field: object = None) -> StoredModel | None:
@@ -138,7 +139,10 @@ class StoreAdmin(admin.ModelAdmin):
     def render_page(
         self, request: HttpRequest, row: StoredModel | None, form: AdminForm | None, tables: Iterable[RecordTable] = ()
     ) -> HttpResponse:
-        verb = "Add" if row is None else "View" if form is None else "Change"
+        if row is None:
+            verb = "Add"
+        else:
+            verb = "View" if form is None else "Change"
         form = form or AdminForm(Form(), [], {})
         context = {
             **self._context(request, f"{verb} {self.opts.verbose_name}"),
@@ -245,4 +249,6 @@ def shown(value: object) -> object:
         zone = timezone.get_current_timezone() if getattr(settings, "USE_TZ", True) else None
         local = value.astimezone(zone)
         return f"{formats.date_format(local)}, {local:%H:%M:%S}"
-    return without_secrets(value) if type(value) is str else "" if value is None else value
+    if type(value) is str:
+        return without_secrets(value)
+    return "" if value is None else value

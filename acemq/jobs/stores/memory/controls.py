@@ -59,15 +59,19 @@ class Controls:
     # Queues and circuit breakers
 
     async def pause(self, queue: str, actor: Actor, note: str = "") -> bool:
-        now, row = self._data.now(), self._queue(queue)
+        now = self._data.now()
+        row = self._queue(queue)
         if row.paused_at is not None:
             return False
-        row.paused_at, row.paused_by, row.note = now, actor.by, storable(note) or None
+        row.paused_at = now
+        row.paused_by = actor.by
+        row.note = storable(note) or None
         self._write_audit(actor, "pause", queue, now, detail=note)
         return True
 
     async def resume(self, queue: str, actor: Actor) -> bool:
-        now, row = self._data.now(), self._queue(queue)
+        now = self._data.now()
+        row = self._queue(queue)
         if row.paused_at is None:
             return False
         row.paused_at = row.paused_by = row.note = None
@@ -77,7 +81,8 @@ class Controls:
 
     async def cap(self, queue: str, most: int | None, revision: int, actor: Actor) -> int:
         check_cap(most)
-        now, row = self._data.now(), self._queue(queue)
+        now = self._data.now()
+        row = self._queue(queue)
         check_revision(f"the cap of queue {queue!r}", seen=revision, found=row.revision)
         row.cap = most
         row.revision += 1
@@ -87,7 +92,8 @@ class Controls:
 
     async def cap_groups(self, queue: str, most: int | None, actor: Actor) -> bool:
         check_cap(most)
-        now, row = self._data.now(), self._queue(queue)
+        now = self._data.now()
+        row = self._queue(queue)
         if row.group_cap == most:
             return False
         row.group_cap = most
@@ -96,7 +102,8 @@ class Controls:
         return True
 
     async def limit(self, queue: str, rate: Rate | None, actor: Actor) -> bool:
-        now, row = self._data.now(), self._queue(queue)
+        now = self._data.now()
+        row = self._queue(queue)
         limit = None if rate is None else RateLimit(queue_rate_key(queue), rate)
         if row.limit == limit:
             return False
@@ -129,12 +136,14 @@ class Controls:
     # Jobs that have not ended
 
     async def cancel(self, job_id: str, actor: Actor, note: str = "") -> CancelResult:
-        data, now = self._data, self._data.now()
+        data = self._data
+        now = self._data.now()
         row = data.active.rows.get(job_id)
         if row is None:
             return CancelResult.UNKNOWN if data.find(job_id) is None else CancelResult.TOO_LATE
         if row.cancel_requested_by is None:
-            row.cancel_requested_by, row.cancel_note = actor.by, storable(note) or None
+            row.cancel_requested_by = actor.by
+            row.cancel_note = storable(note) or None
             self._write_audit(actor, "cancel", job_id, now, affected=(job_id,), detail=note)
         if row.state is JobState.RUNNING:
             return CancelResult.REQUESTED
@@ -142,7 +151,8 @@ class Controls:
         return CancelResult.DONE
 
     async def edit(self, edit: JobEdit, actor: Actor) -> JobRecord:
-        data, now = self._data, self._data.now()
+        data = self._data
+        now = self._data.now()
         row = data.active.rows.get(edit.id)
         if row is None or row.state is not JobState.PENDING:
             raise StaleRevisionError(f"job {edit.id}", seen=edit.revision, found=None)
@@ -154,7 +164,8 @@ class Controls:
             if row.waiting is JobView.SUSPENDED:  # a signal must still wake it
                 row.eligible_since = row.due_at
             elif not row.attempt:
-                row.eligible_since, row.waiting = row.due_at, JobView.DELAYED
+                row.eligible_since = row.due_at
+                row.waiting = JobView.DELAYED
         data.active.put(row, JobState.PENDING)
         data.changes.notify((row.queue,))
         return row.record()
@@ -174,7 +185,8 @@ class Controls:
     # Jobs that have ended
 
     async def edit_dead(self, edit: JobEdit, actor: Actor) -> JobRecord:
-        now, row = self._data.now(), self._data.dead.get(edit.id)
+        now = self._data.now()
+        row = self._data.dead.get(edit.id)
         check_edit_of_dead(edit)
         if row is None:
             raise StaleRevisionError(f"dead job {edit.id}", seen=edit.revision, found=None)
@@ -185,7 +197,8 @@ class Controls:
         return row.record()
 
     async def requeue(self, ids: Sequence[str], how: Requeue, actor: Actor) -> Acted:
-        data, now = self._data, self._data.now()
+        data = self._data
+        now = self._data.now()
         skipped: Counter[str] = Counter()
         affected: list[str] = []
         data.check_room(sum(1 for job_id in set(ids) if job_id in data.dead))
@@ -213,7 +226,8 @@ class Controls:
         row.due_at = row.eligible_since = due
         row.waiting = JobView.DELAYED if due > now else None
         row.started_at = row.finished_at = row.worker = row.cancel_requested_by = row.cancel_note = None
-        row.abandoned, row.requeued_by = False, actor.by
+        row.abandoned = False
+        row.requeued_by = actor.by
         row.priority = row.priority if how.priority is None else how.priority
         if _needs_key(row):
             data.take_dedupe_key(row, now)
@@ -223,7 +237,8 @@ class Controls:
 
     async def purge(self, place: Place, ids: Sequence[str], actor: Actor) -> Acted:
         check_ended(place)
-        now, rows = self._data.now(), self._data.dead if place is Place.DEAD else self._data.archive
+        now = self._data.now()
+        rows = self._data.dead if place is Place.DEAD else self._data.archive
         affected = [job_id for job_id in ids if self._data.delete(rows, job_id)]
         skipped = Counter({"gone": len(ids) - len(affected)})
         return audited(partial(self._write_audit, actor, "purge", now=now), place, ids, affected, skipped)
@@ -237,19 +252,23 @@ class Controls:
     # Retention
 
     async def keep(self, queue: str, done: timedelta | None, dead: timedelta | None, actor: Actor) -> None:
-        now, name = self._data.now(), self._queue(queue).name
-        self._data.keep_done[name], self._data.keep_dead[name] = done, dead
+        now = self._data.now()
+        name = self._queue(queue).name
+        self._data.keep_done[name] = done
+        self._data.keep_dead[name] = dead
         self._write_audit(actor, "keep", name, now, detail=describe_keep(done, dead))
 
     async def lease_retention(self, worker: str, lease: timedelta) -> timedelta:
-        now, (holder, until) = self._data.now(), self._data.retention_lease
+        now = self._data.now()
+        (holder, until) = self._data.retention_lease
         if holder != worker and until > now:
             return until - now
         self._data.retention_lease = worker, now + lease
         return timedelta()
 
     async def purge_expired(self, retention: Retention, most: int) -> Purged:
-        data, now = self._data, self._data.now()
+        data = self._data
+        now = self._data.now()
 
         def delete(rows: dict[K, V], kept: timedelta | None, ended: Callable[[K, V], datetime | None]) -> int:
             if kept is None:

@@ -117,7 +117,8 @@ class JobData:
 
     def end_run(self, row: JobRow, end: RunEnd, now: datetime) -> None:
         """Record a run that has not succeeded, and make its job pending or dead."""
-        due, failure = None if end.delay is None else now + end.delay, end.failure
+        due = None if end.delay is None else now + end.delay
+        failure = end.failure
         self.count_run(row, end.in_series, now)
         row.attempts.append(
             AttemptRecord(
@@ -153,7 +154,8 @@ class JobData:
         row.worker = row.fetch_id = row.lease_until = row.started_at = row.breaker = None
         self._announce_room(row)
         self.active.take(row)
-        row.due_at, row.waiting = due, waiting
+        row.due_at = due
+        row.waiting = waiting
         self.active.put(row, JobState.PENDING)
 
     def succeed(self, row: JobRow, now: datetime) -> None:
@@ -174,7 +176,9 @@ class JobData:
         abandoned: bool = False,
     ) -> None:
         self._end(row, now)
-        row.state, row.reason, row.abandoned = JobState.DEAD, reason, abandoned
+        row.state = JobState.DEAD
+        row.reason = reason
+        row.abandoned = abandoned
         if not row.needs_inspection:
             self.release_claim(row)
         self.note_failure(row, reason, failure)
@@ -197,7 +201,8 @@ class JobData:
         self._announce_room(row)
         self.active.remove(row)
         self.free_dedupe_key(row, Until.DONE, Until.STARTED)
-        row.finished_at, row.waiting = now, None
+        row.finished_at = now
+        row.waiting = None
         row.fetch_id = row.lease_until = None
 
     def _announce_room(self, row: JobRow) -> None:
@@ -219,7 +224,9 @@ class JobData:
     def holder_of_dedupe_key(self, task: str, key: str, now: datetime) -> str | None:
         """Return the job that has the key."""
         entry = self.dedupe_keys.get((task, key))
-        return None if entry is None or (entry.expires_at is not None and entry.expires_at <= now) else entry.job_id
+        if entry is None or (entry.expires_at is not None and entry.expires_at <= now):
+            return None
+        return entry.job_id
 
     def twin_of(self, job: NewJob, earlier: Mapping[tuple[str, str], str], now: datetime) -> str | None:
         """Return the job that has the dedupe key of a new one. `earlier`: the keys of jobs that are not stored yet."""

@@ -31,7 +31,8 @@ class JobOrder:
     def link(self, row: JobRow, duplicates: Mapping[str, str]) -> None:
         """Make a new job known to its dependencies. `duplicates`: who has the keys of those not stored."""
         row.after = tuple(dict.fromkeys(duplicates.get(each, each) for each in row.after))
-        row.unmet, row.failed = set(), set()
+        row.unmet = set()
+        row.failed = set()
         for job_id in row.after:
             parent = self._data.find(job_id)
             if parent is None or parent.state is JobState.DEAD:

@@ -37,7 +37,8 @@ class MemoryReading:
     _data: JobData
 
     async def get(self, job_id: str) -> JobRecord | None:
-        now, row = self._data.now(), self._data.find(job_id)
+        now = self._data.now()
+        row = self._data.find(job_id)
         return None if row is None else self._record(row, now)
 
     async def attempts(self, job_id: str) -> list[AttemptRecord]:

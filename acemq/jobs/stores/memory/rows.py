@@ -231,7 +231,8 @@ class ActiveJobs:
     def put(self, row: JobRow, state: JobState) -> None:
         """Add a job, or one that `take` has returned."""
         queue = self.queue(row.queue)
-        row.state, row.group = state, row.headers.get(GROUP_HEADER, "")
+        row.state = state
+        row.group = row.headers.get(GROUP_HEADER, "")
         self.rows[row.id] = row
         if row.schedule is not None:
             self.of_schedule[row.schedule, row.scope].add(row.id)
@@ -286,4 +287,6 @@ class ActiveJobs:
     def fenced(self, run: FencedId, *states: JobState) -> JobRow | None:
         """Return the job if the run still has it, and it is in one of the states."""
         row = self.in_flight.get(run.id)
-        return row if row is not None and row.fence == run.fence and row.state in states else None
+        if row is not None and row.fence == run.fence and row.state in states:
+            return row
+        return None

@@ -41,7 +41,9 @@ class MemorySchedules(WorkerOperations, Controls):
         return replace(record, checked_until=self._data.checked_until.get((name, record.scope.on(node))))
 
     async def save_schedule(self, change: ScheduleChange) -> bool:
-        data, now, name = self._data, self._data.now(), change.record.name
+        data = self._data
+        now = self._data.now()
+        name = change.record.name
         stored = data.schedules.get(name)
         if change.record.revision - 1 != (0 if stored is None else stored.revision):
             return False
@@ -54,7 +56,8 @@ class MemorySchedules(WorkerOperations, Controls):
         return True
 
     async def remove_schedule(self, name: str, revision: int, actor: Actor) -> bool:
-        data, now = self._data, self._data.now()
+        data = self._data
+        now = self._data.now()
         if name not in data.schedules or data.schedules[name].revision != revision:
             return False
         del data.schedules[name]
@@ -67,7 +70,9 @@ class MemorySchedules(WorkerOperations, Controls):
         return [key for key in self._data.checked_until if key[0] == name]
 
     async def tick(self, tick: Tick) -> list[Occurrence] | None:
-        data, now, key = self._data, self._data.now(), (tick.name, tick.scope)
+        data = self._data
+        now = self._data.now()
+        key = (tick.name, tick.scope)
         stored = data.schedules.get(tick.name)
         if stored is None or not stored.enabled or stored.revision != tick.revision:
             return None
@@ -79,7 +84,8 @@ class MemorySchedules(WorkerOperations, Controls):
         return [each.occurrence for each in due]
 
     async def trigger(self, run: NewOccurrence, overlap: Overlap, actor: Actor) -> None:
-        now, occurrence = self._data.now(), run.occurrence
+        now = self._data.now()
+        occurrence = run.occurrence
         if occurrence.id in self._data.occurrences:
             return
         if occurrence.name not in self._data.schedules:
@@ -99,8 +105,10 @@ class MemorySchedules(WorkerOperations, Controls):
             occurrence = data.occurrences[each.occurrence.id] = each.occurrence
             if each.job is not None:
                 row = data.active.rows[each.job.id]
-                row.schedule, row.scope = occurrence.name, occurrence.scope
-                row.occurrence, row.scheduled_for = occurrence.id, occurrence.due_at
+                row.schedule = occurrence.name
+                row.scope = occurrence.scope
+                row.occurrence = occurrence.id
+                row.scheduled_for = occurrence.due_at
                 data.active.of_schedule[row.schedule, row.scope].add(row.id)
         while len(data.occurrences) > OCCURRENCES_KEPT:
             data.occurrences.popitem(last=False)

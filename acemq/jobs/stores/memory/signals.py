@@ -12,7 +12,8 @@ class MemorySignals(Controls):
         return self._signal(signal)
 
     def _signal(self, signal: Signal) -> bool:
-        data, now = self._data, self._data.now()
+        data = self._data
+        now = self._data.now()
         row = data.find(signal.job_id)
         steps = (row.recorded_steps if row else None) or {}
         entry = entry_for(signal, row.state if row else None, steps)

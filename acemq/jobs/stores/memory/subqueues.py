@@ -185,7 +185,8 @@ def groups_in_turn(
     # With one cursor for all, other tasks and their workers could move it past the same group every time.
     cursors = queue.cursors.setdefault((subqueues[0].priority, request.node, request.tasks), {})
     firsts: list[tuple[bool, Turn, datetime, datetime, str, JobRow, Subqueue]] = []
-    cursor, changed = next((cursors[task] for task in cursors if task in with_room()), _UNGROUPED), subqueues
+    cursor = next((cursors[task] for task in cursors if task in with_room()), _UNGROUPED)
+    changed = subqueues
     while True:
         for subqueue in changed:
             if found := subqueue.next_after(cursor, queue, now):

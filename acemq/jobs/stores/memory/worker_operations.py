@@ -60,7 +60,8 @@ class WorkerOperations:
 
     def _insert(self, jobs: Sequence[NewJob], *, repeated: bool = False) -> list[Inserted]:
         check_new_jobs(jobs, self.capabilities.max_payload)
-        data, now = self._data, self._data.now()
+        data = self._data
+        now = self._data.now()
         inserted: list[Inserted] = []
         rows: dict[str, JobRow] = {}
         replaced: list[tuple[JobRow, NewJob]] = []
@@ -102,7 +103,9 @@ class WorkerOperations:
 
     def _replace(self, row: JobRow, new: JobRow) -> None:
         if row.id in self._data.active.rows:  # a job of the same batch is dead at once if its dependency is
-            row.payload, row.content_type, row.headers = new.payload, new.content_type, new.headers
+            row.payload = new.payload
+            row.content_type = new.content_type
+            row.headers = new.headers
             row.eligible_since = row.scheduled_for = new.due_at
             row.revision += 1
             self._data.pend(row, new.due_at, new.waiting)
@@ -111,7 +114,8 @@ class WorkerOperations:
     # Fetching
 
     async def fetch(self, request: JobFetchRequest) -> Fetched:
-        data, now = self._data, self._data.now()
+        data = self._data
+        now = self._data.now()
         seen = data.changes.latest
         queues = [data.active.queue(name) for name in request.queues]
         first = request.rotation % len(queues) if queues else 0
@@ -153,8 +157,12 @@ class WorkerOperations:
     def _fetch(self, row: JobRow, request: JobFetchRequest, now: datetime) -> FetchedJob:
         self._data.active.move(row, JobState.FETCHED)
         row.fence += 1
-        row.waiting, row.progress, row.progress_note = None, None, None
-        row.worker, row.fetch_id, row.lease_until = request.worker, request.fetch_id, now + request.lease
+        row.waiting = None
+        row.progress = None
+        row.progress_note = None
+        row.worker = request.worker
+        row.fetch_id = request.fetch_id
+        row.lease_until = now + request.lease
         breaker = self._data.breakers.get(row.task)
         row.breaker = None if breaker is None else breaker.generation
         return _fetched_job(row)
@@ -197,8 +205,10 @@ class WorkerOperations:
             return False
         active.move(row, JobState.RUNNING)
         row.attempt += 1
-        row.started_at, row.lease_until = now, now + start.lease
-        row.max_attempts, row.max_age = start.max_attempts, start.max_age
+        row.started_at = now
+        row.lease_until = now + start.lease
+        row.max_attempts = start.max_attempts
+        row.max_age = start.max_age
         row.retry_after_crash = start.retry_after_crash
         self._data.free_dedupe_key(row, Until.STARTED)
         return True
@@ -218,7 +228,8 @@ class WorkerOperations:
     # Heartbeats
 
     async def heartbeat(self, heartbeat: Heartbeat) -> HeartbeatResult:
-        data, now = self._data, self._data.now()
+        data = self._data
+        now = self._data.now()
         worker = heartbeat.worker
         for queue in worker.queues:
             data.active.queue(queue)
@@ -294,7 +305,8 @@ class WorkerOperations:
         return self._data.claim(task, aliases, key, job, self._data.now())
 
     async def report(self, reports: Sequence[BreakerReport]) -> list[BreakerState]:
-        now, breakers = self._data.now(), self._data.breakers
+        now = self._data.now()
+        breakers = self._data.breakers
         for report in reports:
             breakers[report.task] = breaker_after(breakers.get(report.task) or StoredBreaker(report.task), report, now)
         return [breakers[report.task].state(now) for report in reports]
@@ -302,7 +314,8 @@ class WorkerOperations:
     # Recovery
 
     async def recover(self, most: int) -> Recovered:
-        data, now = self._data, self._data.now()
+        data = self._data
+        now = self._data.now()
         expired = [
             row for row in data.active.in_flight.values() if row.lease_until is not None and row.lease_until < now
         ]

@@ -94,7 +94,8 @@ class RedisJobControls(RedisJobReading):
         if job is None or job.state is not state:
             raise StaleRevisionError(what, seen=edit.revision, found=None)
         check_revision(what, seen=edit.revision, found=job.revision)
-        payload, original = job.payload if edit.payload is None else edit.payload, job.original_payload
+        payload = job.payload if edit.payload is None else edit.payload
+        original = job.original_payload
         if state is JobState.DEAD and edit.payload is not None and original is None:
             original = job.payload
         call = StoredCall(payload, edit.content_type or job.content_type, job.headers, original).encode()

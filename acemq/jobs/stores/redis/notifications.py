@@ -18,7 +18,8 @@ from acemq.jobs.stores.changes import ANY_QUEUE, Changes
 log = logging.getLogger("acemq")
 
 POLL_WITHOUT_CHANNEL = timedelta(seconds=1)
-FIRST_RECONNECT_SECONDS, LONGEST_RECONNECT_SECONDS = 0.1, 5.0
+FIRST_RECONNECT_SECONDS = 0.1
+LONGEST_RECONNECT_SECONDS = 5.0
 
 
 class RedisJobNotifications:
@@ -37,13 +38,16 @@ class RedisJobNotifications:
         return await self.changes.wait(queues, longest, since) or longest < timeout
 
     async def close(self) -> None:
-        listener, self._listener, self._is_listening = self._listener, None, False
+        listener = self._listener
+        self._listener = None
+        self._is_listening = False
         self.changes.end()
         if listener is not None:
             await end_task(listener)
 
     async def _listen(self, client: RedisClient) -> None:
-        pauses, has_warned = Pauses(FIRST_RECONNECT_SECONDS, LONGEST_RECONNECT_SECONDS), False
+        pauses = Pauses(FIRST_RECONNECT_SECONDS, LONGEST_RECONNECT_SECONDS)
+        has_warned = False
         while True:
             try:
                 await client.listen(self._channel, self._on_message, partial(self._set_listening, True))

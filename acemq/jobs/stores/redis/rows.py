@@ -97,7 +97,8 @@ def _shared_time(microseconds: int) -> datetime:
 
 
 def fetched_job(row: FetchedRow) -> FetchedJob:
-    call, rare = _decode_call(row.call), row.rare
+    call = _decode_call(row.call)
+    rare = row.rare
     return FetchedJob(
         job=FencedId(row.id, row.fence),
         task=row.task,

@@ -52,7 +52,8 @@ class JobSearch:
         for name in ("tag", "schedule", *(("fault", "reason") if self._place is Place.DEAD else ())):
             if name in fields:
                 return [f"{self._place}:{name}:{fields.pop(name)}"], fields
-        queue, task = fields.pop("queue", None), fields.pop("task", None)
+        queue = fields.pop("queue", None)
+        task = fields.pop("task", None)
         routes = (route.split(" ") for route in await self._runner.step("routes"))
         return [
             f"{self._place}:group:{of_queue} {of_task}"

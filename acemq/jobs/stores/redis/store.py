@@ -162,7 +162,8 @@ class RedisJobStore(RedisJobControls, RedisSchedules):
     # Fetching
 
     async def fetch(self, request: JobFetchRequest) -> Fetched:
-        seen, first = self._runner.notifications.changes.latest, request.rotation % (len(request.queues) or 1)
+        seen = self._runner.notifications.changes.latest
+        first = request.rotation % (len(request.queues) or 1)
         fields = {
             "fetch_id": request.fetch_id,
             "worker": request.worker,

@@ -37,7 +37,8 @@ def cancel(tx: JobTransaction, job_id: str, actor: Actor, note: str) -> CancelRe
 
 def follow_up(tx: JobTransaction, ids: Iterable[str]) -> set[str]:
     """Cancel the jobs that callers have left. Returns those that another transaction has locked."""
-    j, busy = tx.tables.jobs, set[str]()
+    j = tx.tables.jobs
+    busy = set[str]()
     for job_id in sorted(ids):
         named = sa.select(*j.c[*DECIDING]).where(j.c.id == job_id)
         if rows := tx.lock(tx.through_key(named), skip=True):

@@ -92,7 +92,8 @@ def limit(tx: JobTransaction, queue: str, rate: Rate | None, actor: Actor) -> bo
 
 def lock_queue(tx: JobTransaction, name: str) -> Row:
     """Return the row of a queue. One that only has jobs so far gets its row here."""
-    q, s = tx.tables.queues, tx.tables.subqueues
+    q = tx.tables.queues
+    s = tx.tables.subqueues
     named = sa.select(q).where(q.c.name == name)
     if tx.first(named) is None:
         if tx.first(sa.select(s).where(s.c.queue == name)) is None:

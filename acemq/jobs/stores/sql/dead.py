@@ -99,7 +99,8 @@ def _choose(
 
 
 def _requeue(tx: JobTransaction, rows: Sequence[Row], how: Requeue, actor: Actor) -> None:
-    d, j = tx.tables.dead, tx.tables.jobs
+    d = tx.tables.dead
+    j = tx.tables.jobs
     due = tx.now + to_microseconds(how.delay)
     rank: Values = {} if how.priority is None else {"rank_key": -how.priority}
     changes: Values = {**_ANEW, **rank, **_due(tx, due), "requeued_by": actor.by}

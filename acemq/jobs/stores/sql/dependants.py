@@ -32,7 +32,8 @@ class _LockedJobs:
     """Locks jobs wherever they are, without waiting for any."""
 
     def __init__(self, tx: JobTransaction, ids: Sequence[str]) -> None:
-        self._tx, self._left = tx, set(ids)
+        self._tx = tx
+        self._left = set(ids)
         self.active, self.done, self.dead = map(self._lock, (tx.tables.jobs, tx.tables.done, tx.tables.dead))
         self.busy = set(find_jobs(tx, self._left))
         self.deleted = self._left - self.busy
@@ -40,7 +41,8 @@ class _LockedJobs:
     def _lock(self, table: sa.Table) -> Sequence[Row]:
         if not self._left:
             return ()
-        tx, columns = self._tx, [table.c[name] for name in _COLUMNS if name in table.c]
+        tx = self._tx
+        columns = [table.c[name] for name in _COLUMNS if name in table.c]
         rows = tx.lock(tx.through_key(sa.select(*columns).where(tx.by_id(table, self._left))), skip=True)
         self._left.difference_update(_ids(rows))
         return rows
@@ -80,7 +82,8 @@ def decide(tx: JobTransaction, ids: Collection[str]) -> set[str]:
     """Release, bury or revive jobs, as their waits say."""
     busy: set[str] = set()
     for chunk in chunks(sorted(ids)):
-        jobs, ends = _LockedJobs(tx, chunk), Ends(tx)
+        jobs = _LockedJobs(tx, chunk)
+        ends = Ends(tx)
         busy |= jobs.busy
         free: list[Row] = []
         for row in _with_waits(tx, tx.tables.jobs, [row for row in jobs.active if row["state"] == WAITING]):

@@ -66,7 +66,8 @@ class Ends:
 
     def end_run(self, row: Row, end: RunEnd) -> None:
         """Record a run that has not succeeded, and make its job pending or dead."""
-        now, failure = self._tx.now, end.failure
+        now = self._tx.now
+        failure = end.failure
         due = None if end.delay is None else now + to_microseconds(end.delay)
         self.count_run(row, end.in_series)
         self._attempts.append(
@@ -141,7 +142,8 @@ class Ends:
 
     def write(self) -> None:
         """A job that was stored twice may have rows of its first life. They must not make its end fail."""
-        tables, tx = self._tx.tables, self._tx
+        tables = self._tx.tables
+        tx = self._tx
         claims = tables.claims
         # Another job may have taken a key over, if this one seemed lost.
         tx.insert_or_replace(
@@ -160,8 +162,10 @@ class Ends:
         self._count()
 
     def _move(self) -> None:
-        tx, tables = self._tx, self._tx.tables
-        j, keys = tables.jobs, tables.dedupe_keys
+        tx = self._tx
+        tables = self._tx.tables
+        j = tables.jobs
+        keys = tables.dedupe_keys
         for (outcome, note), rows in self._archived.items():
             length = sa.func.coalesce(tx.now - j.c.started_at, 0)
             values = _bound("finished_at", tx.now), _bound("outcome", outcome), _bound("note", note)
@@ -182,10 +186,12 @@ class Ends:
                 tx.followups["parent"].add(row["id"])
 
     def _copy(self, rows: Sequence[Row], to: sa.Table, *values: sa.Label[Any]) -> None:
-        tx, j = self._tx, self._tx.tables.jobs
+        tx = self._tx
+        j = self._tx.tables.jobs
         for chunk in chunks(rows):
             moved = sa.select(*j.c[KEPT], *values).where(tx.by_id(j, (row["id"] for row in chunk)))
-            columns, found = (*KEPT, *(each.name for each in values)), tx.through_key(moved)
+            columns = (*KEPT, *(each.name for each in values))
+            found = tx.through_key(moved)
             # Only on PostgreSQL does an insert commit by itself, so that it may arrive late.
             if tx.dialect == "postgresql":
                 tx.change(tx.dialect_insert(to).from_select(columns, found).on_conflict_do_nothing())
@@ -193,7 +199,8 @@ class Ends:
                 tx.change(sa.insert(to).from_select(columns, found))
 
     def _trim_attempts(self) -> None:
-        tx, t = self._tx, self._tx.tables.attempts
+        tx = self._tx
+        t = self._tx.tables.attempts
         # A job has had no more runs than its token says.
         for chunk in chunks(each["job_id"] for each in self._attempts if each["fence"] > ATTEMPTS_KEPT):
             place = sa.func.row_number().over(partition_by=t.c.job_id, order_by=t.c.fence.desc()).label("place")
@@ -203,7 +210,8 @@ class Ends:
     def _count(self) -> None:
         if not self._series:
             return
-        t, tx = self._tx.tables.series, self._tx
+        t = self._tx.tables.series
+        tx = self._tx
         made = tx.dialect_insert(t)
         new = made.inserted if tx.dialect in MYSQL else made.excluded
         longest = sa.case((t.c.max_us > new.max_us, t.c.max_us), else_=new.max_us)

@@ -36,7 +36,8 @@ def kind_of(dialect: str, error: BaseException) -> ErrorKind:
 
 def translate(dialect: str, error: Exception) -> AcemqError:
     """Return the error of the port that says the same."""
-    kind, text = kind_of(dialect, error), error_text(error)
+    kind = kind_of(dialect, error)
+    text = error_text(error)
     match kind:
         case ErrorKind.SCHEMA:
             return SchemaMissingError(

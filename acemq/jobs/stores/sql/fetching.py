@@ -39,8 +39,11 @@ from acemq.jobs.stores.sql.turns import SUBQUEUE_KEY, Lane, Turns, in_turns, old
 from acemq.jobs.values import FencedId, Fetched, FetchedJob, JobFetchRequest, RateLimit
 
 SUBQUEUES_PER_STATEMENT = 100
-CLOSED, OPEN = 0, 1
-"""States of a circuit breaker."""
+
+# A circuit breaker has one of these states.
+CLOSED = 0
+OPEN = 1
+
 
 _FETCHED_COLUMNS = (
     *("id", "queue", "rank_key", "due_at", "created_at", "scheduled_for", *PERMIT_COLUMNS),
@@ -77,7 +80,8 @@ def fetch(tx: JobTransaction, request: JobFetchRequest, turns: Turns) -> Fetched
 
 
 def _fetch(tx: JobTransaction, request: JobFetchRequest, found: Sequence[Row], turns: Turns) -> Fetched:
-    subqueues, limits = _open_subqueues(tx, request, found), _Limits(tx, request.most)
+    subqueues = _open_subqueues(tx, request, found)
+    limits = _Limits(tx, request.most)
     firsts = _first_jobs(tx, subqueues, 1, finds_groups=tx.tables.has_groups)
     due_later = [row["due_at"] for row in firsts if row["due_at"] > tx.now]
     heads = [row for row in firsts if row["due_at"] <= tx.now]
@@ -248,7 +252,8 @@ def _first_jobs(
 
 def _take(tx: JobTransaction, rows: Sequence[Row], request: JobFetchRequest, *, is_limited: bool) -> Sequence[str]:
     """Give locked jobs to the worker. Returns the ids of those that are started."""
-    j, ids = tx.tables.jobs, [row["id"] for row in rows]
+    j = tx.tables.jobs
+    ids = [row["id"] for row in rows]
     changes: Values = {"worker": request.worker, "fetch_id": request.fetch_id, "progress": None, "progress_note": None}
     permit = request.start if not is_limited and may_start(tx, request, rows) else None
     changes |= {"state": RUNNING, "attempt": 1, "started_at": tx.now} if permit else {"state": FETCHED}
@@ -273,7 +278,9 @@ def _keys(subqueues: Sequence[Subqueue]) -> Values:
 @lru_cache(maxsize=8)
 def _select_subqueues(tables: JobTables) -> sa.Executable:
     """Returns one row at least, which also says whether follow-ups are stored."""
-    s, q, b = tables.subqueues, tables.queues, tables.breakers
+    s = tables.subqueues
+    q = tables.queues
+    b = tables.breakers
     limits = [q.c[name] for name in ("cap", "group_cap", "rate_starts", "rate_per") if name in q.c]
     one = sa.select(sa.select(tables.followups.c.at).exists().label("has_followups")).subquery()
     found = (
@@ -327,7 +334,8 @@ def _lock_due(tables: JobTables) -> sa.Executable:
 
 @lru_cache(maxsize=8)
 def _next_fence(tables: JobTables) -> sa.ColumnElement[int]:
-    fence, least = tables.jobs.c.fence, sa.bindparam("least_fence", type_=sa.BigInteger)
+    fence = tables.jobs.c.fence
+    least = sa.bindparam("least_fence", type_=sa.BigInteger)
     return sa.case((fence < least, least), else_=fence + 1)
 
 
@@ -417,14 +425,17 @@ class _Limits:
         return [(key, most) for key, most in limits if most is not None]
 
     def _count_groups(self, queue: str) -> Counter[int] | None:
-        tx, q, c = self._tx, self._tx.tables.queues.c, self._tx.tables.jobs.c
+        tx = self._tx
+        q = self._tx.tables.queues.c
+        c = self._tx.tables.jobs.c
         if not tx.lock(sa.select(q.name).where(q.name == queue), skip=True):
             self.contended = True
             return None
         return Counter(tx.connection.scalars(sa.select(c.turn).where(_is_taken(tx), c.queue == queue)))
 
     def _count(self, kind: str, name: str, most: int) -> int:
-        tables, j = self._tx.tables, self._tx.tables.jobs
+        tables = self._tx.tables
+        j = self._tx.tables.jobs
         if kind == "queue":
             row = self._tx.lock(sa.select(tables.queues.c.cap).where(tables.queues.c.name == name), skip=True)
             most = row[0]["cap"] if row and row[0]["cap"] is not None else most
@@ -446,7 +457,8 @@ def _is_taken(tx: JobTransaction) -> sa.ColumnElement[bool]:
 
 
 def fetched(tx: JobTransaction, fetch_id: str) -> list[FetchedJob]:
-    j, b = tx.tables.jobs, tx.tables.breakers
+    j = tx.tables.jobs
+    b = tx.tables.breakers
     statement = (
         sa.select(j, b.c.generation)
         .select_from(j.outerjoin(b, b.c.task == j.c.task))

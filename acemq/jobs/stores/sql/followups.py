@@ -49,7 +49,9 @@ def catch_up(tx: JobTransaction) -> bool:
 
 def find_missed(tx: JobTransaction) -> dict[Followup, set[str]]:
     """Return the follow-ups of jobs that were deleted by hand, or ended by a worker of an older version."""
-    j, t, w = tx.tables.jobs, tx.tables.locks, tx.tables.waits
+    j = tx.tables.jobs
+    t = tx.tables.locks
+    w = tx.tables.waits
     searches: dict[Followup, sa.Select[Any]] = {
         "lock": sa.select(t.c.lock_key).where(~sa.exists().where(j.c.id == t.c.head)),
         "parent": sa.select(w.c.parent).where(w.c.failed == 0, ~sa.exists().where(j.c.id == w.c.parent)),
@@ -59,7 +61,8 @@ def find_missed(tx: JobTransaction) -> dict[Followup, set[str]]:
 
 def _handle(tx: JobTransaction) -> bool:
     """Leave in `tx.followups` what has to wait. Returns whether a limit has ended the work."""
-    todo, decided = tx.followups, 0
+    todo = tx.followups
+    decided = 0
     busy: dict[Followup, set[str]] = {"parent": set(), "dependant": set()}
     if todo["cancel"]:
         busy["cancel"] = cancels.follow_up(tx, todo.pop("cancel"))

@@ -73,7 +73,8 @@ def admit(tx: JobTransaction, subqueue: Values, reach: int) -> bool:
 
     Only MySQL has an index of the jobs without a turn. Elsewhere it looks for them among the first `reach` due jobs.
     """
-    j, values = tx.tables.jobs, {**subqueue, "now": tx.now, "reach": reach}
+    j = tx.tables.jobs
+    values = {**subqueue, "now": tx.now, "reach": reach}
     ids = sorted(set(tx.connection.scalars(_select_outside(tx.tables, tuple(subqueue)), values)))
     for chunk in chunks(ids):
         still = sa.select(*j.c["id", "turn", "headers"]).where(tx.by_id(j, chunk), j.c.state + 0 == PENDING)
@@ -110,7 +111,8 @@ def largest(tx: JobTransaction, queue: str, most: int) -> list[GroupView]:
     """If the queue has groups, it reads all unfinished jobs."""
     if not find_groups(tx) or not _has_groups(tx, queue):
         return []
-    c, size = tx.tables.jobs.c, sa.func.count()
+    c = tx.tables.jobs.c
+    size = sa.func.count()
     running = sa.func.count(sa.case((c.state > PENDING, 1)))
     found = sa.select(size.label("size"), running.label("running"), sa.func.min(c.headers).label("headers"))
     rows = tx.all(found.where(c.queue == queue, c.turn > UNGROUPED).group_by(c.turn).order_by(size.desc()).limit(most))
@@ -122,7 +124,8 @@ def largest(tx: JobTransaction, queue: str, most: int) -> list[GroupView]:
 
 
 def _has_groups(tx: JobTransaction, queue: str) -> bool:
-    c, zero = tx.tables.jobs.c, sa.literal_column("0", sa.Integer)
+    c = tx.tables.jobs.c
+    zero = sa.literal_column("0", sa.Integer)
     in_indexes = (*tx.tables.conditions.values(), (c.state > zero,), (c.state < zero,))
     return any(
         tx.first(sa.select(c.id).where(*each, c.queue == queue, c.turn > UNGROUPED).limit(1)) for each in in_indexes

@@ -69,7 +69,9 @@ def ensure_subqueues(tx: JobTransaction, wanted: Iterable[tuple[str, str, str, i
 
     Returns those of their queues in which jobs take turns. MySQL need not know: its fetch finds jobs without a turn.
     """
-    t, missing, shared = tx.tables.subqueue_rows, set(wanted), set[str]()
+    t = tx.tables.subqueue_rows
+    missing = set(wanted)
+    shared = set[str]()
     for chunk in chunks({queue for queue, *_ in missing}):
         found = tx.all(_select_subqueues(tx.tables), {"queues": chunk})
         shared |= {row["queue"] for row in found if row.get("turn") is not None}
@@ -116,7 +118,8 @@ def _take_keys(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[str, str]:
         assert job.dedupe is not None
         key = job.task, job.dedupe.key
         if job.dedupe.replace and owners[key] not in replaceable:
-            owners[key], taken_over[key] = job.id, _key_row(job, tx.now)
+            owners[key] = job.id
+            taken_over[key] = _key_row(job, tx.now)
         found[job.id] = owners[key]
     tx.insert_missing(tx.tables.dedupe_keys, [taken_over[key] for key in sorted(taken_over) if key in former])
     tx.update_each(tx.tables.dedupe_keys, [taken_over[key] for key in sorted(taken_over)])
@@ -125,7 +128,8 @@ def _take_keys(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[str, str]:
 
 def _find_under_aliases(tx: JobTransaction, jobs: Sequence[NewJob]) -> dict[_Key, str]:
     """Return the jobs that have these keys under a former name of their task, unless one has it under today's."""
-    t, found = tx.tables.dedupe_keys, dict[_Key, str]()
+    t = tx.tables.dedupe_keys
+    found = dict[_Key, str]()
     names = {(job.task, job.dedupe.key): job.aliases for job in jobs if job.dedupe and job.aliases}
     for chunk in chunks(sorted({(name, key) for (task, key), aliases in names.items() for name in (task, *aliases)})):
         found |= _by_key(tx.lock(_select_owners(t, chunk).where(tx.has_expired(t).is_not(True))))

@@ -53,7 +53,8 @@ class KeptConnection:
                 raise
 
     async def _fetch_and_return(self, statement: str, values: Sequence[Any]) -> Any:
-        connection, driver = self._connection, self._driver
+        connection = self._connection
+        driver = self._driver
         assert connection is not None
         await driver.execute(_FOR_TRANSACTION)
         rows = await driver.fetch(statement, *values)
@@ -76,7 +77,8 @@ class KeptConnection:
                 await driver.execute(_FOR_SESSION)
 
     async def _drop(self) -> None:
-        connection, driver = self._connection, self._driver
+        connection = self._connection
+        driver = self._driver
         self._connection = self._driver = None
         if driver is not None:
             driver.terminate()

@@ -22,7 +22,8 @@ FROM pg_class t JOIN pg_namespace n ON n.oid = relnamespace WHERE relname = :nam
 class TableLayout:
     def __init__(self, latest: JobTables, database: str | None = None) -> None:
         """`database`: the one in the store's URL."""
-        self.latest, self.has_groups = latest, False
+        self.latest = latest
+        self.has_groups = False
         self._schema = latest.jobs.schema or (database if latest.dialect in MYSQL else None)
         self._next_look = 0.0
 
@@ -32,7 +33,8 @@ class TableLayout:
 
     def note(self, found: schema.Found) -> None:
         """Remember what a connection of the store has found."""
-        self.has_groups, self._schema = found.has_groups, found.schema or self._schema
+        self.has_groups = found.has_groups
+        self._schema = found.schema or self._schema
         self._next_look = time.monotonic() + UPGRADE_CHECK_SECONDS
 
     def tables(self, connection: sa.Connection, *, is_callers: bool) -> JobTables:

@@ -121,7 +121,8 @@ def _cancelled_by(rows: Sequence[Row]) -> dict[FencedId, Any]:
 
 
 def _register(tx: JobTransaction, heartbeat: Heartbeat) -> None:
-    worker, q = heartbeat.worker, tx.tables.queues
+    worker = heartbeat.worker
+    q = tx.tables.queues
     known = set(tx.connection.scalars(sa.select(q.c.name).where(q.c.name.in_(worker.queues))))
     tx.insert_missing(q, [{"name": name} for name in sorted(set(worker.queues) - known)])
     tx.upsert(tx.tables.workers, _worker_row(worker, tx.now, tx.now + to_microseconds(heartbeat.lease)))
@@ -141,7 +142,8 @@ def _worker_row(worker: WorkerRecord, now: int, alive_until: int) -> Values:
 
 
 def watch(tx: JobTransaction, worker: str, queues: Sequence[str]) -> Watched:
-    j, q = tx.tables.jobs, tx.tables.queues
+    j = tx.tables.jobs
+    q = tx.tables.queues
     cancels = tx.all(
         sa.select(j.c.id, j.c.fence, j.c.cancel_by).where(j.c.worker == worker, j.c.cancel_at.is_not(None))
     )

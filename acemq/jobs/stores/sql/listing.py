@@ -143,7 +143,9 @@ def _matching(tx: JobTransaction, place: Place, match: JobFilter) -> list[sa.Col
 
 def _candidates(tx: JobTransaction, match: JobFilter) -> sa.Select[Any] | None:
     """Return ids that include all active jobs of the filter, so that a read need not pass a backlog of others."""
-    c, runs, zero = tx.tables.jobs.c, tx.tables.attempts.c, sa.literal_column("0", sa.Integer)
+    c = tx.tables.jobs.c
+    runs = tx.tables.attempts.c
+    zero = sa.literal_column("0", sa.Integer)
     if match.state in (JobState.FETCHED, JobState.RUNNING):
         return sa.select(c.id).where(c.state > zero)
     if match.queue or match.task:
@@ -188,7 +190,8 @@ def _is_before(at: sa.Column[Any], id_: sa.Column[Any], cursor: Cursor) -> sa.Co
 
 
 def queues(tx: JobTransaction) -> list[QueueView]:
-    j, q = tx.tables.jobs, tx.tables.queues
+    j = tx.tables.jobs
+    q = tx.tables.queues
     _stop_at_limit(tx)
     counts: defaultdict[str, dict[int, int]] = defaultdict(dict)
     taken = sa.select(j.c.queue, j.c.state, sa.func.count()).where(j.c.state > sa.literal_column("0"))
@@ -221,7 +224,8 @@ def _count_pending(tx: JobTransaction, queue: str) -> dict[int, int]:
 def _queue_view(
     row: Row, counts: Mapping[int, int], free: Mapping[str, datetime], held: Mapping[str, datetime]
 ) -> QueueView:
-    name, is_paused = row["name"], row["paused_at"] is not None
+    name = row["name"]
+    is_paused = row["paused_at"] is not None
     return QueueView(
         name=name,
         pending=min(counts[PENDING], MAX_COUNTED_JOBS),
@@ -250,7 +254,9 @@ def _oldest(tx: JobTransaction) -> tuple[dict[str, datetime], dict[str, datetime
 
     It reads the first job of each sub-queue.
     """
-    j, s, now = tx.tables.jobs, tx.tables.subqueues, to_time(tx.now)
+    j = tx.tables.jobs
+    s = tx.tables.subqueues
+    now = to_time(tx.now)
     open_tasks = {task for task, breaker in open_breakers(tx).items() if breaker.holds_jobs(now)}
     holds = rate_holds(tx)
     free: dict[str, datetime] = {}
@@ -269,7 +275,12 @@ def _oldest(tx: JobTransaction) -> tuple[dict[str, datetime], dict[str, datetime
                 subqueue = chunk[int(row["number"])]
                 due_at = to_time(row["due_at"])
                 runnable = runnable_from(holds, subqueue["queue"], subqueue["task"], due_at)
-                place, due = (held, due_at) if runnable > now or subqueue["task"] in open_tasks else (free, runnable)
+                if runnable > now or subqueue["task"] in open_tasks:
+                    place = held
+                    due = due_at
+                else:
+                    place = free
+                    due = runnable
                 place[subqueue["queue"]] = min(due, place.get(subqueue["queue"], due))
     return free, held
 

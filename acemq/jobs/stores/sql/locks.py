@@ -19,7 +19,8 @@ from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
 
 def pass_on(tx: JobTransaction, keys: Collection[str]) -> set[str]:
     """Return the locks that have to be tried again, because another transaction is changing their next job."""
-    j, t = tx.tables.jobs, tx.tables.locks
+    j = tx.tables.jobs
+    t = tx.tables.locks
     busy: set[str] = set()
     for chunk in chunks(sorted(keys)):  # Without a fixed order, two transactions would deadlock.
         _lock_rows(tx, chunk)
@@ -54,7 +55,8 @@ def due_from_now(tx: JobTransaction, table: sa.Table) -> sa.ColumnElement[Any]:
 
 def _lock_rows(tx: JobTransaction, keys: Sequence[str]) -> None:
     t = tx.tables.locks
-    made, same = tx.dialect_insert(t), {"head": t.c.head}
+    made = tx.dialect_insert(t)
+    same = {"head": t.c.head}
     if tx.dialect in MYSQL:
         made = made.on_duplicate_key_update(same)
     else:
@@ -65,7 +67,8 @@ def _lock_rows(tx: JobTransaction, keys: Sequence[str]) -> None:
 @lru_cache(maxsize=8)
 def _select_free(tables: JobTables) -> sa.Executable:
     """The locks whose head has ended, each with its oldest job. A head that was requeued since is blocked."""
-    j, t = tables.jobs, tables.locks
+    j = tables.jobs
+    t = tables.locks
     oldest = (
         sa.select(j.c.id)
         .where(j.c.lock_key == t.c.lock_key, j.c.state < sa.literal_column("0"))

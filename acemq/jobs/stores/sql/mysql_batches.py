@@ -24,7 +24,8 @@ def change_rows(
     where: Sequence[sa.ColumnElement[bool]],
 ) -> None:
     """Set the columns `changed`; the other values of a row find it. Without such columns, delete the rows."""
-    names, preparer = list(rows[0]), connection.dialect.identifier_preparer
+    names = list(rows[0])
+    preparer = connection.dialect.identifier_preparer
     target = preparer.format_table(table)
     pairs = {name: f"{target}.{preparer.quote(name)} = given.{preparer.quote(name)}" for name in names}
     conditions = [pair for name, pair in pairs.items() if name not in changed]
@@ -45,4 +46,5 @@ def _parts(rows: Sequence[Row]) -> Iterator[Sequence[Row]]:
         size += sum(len(value) for value in row.values() if isinstance(value, str))
         if size > _MAX_CHARACTERS or end == len(rows):
             yield rows[begin:end]
-            begin, size = end, 0
+            begin = end
+            size = 0

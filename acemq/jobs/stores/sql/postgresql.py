@@ -64,12 +64,14 @@ from acemq.jobs.values import (
     Succeed,
 )
 
-_DUPLICATE_KEY, _LOCK_TIMEOUT = "23505", "55P03"
+_DUPLICATE_KEY = "23505"
+_LOCK_TIMEOUT = "55P03"
 _MIN_POOL = 3
 """Smallest pool of an application of which two connections are kept."""
 
 _COMMON = [name for name in NewJob.__struct_fields__ if name not in ("id", "payload", "headers")]
-_kind_of, _kind_of_grouped = attrgetter(*_COMMON, "headers"), attrgetter(*_COMMON)
+_kind_of = attrgetter(*_COMMON, "headers")
+_kind_of_grouped = attrgetter(*_COMMON)
 
 
 class FastSteps:
@@ -78,7 +80,8 @@ class FastSteps:
     def __init__(
         self, database: JobDatabase, layout: TableLayout, turns: Turns, *, is_own: bool, channel: str | None
     ) -> None:
-        quote, tables = database.sync_engine.dialect.identifier_preparer.format_table, layout.latest
+        quote = database.sync_engine.dialect.identifier_preparer.format_table
+        tables = layout.latest
         names = {
             name: quote(table) for name, table in vars(tables).items() if any(table is each for each in tables.all)
         }
@@ -101,7 +104,8 @@ class FastSteps:
         self._settling = KeptConnection(database, keeps=keeps)
         self._channel = channel
         self._can_settle = False
-        self._bookmarks, self._floors = Bookmarks(), Floors()
+        self._bookmarks = Bookmarks()
+        self._floors = Floors()
         self._stripe = random.randrange(STRIPES)
 
     async def close(self) -> None:
@@ -128,7 +132,8 @@ class FastSteps:
                     **_common_values(jobs[begin]),
                 }
             )
-        ids, payloads = [job.id for job in jobs], [job.payload for job in jobs]
+        ids = [job.id for job in jobs]
+        payloads = [job.payload for job in jobs]
         tags = list({(tag, job.id) for job in jobs for tag in job.tags})
         values = (to_text(kinds), ids, payloads, self._channel, *_columns(tags, 2))
         statement = self._insert_grouped if shared else self._insert[self._layout.has_groups]
@@ -143,7 +148,8 @@ class FastSteps:
             return None
         if request.queues in self._shared:
             return await self._fetch_turns(now, request)
-        bookmarks, floor = self._bookmarks.to_text(), self._floors.of(request)
+        bookmarks = self._bookmarks.to_text()
+        floor = self._floors.of(request)
         values = _fetch_values(request, bookmarks, floor.due_at if floor else 0)
         rows = await self._fetching.fetch(self._fetch[self._layout.has_groups], now, *values)
         if (first := rows[0])["has_turns"]:

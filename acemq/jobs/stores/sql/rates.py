@@ -42,7 +42,8 @@ def queue_limit(queue: str, row: Row) -> RateLimit | None:
 
 def allowance(tx: JobTransaction, limit: RateLimit, wanted: int) -> Allowance:
     """Return how many of the wanted starts the limit allows. Locks and reserves nothing."""
-    wanted, per = min(wanted, limit.rate.starts), to_microseconds(limit.rate.per)
+    wanted = min(wanted, limit.rate.starts)
+    per = to_microseconds(limit.rate.per)
     values = {"key": limit.key, "starts": limit.rate.starts, "wanted": wanted, "since": tx.now - per}
     rows = tx.all(_select_first_recent(tx.tables), values)
     return Allowance(rows[0]["place"] - 1, rows[0]["at"] + per) if rows else Allowance(wanted)
@@ -50,7 +51,8 @@ def allowance(tx: JobTransaction, limit: RateLimit, wanted: int) -> Allowance:
 
 @lru_cache(maxsize=8)
 def _select_first_recent(tables: JobTables) -> sa.Executable:
-    r, s = tables.rates.c, tables.starts.c
+    r = tables.rates.c
+    s = tables.starts.c
     started = sa.select(r.started).where(r.rate_key == sa.bindparam("key")).scalar_subquery()
     before = started - sa.bindparam("starts", type_=sa.Integer)
     return (
@@ -88,7 +90,8 @@ def _lock(tx: JobTransaction, key: str) -> int:
 
 
 def _record(tx: JobTransaction, limit: RateLimit, first: int, last: int) -> None:
-    s, most = tx.tables.starts, limit.rate.starts
+    s = tx.tables.starts
+    most = limit.rate.starts
     start = {"rate_key": limit.key, "at": tx.now, "expires_at": tx.now + to_microseconds(limit.rate.per)}
     tx.insert(s, [{**start, "number": number} for number in range(first, last + 1)])
     tx.change(sa.delete(s).where(s.c.rate_key == limit.key, s.c.number.between(first - most, last - most)))

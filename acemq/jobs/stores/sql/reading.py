@@ -32,7 +32,8 @@ from acemq.jobs.values import AttemptRecord, DeadReason, JobRecord, JobState, Jo
 BREAKER_COLUMNS = ("generation", "probes", "forced_by", "failures", "ended", "good")
 """Columns that `StoredBreaker` has with the same name and type."""
 _BLOCKED_VIEWS = {LOCKED: JobView.LOCKED, WAITING: JobView.WAITING}
-_SUCCEEDED, _DEAD = 100, 101
+_SUCCEEDED = 100
+_DEAD = 101
 _ALL_STATES = {**STATES, _SUCCEEDED: JobState.SUCCEEDED, _DEAD: JobState.DEAD}
 
 
@@ -55,7 +56,9 @@ def get(tx: JobTransaction, job_id: str) -> JobRecord | None:
 
 
 def state(tx: JobTransaction, job_id: str) -> JobState | None:
-    jobs, done, dead = tx.tables.jobs, tx.tables.done, tx.tables.dead
+    jobs = tx.tables.jobs
+    done = tx.tables.done
+    dead = tx.tables.dead
     # One statement sees a job that moves exactly once.
     found = tx.connection.scalar(
         sa.union_all(

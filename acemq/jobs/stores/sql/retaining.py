@@ -95,7 +95,9 @@ def _expired(tx: JobTransaction, at: Any, own_time: Any, kept: int | None) -> It
         if kept is not None:
             yield at <= tx.now - kept
         return
-    times, queue, name = {row["name"]: row["kept"] for row in special}, at.table.c.queue, ""
+    times = {row["name"]: row["kept"] for row in special}
+    queue = at.table.c.queue
+    name = ""
     oldest_of_next = sa.select(queue, at).where(queue > sa.bindparam("after")).order_by(queue, at).limit(1)
     while rows := tx.all(oldest_of_next, {"after": name}):
         name, oldest = rows[0].values()

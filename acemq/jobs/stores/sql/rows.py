@@ -25,14 +25,28 @@ from acemq.jobs.values import (
     Until,
 )
 
-PENDING, FETCHED, RUNNING = 0, 1, 2
-LOCKED, WAITING = -1, -2
-"""States of a pending job that is blocked: behind a lock, or by a dependency."""
-DELAYED, RETRYING, BUSY, SUSPENDED = 1, 2, 3, 4
-"""Why a pending job is due later: the column `waiting`. 0: for no reason of its own."""
+PENDING = 0
+FETCHED = 1
+RUNNING = 2
+
+# A pending job has one of these states while it is blocked: behind a lock, or by a dependency.
+LOCKED = -1
+WAITING = -2
+
+
+# The column `waiting` says why a pending job is due later. It is 0 if the job has no reason of its own.
+DELAYED = 1
+RETRYING = 2
+BUSY = 3
+SUSPENDED = 4
+
 DELAY_VIEWS = {RETRYING: JobView.RETRYING, BUSY: JobView.BUSY, SUSPENDED: JobView.SUSPENDED}
-UNTIL_DONE, UNTIL_STARTED, FOR_A_TIME = 0, 1, 2
-"""How long a dedupe key is held: `dedupe_until`."""
+
+# The column `dedupe_until` says how long a dedupe key is held.
+UNTIL_DONE = 0
+UNTIL_STARTED = 1
+FOR_A_TIME = 2
+
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _FAR_FUTURE = datetime(9999, 1, 1, tzinfo=UTC)
@@ -160,15 +174,19 @@ def to_record(place: Place, row: Row) -> JobRecord:
     }
     times = ("due_at", "created_at", "eligible_since", "started_at", "scheduled_for")
     values |= {name: maybe_time(row[name]) for name in times}
-    reason, finished_at = row["last_reason"], None
+    reason = row["last_reason"]
+    finished_at = None
     match place:
         case Place.ACTIVE:
             state = STATES.get(row["state"], JobState.PENDING)
         case Place.ARCHIVE:
-            state, finished_at = JobState.SUCCEEDED, row["finished_at"]
+            state = JobState.SUCCEEDED
+            finished_at = row["finished_at"]
             values |= {"outcome": row["outcome"], "note": row["note"]}
         case Place.DEAD:
-            state, finished_at, reason = JobState.DEAD, row["dead_at"], row["reason"]
+            state = JobState.DEAD
+            finished_at = row["dead_at"]
+            reason = row["reason"]
             values |= {name: row[name] for name in ("error_type", "traceback", "fault", "original_payload")}
             values |= {"last_error": row["error"], "abandoned": bool(row["abandoned"])}
     record = JobRecord(

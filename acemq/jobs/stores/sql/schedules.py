@@ -43,14 +43,17 @@ def page(tx: JobTransaction, after: str | None, most: int, node: str) -> list[Sc
 
 
 def _read(tx: JobTransaction, where: sa.ColumnElement[bool], most: int, node: str) -> list[ScheduleRecord]:
-    s, t = tx.tables.schedules, tx.tables.ticks
+    s = tx.tables.schedules
+    t = tx.tables.ticks
     scope = sa.case((s.c.scope == Scope.NODE.value, Scope.NODE.on(node)), else_=s.c.scope)
     joined = sa.select(s, t.c.checked_until).outerjoin_from(s, t, (t.c.name == s.c.name) & (t.c.scope == scope))
     return [_to_record(row) for row in tx.all(joined.where(where).order_by(s.c.name).limit(most))]
 
 
 def save(tx: JobTransaction, change: ScheduleChange) -> bool:
-    s, t, record = tx.tables.schedules, tx.tables.ticks, change.record
+    s = tx.tables.schedules
+    t = tx.tables.ticks
+    record = change.record
     if record.revision == 1:
         insert = tx.dialect_insert(s).execution_options(preserve_rowcount=True)
         write = insert.prefix_with("IGNORE") if tx.dialect in MYSQL else insert.on_conflict_do_nothing()
@@ -67,7 +70,8 @@ def save(tx: JobTransaction, change: ScheduleChange) -> bool:
 
 
 def remove(tx: JobTransaction, name: str, revision: int, actor: Actor) -> bool:
-    s, t = tx.tables.schedules, tx.tables.ticks
+    s = tx.tables.schedules
+    t = tx.tables.ticks
     if not tx.change(sa.delete(s).where(s.c.name == name, s.c.revision == revision)):
         return False
     tx.change(sa.delete(t).where(t.c.name == name))
@@ -108,7 +112,9 @@ def _decode(row: Row) -> ScheduleRecord:
 
 def tick(tx: JobTransaction, tick: Tick) -> list[Occurrence] | None:
     # A caller's open transaction may have saved this schedule. The worker then ticks the others, and comes back.
-    t, stored, until = tx.tables.ticks, _lock(tx, tick.name, skip=True), to_microseconds(tick.until)
+    t = tx.tables.ticks
+    stored = _lock(tx, tick.name, skip=True)
+    until = to_microseconds(tick.until)
     if stored is None or not stored["enabled"] or stored["revision"] != tick.revision:
         return None
     checked = tx.connection.scalar(sa.select(t.c.checked_until).where(t.c.name == tick.name, t.c.scope == tick.scope))

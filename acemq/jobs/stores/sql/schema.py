@@ -20,8 +20,11 @@ VERSION = 2
 """Version 2.1 adds groups. Its row still says 2, because older workers refuse a higher number."""
 _LOCK_SECONDS = 2
 """How long an upgrade waits for open transactions. Meanwhile all other statements on its table wait behind it."""
-_VERSION, _INSTALLATION = "version", "installation"
-"""Names in the table `job_meta`."""
+
+# The table `job_meta` has rows with these names.
+_VERSION = "version"
+_INSTALLATION = "installation"
+
 VERSION_ROW = {"name": _VERSION, "value": str(VERSION)}
 
 

@@ -132,7 +132,8 @@ def _recover(tx: JobTransaction, ends: Ends, row: Row, place: int) -> str:
 
 
 def _of_missing_nodes(tx: JobTransaction, most: int) -> Sequence[Row]:
-    j, s = tx.tables.jobs, tx.tables.subqueues
+    j = tx.tables.jobs
+    s = tx.tables.subqueues
     of_schedule = sa.select(tx.tables.schedules.c.node_timeout).where(tx.tables.schedules.c.name == j.c.schedule)
     timeout = sa.func.coalesce(of_schedule.scalar_subquery(), to_microseconds(NODE_TIMEOUT))
     found: list[Row] = []
@@ -171,7 +172,8 @@ def claim(tx: JobTransaction, names: Sequence[str], key: str, job: FencedId) -> 
 
 def _answer_of(tx: JobTransaction, claim: Row) -> JobClaim | None:
     """Return what the claim of another job means. `None`: it is over."""
-    j, other = tx.tables.jobs, claim["job_id"]
+    j = tx.tables.jobs
+    other = claim["job_id"]
     if claim["expires_at"] is not None:
         return JobClaim("duplicate", other) if claim["expires_at"] > tx.now else None
     # One statement sees a job that moves exactly once. The death of any other job has released its claim.

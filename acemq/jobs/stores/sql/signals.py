@@ -22,8 +22,10 @@ from acemq.jobs.values import EncodedResult, Signal
 
 
 def send(tx: JobTransaction, signal: Signal) -> bool:
-    t, job_id = tx.tables.steps, signal.job_id
-    state, steps = reading.state(tx, job_id), _read_entries(tx, signal)
+    t = tx.tables.steps
+    job_id = signal.job_id
+    state = reading.state(tx, job_id)
+    steps = _read_entries(tx, signal)
     while (entry := entry_for(signal, state, steps)) is not None:
         with latest_rows(tx.connection):
             if not _insert(tx, {"job_id": job_id, "name": entry, **asdict(signal.value)}):
@@ -40,7 +42,8 @@ def send(tx: JobTransaction, signal: Signal) -> bool:
 
 def _read_entries(tx: JobTransaction, signal: Signal) -> dict[str, EncodedResult]:
     """Return the entries of all waits of the job. Only those of this signal's wait have their payloads."""
-    c, name = tx.tables.steps.c, signal.name
+    c = tx.tables.steps.c
+    name = signal.name
     is_own = (c.name == BEGAN + name) | c.name.between(signal_entry(name, 0), signal_entry(name, "A"))
     found = sa.select(c.name, sa.case((is_own, c.payload), else_="").label("payload"), c.content_type)
     rows = tx.all(found.where(c.job_id == signal.job_id, c.name.between(PREFIX, PREFIX + "~")))

@@ -102,7 +102,9 @@ class Runner:
         self._is_open = not self._is_closed
 
     async def close(self) -> None:
-        self._is_open, is_closed, self._is_closed = False, self._is_closed, True
+        self._is_open = False
+        is_closed = self._is_closed
+        self._is_closed = True
         if not is_closed:
             await self.notifications.close()
             await self.database.close()
@@ -175,11 +177,10 @@ class Runner:
         self, work: Callable[[JobTransaction], R], connection: sa.Connection, *, is_callers: bool = False
     ) -> tuple[R, JobTransaction]:
         is_opening = not (self._is_open or is_callers)
-        tables = (
-            self._layout.known(is_callers=False)
-            if is_opening
-            else self._layout.tables(connection, is_callers=is_callers)
-        )
+        if is_opening:
+            tables = self._layout.known(is_callers=False)
+        else:
+            tables = self._layout.tables(connection, is_callers=is_callers)
         tx = JobTransaction(connection, tables, self.given_now(), is_callers=is_callers)
         result = work(tx)
         if tx.tables is not tables:  # the work has found an upgrade
@@ -254,7 +255,10 @@ class CallerCheck:
     """Uses the caller's connection alone: a second one could wait for the caller's locks, or for room in the pool."""
 
     def __init__(self, engine: sa.Engine, layout: TableLayout, *, creates: bool) -> None:
-        self._engine, self._layout, self._tables, self._creates = engine, layout, layout.latest, creates
+        self._engine = engine
+        self._layout = layout
+        self._tables = layout.latest
+        self._creates = creates
         self._checked: WeakSet[sa.Pool] = WeakSet()
         """Pools that lead to the store's database."""
         self.identity: tuple[str, str] | None = None
@@ -271,7 +275,10 @@ class CallerCheck:
         if connection.engine.pool in self._checked:
             return
         is_own = connection.engine.pool is self._engine.pool
-        named = self._layout.tables(connection, is_callers=True) if is_own and not is_file else self._tables
+        if is_own and not is_file:
+            named = self._layout.tables(connection, is_callers=True)
+        else:
+            named = self._tables
         found = schema.find(connection, named.variant(None, has_groups=True))
         if not self._is_same_database(connection.engine, found):
             raise WrongDatabaseError(

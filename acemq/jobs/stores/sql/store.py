@@ -127,7 +127,8 @@ class DbJobStore(SqlOperatorCalls[Runner]):
         )
         self.deaths = Deaths()
         self._make_runner = partial(Runner, is_own=source.is_own, clock=clock, deaths=self.deaths, **source.options)
-        self._first_engine, self._process = source.engine, os.getpid()
+        self._first_engine = source.engine
+        self._process = os.getpid()
         self._use(source.engine)
         self._prefix: str = source.options["prefix"]
         self.location = TableLocation(

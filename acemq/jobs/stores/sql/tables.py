@@ -57,7 +57,9 @@ def _short_text(length: int) -> sa.types.TypeEngine[Any]:
 
 
 LONG_TEXT = sa.Text().with_variant(mysql.MEDIUMTEXT(charset="utf8mb4", collation="utf8mb4_bin"), *MYSQL)
-BIG, SMALL, INT = sa.BigInteger(), sa.SmallInteger(), sa.Integer()
+BIG = sa.BigInteger()
+SMALL = sa.SmallInteger()
+INT = sa.Integer()
 
 
 def _key(name: str, kind: sa.types.TypeEngine[Any]) -> Column:
@@ -247,7 +249,8 @@ class JobTables:
         self.added = [_maybe("turn", BIG), _maybe("group_cap", INT)]
         for table, column in zip((self.jobs, self.queues), self.added, strict=True):
             table.append_column(column)
-        c, zero = self.jobs.c, sa.literal_column("0", sa.Integer)
+        c = self.jobs.c
+        zero = sa.literal_column("0", sa.Integer)
         subqueue = (c.queue, c.task, c.node, c.rank_key)
         indexes = {"turns": (*subqueue, c.turn, c.due_at, c.created_at, c.id), "later": (*subqueue, c.due_at)}
         self.added_parts = {(each.table.name, each.name) for each in self.added}

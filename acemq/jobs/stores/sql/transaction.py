@@ -84,7 +84,8 @@ class JobTransaction:
         """Insert the rows whose key is not there yet."""
         if not rows:
             return
-        made, key = self.dialect_insert(table), table.primary_key.columns[0]
+        made = self.dialect_insert(table)
+        key = table.primary_key.columns[0]
         if self.dialect in MYSQL:  # IGNORE would hide other errors, and its warnings bring the keys into the log
             self.connection.execute(made.on_duplicate_key_update({key.name: key}), rows)
         else:
@@ -99,7 +100,8 @@ class JobTransaction:
         """
         if not rows:
             return
-        made, keys = self.dialect_insert(table), table.primary_key.columns.keys()
+        made = self.dialect_insert(table)
+        keys = table.primary_key.columns.keys()
         new = made.inserted if self.dialect in MYSQL else made.excluded
         changes = {name: new[name] for name in rows[0] if name not in keys}
         if self.dialect in MYSQL:

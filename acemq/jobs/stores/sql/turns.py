@@ -89,7 +89,8 @@ class Turns:
 
     def admit(self, tx: JobTransaction, queues: tuple[str, ...], subqueues: Sequence[Values], most: int) -> bool:
         """Admit due jobs, and now and then those far behind in a backlog. Returns whether more may be left."""
-        began, is_sweep = self._clock.monotonic(), self.needs_sweep(queues)
+        began = self._clock.monotonic()
+        is_sweep = self.needs_sweep(queues)
         has_more = sum(admit(tx, each, ALL_JOBS if is_sweep else max(most, _MIN_REACH)) for each in subqueues) > 0
         if is_sweep and not has_more:
             now = self._clock.monotonic()
@@ -131,7 +132,8 @@ def oldest_first(firsts: Sequence[Row], read: Callable[[Row, int], Sequence[Row]
     """Merge lists of jobs, of which the first ones are known. `read` returns the beginning of a list."""
 
     def read_on(first: Row) -> Iterator[Row]:
-        rows, seen = [first], set[str]()
+        rows = [first]
+        seen = set[str]()
         while rows:
             yield from rows
             seen.update(row["id"] for row in rows)
@@ -162,7 +164,8 @@ def _select_turns(tables: JobTables, is_one_group: bool, skips: bool) -> sa.Exec
     `skips`: pass over the groups in `skipped`. With `NOT IN`, PostgreSQL and SQLite would read all jobs of these
     groups. So there, a recursive query walks from one group to the next, up to the first that is not skipped.
     """
-    c, key = tables.jobs.c, {name: sa.bindparam(name, type_=tables.jobs.c[name].type) for name in SUBQUEUE_KEY}
+    c = tables.jobs.c
+    key = {name: sa.bindparam(name, type_=tables.jobs.c[name].type) for name in SUBQUEUE_KEY}
     low: sa.ColumnElement[int] = sa.bindparam("low", type_=sa.BigInteger)
     skipped = sa.bindparam("skipped", type_=sa.BigInteger, expanding=True)
     if is_one_group:

@@ -78,7 +78,8 @@ def join_lock(tx: JobTransaction, row: Row) -> int:
 
 def read_dependencies(tx: JobTransaction, rows: Sequence[Row]) -> dict[str, dict[str, Place | None]]:
     """Return for each job where the jobs are that it waits for. `None`: deleted."""
-    w, ids = tx.tables.waits, [row["id"] for row in rows if row["after_end"] is not None]
+    w = tx.tables.waits
+    ids = [row["id"] for row in rows if row["after_end"] is not None]
     waits = [wait for chunk in chunks(ids) for wait in tx.all(sa.select(w).where(tx.by_id(w, chunk, "job_id")))]
     places = {id: Place(row["place"]) for id, row in find_jobs(tx, {wait["parent"] for wait in waits}).items()}
     found: dict[str, dict[str, Place | None]] = {row["id"]: {} for row in rows}

@@ -13,7 +13,8 @@ from acemq.jobs.stores.sql.transaction import JobTransaction, chunks
 
 def with_one_of(tx: JobTransaction, steps: Collection[tuple[str, str]]) -> set[str]:
     """Return the jobs that have one of these steps, each given by its job and its name."""
-    t, found = tx.tables.steps, set[str]()
+    t = tx.tables.steps
+    found = set[str]()
     for chunk in chunks(steps):
         is_named = tx.by_id(t, {job for job, _ in chunk}, "job_id") & t.c.name.in_({name for _, name in chunk})
         rows = tx.connection.execute(sa.select(t.c.job_id, t.c.name).where(is_named))
@@ -26,7 +27,8 @@ def wake(tx: JobTransaction, signals: Iterable[str]) -> set[str]:
 
     Returns the signals whose job another transaction has locked.
     """
-    j, named = tx.tables.jobs, {each: each.split(" ", 1) for each in signals}
+    j = tx.tables.jobs
+    named = {each: each.split(" ", 1) for each in signals}
     ids = sorted_ids([job for job, _ in named.values()])
     chosen = sa.select(*j.c["id", "state", "waiting", "queue"]).where(tx.by_id(j, ids))
     rows = {row["id"]: row for row in tx.lock(tx.through_key(chosen), skip=True)}

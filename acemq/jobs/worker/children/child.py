@@ -45,9 +45,11 @@ class TaskProcess:
 
     def __init__(self, on_end: Callable[[TaskProcess], object]) -> None:
         """The process starts with the first request. `on_end` is called on the event loop."""
-        self._loop, self._on_end = asyncio.get_running_loop(), on_end
+        self._loop = asyncio.get_running_loop()
+        self._on_end = on_end
         self.pid = 0
-        self.is_usable, self.is_interrupted = True, False
+        self.is_usable = True
+        self.is_interrupted = False
         self.ended: asyncio.Future[ChildDiedError | NotStartedError] = self._loop.create_future()
         self._request: _Request | None = None
         self._process: subprocess.Popen[bytes] | None = None
@@ -90,7 +92,8 @@ class TaskProcess:
                 interrupt(self.pid)
 
     def kill(self) -> None:
-        self.is_usable, self._is_killed = False, True
+        self.is_usable = False
+        self._is_killed = True
         if self._process is not None:
             kill(self._process)
 
@@ -125,7 +128,9 @@ class TaskProcess:
         why: ChildDiedError | NotStartedError
         try:
             with spawned() as (process, channel):
-                self._process, self._channel, self.pid = process, channel, process.pid
+                self._process = process
+                self._channel = channel
+                self.pid = process.pid
                 if self._is_killed:
                     self.kill()
                 self._send(Setup(sys.argv, MainModule.of_this_process()))

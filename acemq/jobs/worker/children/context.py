@@ -40,7 +40,8 @@ class ChildRun:
         self.call, self.arguments, self._channel = call, arguments, channel
         self.worker = call.worker
         self._progress: Progress | None = None
-        self._talking, self._is_over = threading.Lock(), False
+        self._talking = threading.Lock()
+        self._is_over = False
 
     def close(self) -> None:
         """A thread that the function has left behind must not speak for the next job."""
@@ -106,7 +107,8 @@ class _Results(Mapping[str, Any]):
     """The worker decodes a result when it is read."""
 
     def __init__(self, run: ChildRun) -> None:
-        self._run, self._ids = run, run.call.results
+        self._run = run
+        self._ids = run.call.results
 
     def __getitem__(self, job_id: str) -> Any:
         return self._run.ask(Question(job_id))

@@ -39,7 +39,9 @@ class Forwarder(logging.Handler):
     def take_over(self, levels: Mapping[str, int]) -> None:
         """Replace the handlers that imports have added. The worker has the same, and lines would appear twice."""
         for logger in _loggers():
-            logger.handlers, logger.propagate, logger.disabled = [], True, False
+            logger.handlers = []
+            logger.propagate = True
+            logger.disabled = False
         logging.root.addHandler(self)
         for name, level in levels.items():
             logging.getLogger(name).setLevel(level)

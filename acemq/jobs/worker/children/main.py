@@ -45,7 +45,9 @@ def main() -> None:
 
 class _Child:
     def __init__(self, incoming: int, outgoing: int) -> None:
-        self._pid, self._pipes, self._channel = os.getpid(), (incoming, outgoing), Channel(incoming, outgoing)
+        self._pid = os.getpid()
+        self._pipes = (incoming, outgoing)
+        self._channel = Channel(incoming, outgoing)
         self._forwarder = Forwarder(self._channel)
         self._functions: dict[str, tuple[Callable[..., object], Injection | None]] = {}
         self._is_prepared = False
@@ -74,11 +76,13 @@ class _Child:
 
     def _reply(self, task: str, work: Callable[[], object]) -> None:
         try:
-            value, is_raised = _pickled_result(task, work()), False
+            value = _pickled_result(task, work())
+            is_raised = False
         except BaseException as error:
             if isinstance(error, SystemExit) and os.getpid() != self._pid:
                 raise  # it ends a process that the function has forked
-            value, is_raised = dumps(_for_event_loop(error)), True
+            value = dumps(_for_event_loop(error))
+            is_raised = True
         for stream in (sys.stdout, sys.stderr):
             with suppress(Exception):
                 stream.flush()  # a later kill would lose what this job has printed

@@ -38,7 +38,8 @@ class MainModule(msgspec.Struct, frozen=True):
                 f'an import of {self.path} would run the program again; start it under `if __name__ == "__main__":`'
             )
         module = ModuleType(MAIN_IN_CHILD)
-        module.__file__, module.__package__ = self.path, self.package
+        module.__file__ = self.path
+        module.__package__ = self.package
         sys.modules["__main__"] = sys.modules[MAIN_IN_CHILD] = module
         exec(SourceFileLoader(MAIN_IN_CHILD, self.path).get_code(MAIN_IN_CHILD) or "", vars(module))
 

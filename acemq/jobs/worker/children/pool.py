@@ -75,8 +75,10 @@ class ChildPool:
 
     async def run(self, child: PooledChild, job: FetchedJob, run: RunControl, seconds_left: float) -> object:
         """Return what the function returns, or raise what it raises. A cancellation kills the child."""
-        task, job = run.task, replace(job, payload="", headers=dict(job.headers))
-        trace, deadline = headers_of(get_current_span()), self._clock.now() + timedelta(seconds=seconds_left)
+        task = run.task
+        job = replace(job, payload="", headers=dict(job.headers))
+        trace = headers_of(get_current_span())
+        deadline = self._clock.now() + timedelta(seconds=seconds_left)
         warning: Timer | None = None
         if (soft_timeout := task.defaults.soft_timeout) is not None:
             seconds_left -= (task.defaults.timeout - soft_timeout).total_seconds()
@@ -163,7 +165,8 @@ class ChildPool:
         """Replace a child that leaks, before the system kills it during the job of another task."""
         if child.has_run[task]:  # the first job may load a model, to keep it
             child.growth += memory - child.memory
-        child.has_run[task], child.memory = True, memory
+        child.has_run[task] = True
+        child.memory = memory
         if child.growth > MAX_GROWTH_BYTES or (self.max_memory is not None and memory > self.max_memory):
             log.info("child process %d has %s after a job of %s, and is replaced", child.pid, size_text(memory), task)
             self._stop(child)

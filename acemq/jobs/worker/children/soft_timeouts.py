@@ -50,7 +50,8 @@ def _interrupted(number: int, frame: FrameType | None) -> None:
     if frame is not None:
         _raise_if_in_function(frame)
         for each, _ in walk_stack(frame):
-            each.f_trace, each.f_trace_opcodes = _raise_if_in_function, True
+            each.f_trace = _raise_if_in_function
+            each.f_trace_opcodes = True
         sys.settrace(_raise_if_in_function)
 
 

@@ -55,7 +55,8 @@ if sys.platform == "win32":
     import ctypes
     import msvcrt
 
-    _EXTENDED_LIMITS, _KILL_ON_JOB_CLOSE = 9, 0x2000
+    _EXTENDED_LIMITS = 9
+    _KILL_ON_JOB_CLOSE = 0x2000
 
     def _start(incoming: int, outgoing: int, stack: ExitStack) -> subprocess.Popen[bytes]:
         handles = [msvcrt.get_osfhandle(incoming), msvcrt.get_osfhandle(outgoing)]

@@ -23,7 +23,10 @@ class Command(BaseCommand):
         add_backend_option(parser)
         for option in _options_of_worker():
             kind: dict[str, Any] = {"action": "store_true"} if option.is_flag else {"metavar": option.metavar}
-            text = option.help if option.is_flag or not option.default else f"{option.help} Default: {option.default}."
+            if option.is_flag or not option.default:
+                text = option.help
+            else:
+                text = f"{option.help} Default: {option.default}."
             parser.add_argument(*option.opts, dest=option.name, help=SUPPRESS if option.hidden else text, **kind)
 
     def handle(self, *args: object, **options: Any) -> None:
