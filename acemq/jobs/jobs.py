@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import itertools
-import logging
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextvars import Context
 from datetime import datetime, timedelta
@@ -15,18 +14,16 @@ from typing import TYPE_CHECKING, Any, Self, TypedDict, TypeVar, Unpack, cast
 from msgspec import UNSET, UnsetType
 
 from acemq._util.aio import Opening
-from acemq._util.aio.forks import after_fork
-from acemq._util.aio.portal import call_in
 from acemq._util.checks import check_count, check_kind, check_option_kinds, check_option_names
 from acemq._util.inspection import check_plain_function
 from acemq._util.urls import read_variable
 from acemq.core.clock import SYSTEM, Clock, Duration, optional_duration
 from acemq.core.codec import AnyCodec, Codecs
-from acemq.core.connection import Health, HealthPart, Runtime, add_worker_to_scope, may_fetch_work
+from acemq.core.connection import Health, HealthPart, Runtime
 from acemq.core.message import callable_name
-from acemq.core.retry import RetryPolicy, check_retry
+from acemq.core.retry import RetryPolicy
 from acemq.core.telemetry import Diagnostic, Reporter
-from acemq.errors import AcemqError, ClosedError, ConfigurationError, JobRefusedError, LoopError, TaskDefinitionError
+from acemq.errors import AcemqError, ConfigurationError, TaskDefinitionError
 from acemq.jobs.admin.dead_jobs import DeadJobs
 from acemq.jobs.admin.queues import Breakers, Queues, with_arguments
 from acemq.jobs.admin.readers import Audit, JobReader, WorkerReader
@@ -34,7 +31,6 @@ from acemq.jobs.admin.schedules import Schedules
 from acemq.jobs.context import Middleware
 from acemq.jobs.enqueueing import Enqueuer, HeaderSource, JobHandle
 from acemq.jobs.health import as_one_part, health_of
-from acemq.jobs.ids import new_job_id
 from acemq.jobs.limits import (
     JOB_RETRY,
     LONGEST_DELAY,
@@ -58,6 +54,7 @@ from acemq.jobs.limits import (
     optional_span,
 )
 from acemq.jobs.records import readable
+from acemq.jobs.registration import check_death_hook, check_policy, register_task
 from acemq.jobs.runtime import JobRuntime
 from acemq.jobs.sagas import SagaHandler, SagaOptions
 from acemq.jobs.schedules.declaring import DeclaredSchedules
@@ -79,8 +76,8 @@ from acemq.jobs.values import (
 )
 from acemq.jobs.values.schedules import NODE_TIMEOUT, Misfire, Overlap, ScheduleRecord, Scope
 from acemq.jobs.worker.failures import Failure
+from acemq.jobs.worker.open_workers import OpenWorkers
 from acemq.jobs.worker.options import WorkerOptions, WorkerSettings
-from acemq.jobs.worker.program_end import drain_at_program_end
 from acemq.jobs.worker.until_signal import check_kill_after, run_until_signal
 from acemq.jobs.worker.worker import Worker, WorkerDrainResult
 from acemq.patterns.saga import Saga
@@ -88,11 +85,8 @@ from acemq.patterns.saga import Saga
 if TYPE_CHECKING:
     from acemq._drivers.sql.joining import AsyncTransaction, SyncTransaction
 
-log = logging.getLogger("acemq")
 
 S = TypeVar("S")
-
-_CLOSED_WHILE_OPENING = "these jobs were closed while the worker opened; open it again"
 
 
 class JobsOptions(TypedDict, total=False):
@@ -158,7 +152,7 @@ class Jobs:
             check_function("on_child_start", on_child_start)
         given = read_variable("ACEMQ_NODE") if node is None else node
         self._node = check_job_name("node", given, NODE_LIMIT) if given else ""
-        self._retry = _check_policy(retry)
+        self._retry = check_policy(retry)
         self._timeout = check_span("timeout", timeout)
         self.retention = retention
         codecs = Codecs.default() if codec is None else Codecs.of(codec)
@@ -175,8 +169,7 @@ class Jobs:
         self.schedules: Schedules = Schedules(self._runtime, self._declared)
         self._tasks = self._runtime.tasks
         self._middlewares: list[Middleware] = []
-        self._workers: dict[Worker, asyncio.AbstractEventLoop] = {}
-        after_fork(self, lambda jobs: jobs._workers.clear())
+        self._workers = OpenWorkers(self._runtime, self._middlewares, self._declared, self._node)
         self._connection: Runtime | None = None
         self._health_name: str | None = None
         """Name in the health of the connection, while these jobs are attached to it."""
@@ -262,7 +255,7 @@ class Jobs:
             lambda: optional_span("soft_timeout", soft_timeout),
             lambda: check_kind("retry_after_crash", retry_after_crash, bool),
             lambda: check_kind("process", process, bool),
-            lambda: None if on_death is None else self._check_death_hook(on_death),
+            lambda: None if on_death is None else check_death_hook(on_death, self._enqueuer),
             lambda: None if breaker is None else check_breaker(breaker),
             lambda: None if classify is None else check_function("classify", classify, "error"),
             lambda: None if idempotency is None else check_kind("idempotency", idempotency, JobIdempotency),
@@ -271,7 +264,7 @@ class Jobs:
             raise TaskDefinitionError(f"task {name!r}: aliases={aliases!r} repeats a name; list only its former names")
         if classify is not None:
             check_plain_function("classify", classify, "takes the error")
-        policy = self._retry if retry is None else _check_policy(retry)
+        policy = self._retry if retry is None else check_policy(retry)
         if idempotency is not None and idempotency.retention > self._runtime.limits.idempotency_retention:
             raise ConfigurationError(
                 f"task {name!r}: retention={idempotency.retention} is longer than "
@@ -296,33 +289,7 @@ class Jobs:
             soft_timeout=optional_span("soft_timeout", soft_timeout),
         )
 
-        def register(function: Callable[..., Any]) -> Task[..., Any]:
-            if isinstance(function, Task):
-                raise TaskDefinitionError(f"{function!r} is a task already; for a second name, use aliases=")
-            if taken := [each for each in names if each in self._tasks]:
-                other = self._tasks[taken[0]]
-                raise TaskDefinitionError(
-                    f"task {taken[0]!r} exists already, for {callable_name(other.function)!r}; choose another name"
-                )
-            task: Task[..., Any] = Task(name, function, options, self._enqueuer)
-            self._tasks.update(dict.fromkeys(names, task))
-            if options.rate is not None:
-                self._runtime.rates.update(dict.fromkeys(names, options.rate))
-            if on_death is not None:
-                self._runtime.death_hooks.update(dict.fromkeys(names, partial(_call_after_death, on_death)))
-            return task
-
-        return cast("Register", register)
-
-    def _check_death_hook(self, hook: ConfiguredTask[[str], Any]) -> None:
-        if getattr(hook, "_enqueuer", None) is not self._enqueuer:
-            raise ConfigurationError(f"on_death={hook!r} must be a task of these Jobs; decorate it with @jobs.task(…)")
-        try:
-            call = hook.call(new_job_id())
-        except (TypeError, JobRefusedError) as error:
-            raise ConfigurationError(f"on_death={hook!r} must take the id of a job as a text: {error}") from None
-        if call.options.after or call.options.dedupe:
-            raise ConfigurationError("after= and dedupe= are for a single job; leave them out in on_death=")
+        return cast("Register", partial(register_task, self._enqueuer, name, options, on_death))
 
     def saga(self, saga: Saga[S], **options: Unpack[SagaOptions]) -> Task[[S], Awaitable[Any]]:
         """Make a task `saga.{name}` that runs a saga for one subject, and continues it after a crash.
@@ -343,7 +310,7 @@ class Jobs:
         """
         check_kind("saga", saga, Saga)
         check_option_names("saga", options, SagaOptions.__annotations__)
-        if _check_policy(options.get("retry") or self._retry).max_attempts is None:
+        if check_policy(options.get("retry") or self._retry).max_attempts is None:
             raise ConfigurationError(f"saga {saga.name!r} would never undo its steps; give retry= a limit of attempts")
         handler = SagaHandler(saga, self._runtime)
         task: Task[..., Any] = self.task(SAGA_PREFIX + saga.name, retry_after_crash=True, **options)(handler.function)
@@ -467,46 +434,9 @@ class Jobs:
         settings = WorkerSettings(**options)
         names = [check_job_name("queue", queue) for queue in queues]
         what = f"a worker on {', '.join(names)}"
-        return Opening(what, lambda: self._open_worker(names, settings), Worker.drain)
-
-    async def _open_worker(self, queues: Sequence[str], settings: WorkerSettings) -> Worker:
-        served = {task.defaults.queue for task in self._tasks.values()}
-        if unserved := [name for name in queues if name not in served]:
-            log.warning("no task of this program is in queue %s: is its module imported?", ", ".join(unserved))
-        await self._runtime.opened(hold=True)
-        if not self._runtime.is_open:
-            raise ClosedError(_CLOSED_WHILE_OPENING)
-        worker = Worker(
-            self._runtime,
-            tuple(dict.fromkeys(queues)),
-            self._middlewares,
-            settings,
-            node=self._node,
-            schedules=self._declared,
-            retention=self.retention,
-            on_end=self._worker_ended,
+        return Opening(
+            what, lambda: self._workers.open(names, settings, self.retention, self._connection), Worker.drain
         )
-        if may_fetch_work():
-            await worker.open()
-        else:
-            worker.stand_by()
-        self._workers[worker] = asyncio.get_running_loop()
-        drain_at_program_end(worker)
-        try:
-            if not self._runtime.is_open:
-                raise ClosedError(_CLOSED_WHILE_OPENING)
-            if self._connection is not None:
-                self._connection.add_worker(worker)
-        except AcemqError:
-            await worker.drain()
-            raise
-        add_worker_to_scope(worker)
-        return worker
-
-    def _worker_ended(self, worker: Worker) -> None:
-        self._workers.pop(worker, None)
-        if self._connection is not None:
-            self._connection.workers.discard(worker)
 
     async def run(
         self, *queues: str, kill_after: Duration | None = None, **options: Unpack[WorkerOptions]
@@ -559,19 +489,12 @@ class Jobs:
 
     async def close(self) -> None:
         """Drain open workers, and close the store unless other open `Jobs` use it. The next call opens it again."""
-        workers = self._workers.copy()
-        for worker, loop in workers.items():
-            if loop is asyncio.get_running_loop():
-                worker.stop()
-        if any(worker.runs_caller for worker in workers):  # A job cannot wait for its own end.
+        self._workers.stop_in_this_loop()
+        if any(worker.runs_caller for worker in self._workers):  # A job cannot wait for its own end.
             self._closing = asyncio.create_task(self.close(), context=Context())
             return
         try:
-            while workers := {each: loop for each, loop in self._workers.copy().items() if loop.is_running()}:
-                drains = (call_in(loop, worker.drain) for worker, loop in workers.items())
-                for outcome in await asyncio.gather(*drains, return_exceptions=True):
-                    if isinstance(outcome, LoopError):  # the loop of that worker is blocked
-                        raise outcome
+            await self._workers.drain()
         finally:
             await self._runtime.close()
         if not self._runtime.is_open:  # another task may have opened it again
@@ -607,15 +530,3 @@ def tasks_of(jobs: Jobs) -> Mapping[str, Task[..., Any]]:
 async def opened_store(jobs: Jobs) -> JobStore:
     """Return the store of these jobs, open and for calls from any event loop."""
     return await runtime_of(jobs).opened()
-
-
-def _call_after_death(hook: ConfiguredTask[[str], Any], job: JobRecord) -> Call:
-    return hook.call(job.id)
-
-
-def _check_policy(policy: RetryPolicy) -> RetryPolicy:
-    if check_retry(policy).max_age is not None:
-        raise ConfigurationError("give_up_after() has no effect on jobs; use max_age= of the task")
-    if policy.max_attempts is not None:
-        check_count("max_attempts", policy.max_attempts)
-    return policy

@@ -1,0 +1,67 @@
+"""Registers a task with its `Jobs`, and checks its hook and its retry policy."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+from acemq._util.checks import check_count
+from acemq.core.message import callable_name
+from acemq.core.retry import RetryPolicy, check_retry
+from acemq.errors import ConfigurationError, JobRefusedError, TaskDefinitionError
+from acemq.jobs.enqueueing import Enqueuer
+from acemq.jobs.ids import new_job_id
+from acemq.jobs.task import Call, ConfiguredTask, Task, TaskOptions
+from acemq.jobs.values import (
+    JobRecord,
+)
+
+
+def register_task(
+    enqueuer: Enqueuer,
+    name: str,
+    options: TaskOptions,
+    on_death: ConfiguredTask[[str], Any] | None,
+    function: Callable[..., Any],
+) -> Task[..., Any]:
+    """Make a task of the function. Enter it, its rate and its hook under its name and each alias."""
+    runtime = enqueuer.runtime
+    names = (name, *options.aliases)
+    if isinstance(function, Task):
+        raise TaskDefinitionError(f"{function!r} is a task already; for a second name, use aliases=")
+    if taken := [each for each in names if each in runtime.tasks]:
+        other = runtime.tasks[taken[0]]
+        raise TaskDefinitionError(
+            f"task {taken[0]!r} exists already, for {callable_name(other.function)!r}; choose another name"
+        )
+    task: Task[..., Any] = Task(name, function, options, enqueuer)
+    runtime.tasks.update(dict.fromkeys(names, task))
+    if options.rate is not None:
+        runtime.rates.update(dict.fromkeys(names, options.rate))
+    if on_death is not None:
+        runtime.death_hooks.update(dict.fromkeys(names, partial(_call_after_death, on_death)))
+    return task
+
+
+def check_death_hook(hook: ConfiguredTask[[str], Any], enqueuer: Enqueuer) -> None:
+    if getattr(hook, "_enqueuer", None) is not enqueuer:
+        raise ConfigurationError(f"on_death={hook!r} must be a task of these Jobs; decorate it with @jobs.task(…)")
+    try:
+        call = hook.call(new_job_id())
+    except (TypeError, JobRefusedError) as error:
+        raise ConfigurationError(f"on_death={hook!r} must take the id of a job as a text: {error}") from None
+    if call.options.after or call.options.dedupe:
+        raise ConfigurationError("after= and dedupe= are for a single job; leave them out in on_death=")
+
+
+def _call_after_death(hook: ConfiguredTask[[str], Any], job: JobRecord) -> Call:
+    return hook.call(job.id)
+
+
+def check_policy(policy: RetryPolicy) -> RetryPolicy:
+    if check_retry(policy).max_age is not None:
+        raise ConfigurationError("give_up_after() has no effect on jobs; use max_age= of the task")
+    if policy.max_attempts is not None:
+        check_count("max_attempts", policy.max_attempts)
+    return policy

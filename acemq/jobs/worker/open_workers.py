@@ -1,0 +1,103 @@
+"""The open workers of one `Jobs`, which may run in several event loops."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Iterator, Sequence
+from functools import partial
+
+from acemq._util.aio.forks import after_fork
+from acemq._util.aio.portal import call_in
+from acemq.core.connection import Runtime, add_worker_to_scope, may_fetch_work
+from acemq.errors import AcemqError, ClosedError, LoopError
+from acemq.jobs.context import Middleware
+from acemq.jobs.runtime import JobRuntime
+from acemq.jobs.schedules.declaring import DeclaredSchedules
+from acemq.jobs.values import (
+    Retention,
+)
+from acemq.jobs.worker.options import WorkerSettings
+from acemq.jobs.worker.program_end import drain_at_program_end
+from acemq.jobs.worker.worker import Worker
+
+log = logging.getLogger("acemq")
+
+_CLOSED_WHILE_OPENING = "these jobs were closed while the worker opened; open it again"
+
+
+class OpenWorkers:
+    """Opens workers, keeps each until it has ended, and drains them from any event loop."""
+
+    def __init__(
+        self, runtime: JobRuntime, middlewares: Sequence[Middleware], schedules: DeclaredSchedules, node: str
+    ) -> None:
+        self._runtime = runtime
+        self._middlewares = middlewares
+        self._schedules = schedules
+        self._node = node
+        self._loops: dict[Worker, asyncio.AbstractEventLoop] = {}
+        """The event loop of each worker. Other threads change this dictionary, so iterate over a copy."""
+        after_fork(self, lambda workers: workers._loops.clear())
+
+    def __iter__(self) -> Iterator[Worker]:
+        return iter(self._loops.copy())
+
+    def __len__(self) -> int:
+        return len(self._loops)
+
+    async def open(
+        self, queues: Sequence[str], settings: WorkerSettings, retention: Retention, connection: Runtime | None
+    ) -> Worker:
+        """Open a worker in the caller's event loop. It drains at the latest when `connection` closes."""
+        served = {task.defaults.queue for task in self._runtime.tasks.values()}
+        if unserved := [name for name in queues if name not in served]:
+            log.warning("no task of this program is in queue %s: is its module imported?", ", ".join(unserved))
+        await self._runtime.opened(hold=True)
+        if not self._runtime.is_open:
+            raise ClosedError(_CLOSED_WHILE_OPENING)
+        worker = Worker(
+            self._runtime,
+            tuple(dict.fromkeys(queues)),
+            self._middlewares,
+            settings,
+            node=self._node,
+            schedules=self._schedules,
+            retention=retention,
+            on_end=partial(self._remove, connection),
+        )
+        if may_fetch_work():
+            await worker.open()
+        else:
+            worker.stand_by()
+        self._loops[worker] = asyncio.get_running_loop()
+        drain_at_program_end(worker)
+        try:
+            if not self._runtime.is_open:
+                raise ClosedError(_CLOSED_WHILE_OPENING)
+            if connection is not None:
+                connection.add_worker(worker)
+        except AcemqError:
+            await worker.drain()
+            raise
+        add_worker_to_scope(worker)
+        return worker
+
+    def _remove(self, connection: Runtime | None, worker: Worker) -> None:
+        self._loops.pop(worker, None)
+        if connection is not None:
+            connection.workers.discard(worker)
+
+    def stop_in_this_loop(self) -> None:
+        """Begin to drain the workers of the caller's event loop, and return at once."""
+        for worker, loop in self._loops.copy().items():
+            if loop is asyncio.get_running_loop():
+                worker.stop()
+
+    async def drain(self) -> None:
+        """Drain each worker whose event loop runs, including those that open meanwhile."""
+        while workers := {each: loop for each, loop in self._loops.copy().items() if loop.is_running()}:
+            drains = (call_in(loop, worker.drain) for worker, loop in workers.items())
+            for outcome in await asyncio.gather(*drains, return_exceptions=True):
+                if isinstance(outcome, LoopError):  # the loop of that worker is blocked
+                    raise outcome
