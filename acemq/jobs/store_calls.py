@@ -7,6 +7,7 @@ import random
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
+from acemq._util.aio.pauses import Pauses
 from acemq.core.clock import Clock, InterruptibleSleep, sleep
 from acemq.core.telemetry import JOB_STORE_UNAVAILABLE, Diagnostic, Reporter
 from acemq.errors import StoreError, StoreUnavailableError
@@ -88,13 +89,12 @@ class Outage:
 
 async def try_again(call: Callable[[], Awaitable[T]], clock: Clock) -> T:
     """Make a call that is safe to repeat, up to three times."""
-    pause = 0.2
+    pauses = Pauses(0.2, _LONGEST_SECONDS)
     for _ in range(TRIES - 1):
         try:
             return await call()
         except StoreUnavailableError as error:
             if not error.transient:
                 raise
-        await sleep(clock, pause * random.uniform(1, 1.5))
-        pause *= 2
+        await sleep(clock, pauses.next() * random.uniform(1, 1.5))
     return await call()

@@ -17,6 +17,7 @@ import msgspec
 
 from acemq._util.aio import Opening, mark_as_read, shielded
 from acemq._util.checks import check_option_names
+from acemq._util.dicts import drop_oldest
 from acemq.core import headers as h
 from acemq.core.ack import Ack
 from acemq.core.clock import ClockWait, Duration, check_duration, sleep
@@ -536,9 +537,8 @@ class Responder(Consumer):
     def _report_undelivered(self, message: Message[Any], address: str, text: str) -> None:
         if address in self._missing_reply_queues:
             return
-        if len(self._missing_reply_queues) >= MAX_CACHED:
-            del self._missing_reply_queues[next(iter(self._missing_reply_queues))]
         self._missing_reply_queues[address] = None
+        drop_oldest(self._missing_reply_queues, keep=MAX_CACHED)
         self.settler.report(
             Diagnostic(REPLY_UNDELIVERED, "warning", text, self.queue, address, message.id, message.attempt)
         )

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from acemq._util.aio import Closable, Opening
 from acemq._util.checks import check_option_names
+from acemq._util.dicts import drop_oldest
 from acemq.core.ack import Ack
 from acemq.core.clock import Duration, check_duration, optional_duration
 from acemq.core.codec import AnyCodec
@@ -272,9 +273,8 @@ class Scheduler(Closable):
         place = copy.exchange, copy.routing_key
         if place in self._failing:
             return  # A destination is reported once, until a message reaches it again.
-        if len(self._failing) >= MAX_FAILING_DESTINATIONS:
-            del self._failing[next(iter(self._failing))]
         self._failing[place] = None
+        drop_oldest(self._failing, keep=MAX_FAILING_DESTINATIONS)
         target = _title_of(copy)
         self._runtime.report(
             Diagnostic(

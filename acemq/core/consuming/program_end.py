@@ -9,19 +9,15 @@ from __future__ import annotations
 import asyncio
 import os
 import threading
-from concurrent.futures import thread as _  # noqa: F401  # registers its exit first, to run after ours
-from concurrent.futures import wait
-from contextlib import suppress
 from typing import TYPE_CHECKING
 from weakref import WeakKeyDictionary
 
+from acemq._util.aio.exit_hooks import before_pools_close, finish_in_loops
 from acemq.core.consuming.shutdown import Stage
 from acemq.errors import ClosedError
 
 if TYPE_CHECKING:
     from acemq.core.consuming.consumer import Consumer
-
-_POLL_SECONDS = 1.0
 
 _running: WeakKeyDictionary[Consumer, asyncio.AbstractEventLoop] = WeakKeyDictionary()
 _lock = threading.Lock()
@@ -46,14 +42,9 @@ def _drain_all() -> None:
         running = list(_running.items())
     for stage in Stage:
         # All consumers of a stage at once. Otherwise each would wait for the handlers of the one before it.
-        stops = [
-            (asyncio.run_coroutine_threadsafe(consumer.drain(), loop), loop)
-            for consumer, loop in running
-            if consumer.stage is stage and loop.is_running()
-        ]
-        for stop, loop in stops:
-            while not stop.done() and loop.is_running():
-                wait([stop], _POLL_SECONDS)
+        finish_in_loops(
+            (consumer.drain(), loop) for consumer, loop in running if consumer.stage is stage and loop.is_running()
+        )
 
 
 def _forget() -> None:
@@ -65,6 +56,4 @@ def _forget() -> None:
 
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_forget)
-with suppress(RuntimeError):  # imported by an `atexit` function, after the pools were closed
-    # No public function registers a call before the pools close.
-    threading._register_atexit(_drain_all)  # type: ignore[attr-defined]  # pyright: ignore[reportAttributeAccessIssue, reportUnknownMemberType]
+before_pools_close(_drain_all)

@@ -19,6 +19,7 @@ from msgspec import UNSET
 
 from acemq._util.aio import shield_from_anyio, shielded, start_eagerly
 from acemq._util.aio.run_scope import run_scope
+from acemq._util.inspection import implements
 from acemq.core.ack import Ack
 from acemq.core.clock import Timer, check_duration, sleep
 from acemq.core.dependencies import is_success
@@ -382,8 +383,8 @@ class JobRun:
         store = self._worker.store
         job = self.job
         aliases = [name for name in (self.task.name, *self.task.defaults.aliases) if name != job.task]
-        if aliases and hasattr(store, "claim_with_aliases"):
-            return await cast("AliasClaims", store).claim_with_aliases(job.task, aliases, key, job.job)
+        if aliases and implements(store, AliasClaims):
+            return await store.claim_with_aliases(job.task, aliases, key, job.job)
         return await store.claim(job.task, key, job.job)
 
     async def _share_result_of(self, other: str) -> None:

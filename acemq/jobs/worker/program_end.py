@@ -6,14 +6,10 @@ import asyncio
 import atexit
 import os
 import threading
-from concurrent.futures import thread as _  # noqa: F401  # registers its exit first, to run after ours
-from concurrent.futures import wait
-from contextlib import suppress
 from weakref import WeakKeyDictionary
 
+from acemq._util.aio.exit_hooks import before_pools_close, finish_in_loops
 from acemq.jobs.worker.worker import Worker
-
-_POLL_SECONDS = 1.0
 
 _running: WeakKeyDictionary[Worker, asyncio.AbstractEventLoop] = WeakKeyDictionary()
 
@@ -26,9 +22,7 @@ def drain_at_program_end(worker: Worker) -> None:
 def _drain_all() -> None:
     running = [(worker, loop) for worker, loop in list(_running.items()) if loop.is_running()]
     _running.clear()
-    for drain, loop in [(asyncio.run_coroutine_threadsafe(worker.drain(), loop), loop) for worker, loop in running]:
-        while not drain.done() and loop.is_running():
-            wait([drain], _POLL_SECONDS)
+    finish_in_loops((worker.drain(), loop) for worker, loop in running)
 
 
 def _drain_if_last_thread() -> None:
@@ -46,6 +40,4 @@ def _keeps_program_alive(thread: threading.Thread) -> bool:
 atexit.register(_drain_all)
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_running.clear)
-with suppress(RuntimeError):  # imported by an `atexit` function, after the pools were closed
-    # No public function registers a call before the pools close.
-    threading._register_atexit(_drain_if_last_thread)  # type: ignore[attr-defined]  # pyright: ignore[reportAttributeAccessIssue, reportUnknownMemberType]
+before_pools_close(_drain_if_last_thread)

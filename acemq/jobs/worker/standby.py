@@ -8,8 +8,8 @@ from contextlib import AbstractContextManager, closing, nullcontext
 from datetime import timedelta
 from functools import partial
 from math import inf
-from typing import cast
 
+from acemq._util.inspection import implements
 from acemq.core.consuming import LeaseStandby
 from acemq.jobs.stores import StandbyHeartbeats
 from acemq.jobs.values import FencedId, Heartbeat
@@ -35,9 +35,9 @@ class Standby:
         """Jobs that a fetch has started, until those starts are undone."""
 
     def standing_by(self) -> AbstractContextManager[object]:
-        if not hasattr(self._store, "standby_heartbeat"):
+        if not implements(self._store, StandbyHeartbeats):
             return nullcontext()
-        renew = partial(self._renew_overdue, cast("StandbyHeartbeats", self._store))
+        renew = partial(self._renew_overdue, self._store)
         return closing(LeaseStandby(self._clock, lambda: self._lease, renew))
 
     def _renew_overdue(self, store: StandbyHeartbeats, since: float) -> None:

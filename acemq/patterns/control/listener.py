@@ -14,6 +14,7 @@ from secrets import token_hex
 
 from acemq import __version__
 from acemq._util.aio import TaskSet
+from acemq._util.dicts import drop_oldest
 from acemq._util.urls import without_secrets
 from acemq.core.connection import Runtime
 from acemq.core.retry import Backoff
@@ -178,8 +179,7 @@ class Listener:
         if acting is None:
             work = act(request, self._process, self._runtime.consumers)
             acting = self._acts[request.id] = self._tasks.start(work, "acts for an operator")
-            if len(self._acts) > MAX_REMEMBERED_ACTS:
-                del self._acts[next(iter(self._acts))]
+            drop_oldest(self._acts, keep=MAX_REMEMBERED_ACTS)
         elif not acting.done():
             return  # the first one answers
         if await _is_slow(acting):
