@@ -35,7 +35,7 @@ def is_record(kind: Any) -> bool:
 
 def is_row(kind: Any) -> bool:
     """Whether SQLAlchemy maps the class to a table."""
-    return _is_class(kind) and hasattr(kind, "_sa_class_manager")
+    return _is_class(kind) and hasattr(kind, "__mapper__")
 
 
 def without_parameters(kind: Any) -> Any:
