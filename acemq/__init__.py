@@ -54,8 +54,8 @@ from acemq.core.publishing.draft import Draft
 from acemq.core.publishing.gate import WhenBlocked
 from acemq.core.publishing.interceptors import PublishInterceptor
 from acemq.core.publishing.options import PublishOptions
-from acemq.core.publishing.producer import Receipt
 from acemq.core.publishing.publisher import Publisher
+from acemq.core.publishing.receipt import Receipt
 from acemq.core.retry import Backoff, RetryPolicy
 from acemq.core.routes import Itinerary, ItineraryStop, Route, RoutingSlip
 from acemq.core.security import Credentials, CredentialsSource, Tls

@@ -35,7 +35,7 @@ from acemq.core.message import Handles, Message, is_in_handler
 from acemq.core.publishing.draft import Draft
 from acemq.core.publishing.interceptors import PublishInterceptor
 from acemq.core.publishing.options import PublishOptions
-from acemq.core.publishing.producer import Receipt
+from acemq.core.publishing.receipt import Receipt
 from acemq.core.topology import Plan, Topology
 from acemq.core.transport import ApplyMode, Capabilities, Depth, Kind, TransportState
 from acemq.errors import ClosedError, LoopError

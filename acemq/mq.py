@@ -17,7 +17,7 @@ from acemq.core.consuming.options import ConsumeOptions
 from acemq.core.envelope import Envelope
 from acemq.core.message import Handler, HandlerFunction, Handles, Message
 from acemq.core.publishing.options import PublishOptions
-from acemq.core.publishing.producer import Receipt
+from acemq.core.publishing.receipt import Receipt
 from acemq.core.routes import Itinerary, RoutingSlip
 from acemq.core.topology import check_name
 from acemq.patterns import request_reply, routing_slip

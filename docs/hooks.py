@@ -15,7 +15,7 @@ INTERNAL = {
     "within workers_ended exclude_current_task excuse_caller wait_for_others",
     "DbIdempotencyStore": "check_same",
     "DbOutboxStore": "check_same add_through",
-    "Draft": "given delay complete options options_without_envelope",
+    "Draft": "given delay written_headers differs_from complete options options_without_envelope",
     "Jobs": "of add_health_to",
     "Task": "kept result_codec",
     "Message": "delivery listeners is_over fill came_from",

@@ -14,7 +14,7 @@ from acemq.core.consuming.options import ConsumeOptions
 from acemq.core.message import HandlerDecorator, Message, Takes
 from acemq.core.publishing import Encoder, MessageAddress
 from acemq.core.publishing.options import PublishOptions
-from acemq.core.publishing.producer import Receipt
+from acemq.core.publishing.receipt import Receipt
 from acemq.core.topology import Topology
 from acemq.mq import AceMQ
 from acemq.patterns.bus.bus import Bus, on_connection_of, queues_of_bus

@@ -19,7 +19,7 @@ from acemq.core.connection import runtime_of
 from acemq.core.message import HandlerDecorator, Takes, callable_name
 from acemq.core.publishing import Encoder, MessageAddress
 from acemq.core.publishing.options import PublishOptions
-from acemq.core.publishing.producer import Receipt
+from acemq.core.publishing.receipt import Receipt
 from acemq.core.topology import Topology
 from acemq.errors import AuthenticationError, ConfigurationError, ConnectionFailedError, PublishRefusedError
 from acemq.mq import AceMQ

@@ -11,7 +11,7 @@ from acemq.core.codec import Payload
 from acemq.core.message import HandlerDecorator, callable_name
 from acemq.core.publishing import Encoder, MessageAddress
 from acemq.core.publishing.options import PublishOptions
-from acemq.core.publishing.producer import Receipt
+from acemq.core.publishing.receipt import Receipt
 from acemq.core.topology import Topology, check_name
 from acemq.patterns.streams.stream import ReadOptions, check_own_offsets, check_reader, stream_address
 

@@ -17,7 +17,8 @@ from acemq.core.envelope import Envelope
 from acemq.core.message import Message, SettlementResult
 from acemq.core.publishing.draft import Draft
 from acemq.core.publishing.interceptors import PublishInterceptor
-from acemq.core.publishing.producer import Producer, Receipt
+from acemq.core.publishing.producer import Producer
+from acemq.core.publishing.receipt import Receipt
 from acemq.core.transport import Delivery, Outgoing, Published, PublishResult
 
 T_co = TypeVar("T_co", covariant=True)

@@ -20,6 +20,7 @@ from acemq._util.aio.portal import LoopThread, Portal
 from acemq._util.aio.supervision import supervise
 from acemq._util.aio.task_set import TaskSet, mark_as_read
 from acemq._util.aio.threads import SingleThreadExecutor, ThreadPool, in_own_thread, run_in_own_thread
+from acemq._util.aio.waits import waiting_for
 
 __all__ = [
     "Closable",
@@ -48,4 +49,5 @@ __all__ = [
     "start_eagerly",
     "supervise",
     "wait_until_done",
+    "waiting_for",
 ]

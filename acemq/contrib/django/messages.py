@@ -23,8 +23,8 @@ from acemq.blocking import BlockingMQ
 from acemq.core.codec import Codecs
 from acemq.core.codec.formats import as_bytes
 from acemq.core.connection.options import ConnectOptions, check_connect
+from acemq.core.publishing.checks import check_destination, check_envelope, check_values
 from acemq.core.publishing.draft import build_draft
-from acemq.core.publishing.encoding import check_destination, check_envelope, check_values
 from acemq.core.publishing.options import PUBLISH_OPTIONS, PublishOptions
 from acemq.errors import ConfigurationError
 from acemq.stores import OutboxRecord

@@ -32,9 +32,9 @@ from acemq.core.message import HandlerFunction
 from acemq.core.publishing.draft import Draft
 from acemq.core.publishing.interceptors import PublishInterceptor
 from acemq.core.publishing.options import PublishOptions
-from acemq.core.publishing.producer import Receipt
 from acemq.core.publishing.public_errors import translate_errors
 from acemq.core.publishing.publisher import Publisher
+from acemq.core.publishing.receipt import Receipt
 from acemq.core.topology import (
     Plan,
     Topology,

@@ -4,15 +4,16 @@ Import these names from here, and not from the modules of the package.
 """
 
 from acemq.core.publishing import delay_queues, delays
+from acemq.core.publishing.checks import check_envelope
 from acemq.core.publishing.copies import is_too_large, publish_smaller_copy
 from acemq.core.publishing.delay_queues import SCHEDULED_TYPE, DelayedTarget
 from acemq.core.publishing.delays import DelayMethod, check_max_delay
 from acemq.core.publishing.destination import Destination, MessageAddress
 from acemq.core.publishing.draft import Draft, build_draft
-from acemq.core.publishing.encoding import Encoder, check_envelope
+from acemq.core.publishing.encoding import Encoder
 from acemq.core.publishing.options import PUBLISH_OPTIONS, PublishOptions, with_envelope
-from acemq.core.publishing.producer import Receipt, receipts_or_raise
 from acemq.core.publishing.public_errors import publish_error, translate_errors
+from acemq.core.publishing.receipt import Receipt, receipts_or_raise
 from acemq.core.publishing.targets import AllowedTargets
 
 __all__ = [

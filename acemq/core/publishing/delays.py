@@ -56,7 +56,10 @@ _ALWAYS_TRUE_IN_COPIES = ("mandatory", "persistent")
 def choose_delay_method(
     exchange: str, delay: timedelta, can: Capabilities, control: Callable[[], Capabilities]
 ) -> DelayMethod | None:
-    """`can`: of the target. `control`: of the control queue. `None`: such a delay is not possible."""
+    """Return how a delay is kept, or `None` if it is not possible.
+
+    `can` has the capabilities of the target, and `control` returns those of the control queue.
+    """
     if can.publish_delay is not None and delay <= can.publish_delay:
         return DelayMethod.NATIVE
     if can.dead_letter_routes:

@@ -4,13 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import timedelta
-from typing import Any, Unpack, cast
+from typing import Unpack
 
 from acemq._util.checks import check_option_names
+from acemq.core.clock import SYSTEM
 from acemq.core.codec import AnyCodec
-from acemq.core.envelope import Envelope
+from acemq.core.envelope import Envelope, to_millis
+from acemq.core.headers import Headers
 from acemq.core.message import current_message
-from acemq.core.publishing.options import PUBLISH_OPTIONS, PublishOptions, delay_of, with_envelope
+from acemq.core.publishing.checks import check_envelope, check_envelope_options, check_values
+from acemq.core.publishing.delays import DelayMethod
+from acemq.core.publishing.encoding import CheckedPublish, Encoder, envelope_headers
+from acemq.core.publishing.options import PUBLISH_OPTIONS, PublishOptions, delay_of, with_envelope, without_options
+from acemq.core.topology import check_key
 from acemq.errors import ConfigurationError
 
 
@@ -24,6 +30,7 @@ class Draft:
     __slots__ = (
         "_codec",
         "_envelope",
+        "_headers",
         "_options",
         "_type",
         "exchange",
@@ -35,28 +42,30 @@ class Draft:
 
     def __init__(self, exchange: str, routing_key: str, payload: object, **options: Unpack[PublishOptions]) -> None:
         """Takes the options of a publish, except `timeout` and `transaction`."""
-        check_option_names("Draft", options, PUBLISH_OPTIONS)
-        if "timeout" in options:
-            raise ConfigurationError("timeout= is for the whole batch; pass it to publish_batch(timeout=…)")
-        if "transaction" in options:
-            raise ConfigurationError("transaction= does not work with drafts; use send, publish or their _many")
+        if options:
+            _check_option_names(options)
         self.exchange, self.routing_key, self.payload = exchange, routing_key, payload
-        self.persistent, self.mandatory = options.get("persistent", True), options.get("mandatory", True)
+        self.persistent = options.get("persistent", True)
+        self.mandatory = options.get("mandatory", True)
         self._type = routing_key
         self._codec = options.get("codec")
         self._envelope = options.get("envelope")
+        self._headers: Headers | None = None
+        """The envelope as it will be sent. It becomes an `Envelope` only for a hook that reads it."""
         self._options = options
 
     @property
     def envelope(self) -> Envelope:
         """Envelope of the message, made when it is first needed. Its origin is added when the message is sent."""
         if self._envelope is None:
-            self._envelope = _build_envelope(self._type, self._options)
+            headers = self._headers or _headers_without_connection(self._type, self._options)
+            self._envelope = Envelope.from_headers(headers, routing_key=self._type, message_id=None)
         return self._envelope
 
     @envelope.setter
     def envelope(self, envelope: Envelope) -> None:
         self._envelope = envelope
+        self._headers = None
 
     @property
     def codec(self) -> AnyCodec | None:
@@ -76,25 +85,44 @@ class Draft:
     def delay(self) -> timedelta | None:
         return delay_of(self._options)
 
+    def written_headers(self, encoder: Encoder, checked: CheckedPublish) -> Headers:
+        """Return the envelope as headers. They are written once, so a draft that is sent again keeps its id."""
+        if self._headers is None:
+            options = checked.options if self._envelope is None else with_envelope(check_envelope(self._envelope))
+            self._headers = encoder.headers(self._type, options)
+        return self._headers
+
+    def differs_from(self, checked: CheckedPublish) -> bool:
+        """Whether the draft was changed in a way that the check of its options has not seen."""
+        given = self._options
+        return (
+            self.exchange != checked.exchange
+            or self.routing_key != checked.routing_key
+            or self.persistent is not given.get("persistent", True)
+            or self.mandatory is not given.get("mandatory", True)
+            or self._codec is not given.get("codec", checked.codecs)
+            # Delay queues would lose the headers of the envelope.
+            or (self._envelope is not None and checked.delay_method is DelayMethod.DELAY_QUEUES)
+        )
+
     def complete(self, envelope: Callable[[str, PublishOptions], Envelope], codec: AnyCodec) -> None:
         """Fill in what the connection decides. Refuses options that contradict each other."""
-        made = envelope(self._type, self._options) if self._envelope is None or "envelope" in self._options else None
-        self._envelope, self._codec = self._envelope or made, self._codec or codec
+        made = envelope(self._type, self._options)
+        if self._envelope is None and self._headers is None:
+            self._envelope = made
+        self._codec = self._codec or codec
 
     def options(self) -> PublishOptions:
         """Return the options to publish this draft. The values of the envelope win."""
-        options = with_envelope(self.envelope, self._options)
-        options["persistent"], options["mandatory"] = self.persistent, self.mandatory
-        if self._codec is not None:
-            options["codec"] = self._codec
-        return options
+        return with_envelope(self.envelope, self.options_without_envelope())
 
     def options_without_envelope(self) -> PublishOptions:
-        """Return the given options and what hooks have added, for a message that gets another envelope on its way."""
+        """Return the given options with the changes of hooks. Of a changed envelope, they have only the headers."""
         options = self._options.copy()
-        if self.envelope.headers:
+        if self.envelope.headers and options.get("envelope") is None:
             options["headers"] = self.envelope.headers
-        options["persistent"], options["mandatory"] = self.persistent, self.mandatory
+        options["persistent"] = self.persistent
+        options["mandatory"] = self.mandatory
         if self._codec is not None:
             options["codec"] = self._codec
         return options
@@ -105,20 +133,20 @@ class Draft:
 
 def build_draft(exchange: str, routing_key: str, payload: object, options: PublishOptions | None) -> Draft:
     """Return the draft of one publish, whose time limit and transaction stay with the call."""
-    rest = {name: value for name, value in options.items() if name not in _CALL_OPTIONS} if options else {}
-    return Draft(exchange, routing_key, payload, **cast("PublishOptions", rest))
+    if not options:
+        return Draft(exchange, routing_key, payload)
+    return Draft(exchange, routing_key, payload, **without_options(options, ("timeout", "transaction")))
 
 
-def _build_envelope(type: str, options: PublishOptions) -> Envelope:
-    given: dict[str, Any] = {name: value for name, value in options.items() if name in _ENVELOPE_ARGUMENTS}
-    if "message_id" in options:
-        given["id"] = options["message_id"]
-    handled = current_message() if not given.keys() & {"correlation_id", "causation_id"} else None
-    if handled is not None:
-        given |= {"correlation_id": handled.correlation_id, "causation_id": handled.id}
-    return Envelope.of(options.get("type", type), **given)
+def _check_option_names(options: PublishOptions) -> None:
+    check_option_names("Draft", options, PUBLISH_OPTIONS)
+    if "timeout" in options:
+        raise ConfigurationError("timeout= is for the whole batch; pass it to publish_batch(timeout=…)")
+    if "transaction" in options:
+        raise ConfigurationError("transaction= does not work with drafts; use send, publish or their _many")
 
 
-_CALL_OPTIONS = frozenset({"timeout", "transaction"})
-"""Options of a call, which a draft cannot have."""
-_ENVELOPE_ARGUMENTS = frozenset({"headers", "version", "correlation_id", "causation_id", "claim"})
+def _headers_without_connection(type: str, options: PublishOptions) -> Headers:
+    check_values(options)
+    now_ms = to_millis(SYSTEM.now())
+    return envelope_headers(check_key("type", type), check_envelope_options(options), None, now_ms, current_message())

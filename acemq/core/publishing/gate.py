@@ -56,7 +56,8 @@ class Gate:
         """Hold back publishes, whose queue may be missing, until `declaration_tried` is called as often. `why`: returns
         the reason."""
         self._undeclared += 1
-        self._why_undeclared, self.is_shut = why, True
+        self._why_undeclared = why
+        self.is_shut = True
 
     def declaration_tried(self) -> None:
         self._undeclared -= 1
@@ -89,12 +90,14 @@ class Gate:
         pause = RETRY_SECONDS if state.partly_blocked is not None else 0.0
         if within <= 2 * pause:
             return False
-        await asyncio.sleep(pause)  # otherwise nothing here might let other tasks run
+        await asyncio.sleep(pause)  # Without it, this loop might never let other tasks run.
         return await self.refusal(within - pause, internal=True) is None
 
     def close(self) -> None:
         """End all waits, and allow no new one."""
-        self._blocked, self._undeclared, self._is_closing = None, 0, True
+        self._blocked = None
+        self._undeclared = 0
+        self._is_closing = True
         self._update()
 
     def _reason(self) -> AcemqError | None:

@@ -12,10 +12,13 @@ from contextvars import ContextVar
 from itertools import pairwise
 from typing import Any
 
+from opentelemetry.trace import Span
+
+from acemq._util.aio import waiting_for
 from acemq.core.message import Message, callable_name
 from acemq.core.publishing.draft import Draft
-from acemq.core.publishing.producer import Receipt
-from acemq.core.telemetry import INTERCEPTOR_FAILED, Diagnostic, Reporter
+from acemq.core.publishing.receipt import Receipt
+from acemq.core.telemetry import INTERCEPTOR_FAILED, Diagnostic, Reporter, within_span
 from acemq.errors import ConfigurationError
 
 
@@ -58,10 +61,11 @@ class PublishChain:
         self._failed = tuple(i.publish_failed for i in back if overrides_hook(i, PublishInterceptor, "publish_failed"))
         self._report = report
 
-    async def run_before(self, draft: Draft) -> None:
+    async def run_before(self, draft: Draft, span: Span | None = None) -> None:
+        """Run the hooks before a publish. `span` is the current span while they run."""
         _check_recursion(draft)
         for hook in self._before:
-            await _call_for_draft(draft, hook, draft)
+            await _call_for_draft(hook, span, draft)
 
     def run_before_sync(self, draft: Draft) -> None:
         """Run the hooks where nothing can be awaited. Refuses hooks that are asynchronous."""
@@ -74,12 +78,12 @@ class PublishChain:
                     f"{hook_name(hook)} is asynchronous, and nothing awaits it here; make it a plain `def`"
                 )
 
-    async def run_after(self, draft: Draft, ended: Receipt | BaseException) -> None:
+    async def run_after(self, draft: Draft, ended: Receipt | BaseException, span: Span | None = None) -> None:
         """Run the hooks after a publish, the last first. Only for drafts that every `before_publish` let through."""
         hooks: Sequence[Callable[..., Any]] = self._failed if isinstance(ended, BaseException) else self._after
         for hook in hooks:
             try:
-                await _call_for_draft(draft, hook, draft, ended)
+                await _call_for_draft(hook, span, draft, ended)
             except (Exception, asyncio.CancelledError) as error:
                 task = asyncio.current_task()
                 if task is not None and is_stop(error, task.cancelling):
@@ -87,10 +91,16 @@ class PublishChain:
                 report_hook_failure(self._report, hook_name(hook), error, draft=draft)
 
 
-async def _call_for_draft(draft: Draft, hook: Callable[..., Awaitable[None] | None], *given: object) -> None:
+async def _call_for_draft(
+    hook: Callable[..., Awaitable[None] | None], span: Span | None, draft: Draft, *result: object
+) -> None:
     token = _RUNNING_HOOKS.set((*_RUNNING_HOOKS.get(), (hook, draft.exchange, draft.routing_key)))
     try:
-        await call_hook(hook(*given))
+        if span is not None:
+            with within_span(span):
+                await call_hook(hook(draft, *result))
+        elif (answer := hook(draft, *result)) is not None:
+            await call_hook(answer)
     finally:
         _RUNNING_HOOKS.reset(token)
 
@@ -100,7 +110,8 @@ def _check_recursion(draft: Draft) -> None:
     calls = _RUNNING_HOOKS.get()
     if len(calls) < 2:
         return
-    hook, place = calls[-1][0], (draft.exchange, draft.routing_key)
+    hook = calls[-1][0]
+    place = (draft.exchange, draft.routing_key)
     if len(calls) >= _MAX_NESTED_HOOKS or any(
         caller == hook and place == called[1:] for (caller, *_), called in pairwise(calls)
     ):
@@ -111,8 +122,9 @@ def _check_recursion(draft: Draft) -> None:
 
 
 async def call_hook(answer: Awaitable[None] | None) -> None:
+    """Await what a hook has returned, if the hook is asynchronous."""
     if inspect.isawaitable(answer):
-        await answer
+        await waiting_for("an interceptor", answer)
 
 
 def overrides_hook(interceptor: object, kind: type[Any], place: str) -> bool:

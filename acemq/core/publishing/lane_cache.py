@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 
+from acemq._util.dicts import drop_oldest
 from acemq.core.clock import Clock
 from acemq.core.topology import MAX_NAME_BYTES, Topology, lane_queues_of
 
@@ -68,6 +69,5 @@ class LaneCache:
         there = await self._exists(lane_queues_of(queue)[-1])
         self._answers.pop(queue, None)
         self._answers[queue] = self._clock.monotonic(), there
-        if len(self._answers) > CACHE_SIZE:
-            del self._answers[next(iter(self._answers))]
+        drop_oldest(self._answers, keep=CACHE_SIZE)
         return there

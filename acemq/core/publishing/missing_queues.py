@@ -116,7 +116,9 @@ class MissingQueues:
 
     def _forget_old_answers(self) -> None:
         if (now := self._clock.monotonic()) - self._answers_since >= CACHE_SECONDS:
-            self._answers, self._are_unavailable, self._answers_since = {}, {}, now
+            self._answers = {}
+            self._are_unavailable = {}
+            self._answers_since = now
 
     async def _meaning(self, name: str) -> Meaning | None:
         if name in self.patterns:
@@ -127,7 +129,7 @@ class MissingQueues:
         found: Meaning | None = None
         if await self._has(f"{name}.0", "queue"):
             found = "ordered queue"
-        elif await self._has(name, "exchange"):  # as each pipeline has
+        elif await self._has(name, "exchange"):  # Each pipeline has an exchange with its name.
             found = "exchange"
         self._answers[name] = found
         return found

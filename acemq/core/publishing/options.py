@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import time
+from collections.abc import Collection, Mapping
 from datetime import timedelta
 from typing import TypedDict, cast
 
@@ -58,17 +59,22 @@ class PublishOptions(TypedDict, total=False):
 PUBLISH_OPTIONS = frozenset(PublishOptions.__annotations__)
 ENVELOPE_FIELDS = ("headers", "message_id", "type", "version", "correlation_id", "causation_id", "claim")
 _ENVELOPE_OPTIONS = frozenset((*ENVELOPE_FIELDS, "envelope"))
+_MILLISECOND = timedelta(milliseconds=1)
 
 
 def delay_of(options: PublishOptions) -> timedelta | None:
     return check_duration("delay", options["delay"], zero=True) if "delay" in options else None
 
 
-def timeout_of(options: PublishOptions, default: timedelta) -> timedelta:
-    return check_duration("timeout", options["timeout"]) if "timeout" in options else default
+def without_options(options: PublishOptions, names: Collection[str]) -> PublishOptions:
+    return cast("PublishOptions", {name: value for name, value in options.items() if name not in names})
 
 
 def with_envelope(envelope: Envelope, options: PublishOptions | None = None) -> PublishOptions:
     """Return the options with this envelope, without those that it replaces."""
-    rest = {name: value for name, value in (options or {}).items() if name not in _ENVELOPE_OPTIONS}
-    return cast("PublishOptions", {**rest, "envelope": envelope})
+    return {**without_options(options or {}, _ENVELOPE_OPTIONS), "envelope": envelope}
+
+
+def time_left(limit: timedelta, began: float) -> timedelta:
+    """Return the rest of a time limit, and at least a millisecond, as a transport takes no less."""
+    return max(limit - timedelta(0, time.perf_counter() - began), _MILLISECOND)

@@ -135,7 +135,8 @@ class Permits:
     def _grant(self) -> None:
         # Permits are handed over directly: a caller that is only woken may find that another one took them.
         # Destinations take turns.
-        waiting, in_vain = self._waiting, 0
+        waiting = self._waiting
+        in_vain = 0
         while self._free > 0 and in_vain < len(waiting):
             destination = next(iter(waiting))
             waiters = waiting.pop(destination)

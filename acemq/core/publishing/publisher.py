@@ -8,7 +8,8 @@ from typing import Generic, TypeVar, Unpack
 from acemq.core.publishing.destination import MessageAddress
 from acemq.core.publishing.encoding import Encoder
 from acemq.core.publishing.options import PublishOptions
-from acemq.core.publishing.producer import Producer, Receipt
+from acemq.core.publishing.producer import Producer
+from acemq.core.publishing.receipt import Receipt
 
 T_contra = TypeVar("T_contra", contravariant=True)
 

@@ -15,7 +15,6 @@ from opentelemetry.context import Context
 from opentelemetry.trace import Span, SpanKind
 
 from acemq.core import headers as h
-from acemq.core.envelope import Envelope
 from acemq.core.headers import Headers, HeaderValue
 from acemq.core.message import Message
 from acemq.core.telemetry.diagnostics import Reporter
@@ -44,6 +43,7 @@ def operation(name: str, type: str) -> dict[str, str]:
 _PUBLISH = operation("publish", "send")
 _REQUEST = operation("request", "send")
 _PROCESS = operation("process", "process")
+_SPAN_HEADERS = (h.ID, h.CORRELATION, h.TYPE)
 
 
 class LimitedNames:
@@ -145,34 +145,34 @@ class Telemetry:
         span = self._unsampled.child_of(parent) or tracer.start_span(
             f"{exchange or routing_key} publish",
             kind=SpanKind.PRODUCER,
-            attributes={
-                "messaging.system": self._system,
-                "messaging.destination.name": exchange or routing_key,
-                **_PUBLISH,
-                "messaging.message.id": str(headers[h.ID]),
-                "messaging.message.conversation_id": str(headers[h.CORRELATION]),
-                "messaging.rabbitmq.destination.routing_key": routing_key,
-                "messaging.acemq.message_type": str(headers[h.TYPE]),
-            },
+            attributes=self._publish_attributes(exchange, routing_key, headers),
         )
         headers.update(headers_of(span))
         return span
 
-    def draft_span(self, exchange: str, routing_key: str, envelope: Envelope) -> tuple[Span, dict[str, HeaderValue]]:
-        """Start the publish span of a message without headers. Return it with the trace context for the headers."""
-        said: dict[str, HeaderValue] = {
-            h.ID: envelope.id,
-            h.CORRELATION: envelope.correlation_id,
-            h.TYPE: envelope.type,
-        }
-        span = self.publish_span(exchange, routing_key, said)
-        return span, {name: value for name, value in said.items() if not name.startswith(h.RESERVED)}
+    def draft_span(self, exchange: str, routing_key: str, headers: Headers) -> tuple[Span, dict[str, HeaderValue]]:
+        """Start the span of a message whose headers may still change. Return it with its trace context."""
+        carrier = {name: headers[name] for name in _SPAN_HEADERS}
+        span = self.publish_span(exchange, routing_key, carrier)
+        for name in _SPAN_HEADERS:
+            del carrier[name]
+        return span, carrier
 
-    def redirected(self, span: Span, exchange: str, routing_key: str) -> None:
-        """Correct the span of a message that goes to another exchange or routing key."""
+    def redirected(self, span: Span, exchange: str, routing_key: str, headers: Headers) -> None:
+        """Correct the span of a draft that has got another destination or another envelope."""
         span.update_name(f"{exchange or routing_key} publish")
-        span.set_attribute("messaging.destination.name", exchange or routing_key)
-        span.set_attribute("messaging.rabbitmq.destination.routing_key", routing_key)
+        span.set_attributes(self._publish_attributes(exchange, routing_key, headers))
+
+    def _publish_attributes(self, exchange: str, routing_key: str, headers: Headers) -> dict[str, str]:
+        return {
+            "messaging.system": self._system,
+            "messaging.destination.name": exchange or routing_key,
+            **_PUBLISH,
+            "messaging.message.id": str(headers[h.ID]),
+            "messaging.message.conversation_id": str(headers[h.CORRELATION]),
+            "messaging.rabbitmq.destination.routing_key": routing_key,
+            "messaging.acemq.message_type": str(headers[h.TYPE]),
+        }
 
     def published(self, exchange: str, routing_key: str, type: str, outcome: str, seconds: float) -> None:
         duration, total = self._publish_series(exchange, routing_key, type, outcome)

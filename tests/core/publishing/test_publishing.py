@@ -31,7 +31,7 @@ from acemq import (
     UnroutableError,
 )
 from acemq.core.connection import runtime_of
-from acemq.core.publishing.producer import MAX_WINDOW_BYTES
+from acemq.core.publishing.pending import MAX_WINDOW_BYTES
 from tests.proxy import Proxy
 from tests.virtual_time import is_virtual
 from tests.waiting import LIMIT_SECONDS, until

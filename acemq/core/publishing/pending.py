@@ -1,0 +1,64 @@
+"""Messages on their way through the producer: one by one, and as the window of a batch."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from typing import cast
+
+import msgspec
+from opentelemetry.trace import Span
+
+from acemq.core.headers import Headers
+from acemq.core.publishing.draft import Draft
+from acemq.core.publishing.encoding import CheckedPublish
+from acemq.core.publishing.interceptors import PublishChain
+from acemq.core.publishing.receipt import Receipt
+from acemq.core.transport import Outgoing
+
+MAX_WINDOW_MESSAGES = 500
+"""Messages of one batch handed to a transport at a time."""
+
+MAX_WINDOW_BYTES = 4_000_000
+"""Size of the bodies after which such a part ends, as the event loop is blocked while they are encoded."""
+
+
+class PendingPublish(msgspec.Struct):
+    """A message whose options have passed their check. It is encoded, written and ended, in this order."""
+
+    checked: CheckedPublish
+    headers: Headers
+    """Its envelope, as it was before any hook."""
+    outgoing: Outgoing | None = None
+    """The encoded message. It stays `None` if a hook or the codec refuses the message."""
+    span: Span | None = None
+    hooks: tuple[PublishChain, Draft] | None = None
+    """The interceptors that have let the message through, and its draft. They are told its result."""
+    result: Receipt | Exception | None = None
+    """It stays `None` if the call is interrupted, for example by a cancellation."""
+    outcome: str = "refused"
+    """The outcome in metrics and spans if the publish ended now."""
+    took: timedelta = timedelta()
+    """Time from the write to its answer. If nothing was written, it is the time that the message has waited."""
+
+
+class Window:
+    """The part of a batch that is encoded and written at a time."""
+
+    def __init__(self, most: int) -> None:
+        self.most = most
+        self.size = 0
+        """Bytes of its bodies."""
+        self.entries: list[PendingPublish | Exception] = []
+        """The messages in their order. A draft that has failed its check is only an error."""
+
+    @property
+    def is_full(self) -> bool:
+        return len(self.entries) >= self.most or self.size >= MAX_WINDOW_BYTES
+
+    def messages(self) -> list[PendingPublish]:
+        return [entry for entry in self.entries if isinstance(entry, PendingPublish)]
+
+    def results(self) -> list[Receipt | Exception]:
+        """Return the result of each entry. Call it after the write."""
+        results = [entry.result if isinstance(entry, PendingPublish) else entry for entry in self.entries]
+        return cast("list[Receipt | Exception]", results)

@@ -1,0 +1,29 @@
+"""`Receipt`: the result of a confirmed publish."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+import msgspec
+
+from acemq.errors import BatchPublishError
+
+
+class Receipt(msgspec.Struct, frozen=True):
+    """Proof that the broker has confirmed the message and, unless `mandatory=False`, routed it."""
+
+    message_id: str
+    exchange: str
+    routing_key: str
+    routed: bool | None
+    """True. `None`: not known, because of `mandatory=False`."""
+    took: timedelta
+    """Time from the write to the confirm, without waits before it, such as for a permit."""
+
+
+def receipts_or_raise(results: list[Receipt | Exception]) -> list[Receipt]:
+    """Return the receipts of a batch. Raises `BatchPublishError` if a message has none."""
+    failures = [result for result in results if isinstance(result, Exception)]
+    if failures:
+        raise BatchPublishError(results) from failures[0]
+    return [result for result in results if isinstance(result, Receipt)]
