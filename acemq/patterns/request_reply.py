@@ -431,10 +431,10 @@ class Responder(Consumer):
         try:
             reply = await self._build_reply(message, address, answer)
         except PayloadStoreError:
-            await sleep(self.settler.clock, _RELEASE_PAUSE_SECONDS)
+            await sleep(self._env.clock, _RELEASE_PAUSE_SECONDS)
             return Ack.release()
         self.answered += 1
-        result = await self.settler.producer.publish_copy(reply)
+        result = await self._env.producer.publish_copy(reply)
         if result.outcome is Published.ROUTED:
             return None
         self.answered -= 1
@@ -454,7 +454,7 @@ class Responder(Consumer):
         if _is_refused_for_good(result):
             raise FatalError(f"the reply cannot be sent: {result.error}") from result.error
         await sleep(
-            self.settler.clock, _RELEASE_PAUSE_SECONDS
+            self._env.clock, _RELEASE_PAUSE_SECONDS
         )  # otherwise it is handled again and again while the broker refuses
         return Ack.release()
 
@@ -463,8 +463,8 @@ class Responder(Consumer):
         self._late_replies += 1
         try:
             for _ in range(int(TIMEOUT.total_seconds()) if self._late_replies <= MAX_CACHED else 0):
-                await sleep(self.settler.clock, 1.0)
-                if (await self.settler.producer.publish_copy(reply)).outcome is Published.ROUTED:
+                await sleep(self._env.clock, 1.0)
+                if (await self._env.producer.publish_copy(reply)).outcome is Published.ROUTED:
                     self.answered += 1
                     return
         finally:
@@ -484,10 +484,10 @@ class Responder(Consumer):
         except RouteError:
             return
         reason = reason_text(decision.error if decision.error is not None else decision.reason or decision.error_header)
-        result = await self.settler.producer.publish_copy(await self._build_reply(message, address, None, error=reason))
+        result = await self._env.producer.publish_copy(await self._build_reply(message, address, None, error=reason))
         if is_too_large(result):
             short = f"{reason[:_MAX_SHORT_REASON]}…"
-            await self.settler.producer.publish_copy(await self._build_reply(message, address, None, error=short))
+            await self._env.producer.publish_copy(await self._build_reply(message, address, None, error=short))
 
     async def _build_reply(
         self, message: Message[Any], address: str, answer: object, *, error: str | None = None
@@ -510,7 +510,7 @@ class Responder(Consumer):
                 type=address,
                 correlation_id=message.correlation_id,
                 causation_id=message.id,
-                first_seen_ms=to_millis(self.settler.clock.now()),
+                first_seen_ms=to_millis(self._env.clock.now()),
                 origin=self._origin,
                 headers=None if error is None else {h.REPLY_ERROR: error},
             ),
@@ -539,7 +539,7 @@ class Responder(Consumer):
             return
         self._missing_reply_queues[address] = None
         drop_oldest(self._missing_reply_queues, keep=MAX_CACHED)
-        self.settler.report(
+        self._env.report(
             Diagnostic(REPLY_UNDELIVERED, "warning", text, self.queue, address, message.id, message.attempt)
         )
 

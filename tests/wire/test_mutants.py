@@ -17,7 +17,7 @@ from acemq.core import message as messages
 from acemq.core.codec import claim_check, encryption
 from acemq.core.codec.avro import codecs as avro
 from acemq.core.connection import topology as declaring
-from acemq.core.consuming import outcomes, processor, settler
+from acemq.core.consuming import copier, outcomes, processor, settler
 from acemq.core.consuming.outcomes import OUTCOMES, Case
 from acemq.core.envelope import Envelope
 from acemq.core.publishing import delay_queues
@@ -236,21 +236,21 @@ def jitter_only_lengthens(patch: Patch) -> None:
 
 @mutant(RETRY)
 def a_copy_is_not_mandatory(patch: Patch) -> None:
-    build_copy = settler.build_copy
+    build_copy = copier.build_copy
 
     def mutated(*args: Any, **kwargs: Any) -> Any:
         return structs.replace(build_copy(*args, **kwargs), mandatory=False)
 
-    patch.setattr(settler, "build_copy", mutated)
+    patch.setattr(copier, "build_copy", mutated)
 
 
 @mutant(RETRY)
 def the_original_is_accepted_before_its_copy_is_confirmed(patch: Patch) -> None:
     move = settler.Settler._republish
 
-    async def hasty(mover: settler.Settler, decision: Any, delivery: Any, *rest: Any, **more: Any) -> Any:
-        await mover.acknowledge(delivery)
-        return await move(mover, decision, delivery, *rest, **more)
+    async def hasty(mover: settler.Settler, work: Any, *rest: Any, **more: Any) -> Any:
+        await mover.acknowledge(work.delivery)
+        return await move(mover, work, *rest, **more)
 
     patch.setattr(settler.Settler, "_republish", hasty)
 

@@ -188,8 +188,8 @@ class Checks:
             return _status("degraded", f"{where}: {wait}")
         if isinstance(consumer, Consumer) and consumer.registry_problem is not None:
             return _status("degraded", f"{where}: {consumer.registry_problem}")
-        if consumer.settler.consecutive_copy_failures:
-            return _status("degraded", f"{where}: copies fail; {consumer.settler.consecutive_copy_failures} in a row")
+        if failures := consumer.settler.copier.failures_in_a_row:
+            return _status("degraded", f"{where}: copies fail; {failures} in a row")
         if (stalled := self._progress.stalled(consumer)) is not None:
             return _status("degraded", f"{where}: {stalled}")
         if isinstance(consumer, Consumer) and consumer.is_prefetch_exhausted:

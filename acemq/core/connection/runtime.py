@@ -25,10 +25,13 @@ from acemq.core.connection.stats import Statistics
 from acemq.core.connection.topology import BrokerTopology
 from acemq.core.connection.workers import AttachedWorker, drain_workers
 from acemq.core.consuming import internal
+from acemq.core.consuming.any_consumer import subscriber_of
 from acemq.core.consuming.consumer import Consumer
+from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.handler import HandlerCall
 from acemq.core.consuming.interceptors import ConsumeInterceptor, Interceptors
 from acemq.core.consuming.leases import LeaseKeeper
+from acemq.core.consuming.main_thread import drain_when_main_thread_ends
 from acemq.core.consuming.options import (
     ConsumeOptions,
     check_options,
@@ -38,7 +41,6 @@ from acemq.core.consuming.options import (
 )
 from acemq.core.consuming.poison import Trials
 from acemq.core.consuming.priority_lanes import PriorityLanes, priority_lanes_of
-from acemq.core.consuming.program_end import drain_at_program_end
 from acemq.core.consuming.pulling import Puller
 from acemq.core.consuming.registry import ConsumerRegistry
 from acemq.core.consuming.settler import Settler
@@ -116,14 +118,23 @@ class Runtime:
         self.topology = BrokerTopology(
             self.transport, self.ask, self.producer.lanes, mode, self.retry, interop=self.interop
         )
-        self.consumers = ConsumerRegistry(self.origin)
         self.interceptors = Interceptors(self.report)
         self.intercept(*options.get("interceptors", ()))
         terms = self.transport.capabilities.lease
-        self._leases, self._trials = None, Trials()
-        if terms is not None and terms.renewable:
-            self._leases = LeaseKeeper(self.transport, self.clock, self.telemetry)
-        self.pulling = Puller(self.settler(self.retry), self.producer.lanes)
+        renews_leases = terms is not None and terms.renewable
+        self.env = Environment(
+            clock=self.clock,
+            transport=self.transport,
+            telemetry=self.telemetry,
+            report=self.report,
+            producer=self.producer,
+            origin=self.origin,
+            leases=LeaseKeeper(self.transport, self.clock, self.telemetry) if renews_leases else None,
+            trials=Trials(),
+            detour_to=self.topology.detour_to,
+        )
+        self.consumers = ConsumerRegistry(self.env)
+        self.pulling = Puller(self.env, self.settler(self.retry), self.producer.lanes)
         self._prefetch = options.get("prefetch", 20)
         self._threads = self._make_threads(options["threads"]) if "threads" in options else None
         """Threads that all consumers share. `None`: each consumer has its own."""
@@ -282,29 +293,10 @@ class Runtime:
         self.producer.chain = self.interceptors.publishing
 
     def settler(
-        self,
-        policy: RetryPolicy,
-        dead_letter_queue_of: str | None = None,
-        *,
-        in_place: bool = False,
-        may_keep: bool = False,
+        self, policy: RetryPolicy, dead_letter_queue_of: str | None = None, *, in_place: bool = False
     ) -> Settler:
         """Return what settles deliveries as handlers decide. See `Settler` for the options."""
-        return Settler(
-            transport=self.transport,
-            producer=self.producer,
-            telemetry=self.telemetry,
-            report=self.report,
-            clock=self.clock,
-            origin=self.origin,
-            policy=policy,
-            dead_letter_queue_of=dead_letter_queue_of,
-            in_place=in_place,
-            may_keep=may_keep,
-            leases=self._leases,
-            trials=self._trials,
-            detour_to=self.topology.detour_to,
-        )
+        return Settler(self.env, policy, dead_letter_queue_of, in_place=in_place)
 
     def create_consumer(
         self,
@@ -393,7 +385,7 @@ class Runtime:
                 name=options.get("name") or self.consumers.name(queue),
                 call=call,
                 reader=reader,
-                mover=self.settler(policy, dead_letter_queue_of, in_place=in_place, may_keep=True),
+                mover=self.settler(policy, dead_letter_queue_of, in_place=in_place),
                 around=around,
                 options=options,
                 prefetch=prefetch,
@@ -403,9 +395,9 @@ class Runtime:
             )
 
             async def start(begin: Callable[[], Awaitable[object]]) -> None:
-                consumer.set_lanes(await ensure_topology())
+                subscriber_of(consumer).set_lanes(await ensure_topology())
                 if not call.is_async:
-                    drain_at_program_end(consumer)
+                    drain_when_main_thread_ends(consumer)
                 await begin()
                 self.blocked_loop.begin()
 
@@ -418,7 +410,7 @@ class Runtime:
             elif may_postpone and self.is_postponing:
                 self.consumers.add(consumer)  # also while its start is tried
                 first = functools.partial(start, consumer.start)
-                trying = self.postponed.do(first, consumer.report_failed_start)
+                trying = self.postponed.do(first, subscriber_of(consumer).report_failed_start)
                 starting = self.run_background(trying, f"starts {consumer.name}")
             else:
                 await self.until_declared()
@@ -527,8 +519,8 @@ class Runtime:
             await self._background.wait()
             if self._threads is not None:
                 self._threads.close()
-            if self._leases is not None:
-                self._leases.close()
+            if self.env.leases is not None:
+                self.env.leases.close()
             await self.transport.close(deadline.left)
 
 

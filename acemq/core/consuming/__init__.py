@@ -15,7 +15,9 @@ from acemq.core.consuming.annotations import (
 from acemq.core.consuming.any_consumer import AnyConsumer
 from acemq.core.consuming.claim_failures import CURRENT_CLAIM_FAILURES, MAX_STORE_CALL_SECONDS
 from acemq.core.consuming.consumer import Consumer
-from acemq.core.consuming.count_resets import pull_with_low_counts
+from acemq.core.consuming.copier import is_transient
+from acemq.core.consuming.delivery_counts import pull_with_low_counts, save_from_limit
+from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.group import drain_all
 from acemq.core.consuming.handler import HandlerCall
 from acemq.core.consuming.internal import INTERNAL_RETRY_DELAY, InternalConsumer
@@ -27,7 +29,7 @@ from acemq.core.consuming.poison import unexplained_deliveries
 from acemq.core.consuming.processor import MessageProcessor
 from acemq.core.consuming.registry import ConsumerRegistry, Pausable
 from acemq.core.consuming.run_history import LastRun
-from acemq.core.consuming.settler import Settler, is_transient
+from acemq.core.consuming.settler import Settler
 from acemq.core.consuming.shutdown import CLOSING, DrainResult, ShutdownOnce, Stage
 from acemq.core.consuming.subscriber import ConsumerState
 from acemq.core.consuming.time_limit import HandlerTimeLimit
@@ -49,6 +51,7 @@ __all__ = [
     "ConsumerState",
     "Decision",
     "DrainResult",
+    "Environment",
     "HandlerCall",
     "HandlerTimeLimit",
     "InternalConsumer",
@@ -76,6 +79,7 @@ __all__ = [
     "payload_of",
     "pull_with_low_counts",
     "resolve_annotations",
+    "save_from_limit",
     "split_parameters",
     "takes_payload",
     "unexplained_deliveries",

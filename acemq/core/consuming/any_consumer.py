@@ -33,8 +33,9 @@ class AnyConsumer(Closable):
         """`drain_timeout`: returns the default time limit of `drain`."""
         self.queue, self.name = subscriber.queue, subscriber.name
         self.settler = settler
-        self.counters = settler.counters
-        self.lag = LagMeter(settler.clock)
+        self._env = settler.env
+        self.counters = settler.recorder.counters
+        self.lag = LagMeter(self._env.clock)
         self._subscriber, self._stop, self._drain_timeout = subscriber, stop, drain_timeout
 
     @property
@@ -82,7 +83,7 @@ class AnyConsumer(Closable):
 
     def sample(self) -> list[str]:
         """Update the history and the lag, once a second. Return the queues for which the lag needs `count_ready`."""
-        subscriber, subscription, runs = self._subscriber, self.subscription, self.settler.history.sample()
+        subscriber, subscription, runs = self._subscriber, self.subscription, self.settler.recorder.history.sample()
         arrived, subscriber.newest = subscriber.newest, {}
         # A slow fetch can leave a consumer without work for a second, so only a count ends a backlog.
         is_busy = arrived or self.in_flight or self.held or self.halted is not None or self.lag.backlog
@@ -123,3 +124,8 @@ class AnyConsumer(Closable):
         deliver = property(attrgetter("_subscriber.deliver"))
         lost = property(attrgetter("_subscriber.lost"))
         changed = property(attrgetter("_subscriber.changed"))
+
+
+def subscriber_of(consumer: AnyConsumer) -> Subscriber:
+    """Return the part of a consumer that its connection prepares before the start. Programs do not need it."""
+    return consumer._subscriber  # pyright: ignore[reportPrivateUsage]

@@ -11,7 +11,7 @@ from typing import Any, Generic, ParamSpec, Protocol, TypeAlias, TypeVar, overlo
 from opentelemetry.trace import Span
 
 from acemq._util.checks import check_range
-from acemq.core.ack import ACCEPT, Ack, Verdict
+from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Timer
 from acemq.core.consuming.interceptors import ConsumeChain
 from acemq.core.consuming.processor import MessageProcessor
@@ -109,8 +109,8 @@ class BatchProcessor(Processor):
         self._messages, self._most, self._within = messages, most, within.total_seconds()
         self._buffer, self._poison, self._runner = messages.subscriber.buffer, messages.poison, messages.runner
         self._settlements, self._running = messages.settlements, messages.workers.running
-        self._telemetry, self._clock = messages.settler.telemetry, messages.settler.clock
-        self._queue, self._report = messages.subscriber.queue, messages.settler.report
+        self._telemetry, self._clock = messages.env.telemetry, messages.env.clock
+        self._queue, self._report = messages.subscriber.queue, messages.env.report
         self._forming: list[Message[Any]] = []
         """The batch that is being formed."""
         self._timer: Timer | None = None
@@ -209,14 +209,11 @@ class BatchProcessor(Processor):
             return  # the handler outlived its stop: the broker delivers the batch again
         accepted: list[Delivery] = []
         for message, outcome in outcomes:
-            if (
-                (outcome is None or outcome is ACCEPT)
-                and message.listeners is None
-                and (not watched or self._settlements.observe_accepted(message, spans.get(message), began))
-            ):
+            span = spans.get(message) if spans else None
+            if self._settlements.record_if_plain(outcome, message, span, began):
                 accepted.append(message.delivery)
             else:
-                self._settlements.start(self._messages.decide(outcome, message), message, spans.get(message), began)
+                self._settlements.start(self._messages.decide(outcome, message), message, span, began)
         await self._settlements.acknowledge_all(accepted)
 
     async def _decode(self, batch: Batch[Any]) -> Batch[Any]:
@@ -231,9 +228,7 @@ class BatchProcessor(Processor):
                 decoded.append(message)
             elif self._messages.groups.applies:
                 held_up.add(message.delivery.ordering_key)
-        taken_back = self._settlements.taken_back
-        self._messages.groups.restore([each for each in behind if each not in taken_back])
-        taken_back.difference_update(behind)
+        self._messages.groups.restore(self._settlements.drop_taken_back(behind))
         return Batch(decoded)
 
     async def _outcomes_of(

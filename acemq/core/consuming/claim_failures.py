@@ -6,9 +6,9 @@ from collections import OrderedDict
 from contextvars import ContextVar
 from typing import Any, Literal
 
-from acemq.core.clock import Clock
+from acemq.core.consuming.environment import Environment
 from acemq.core.message import Message
-from acemq.core.telemetry import IDEMPOTENCY_FAILED, IDEMPOTENCY_WAITING, Diagnostic, Reporter, Telemetry
+from acemq.core.telemetry import IDEMPOTENCY_FAILED, IDEMPOTENCY_WAITING, Diagnostic
 
 MAX_STORE_CALL_SECONDS = 30.0
 
@@ -20,8 +20,8 @@ _FORGET_SECONDS = 60.0
 class ClaimFailures:
     """Counts the failed calls of one consumer, and reports the first of each series."""
 
-    def __init__(self, telemetry: Telemetry, report: Reporter, clock: Clock) -> None:
-        self._telemetry, self._report, self._clock = telemetry, report, clock
+    def __init__(self, env: Environment) -> None:
+        self._telemetry, self._report, self._clock = env.telemetry, env.report, env.clock
         self._waits: OrderedDict[str, tuple[float, float]] = OrderedDict()
         """When each key was first and last found in another transaction, in the order of the latter."""
         self.in_a_row = 0

@@ -7,13 +7,14 @@ import logging
 from collections.abc import Callable, Collection, Coroutine, Iterable
 from contextvars import Context
 from datetime import timedelta
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self, TypedDict, Unpack
 
 from acemq._util.aio.deadline import Deadline
 from acemq.core.clock import Duration, optional_duration
 from acemq.core.codec import Reader
 from acemq.core.consuming.admission import Admission
 from acemq.core.consuming.any_consumer import AnyConsumer
+from acemq.core.consuming.groups import GroupOrder
 from acemq.core.consuming.handler import HandlerCall
 from acemq.core.consuming.handler_runner import FollowUp, HandlerRunner
 from acemq.core.consuming.idempotency import IdempotencyGuard
@@ -29,9 +30,26 @@ from acemq.core.consuming.subscriber import ConsumerState, Subscribe, Subscriber
 from acemq.core.consuming.workers import Processor, Workers
 from acemq.core.idempotency import Idempotency
 from acemq.core.transport import Delivery, LostBy
-from acemq.errors import AcemqError, ClosedError
+from acemq.errors import ClosedError
 
 log = logging.getLogger("acemq")
+
+_TRANSPORT_OPTIONS = ("priority", "arguments")
+
+
+class ConsumerHooks(TypedDict, total=False):
+    """The steps in which a pattern's consumer differs from an ordinary one, in the order in which they run."""
+
+    subscribe: Subscribe | None
+    """Replaces the transport's `subscribe`."""
+    processor: MakeProcessor | None
+    """Makes the processor of a consumer that forms batches, or keeps failed messages in their place."""
+    admission: type[Admission]
+    """Decides which deliveries reach the handler."""
+    follow_up: FollowUp | None
+    """Sends the handler's result on, such as a reply."""
+    before_dead_letter: BeforeDeadLetter | None
+    """Runs before a message is dead-lettered or parked."""
 
 
 class Consumer(AnyConsumer):
@@ -53,100 +71,105 @@ class Consumer(AnyConsumer):
         run_background: Callable[[Coroutine[Any, Any, None], str], object] | None = None,
         lanes: PriorityLanes | None = None,
         context: Context | None = None,
-        processor: MakeProcessor | None = None,
-        admission: type[Admission] = Admission,
-        before_dead_letter: BeforeDeadLetter | None = None,
-        subscribe: Subscribe | None = None,
-        follow_up: FollowUp | None = None,
+        **hooks: Unpack[ConsumerHooks],
     ) -> None:
-        """`run_background`: runs a task until the connection closes. `lanes`: see `set_lanes`.
+        """Connect the parts of a consumer. Programs call `Connection.consume`, which provides the arguments.
+
+        `mover` has the settings for the settler, and `around` the interceptors. `ended` is called after the stop.
+        `run_background` runs a task until the connection closes.
 
         `context`: copied for each message. `None`: the context in which the consumer is started.
-
-        `processor`: makes the processor of a consumer that does not handle message by message.
         """
-        settler, interceptors = mover, around  # released names of the arguments
-        exclusive, stop = options.get("exclusive", False), ShutdownOnce()
-        keeps_order = exclusive or settler.in_place
-        can = settler.transport.capabilities_of("queue", queue)
+        env = mover.env
+        exclusive = options.get("exclusive", False)
+        keeps_order = exclusive or mover.in_place
+        can = env.transport.capabilities_of("queue", queue)
         poison = PoisonDetector(options.get("max_deliveries", DEFAULT_MAX_DELIVERIES), can, keeps_order=keeps_order)
-        settler.excuse = poison.excuse
-        subscribing: dict[str, object] = {}
-        if "priority" in options:
-            subscribing["priority"] = options["priority"]
-        if "arguments" in options:
-            subscribing["arguments"] = options["arguments"]
+        settler = mover.for_handlers(poison.excuse)
+        stop = ShutdownOnce()
+
+        # The subscriber fills a buffer with deliveries.
         subscriber = Subscriber(
             queue,
+            env,
             settler,
             name=name,
             prefetch=prefetch,
             stop=stop,
-            options=subscribing,
+            options={option: value for option, value in options.items() if option in _TRANSPORT_OPTIONS},
             exclusive=exclusive,
             extends_prefetch="prefetch" not in options and not keeps_order,
             poison=poison,
-            subscribe=subscribe,
+            subscribe=hooks.get("subscribe"),
             on_lost=self._lose,
             on_changed=lambda state: self._processor.subscription_changed(state),
         )
+        subscriber.set_lanes(lanes)
         super().__init__(subscriber, settler, stop, drain_timeout)
-        self.handler = call.name
-        """Name of the handler."""
-        self.concurrency = concurrency_of(options)
-        runner = HandlerRunner(
+
+        # Each delivery is admitted, handled under its idempotency claim, and settled.
+        admission = hooks.get("admission", Admission)
+        self._admission = admission(reader, poison, env.clock, drops_expired=options.get("expired") == "drop")
+        self._runner = HandlerRunner(
+            env,
             call,
-            interceptors,
+            around,
             queue=queue,
             task_name=f"{name} handles a message",
             time_limit=optional_duration("handler_timeout", options.get("handler_timeout")),
             context=context,
-            telemetry=settler.telemetry,
-            clock=settler.clock,
-            report=settler.report,
             is_draining=lambda: subscriber.state is ConsumerState.DRAINING,
-            follow_up=follow_up,
+            follow_up=hooks.get("follow_up"),
         )
-        self.claim_failures = runner.claim_failures
-        self.idempotency_guard = (
-            IdempotencyGuard(Idempotency.of(options["idempotency"]), settler, reader, self.claim_failures)
-            if "idempotency" in options
-            else None
-        )
+        self.claim_failures = self._runner.claim_failures
+        self.idempotency_guard: IdempotencyGuard | None = None
         """Claims each message before its handler runs. `None`: messages are not claimed."""
-        self.handler_task_name = runner.task_name
-        """Name of the tasks in which messages are handled."""
-        self.stuck = runner.stuck
-        """Messages whose handlers still run at twice their time limit."""
-        self._call, self._runner, self._ended = call, runner, ended
-        self._keeps_order, self._run_background = keeps_order, run_background
-        self._admission = admission(reader, poison, settler.clock, drops_expired=options.get("expired") == "drop")
+        if "idempotency" in options:
+            idempotency = Idempotency.of(options["idempotency"])
+            self.idempotency_guard = IdempotencyGuard(idempotency, env, reader, self.claim_failures)
+        groups = GroupOrder(queue, env, subscriber.buffer, self._unfinished, in_place=settler.in_place)
         self._settlements = Settlements(
-            settler, subscriber, poison, keeps_order=keeps_order, before_dead_letter=before_dead_letter
+            env,
+            settler,
+            subscriber,
+            poison,
+            groups,
+            keeps_order=keeps_order,
+            before_dead_letter=hooks.get("before_dead_letter"),
         )
-        self._workers = Workers(subscriber, self._settlements, poison, runner, settler, count=self.concurrency)
+
+        # The workers run the processor, which takes deliveries from the buffer and through those steps.
+        self.concurrency = concurrency_of(options)
+        self._workers = Workers(
+            env, subscriber, self._settlements, poison, self._runner, settler, count=self.concurrency
+        )
         messages = MessageProcessor(
+            env,
             subscriber=subscriber,
             poison=poison,
             admission=self._admission,
             guard=self.idempotency_guard,
-            runner=runner,
+            runner=self._runner,
             settlements=self._settlements,
             workers=self._workers,
             settler=settler,
+            groups=groups,
             retry_for=options.get("retry_for"),
         )
-        self._processor: Processor = messages if processor is None else processor(messages)
+        make_processor = hooks.get("processor")
+        self._processor: Processor = messages if make_processor is None else make_processor(messages)
+
+        self.handler = call.name
+        """Name of the handler."""
+        self.handler_task_name = self._runner.task_name
+        """Name of the tasks in which messages are handled."""
+        self.stuck = self._runner.stuck
+        """Messages whose handlers still run at twice their time limit."""
+        self._call, self._ended, self._run_background = call, ended, run_background
+        self._keeps_order = keeps_order
         self._others_ended = asyncio.Event()
         self._settled_before = 0
         self._has_time_limit = options.get("handler_timeout") is not None
-        self.set_lanes(lanes)
-
-    def set_lanes(self, lanes: PriorityLanes | None) -> None:
-        """Set the priority lanes of the queue before the consumer starts. `None`: the queue has none."""
-        self._subscriber.set_lanes(lanes)
-        if lanes is not None:
-            self._admission.declared_queue = self.queue
 
     @property
     def in_flight(self) -> int:
@@ -171,7 +194,7 @@ class Consumer(AnyConsumer):
     @property
     def orphaned_handlers(self) -> int:
         """Number of running handlers whose messages the broker has taken back."""
-        return len(self._settlements.taken_back)
+        return self._settlements.orphans
 
     @property
     def workers_ended(self) -> int:
@@ -186,7 +209,7 @@ class Consumer(AnyConsumer):
     @property
     def is_prefetch_exhausted(self) -> bool:
         """Whether messages that wait for a retry use up the prefetch, so that the consumer fetches nothing."""
-        return self._subscriber.is_prefetch_exhausted
+        return self._subscriber.extra_prefetch.is_exhausted
 
     @property
     def blocked_by(self) -> str | None:
@@ -198,6 +221,9 @@ class Consumer(AnyConsumer):
         handlers = (task for task in asyncio.all_tasks() if task.get_name() == self.handler_task_name)
         return (*self._workers.running, *handlers)
 
+    def _unfinished(self) -> Iterable[Delivery]:
+        return (*self._workers.deliveries(), *self._settlements.deliveries)
+
     def _without_time_limit(self) -> Iterable[Delivery]:
         return () if self._has_time_limit else self._workers.deliveries()
 
@@ -206,6 +232,8 @@ class Consumer(AnyConsumer):
         if self._stop.is_asked:
             raise ClosedError(f"{self.name} was closed before it started")
         self._subscriber.state = ConsumerState.STARTING
+        if len(self.queues) > 1:
+            self._admission.declared_queue = self.queue  # a message names this queue, and not its priority lane
         self._runner.open()
         self._workers.start(self._processor)
         try:
@@ -215,10 +243,6 @@ class Consumer(AnyConsumer):
             await self._workers.end()
             raise
         return self
-
-    def report_failed_start(self, error: AcemqError) -> None:
-        """Report that the start has failed. The caller starts the consumer again."""
-        self._subscriber.report_failed_start(error)
 
     def pause(self) -> None:
         """Start no more handlers, and fetch nothing more. Running handlers continue.
@@ -266,7 +290,8 @@ class Consumer(AnyConsumer):
 
     async def _end(self, deadline: Deadline) -> DrainResult:
         subscriber, settlements, workers = self._subscriber, self._settlements, self._workers
-        subscriber.state, self._settled_before, abandoned = ConsumerState.DRAINING, settlements.settled, 0
+        subscriber.state = ConsumerState.DRAINING
+        self._settled_before = settlements.settled
         subscriber.buffer.end_pause()
         try:
             self._give_back_unstarted()
@@ -281,7 +306,7 @@ class Consumer(AnyConsumer):
             subscriber.state = ConsumerState.CLOSED
             self._others_ended.set()
             self._call.abandon_threads()
-            cancelled = [each for each in workers.deliveries() if each not in settlements.taken_back]
+            cancelled = [each for each in workers.deliveries() if not settlements.is_taken_back(each)]
             await workers.end()
             settlements.discount_stop(() if self._keeps_order and self._handlers_left() else cancelled)
             if self.idempotency_guard is not None:
@@ -330,10 +355,17 @@ class Consumer(AnyConsumer):
         """Whether the caller is a handler of this consumer. A stop waits for that handler last."""
         return self._workers.exclude_current()
 
-    excuse_caller = exclude_current_task
-    """Released name."""
-
     async def wait_for_others(self) -> DrainResult:
         """Return when only handlers that have asked for the stop still run. The result counts what has ended so far."""
         await self._others_ended.wait()
         return self._drain_result(0)
+
+    if not TYPE_CHECKING:
+        # These names were released. They keep working, but editors and type checkers do not offer them.
+        excuse_caller = exclude_current_task
+
+        def set_lanes(self, lanes):
+            self._subscriber.set_lanes(lanes)
+
+        def report_failed_start(self, error):
+            self._subscriber.report_failed_start(error)

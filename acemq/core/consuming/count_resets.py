@@ -3,7 +3,7 @@
 A broker counts each delivery, even if no handler has seen the message. So stops, long pauses and the crashes of other
 messages could use up the deliveries of a good message. It would then be dead-lettered, or deleted by the broker.
 
-A client cannot lower the broker's count, so `Settler.set_back_counts` writes into a header how many deliveries do not
+A client cannot lower the broker's count, so `set_back_counts` writes into a header how many deliveries do not
 count. Where a requeue can change headers and the broker has no limit, it requeues the message. Elsewhere it republishes
 the message to the end of its queue, and the broker counts the copy from 1.
 
@@ -28,13 +28,13 @@ import logging
 import time
 from collections.abc import Callable, Collection, Coroutine, Generator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from datetime import timedelta
 from math import inf
 from typing import Any
 from weakref import WeakSet
 
-from acemq._util.aio import shielded
 from acemq.core.consuming.buffer import PrefetchBuffer
+from acemq.core.consuming.delivery_counts import set_back_counts
+from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.poison import PoisonDetector, sets_back_in_place
 from acemq.core.consuming.settler import Settler
 from acemq.core.delivery_limit import needs_copy
@@ -50,37 +50,6 @@ MAX_OTHER_TRIAL_SECONDS = 30.0
 _CHECK_SECONDS = 0.02
 
 
-async def pull_with_low_counts(settler: Settler, queue: str, most: int, wait: timedelta) -> Sequence[Delivery]:
-    """Pull as the transport does. Deliveries that need a copy are replaced, and others are pulled instead."""
-    transport = settler.transport
-    can, fresh = transport.capabilities_of("queue", queue), await transport.pull(queue, most=most, wait=wait)
-    if can.delivery_limit is None:
-        return fresh
-    taken = dict.fromkeys(fresh)
-    replacing: asyncio.Task[list[Delivery]] | None = None
-    try:
-        while high := {each: 0 for each in fresh if needs_copy(each, can)}:
-            replacing = asyncio.create_task(settler.set_back_counts(high), name=f"sets back delivery counts of {queue}")
-            taken = {each: None for each in taken if each not in high}
-            failed, replacing = await shielded(replacing), None
-            taken |= dict.fromkeys(failed)
-            if failed:
-                break
-            fresh = await transport.pull(queue, most=most - len(taken), wait=timedelta())
-            taken |= dict.fromkeys(fresh)
-    except BaseException:
-        shielded(_requeue(settler, taken, replacing)).cancel()  # goes on without its caller
-        raise
-    return list(taken)
-
-
-async def _requeue(
-    settler: Settler, taken: Collection[Delivery], replacing: asyncio.Task[list[Delivery]] | None
-) -> None:
-    failed = [] if replacing is None else await replacing
-    await settler.settle([Settlement(each, Verb.REQUEUE) for each in (*taken, *failed)])
-
-
 async def round_trip(transport: Transport, queue: str, within: float = MAX_WAIT_SECONDS) -> None:
     """Ask the queue something. With its answer, earlier deliveries have arrived and earlier settlements were read."""
     with suppress(AcemqError, TimeoutError):
@@ -92,10 +61,18 @@ class CountResets:
     """Passes the arriving deliveries of one subscriber to its buffer, but for those whose count is set back."""
 
     def __init__(
-        self, queue: str, settler: Settler, buffer: PrefetchBuffer, poison: PoisonDetector | None, *, keeps_order: bool
+        self,
+        queue: str,
+        env: Environment,
+        settler: Settler,
+        buffer: PrefetchBuffer,
+        poison: PoisonDetector | None,
+        *,
+        keeps_order: bool,
     ) -> None:
         """`poison`: `None` for a stream, which has no handler. `keeps_order`: the consumer is exclusive."""
-        self._keeps_order, self._trials = keeps_order, settler.trials
+        self._env, self._keeps_order = env, keeps_order
+        self._trials = env.trials
         self.tasks: set[asyncio.Task[object]] = set()
         """Work that a crash must not interrupt. No handler starts before its end."""
         self._queue, self._settler, self._buffer, self._poison = queue, settler, buffer, poison
@@ -107,7 +84,7 @@ class CountResets:
         poison = self._poison
         self._buffer.add(batch)
         if poison is None:
-            can = self._settler.transport.capabilities_of("queue", self._queue)
+            can = self._env.transport.capabilities_of("queue", self._queue)
             self._replace({each: 0 for each in batch if needs_copy(each, can)})
         elif poison.due_for_trial(batch) and self._has_trials():
             self._trials.progress_of[poison] = self._progress
@@ -126,7 +103,7 @@ class CountResets:
         An exclusive consumer therefore has trials only if the broker has a delivery limit. A partition never selects
         messages here: its head queue keeps them away from that limit.
         """
-        has_limit = self._settler.transport.capabilities_of("queue", self._queue).delivery_limit is not None
+        has_limit = self._env.transport.capabilities_of("queue", self._queue).delivery_limit is not None
         return not self._settler.in_place and (has_limit or not self._keeps_order)
 
     def _progress(self) -> float:
@@ -146,7 +123,7 @@ class CountResets:
 
     async def _replace_or_keep(self, counts: Mapping[Delivery, int]) -> None:
         try:
-            failed = [each for each in await self._settler.set_back_counts(counts) if each in self._replacing]
+            failed = [each for each in await set_back_counts(self._settler, counts) if each in self._replacing]
         finally:
             self._replacing.difference_update(counts)
         if failed:
@@ -161,7 +138,7 @@ class CountResets:
 
         `keeps_earlier`: their earlier deliveries go on counting.
         """
-        poison, can = self._poison, self._settler.transport.capabilities_of("queue", self._queue)
+        poison, can = self._poison, self._env.transport.capabilities_of("queue", self._queue)
         if poison is None or (self._settler.in_place and not sets_back_in_place(can)):
             return unhandled
         chosen = filter(poison.needs_set_back, unhandled)
@@ -170,7 +147,7 @@ class CountResets:
         return [each for each in unhandled if each not in counts]
 
     async def _replace_or_requeue(self, counts: Mapping[Delivery, int]) -> None:
-        failed = await self._settler.set_back_counts(counts)
+        failed = await set_back_counts(self._settler, counts)
         if failed and not self._keeps_order:  # there, closing the subscription returns each to its place
             await self._settler.settle([Settlement(each, Verb.REQUEUE) for each in failed])
 
@@ -222,7 +199,7 @@ class CountResets:
 
     async def _wait_for(self, move: asyncio.Task[Any]) -> None:
         await asyncio.wait({move}, timeout=MAX_WAIT_SECONDS)
-        await round_trip(self._settler.transport, self._queue)
+        await round_trip(self._env.transport, self._queue)
 
     def _start(self, work: Coroutine[Any, Any, object], name: str) -> None:
         task = asyncio.create_task(work, name=name)
@@ -245,7 +222,7 @@ class CountResets:
                 while trials.tasks or poison.progress(poison.isolated):
                     if trials.tasks:
                         await asyncio.wait(trials.tasks)
-                    await round_trip(self._settler.transport, self._queue)
+                    await round_trip(self._env.transport, self._queue)
                     if not trials.tasks:
                         break
         began = time.monotonic()

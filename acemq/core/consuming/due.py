@@ -10,6 +10,7 @@ from datetime import UTC, datetime, timedelta
 from acemq._util.aio import TaskSet
 from acemq.core import headers as h
 from acemq.core.clock import Clock
+from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.outcomes import Case, give_up
 from acemq.core.consuming.settler import Interrupted, Settler
 from acemq.core.copies import expiry_of
@@ -24,20 +25,20 @@ log = logging.getLogger("acemq")
 class EarlyDeliveries:
     """Requeues deliveries of one queue that arrive before they are due. That uses no attempt, as no handler ran."""
 
-    def __init__(self, settler: Settler, max_requeue_delay: timedelta) -> None:
+    def __init__(self, env: Environment, settler: Settler, max_requeue_delay: timedelta) -> None:
         """`max_requeue_delay`: longest delay of one requeue. A delivery that is due later is requeued again."""
-        self._settler, self._max_requeue_delay = settler, max_requeue_delay
+        self._env, self._settler, self._max_requeue_delay = env, settler, max_requeue_delay
         self._under_way = TaskSet()
 
     @staticmethod
-    def of(settler: Settler, queue: str) -> EarlyDeliveries | None:
+    def of(env: Environment, settler: Settler, queue: str) -> EarlyDeliveries | None:
         """Return `None` for a queue whose deliveries are never early."""
-        can = settler.transport.capabilities_of("queue", queue)
-        return EarlyDeliveries(settler, can.requeue_delay or timedelta()) if delays.may_arrive_early(can) else None
+        can = env.transport.capabilities_of("queue", queue)
+        return EarlyDeliveries(env, settler, can.requeue_delay or timedelta()) if delays.may_arrive_early(can) else None
 
     def requeue_early(self, batch: Sequence[Delivery]) -> Sequence[Delivery]:
         """Return the deliveries that are due. The others are requeued in the background."""
-        now_ms = to_millis(self._settler.clock.now())
+        now_ms = to_millis(self._env.clock.now())
         left = [delays.time_until_due(delivery.headers, now_ms) for delivery in batch]
         early = [
             Settlement(delivery, Verb.REQUEUE, min(wait, self._max_requeue_delay))
@@ -79,13 +80,13 @@ _DEAD_LETTER_SUFFIXES = (".dlq", ".parked")
 class ExpiredDeliveries:
     """Dead-letters expired deliveries for callers that settle messages themselves. They never see these."""
 
-    def __init__(self, settler: Settler) -> None:
-        self._settler = settler
+    def __init__(self, env: Environment, settler: Settler) -> None:
+        self._env, self._settler = env, settler
         self._moves = TaskSet(lambda name, error: log.error("%s: failed inside the library", name, exc_info=error))
 
     def dead_letter(self, delivery: Delivery) -> asyncio.Task[bool] | None:
         """Start to dead-letter an expired delivery. The task returns whether that succeeded. `None`: not expired."""
-        if not has_expired(delivery, self._settler.clock):
+        if not has_expired(delivery, self._env.clock):
             return None
         return self._moves.start(self._move(delivery), f"dead-letters an expired message of {delivery.queue}")
 

@@ -11,17 +11,15 @@ from datetime import timedelta
 from functools import cached_property
 from itertools import count
 from math import inf
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
 from msgspec.structs import force_setattr
 
 from acemq.core.consuming.buffer import PrefetchBuffer
+from acemq.core.consuming.environment import Environment
 from acemq.core.headers import Headers
 from acemq.core.transport import Delivery
-
-if TYPE_CHECKING:
-    from acemq.core.consuming.settler import Settler
 
 log = logging.getLogger("acemq")
 
@@ -35,19 +33,29 @@ class GroupOrder:
     """Lets one message of a group start at a time. A message keeps its turn while it waits for a retry."""
 
     def __init__(
-        self, queue: str, settler: Settler, buffer: PrefetchBuffer, unfinished: Callable[[], Iterable[Delivery]]
+        self,
+        queue: str,
+        env: Environment,
+        buffer: PrefetchBuffer,
+        unfinished: Callable[[], Iterable[Delivery]],
+        *,
+        in_place: bool,
     ) -> None:
-        """`unfinished`: returns the deliveries that are being handled or settled."""
-        self._queue, self._settler, self._buffer, self._unfinished = queue, settler, buffer, unfinished
+        """`unfinished`: returns the deliveries that are being handled or settled.
+
+        `in_place`: the consumer keeps the order by itself, as that of a partition does.
+        """
+        self._queue, self._env, self._buffer, self._unfinished = queue, env, buffer, unfinished
+        self._in_place = in_place
         self._started: WeakKeyDictionary[Delivery, _FirstStart] = WeakKeyDictionary()
         self._positions = count()
 
     @cached_property
     def applies(self) -> bool:
-        """Ask when a delivery has arrived: only then does the transport know the queue. Partitions keep their own."""
-        transport = self._settler.transport
+        """Whether the queue has such groups. Ask after the first delivery: only then does the transport know it."""
+        transport = self._env.transport
         is_fifo = transport.capabilities_of("queue", self._queue).ordering == "fifo"
-        return is_fifo and transport.capabilities.ordering == "none" and not self._settler.in_place
+        return is_fifo and transport.capabilities.ordering == "none" and not self._in_place
 
     def advance(self) -> bool:
         """Put the first delivery whose group is free at the front of the buffer. False: there is none."""
@@ -58,13 +66,13 @@ class GroupOrder:
         if first is not ready[0]:
             self._buffer.remove((first,))
             ready.appendleft(first)
-        self._started.setdefault(first, _FirstStart(next(self._positions), self._settler.clock.monotonic()))
+        self._started.setdefault(first, _FirstStart(next(self._positions), self._env.clock.monotonic()))
         return True
 
     def can_wait(self, delivery: Delivery, delay: timedelta) -> bool:
         """Whether a failed message can wait in its place. Otherwise its attempts would be lost with its lease."""
-        limit = self._settler.transport.capabilities_of("queue", self._queue).hold_limit
-        waited = timedelta(seconds=self._settler.clock.monotonic() - self._started[delivery].at)
+        limit = self._env.transport.capabilities_of("queue", self._queue).hold_limit
+        waited = timedelta(seconds=self._env.clock.monotonic() - self._started[delivery].at)
         if limit is None or waited + delay <= limit * 0.9:
             return True
         log.warning(

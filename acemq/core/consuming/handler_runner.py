@@ -17,14 +17,14 @@ from opentelemetry.trace import Span
 from acemq._util.aio import start_eagerly
 from acemq._util.aio.run_scope import run_scope
 from acemq.core.ack import Ack
-from acemq.core.clock import Clock
 from acemq.core.consuming.claim_failures import CURRENT_CLAIM_FAILURES, ClaimFailures
+from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.handler import CURRENT_CALL, HandlerCall
 from acemq.core.consuming.interceptors import ConsumeChain, ConsumerInterceptors
 from acemq.core.consuming.time_limit import HandlerTimeLimit
 from acemq.core.message import CURRENT, IN_BATCH, Message
 from acemq.core.reasons import contains_error
-from acemq.core.telemetry import HANDLER_STUCK, Diagnostic, Reporter, Telemetry, within_span
+from acemq.core.telemetry import HANDLER_STUCK, Diagnostic, within_span
 from acemq.errors import ClosedError
 
 T = TypeVar("T")
@@ -38,6 +38,7 @@ class HandlerRunner:
 
     def __init__(
         self,
+        env: Environment,
         call: HandlerCall,
         interceptors: ConsumerInterceptors,
         *,
@@ -45,9 +46,6 @@ class HandlerRunner:
         task_name: str,
         time_limit: timedelta | None,
         context: Context | None,
-        telemetry: Telemetry,
-        clock: Clock,
-        report: Reporter,
         is_draining: Callable[[], bool],
         follow_up: FollowUp | None = None,
     ) -> None:
@@ -61,7 +59,7 @@ class HandlerRunner:
         self.stuck: set[object] = set()
         """Messages whose handlers still run at twice their time limit."""
         self.interceptors = interceptors
-        self.claim_failures = ClaimFailures(telemetry, report, clock)
+        self.claim_failures = ClaimFailures(env)
         self._call = call
         self._call_limited: Callable[[Any], Awaitable[object]] = (
             # Calling the bound method takes half as long as calling the object.
@@ -71,7 +69,7 @@ class HandlerRunner:
         if follow_up is not None:
             self._call_limited = partial(_call_and_follow_up, self._call_limited, follow_up)
         self._queue, self._time_limit, self._context = queue, time_limit, context
-        self._telemetry, self._clock, self._report = telemetry, clock, report
+        self._telemetry, self._clock, self._report = env.telemetry, env.clock, env.report
         self._is_draining = is_draining
 
     def open(self) -> None:

@@ -17,8 +17,8 @@ from acemq.core.ack import Ack, Verdict
 from acemq.core.clock import Timer, sleep
 from acemq.core.codec import Reader
 from acemq.core.consuming.claim_failures import MAX_STORE_CALL_SECONDS, ClaimFailures
+from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.outcomes import OUTCOMES, Case, Decision, give_up
-from acemq.core.consuming.settler import Settler
 from acemq.core.idempotency import Fingerprint, Idempotency, IdempotencyClaim, check_claim_key, claim_in
 from acemq.core.message import Message
 from acemq.core.telemetry import LEASE_LOST, Diagnostic
@@ -52,9 +52,9 @@ class HeldClaim(msgspec.Struct, eq=False):
 class IdempotencyGuard:
     """Makes, renews, confirms and releases the idempotency claims of one consumer."""
 
-    def __init__(self, given: Idempotency, settler: Settler, reader: Reader[Any], failures: ClaimFailures) -> None:
+    def __init__(self, given: Idempotency, env: Environment, reader: Reader[Any], failures: ClaimFailures) -> None:
         self._options, self._store, self._reader, self._failures = given, given.store, reader, failures
-        self._telemetry, self._report, self._clock = settler.telemetry, settler.report, settler.clock
+        self._telemetry, self._report, self._clock = env.telemetry, env.report, env.clock
         self._tasks = TaskSet(lambda name, error: None)  # the caller gets the error, unless it is gone
         """Calls to the store, which go on when their handler is cancelled."""
         self._keepers = TaskSet()

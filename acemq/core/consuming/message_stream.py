@@ -39,12 +39,13 @@ class MessageStream(AnyConsumer, AsyncIterator[PulledMessage[T_co]], Generic[T_c
         ended: Callable[[MessageStream[Any]], None],
         lanes: PriorityLanes | None = None,
     ) -> None:
-        settler, stop = mover, ShutdownOnce()  # `mover` is the released name of the argument
-        subscriber = Subscriber(queue, settler, name=name, prefetch=prefetch, stop=stop)
+        settler = mover  # `mover` is the released name of the argument
+        stop = ShutdownOnce()
+        subscriber = Subscriber(queue, settler.env, settler, name=name, prefetch=prefetch, stop=stop)
         subscriber.set_lanes(lanes)
         super().__init__(subscriber, settler, stop, drain_timeout)
         self._reader, self._ended = reader, ended
-        self._buffer, self._expired = subscriber.buffer, ExpiredDeliveries(settler)
+        self._buffer, self._expired = subscriber.buffer, ExpiredDeliveries(self._env, settler)
 
     @property
     def in_flight(self) -> int:
@@ -85,7 +86,7 @@ class MessageStream(AnyConsumer, AsyncIterator[PulledMessage[T_co]], Generic[T_c
                 delivery = ready.popleft()
                 if self._expired.dead_letter(delivery):
                     continue
-                pulled = PulledMessage(delivery, self._reader, self.settler, self.settler.clock)
+                pulled = PulledMessage(delivery, self._reader, self.settler, self._env.clock)
                 pulled.came_from(self.queue)
                 if self._reader.is_async:
                     await self._fetch(pulled)

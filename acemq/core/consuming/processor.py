@@ -10,8 +10,9 @@ from typing import Any, TypeAlias
 
 from opentelemetry.trace import Span
 
-from acemq.core.ack import ACCEPT, Ack, Verdict
+from acemq.core.ack import Ack, Verdict
 from acemq.core.consuming.admission import Admission
+from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.groups import GroupOrder
 from acemq.core.consuming.handler_runner import HandlerRunner
 from acemq.core.consuming.idempotency import HeldClaim, IdempotencyGuard
@@ -45,6 +46,7 @@ class MessageProcessor(Processor):
 
     def __init__(
         self,
+        env: Environment,
         *,
         subscriber: Subscriber,
         poison: PoisonDetector,
@@ -54,16 +56,15 @@ class MessageProcessor(Processor):
         settlements: Settlements,
         workers: Workers,
         settler: Settler,
+        groups: GroupOrder,
         retry_for: RetryFor | None,
     ) -> None:
         """`guard`: claims messages. `None`: they are not claimed."""
         self.subscriber, self.poison, self.admission, self.guard = subscriber, poison, admission, guard
         self.runner, self.settlements, self.workers, self.settler = runner, settlements, workers, settler
-        self._buffer, self._telemetry = subscriber.buffer, settler.telemetry
+        self.env, self.groups = env, groups
+        self._buffer, self._telemetry = subscriber.buffer, env.telemetry
         self._policy, self._retry_for = settler.policy, retry_for
-        self.groups = settler.groups = GroupOrder(
-            subscriber.queue, settler, self._buffer, lambda: (*workers.deliveries(), *settlements.deliveries)
-        )
 
     def next_work(self) -> Delivery | None:
         """Return the next delivery that may start now.
@@ -95,15 +96,10 @@ class MessageProcessor(Processor):
         result = await self.runner.run(message, span, worker)
         if self.subscriber.state is ConsumerState.CLOSED:
             return  # the handler outlived its stop: the broker delivers the message again
-        if (
-            (result is None or result is ACCEPT)
-            and message.listeners is None
-            and (not began or self.settlements.observe_accepted(message, span, began))
-        ):
-            if not self.settlements.acknowledge_in_batch(work):
-                await self.settlements.acknowledge(work)
-            return
-        await self.settlements.settle(self.decide(result, message), message, span, began)
+        if self.settlements.record_if_plain(result, message, span, began):
+            await self.settlements.acknowledge(work)
+        else:
+            await self.settlements.settle(self.decide(result, message), message, span, began)
 
     # Before the handler
 
@@ -120,16 +116,16 @@ class MessageProcessor(Processor):
 
     async def decode_payload(self, message: Message[Any]) -> bool:
         """Decode the payload of a message. False: that failed, and the message is settled in the background."""
-        delivery, taken_back = message.delivery, self.settlements.taken_back
+        delivery = message.delivery
         failure = await self.try_decoding(message)
         if isinstance(failure, DecodeError):
             self.reject(give_up(Case.UNDECODABLE, failure), delivery)
         elif failure is not None:
             self.reject(self.decide(failure, message), delivery)
-        elif delivery not in taken_back:
-            return True
+        elif self.settlements.is_taken_back(delivery):
+            self.settlements.forget(delivery)  # the broker delivers it again
         else:
-            taken_back.discard(delivery)  # the broker has taken it back, and delivers it again
+            return True
         return False
 
     async def try_decoding(self, message: Message[Any]) -> DecodeError | Ack | None:
@@ -139,12 +135,12 @@ class MessageProcessor(Processor):
             return failure
         if self.admission.note_store_failure(message, failure):
             name = REGISTRY_FAILED if isinstance(failure, SchemaRegistryError) else PAYLOAD_STORE_FAILED
-            self.settler.report(Diagnostic(name, "error", str(failure), message.queue, message_id=message.id))
+            self.env.report(Diagnostic(name, "error", str(failure), message.queue, message_id=message.id))
         return Ack.in_progress(delay=PUT_BACK_AFTER)  # the message is not at fault, so it uses up no attempt
 
     def reject(self, rejection: Decision, delivery: Delivery) -> None:
         """Settle a delivery that does not reach the handler, in the background."""
-        message: Message[Any] = Message(None, delivery, self.settler.clock)
+        message: Message[Any] = Message(None, delivery, self.env.clock)
         self.settlements.start(rejection, message, self.open_span(message), time.perf_counter())
 
     def open_span(self, message: Message[Any]) -> Span | None:
@@ -204,22 +200,22 @@ class MessageProcessor(Processor):
         outcome = "retried" if halts else decision.outcome.counter
         handled = SettlementResult(outcome, None, decision.reason, message.attempt, decision.delay, landed=True)
         if not halts:
-            self.settler.log_retry(decision, message.delivery, attempt)
+            self.settler.recorder.log_retry(decision, message.delivery, attempt)
             with within_span(span):
-                self.settler.record(decision, handled, message.delivery, message.envelope)
+                self.settler.recorder.record(decision, handled, message.delivery, message.envelope)
         if self._telemetry.metering:
             took = time.perf_counter() - began
             self._telemetry.consumed(self.subscriber.queue, message.type, outcome, message.attempt, took)
         if span is not None:
             end_span(span, outcome, decision.error if halts else None)
-        call_listeners(message, handled, self.settler.report)
+        call_listeners(message, handled, self.env.report)
 
     def _policy_for(self, result: object, message: Message[Any], retry_for: RetryFor) -> RetryPolicy:
         """Return the retry policy for this result."""
         failure = result.reason if isinstance(result, Ack) and result.verdict is Verdict.RETRY else result
         if not isinstance(failure, BaseException):
             return self._policy
-        report, shown = self.settler.report, None
+        report, shown = self.env.report, None
         try:
             policy = retry_for(message, failure)
         except KeyboardInterrupt:

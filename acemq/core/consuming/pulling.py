@@ -11,8 +11,9 @@ from acemq._util.aio import shielded
 from acemq.core.ack import Ack
 from acemq.core.clock import Clock, Duration
 from acemq.core.codec import Reader
-from acemq.core.consuming.count_resets import pull_with_low_counts
+from acemq.core.consuming.delivery_counts import pull_with_low_counts
 from acemq.core.consuming.due import EarlyDeliveries, ExpiredDeliveries
+from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.outcomes import decide
 from acemq.core.consuming.settler import Interrupted, Settler
 from acemq.core.message import Message
@@ -84,16 +85,18 @@ class PulledMessage(Message[T_co]):
         if self._settled:
             raise ClosedError(f"message {self.id} of {self.queue} was settled already; each delivery is settled once")
         self._settled = True
-        decision = self._settler.redact(decide(ack, self.envelope.attempt, self._settler.policy, self.age, "pull"))
+        decision = self._settler.recorder.redact(
+            decide(ack, self.envelope.attempt, self._settler.policy, self.age, "pull")
+        )
         try:
             with translate_errors():
-                handled, held = await self._settler.apply(decision, self.delivery)
+                handled, took_effect = await self._settler.apply(decision, self.delivery)
         except Interrupted:
             return False  # closed during the wait for the retry: it is requeued with its attempt unchanged
         except BaseException:
             self._settled = False  # cancelled before it took effect: it can still be settled
             raise
-        return held and handled.landed
+        return took_effect and handled.landed
 
 
 async def fetch(pulled: Sequence[PulledMessage[Any]]) -> None:
@@ -109,16 +112,15 @@ async def fetch(pulled: Sequence[PulledMessage[Any]]) -> None:
 class Puller:
     """Pulls messages for one connection."""
 
-    def __init__(self, settler: Settler, lanes: LaneCache) -> None:
-        self.settler, self._lanes = settler, lanes
-        self._transport, self._clock = settler.transport, settler.clock
-        self._expired = ExpiredDeliveries(settler)
+    def __init__(self, env: Environment, settler: Settler, lanes: LaneCache) -> None:
+        self._env, self.settler, self._lanes = env, settler, lanes
+        self._expired = ExpiredDeliveries(env, settler)
 
     async def pull(self, queue: str, reader: Reader[T], most: int, wait: timedelta) -> list[PulledMessage[T]]:
         """Up to `most` messages. Raises public errors."""
         with translate_errors():
             deliveries = await self._deliveries(queue, most, wait)
-        pulled = [PulledMessage(delivery, reader, self.settler, self._clock) for delivery in deliveries]
+        pulled = [PulledMessage(delivery, reader, self.settler, self._env.clock) for delivery in deliveries]
         for each in pulled:
             each.came_from(queue)
         if reader.is_async:
@@ -131,12 +133,15 @@ class Puller:
         Dead-letters expired messages and requeues early ones. Raises the errors of the transport.
         """
         queues = lane_queues_of(queue)[::-1] if await self._lanes.has(queue) else (queue,)
-        early, end = EarlyDeliveries.of(self.settler, queue), self._clock.monotonic() + wait.total_seconds()
+        early, end = (
+            EarlyDeliveries.of(self._env, self.settler, queue),
+            self._env.clock.monotonic() + wait.total_seconds(),
+        )
         while deliveries := await self._pull_now(queues, most, wait):
             if early is not None:
                 deliveries = early.requeue_early(deliveries)
-            if self.settler.leases is not None:
-                self.settler.leases.track(deliveries)
+            if self._env.leases is not None:
+                self._env.leases.track(deliveries)
             moves = {delivery: move for delivery in deliveries if (move := self._expired.dead_letter(delivery))}
             fit = [delivery for delivery in deliveries if delivery not in moves]
             if fit:
@@ -146,7 +151,7 @@ class Puller:
                 return []
             if early is not None:
                 await early.wait_until_idle()  # otherwise the next pull could return them
-            wait = timedelta(seconds=max(end - self._clock.monotonic(), 0))
+            wait = timedelta(seconds=max(end - self._env.clock.monotonic(), 0))
         return []
 
     async def _pull_now(self, queues: Sequence[str], most: int, wait: timedelta) -> Sequence[Delivery]:
@@ -182,7 +187,7 @@ class Puller:
 
     async def _requeue(self, taken: Sequence[Delivery]) -> None:
         if taken:
-            await shielded(self._transport.settle([Settlement(each, Verb.REQUEUE) for each in taken]))
+            await shielded(self._env.transport.settle([Settlement(each, Verb.REQUEUE) for each in taken]))
 
 
 def _has_ended(pull: asyncio.Task[Sequence[Delivery]]) -> bool:

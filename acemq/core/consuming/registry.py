@@ -9,8 +9,10 @@ from datetime import timedelta
 from typing import Protocol, TypeVar
 
 from acemq._util.aio.deadline import Deadline
+from acemq._util.dicts import drop_oldest
 from acemq.core.consuming.any_consumer import AnyConsumer
 from acemq.core.consuming.consumer import Consumer
+from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.internal import InternalConsumer
 from acemq.core.consuming.outcomes import ConsumerCounters
 from acemq.core.consuming.shutdown import DrainResult, Stage
@@ -34,8 +36,8 @@ class Pausable(Protocol):
 class ConsumerRegistry:
     """The consumers of one connection, in the order in which they were started."""
 
-    def __init__(self, origin: str) -> None:
-        self._origin = origin
+    def __init__(self, env: Environment) -> None:
+        self._env = env
         self._open: dict[AnyConsumer, None] = {}
         self._closed_counters: dict[str, ConsumerCounters] = {}
         self._numbers = itertools.count(1)
@@ -51,7 +53,7 @@ class ConsumerRegistry:
 
     def name(self, queue: str) -> str:
         """Return the name for the next consumer of a queue whose options give none."""
-        return f"{self._origin}/{queue}/{next(self._numbers)}"
+        return f"{self._env.origin}/{queue}/{next(self._numbers)}"
 
     def add(self, consumer: AnyConsumer) -> None:
         """Add a consumer. Raises `ClosedError` once its stage is drained, as nothing would stop the consumer."""
@@ -59,7 +61,7 @@ class ConsumerRegistry:
             raise ClosedError("the connection is closed; connect again")
         self._open[consumer] = None
         if not isinstance(consumer, InternalConsumer):
-            consumer.settler.telemetry.consumer_started(consumer.queue)
+            self._env.telemetry.consumer_started(consumer.queue)
         if self.on_add is not None:
             self.on_add(consumer)
 
@@ -80,8 +82,7 @@ class ConsumerRegistry:
             self._closed_counters[consumer.queue] = (
                 self._closed_counters.get(consumer.queue, ConsumerCounters()) + consumer.counters
             )
-            if len(self._closed_counters) > MAX_CLOSED_QUEUES:
-                del self._closed_counters[next(iter(self._closed_counters))]
+            drop_oldest(self._closed_counters, keep=MAX_CLOSED_QUEUES)
 
     def counters_of(self, queue: str) -> ConsumerCounters:
         """Return the sum over all consumers of a queue, closed ones included."""

@@ -16,7 +16,11 @@ from typing import Any, TypeAlias
 from opentelemetry import trace
 from opentelemetry.trace import Span
 
+from acemq.core.ack import ACCEPT
 from acemq.core.consuming.ack_batcher import AckBatcher
+from acemq.core.consuming.environment import Environment
+from acemq.core.consuming.extra_prefetch import ExtraPrefetch
+from acemq.core.consuming.groups import GroupOrder
 from acemq.core.consuming.interceptors import call_listeners
 from acemq.core.consuming.outcomes import Case, Decision
 from acemq.core.consuming.poison import PoisonDetector
@@ -37,9 +41,11 @@ class Settlements:
 
     def __init__(
         self,
+        env: Environment,
         settler: Settler,
         subscriber: Subscriber,
         poison: PoisonDetector,
+        groups: GroupOrder,
         *,
         keeps_order: bool,
         before_dead_letter: BeforeDeadLetter | None = None,
@@ -49,10 +55,12 @@ class Settlements:
         """Number of messages settled so far, whatever their outcome."""
         self.given_back = 0
         """Number of deliveries so far that were returned to the broker unhandled."""
-        self.taken_back: set[Delivery] = set()
+        self._taken_back: set[Delivery] = set()
         """Deliveries that the broker has taken back while they were handled."""
         self._settler, self._subscriber, self._poison = settler, subscriber, poison
-        self._name, self._queue = subscriber.name, subscriber.queue
+        self._env, self._groups = env, groups
+        self._name = subscriber.name
+        self._counters = settler.recorder.counters
         self._keeps_order, self._before_dead_letter = keeps_order, before_dead_letter
         self._tasks: dict[asyncio.Task[bool], Delivery] = {}
         self._tasks_without_copy: set[asyncio.Task[bool]] = set()
@@ -84,39 +92,43 @@ class Settlements:
 
     # The hot path: no copy, no listener, no sampled span
 
-    def observe_accepted(self, message: Message[Any], span: Span | None, began: float) -> bool:
-        """Record an accepted message that the caller acknowledges next. False: it needs `settle` instead."""
-        if message.delivery in self.taken_back or (span is not None and span.is_recording()):
+    def record_if_plain(self, result: object, message: Message[Any], span: Span | None, began: float) -> bool:
+        """Return whether a handler's result needs only a plain acknowledgement. If so, record its metrics and span.
+
+        The caller then calls `acknowledge`, and otherwise `settle`. `began` is 0.0 without tracing and metrics.
+        """
+        if (result is not None and result is not ACCEPT) or message.listeners is not None:
+            return False
+        if not began:
+            return True
+        if message.delivery in self._taken_back or (span is not None and span.is_recording()):
             return False  # a sampled span lasts until the broker has answered
-        telemetry = self._settler.telemetry
+        telemetry = self._env.telemetry
         if telemetry.metering:
             telemetry.consumed(message.queue, message.type, "acked", message.attempt, time.perf_counter() - began)
         if span is not None:
             span.end()
         return True
 
-    def acknowledge_in_batch(self, delivery: Delivery) -> bool:
-        """Acknowledge it in the next batch. False: this delivery must be acknowledged alone, by `acknowledge`."""
-        if delivery.lease_until is None or self._keeps_order:
-            return False  # where order may matter, a crash would repeat more messages
-        self._settler.counters.acked += 1
-        self.taken_back.discard(delivery)
-        self._ack_batcher.add(delivery)
-        return True
-
     async def acknowledge(self, delivery: Delivery) -> None:
-        self._settler.counters.acked += 1
+        """Acknowledge a delivery. One with a lease joins the next batch, and the call returns at once."""
+        self._counters.acked += 1
+        # Where order may matter there are no batches, as a crash would repeat more messages.
+        if delivery.lease_until is not None and not self._keeps_order:
+            self._taken_back.discard(delivery)
+            self._ack_batcher.add(delivery)
+            return
         self.settled += 1
         if not await self._settler.acknowledge(delivery):
-            self.taken_back.discard(delivery)
+            self._taken_back.discard(delivery)
 
     async def acknowledge_all(self, deliveries: Collection[Delivery]) -> None:
         """Acknowledge many deliveries in one call."""
         if deliveries:
-            self._settler.counters.acked += len(deliveries)
+            self._counters.acked += len(deliveries)
             self.settled += len(deliveries)
             await self._settler.acknowledge_all(deliveries)
-            self.taken_back.difference_update(deliveries)
+            self._taken_back.difference_update(deliveries)
 
     def _count_acknowledged(self, batch: Collection[Delivery]) -> None:
         self.settled += len(batch)
@@ -136,7 +148,7 @@ class Settlements:
 
     def start(self, decision: Decision, message: Message[Any], span: Span | None, began: float) -> asyncio.Task[bool]:
         """Start to settle a message. The task returns whether it was settled. If not, the broker delivers it again."""
-        settling = self._settle(self._settler.redact(decision), message, span, began)
+        settling = self._settle(self._settler.recorder.redact(decision), message, span, began)
         task = asyncio.create_task(settling, name=f"{self._name} settles {decision.outcome.case}")
         self._track(task, message.delivery)
         if decision.outcome.case is Case.DELIVERY_LIMIT:
@@ -146,14 +158,14 @@ class Settlements:
         return task
 
     async def _settle(self, decision: Decision, message: Message[Any], span: Span | None, began: float) -> bool:
-        delivery, telemetry = message.delivery, self._settler.telemetry
+        delivery, telemetry = message.delivery, self._env.telemetry
         is_given_up = decision.outcome.copy in (".dlq", ".parked")
-        if self._before_dead_letter is not None and is_given_up and delivery not in self.taken_back:
+        if self._before_dead_letter is not None and is_given_up and delivery not in self._taken_back:
             await self._before_dead_letter(decision, message)
         took = time.perf_counter() - began
-        if delivery in self.taken_back:
-            self.taken_back.discard(delivery)
-            self._settler.report_stale(delivery)
+        if delivery in self._taken_back:
+            self._taken_back.discard(delivery)
+            self._settler.recorder.report_stale(delivery)
             if span is not None:
                 span.end()
             return False
@@ -161,7 +173,9 @@ class Settlements:
             self._poison.blame(delivery)
         try:
             with trace.use_span(span) if span else _NO_SPAN:
-                handled, _ = await self._settler.apply(decision, delivery)
+                handled, _ = await self._settler.apply(
+                    decision, delivery, extra_prefetch=self._extra_prefetch, groups=self._groups
+                )
         except (asyncio.CancelledError, Interrupted) as stopped:
             if span is not None:
                 span.end()
@@ -174,8 +188,13 @@ class Settlements:
             telemetry.consumed(message.queue, message.type, handled.outcome, message.attempt, took)
         if span is not None:
             end_span(span, handled.outcome, decision.error if decision.outcome.error_span else None)
-        call_listeners(message, handled, self._settler.report)
+        call_listeners(message, handled, self._env.report)
         return True
+
+    @property
+    def _extra_prefetch(self) -> ExtraPrefetch | None:
+        """`None`: no message may pass one that waits, so more of them would be of no use."""
+        return None if self._settler.in_place else self._subscriber.extra_prefetch
 
     def _track(self, task: asyncio.Task[bool], delivery: Delivery) -> None:
         self._tasks[task] = delivery
@@ -203,20 +222,42 @@ class Settlements:
         """Requeue a delivery after a bug in acemq. Otherwise it would count towards the prefetch until a reconnect."""
         if self._settler.in_place or delivery in self._tasks.values():
             return  # a partition, or the settlement under way, requeues it in its place
-        if delivery in self.taken_back:
-            self.taken_back.discard(delivery)
+        if delivery in self._taken_back:
+            self._taken_back.discard(delivery)
         elif self._subscriber.state is not ConsumerState.CLOSED:
             requeuing = self._requeue_after_pause(delivery)
             self._track(asyncio.create_task(requeuing, name=f"{self._name} requeues after a fault"), delivery)
 
     async def _requeue_after_pause(self, delivery: Delivery) -> bool:
         try:
-            return await self._settler.requeue_after_pause(delivery)
+            return await self._settler.requeue_after_pause(delivery, self._extra_prefetch)
         except Interrupted:
             self.give_back((delivery,))
             return False
 
-    # Deliveries that are lost, handled alone or returned
+    # Deliveries that the broker has taken back
+
+    @property
+    def orphans(self) -> int:
+        """Number of deliveries that the broker has taken back, and whose handling has not ended."""
+        return len(self._taken_back)
+
+    def note_taken_back(self, running: Iterable[Delivery]) -> None:
+        """Note that the broker has taken back deliveries that workers have. Their results will make no copy."""
+        self._taken_back.update(running)
+
+    def is_taken_back(self, delivery: Delivery) -> bool:
+        return delivery in self._taken_back
+
+    def forget(self, delivery: Delivery) -> None:
+        """Note that a worker is done with a delivery that it may not have settled. It is no orphan any more."""
+        self._taken_back.discard(delivery)
+
+    def drop_taken_back(self, unstarted: Collection[Delivery]) -> list[Delivery]:
+        """Return the deliveries that a handler may still get. Forget the others, which the broker delivers again."""
+        left = [each for each in unstarted if each not in self._taken_back]
+        self._taken_back.difference_update(unstarted)
+        return left
 
     def cancel(self, gone: Collection[Delivery]) -> None:
         """Cancel the settlement of deliveries that the broker has taken back. It delivers them again without a copy."""
@@ -224,6 +265,8 @@ class Settlements:
             if delivery in gone:
                 self._poison.excuse(delivery)
                 task.cancel()
+
+    # Deliveries that are handled alone or returned
 
     async def wait_until_acknowledged(self) -> None:
         """Return when handled messages are acknowledged, so that a crash does not bring them back."""
@@ -236,6 +279,10 @@ class Settlements:
         for delivery in deliveries:
             self.given_back += 1
             self._unhandled.append(delivery)
+
+    def count_as_given_back(self) -> None:
+        """Count a delivery that returns when the subscription closes, and whose count must not be set back."""
+        self.given_back += 1
 
     def requeue_given_back(self) -> None:
         """Requeue deliveries to return while handlers still run. Closing the subscription returns the others.

@@ -11,6 +11,7 @@ from acemq._util.aio.deadline import Deadline
 from acemq.core.consuming.buffer import PrefetchBuffer
 from acemq.core.consuming.count_resets import CountResets, round_trip
 from acemq.core.consuming.due import EarlyDeliveries
+from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.extra_prefetch import ExtraPrefetch
 from acemq.core.consuming.poison import PoisonDetector
 from acemq.core.consuming.priority_lanes import LaneBuffer, PriorityLanes
@@ -52,6 +53,7 @@ class Subscriber:
     def __init__(
         self,
         queue: str,
+        env: Environment,
         settler: Settler,
         *,
         name: str,
@@ -80,7 +82,7 @@ class Subscriber:
         """Names of the queues that it consumes. A queue with priority lanes has three."""
         self.state = ConsumerState.STARTING
         self.last_error: str | None = None
-        self.fetched_at = settler.clock.monotonic()
+        self.fetched_at = env.clock.monotonic()
         """When deliveries last arrived, by the connection's clock."""
         self.newest: dict[str, Delivery] = {}
         """The last delivery from each of `queues` since the lag was sampled."""
@@ -89,43 +91,38 @@ class Subscriber:
         self.buffer = PrefetchBuffer(
             queue,
             settler.settle,
-            settler.clock,
+            env.clock,
             keeps_order=exclusive,
             on_return=self._forget,
             return_uncounted=lambda unhandled: self.count_resets.return_uncounted(unhandled),
         )
         self.count_resets: CountResets = CountResets(
-            queue, settler, self.buffer, poison, keeps_order=exclusive or settler.in_place
+            queue, env, settler, self.buffer, poison, keeps_order=exclusive or settler.in_place
         )
         self._subscribe_instead = subscribe
-        self._settler, self.prefetch, self._stop = settler, prefetch, stop
+        self._env, self.prefetch, self._stop = env, prefetch, stop
+        self._counters = settler.recorder.counters
         self._options = {"name": name, **(options or {})}
         self._exclusive, self._extends_prefetch = exclusive, extends_prefetch
         self._poison, self._on_lost, self._on_changed = poison, on_lost, on_changed
-        self._early_deliveries = EarlyDeliveries.of(settler, queue)
+        self._early_deliveries = EarlyDeliveries.of(env, settler, queue)
         self._starts_paused = False
         self._generation: int = 1
         self.set_lanes(None)
 
     def set_lanes(self, lanes: PriorityLanes | None) -> None:
         """Set the priority lanes of the queue before the start. `None`: the queue has none."""
-        queue, settler, poison = self.queue, self._settler, self._poison
+        queue = self.queue
+        poison = self._poison
         self.queues = (queue,) if lanes is None else lanes.highest_first
         self._lanes = lanes
         shares = {queue: self.prefetch} if lanes is None else lanes.shares()
         subscribe = self._subscribe_extra if self._extends_prefetch else None
-        self._extra_prefetch = ExtraPrefetch(shares, self, subscribe, settler.counters)
-        if not settler.in_place:
-            settler.extra_prefetch = self._extra_prefetch
+        self.extra_prefetch = ExtraPrefetch(shares, self, subscribe, self._counters)
         if poison is not None:
-            poison.set_queue(settler.transport.capabilities_of("queue", queue))
+            poison.set_queue(self._env.transport.capabilities_of("queue", queue))
         if lanes is not None:
             self.buffer.ready = LaneBuffer(lanes) if poison is None else LaneBuffer(lanes, is_suspect=poison.is_suspect)
-
-    @property
-    def is_prefetch_exhausted(self) -> bool:
-        """Whether messages that wait for a retry use up the prefetch, so that nothing more is fetched."""
-        return self._extra_prefetch.is_exhausted
 
     async def start(self) -> None:
         """Return when the broker has accepted the subscription. Raises `ClosedError` if the consumer is closed."""
@@ -153,7 +150,7 @@ class Subscriber:
         self.buffer.end_pause()
 
     async def _subscribe(self) -> Subscription:
-        transport = self._settler.transport
+        transport = self._env.transport
         if self._subscribe_instead is not None:
             return await self._subscribe_instead(self, self.prefetch, self._options)
         if self._lanes is not None:
@@ -164,19 +161,19 @@ class Subscriber:
 
     async def _subscribe_extra(self, queue: str, sink: Sink, prefetch: int) -> Subscription:
         options = {**self._options, "name": f"{self.name} {prefetch}"}
-        return await self._settler.transport.subscribe(queue, sink, prefetch=prefetch, options=options)
+        return await self._env.transport.subscribe(queue, sink, prefetch=prefetch, options=options)
 
     def report_failed_start(self, error: AcemqError) -> None:
         """Report that the start has failed. The caller starts the consumer again."""
         self.state, self.last_error = ConsumerState.STARTING, str(error)
-        self._settler.report(Diagnostic(CONSUMER_LOST, "warning", f"cannot start yet: {error}", self.queue))
+        self._env.report(Diagnostic(CONSUMER_LOST, "warning", f"cannot start yet: {error}", self.queue))
 
     def pause(self) -> None:
         """Start nothing more. Before the start, this holds from the start on. No effect while paused or stopping."""
         if self.state in (ConsumerState.RUNNING, ConsumerState.RECOVERING):
             self.state = ConsumerState.PAUSED
             self.buffer.pause(self.subscription)
-            self._extra_prefetch.pause()
+            self.extra_prefetch.pause()
         elif self.state is ConsumerState.STARTING:
             self._starts_paused = True
 
@@ -184,27 +181,27 @@ class Subscriber:
         """Continue after `pause`."""
         self._starts_paused = False
         if self.state is ConsumerState.PAUSED and self.subscription is not None:
-            self.fetched_at = self._settler.clock.monotonic()
+            self.fetched_at = self._env.clock.monotonic()
             self.buffer.resume()
-            self._extra_prefetch.resume()
+            self.extra_prefetch.resume()
             self.state = _state_in(self.subscription.state.phase)
 
     # The methods of `Sink`, which the transport calls
 
     def deliver(self, batch: Sequence[Delivery], /) -> None:
-        self.fetched_at = self._settler.clock.monotonic()
+        self.fetched_at = self._env.clock.monotonic()
         if self._early_deliveries is not None:
             batch = self._early_deliveries.requeue_early(batch)
-        if self._settler.leases is not None:
-            self._settler.leases.track(batch, self.lost)
+        if self._env.leases is not None:
+            self._env.leases.track(batch, self.lost)
         if batch:
             self.newest[self.queue if self._lanes is None else batch[-1].queue] = batch[-1]
         self.count_resets.add(batch)
 
     def lost(self, batch: Sequence[Delivery], by: LostBy, /) -> None:
         gone = set(batch)
-        if self._settler.leases is not None:
-            self._settler.leases.mark_lost(batch, by)
+        if self._env.leases is not None:
+            self._env.leases.mark_lost(batch, by)
         self._excuse(each for each in self.buffer.ready if each in gone)
         self.buffer.remove(gone)
         self.count_resets.lose(gone)
@@ -213,9 +210,9 @@ class Subscriber:
 
     def _forget(self, unstarted: Sequence[Delivery]) -> None:
         self._excuse(unstarted)
-        if self._settler.leases is not None:
+        if self._env.leases is not None:
             for delivery in unstarted:
-                self._settler.leases.release(delivery)
+                self._env.leases.release(delivery)
 
     def _excuse(self, unstarted: Iterable[Delivery]) -> None:
         if self._poison is not None:
@@ -224,7 +221,7 @@ class Subscriber:
 
     def changed(self, state: SubscriptionState, /) -> None:
         if state.error is not None and state.error != self.last_error:
-            self._settler.report(Diagnostic(CONSUMER_LOST, "warning", state.error, self.queue))
+            self._env.report(Diagnostic(CONSUMER_LOST, "warning", state.error, self.queue))
         self.last_error = state.error
         self.buffer.suspend(self._exclusive and state.phase is SubscriptionPhase.RECOVERING)
         if state.generation != self._generation:
@@ -233,7 +230,7 @@ class Subscriber:
                 self._poison.reset()
             if state.gap:
                 text = "subscribed again to a queue that had to be created again; messages may have been missed"
-                self._settler.report(Diagnostic(CONNECTION_RECOVERED, "info", text, self.queue))
+                self._env.report(Diagnostic(CONNECTION_RECOVERED, "info", text, self.queue))
         if self.state in (ConsumerState.RUNNING, ConsumerState.RECOVERING):
             self.state = _state_in(state.phase)
         if self._on_changed is not None:
@@ -249,13 +246,13 @@ class Subscriber:
         try:
             await self._wait_for_arrivals(self.subscription, deadline)
             await deadline.wait_for(self.subscription.stop())
-            await deadline.wait_for(self._extra_prefetch.stop())
+            await deadline.wait_for(self.extra_prefetch.stop())
         finally:
             self.buffer.end_pause()
 
     async def _wait_for_arrivals(self, subscription: Subscription, deadline: Deadline) -> None:
         """Let deliveries arrive that are on their way. Short runs would otherwise use up the delivery limit unseen."""
-        transport, state = self._settler.transport, subscription.state
+        transport, state = self._env.transport, subscription.state
         has_limit = transport.capabilities_of("queue", self.queue).delivery_limit is not None
         if has_limit and state.phase is SubscriptionPhase.ACTIVE and state.held < self.prefetch:
             await deadline.wait_for(round_trip(transport, self.queue, _ARRIVAL_SECONDS), least=CLOSING / 2)
@@ -265,14 +262,14 @@ class Subscriber:
         await Deadline(timedelta()).wait_for(self.buffer.wait_until_idle(), least=CLOSING)
         await deadline.wait_for(self.count_resets.wait_until_idle(), least=CLOSING)
         self.count_resets.close()
-        if self._settler.leases is not None:
-            self._settler.leases.release_all_of(self.lost)
+        if self._env.leases is not None:
+            self._env.leases.release_all_of(self.lost)
         if self._early_deliveries is not None:
             await deadline.wait_for(self._early_deliveries.wait_until_idle())
         if self.subscription is None:
             return 0
         unsettled = self.subscription.state.held
-        await deadline.wait_for(self._extra_prefetch.close(), least=CLOSING)
+        await deadline.wait_for(self.extra_prefetch.close(), least=CLOSING)
         await deadline.wait_for(self.subscription.close(), least=CLOSING)
         return unsettled
 

@@ -14,6 +14,7 @@ from typing import Any
 from acemq._util.aio import is_cancelled
 from acemq._util.aio.deadline import Deadline
 from acemq.core.consuming.due import has_expired
+from acemq.core.consuming.environment import Environment
 from acemq.core.consuming.handler_runner import HandlerRunner
 from acemq.core.consuming.poison import PoisonDetector
 from acemq.core.consuming.settlements import Settlements
@@ -80,6 +81,7 @@ class Workers:
 
     def __init__(
         self,
+        env: Environment,
         subscriber: Subscriber,
         settlements: Settlements,
         poison: PoisonDetector,
@@ -92,7 +94,8 @@ class Workers:
         """The delivery or batch that each busy worker handles."""
         self.excluded: set[asyncio.Task[Any]] = set()
         """Workers whose handlers have asked for the stop. A handler may wait for it."""
-        self._subscriber, self._buffer, self._settlements = subscriber, subscriber.buffer, settlements
+        self._env, self._subscriber, self._settlements = env, subscriber, settlements
+        self._buffer = subscriber.buffer
         self._poison, self._runner, self._settler, self._count = poison, runner, settler, count
         self._tasks: list[asyncio.Task[None]] = []
         self._lost_leases: set[Delivery] = set()
@@ -129,19 +132,14 @@ class Workers:
                 if poison.isolated is None and not count_resets:
                     await processor.process(work, task)
                 elif await self._may_start_safely(work):
-                    suspect = None if self._settler.in_place else poison.isolated  # a partition takes a turn per try
-                    if suspect is not None:
-                        self._warn_of(suspect)
-                    with nullcontext() if suspect is None else subscriber.count_resets.turn_of(suspect):
-                        await processor.process(work, task)
-                        await settlements.wait_until_acknowledged()
+                    await self._process_safely(processor, work, task)
             except (KeyboardInterrupt, GeneratorExit):
                 raise
             except BaseException as error:
                 if isinstance(error, asyncio.CancelledError) and is_cancelled():
                     if work not in self._lost_leases:
                         raise
-                    self._settler.report_stale(work)
+                    self._settler.recorder.report_stale(work)
                     continue
                 # Neither a bug in acemq nor one in a hook of the program may end a worker.
                 log.exception(
@@ -153,7 +151,7 @@ class Workers:
             finally:
                 if work in self._lost_leases:
                     self._lost_leases.discard(work)
-                    settlements.taken_back.discard(work)
+                    settlements.forget(work)
                     task.uncancel()
                 del running[task]
                 if self._cut_off:
@@ -170,7 +168,7 @@ class Workers:
             ended = f"{self.ended} of {self._count} workers have ended"
             what = f"{type(error).__name__}: {text_of(error)}"
             text = f"{what} ended a worker; {ended}. Its message stays unsettled"
-            self._settler.report(Diagnostic(WORKER_ENDED, "error", text, self._subscriber.queue, failure=error))
+            self._env.report(Diagnostic(WORKER_ENDED, "error", text, self._subscriber.queue, failure=error))
 
     @property
     def ended(self) -> int:
@@ -183,25 +181,24 @@ class Workers:
 
     def is_busy(self) -> bool:
         """Whether a worker handles a delivery that the broker has not taken back."""
-        taken_back = self._settlements.taken_back
-        return any(delivery not in taken_back for delivery in self.deliveries())
+        return any(not self._settlements.is_taken_back(delivery) for delivery in self.deliveries())
 
     def deliveries(self) -> Iterator[Delivery]:
         return (delivery for work in self.running.values() for delivery in _deliveries_of(work))
 
     def _warn_of(self, suspect: Delivery) -> None:
-        if (now := self._settler.clock.monotonic()) < self._next_warning:
+        if (now := self._env.clock.monotonic()) < self._next_warning:
             return
         self._next_warning = now + _WARNING_INTERVAL_SECONDS
         log.warning(
             "message %s of %r had %d deliveries without an outcome, as after crashes or lost connections; "
             "such messages are handled one at a time",
-            envelope_of(suspect, self._settler.clock).id, suspect.queue, self._poison.unexplained(suspect) - 1,
+            envelope_of(suspect, self._env.clock).id, suspect.queue, self._poison.unexplained(suspect) - 1,
         )  # fmt: skip
 
     async def _may_start_safely(self, work: Any) -> bool:
         """Wait until other messages are safe from a crash. Return whether the work may still start."""
-        deliveries, taken_back = list(_deliveries_of(work)), self._settlements.taken_back
+        deliveries = list(_deliveries_of(work))
         self._waiting.update(deliveries)
         try:
             await asyncio.sleep(0)
@@ -209,19 +206,27 @@ class Workers:
             await self._subscriber.count_resets.wait_until_safe(lambda: self._subscriber.state is ConsumerState.RUNNING)
         finally:
             self._waiting.difference_update(deliveries)
-        if not taken_back.isdisjoint(deliveries):
-            taken_back.difference_update(deliveries)
+        if len(self._settlements.drop_taken_back(deliveries)) < len(deliveries):
             return False
         if self._subscriber.state is ConsumerState.DRAINING:
             self._settlements.give_back(deliveries)
             return False
         # The messages of a batch were admitted before this wait.
         is_batch = not isinstance(work, Delivery)
-        is_outdated = is_batch and any(has_expired(each, self._settler.clock) for each in deliveries)
+        is_outdated = is_batch and any(has_expired(each, self._env.clock) for each in deliveries)
         if is_outdated or self._buffer.paused or self._buffer.is_suspended:
             self._buffer.put_back(deliveries)
             return False
         return True
+
+    async def _process_safely(self, processor: Processor, work: Any, worker: asyncio.Task[Any]) -> None:
+        """Do the work, and wait for its acknowledgement. A suspect has its turn until then."""
+        suspect = None if self._settler.in_place else self._poison.isolated  # a partition takes a turn per try
+        if suspect is not None:
+            self._warn_of(suspect)
+        with nullcontext() if suspect is None else self._subscriber.count_resets.turn_of(suspect):
+            await processor.process(work, worker)
+            await self._settlements.wait_until_acknowledged()
 
     def _excuse(self, work: Any) -> None:
         """Note that a handler has ended, so only the lost connection has caused the next delivery of its message."""
@@ -235,7 +240,7 @@ class Workers:
 
     def lose(self, gone: Collection[Delivery], by: LostBy) -> None:
         """Note deliveries that the broker has taken back."""
-        self._settlements.taken_back.update(delivery for delivery in self.deliveries() if delivery in gone)
+        self._settlements.note_taken_back(delivery for delivery in self.deliveries() if delivery in gone)
         if (isolated := self._poison.isolated) is not None and isolated in gone:
             if isolated in self._waiting:
                 self._poison.excuse(isolated)

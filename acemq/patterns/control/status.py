@@ -66,7 +66,7 @@ def _consumer_status(consumer: AnyConsumer) -> ConsumerStatus:
         state = "halted"
     elif state is ConsumerState.RUNNING and subscription and subscription.phase is SubscriptionPhase.WAITING:
         state = "standby"
-    history = consumer.settler.history
+    history = consumer.settler.recorder.history
     runs, failed = history.by_minute()
     return ConsumerStatus(
         queue=consumer.queue,

@@ -53,7 +53,7 @@ class PartitionConsumer(Consumer):
             return self.head
 
         async def subscribe(sink: Sink, prefetch: int, options: Mapping[str, object]) -> Subscription:
-            transport = self.settler.transport
+            transport = self._env.transport
             can = transport.capabilities_of("queue", queue)
             if not can.exclusive and can.ordering != "fifo":
                 advice = "Delete it, and declare it with ordered=True"
@@ -62,7 +62,8 @@ class PartitionConsumer(Consumer):
                 return await transport.subscribe(
                     queue, sink, prefetch=prefetch, exclusive=can.exclusive, options=options
                 )
-            return await PartitionSubscription(queue, sink, self.settler, ensure).open(prefetch, options)
+            subscription = PartitionSubscription(queue, sink, self._env, self.settler, ensure, self.head.excuse)
+            return await subscription.open(prefetch, options)
 
         super().__init__(queue, processor=make_processor, subscribe=subscribe, **made)
 

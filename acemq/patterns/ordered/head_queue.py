@@ -35,7 +35,7 @@ from msgspec.structs import replace
 
 from acemq._util.aio import Deadline, TaskSet
 from acemq.core import delivery_limit
-from acemq.core.consuming import CLOSING, Settler, unexplained_deliveries
+from acemq.core.consuming import CLOSING, Environment, Settler, save_from_limit, unexplained_deliveries
 from acemq.core.envelope import new_id
 from acemq.core.topology import Topology
 from acemq.core.topology.names import head_queue_of
@@ -77,10 +77,19 @@ class PartitionSubscription:
     It is the `Sink` of the subscription that it wraps.
     """
 
-    def __init__(self, partition: str, sink: Sink, settler: Settler, ensure: Ensure) -> None:
-        """`ensure`: creates queues, if the connection may."""
+    def __init__(
+        self,
+        partition: str,
+        sink: Sink,
+        env: Environment,
+        settler: Settler,
+        ensure: Ensure,
+        excuse: Callable[[Delivery], None],
+    ) -> None:
+        """`ensure`: creates queues, if the connection may. `excuse`: see `PoisonDetector.excuse`."""
         self.queue, self._name = partition, head_queue_of(partition)
-        self._sink, self._settler, self._transport, self._ensure = sink, settler, settler.transport, ensure
+        self._sink, self._env, self._settler, self._ensure, self._excuse = sink, env, settler, ensure, excuse
+        self._transport = env.transport
         self._can = self._transport.capabilities_of("queue", partition)
         self._safe_deliveries = delivery_limit.safe_deliveries(self._can)
         self._subscription: Subscription | None = None
@@ -160,7 +169,7 @@ class PartitionSubscription:
         most, returns_any = self._most_unexplained, self._has_given_back or self.state.held > 0
         is_needed = returns_any and most > delivery_limit.MAX_DELIVERIES_WITHOUT_HANDLER
         if is_needed and (has_tried or self._follows_stop or most <= self._safe_deliveries):
-            await self._settler.producer.publish_copy(_mark(self._name, _END_MARK, _STOP_MARK))
+            await self._env.producer.publish_copy(_mark(self._name, _END_MARK, _STOP_MARK))
 
     # The methods of `Subscription`
 
@@ -277,7 +286,7 @@ class PartitionSubscription:
 
     async def _read_head(self) -> None:
         if self._head is None:
-            self._head = _HeadReader(self.queue, self._settler, self._add_from_head, self._head_lost)
+            self._head = _HeadReader(self.queue, self._env, self._add_from_head, self._head_lost)
         await self._head.read_all(self._options)
 
     def _add_from_head(self, delivery: Delivery) -> None:
@@ -289,9 +298,9 @@ class PartitionSubscription:
     def _pass_on(self, from_partition: Sequence[Delivery]) -> None:
         batch, self._from_head = [*self._from_head, *from_partition], []
         self._set_error(None)
-        if self._follows_stop and self._settler.excuse is not None:
+        if self._follows_stop:
             for delivery in batch:
-                self._settler.excuse(delivery)
+                self._excuse(delivery)
         if batch and not self._is_stopped:
             self._sink.deliver(batch)
 
@@ -299,14 +308,14 @@ class PartitionSubscription:
         """Republish a delivery to the head queue. False: that is not possible, and it stays in the partition."""
         is_first = self._head is None or not self._head.held  # a later one has not run yet
         unexplained = unexplained_deliveries(delivery, self._can) - 1 if is_first else 0
-        copy = delivery_limit.equal_copy(delivery, self._settler.clock, unexplained=unexplained, queue=self._name)
-        result = refusal or await self._settler.producer.publish_copy(copy)
+        copy = delivery_limit.equal_copy(delivery, self._env.clock, unexplained=unexplained, queue=self._name)
+        result = refusal or await self._env.producer.publish_copy(copy)
         if result.outcome is Published.FAILED or (result.error is not None and delivery is self._in_doubt):
             # A copy may still arrive. It would be out of order if later messages were handled meanwhile.
             self._in_doubt = delivery
             raise result.error or TransportError("the copy was not confirmed")
         if result.outcome is not Published.ROUTED:
-            await self._settler.save_from_limit(delivery, self._name, result)
+            await save_from_limit(self._settler, delivery, self._name, result)
             return False
         await self._settler.acknowledge(delivery)
         self._is_head_read = False
@@ -349,11 +358,11 @@ class _HeadReader:
     def __init__(
         self,
         partition: str,
-        settler: Settler,
+        env: Environment,
         deliver: Callable[[Delivery], None],
         on_lost: Callable[[LostBy], None],
     ) -> None:
-        self._partition, self._name, self._settler = partition, head_queue_of(partition), settler
+        self._partition, self._name, self._env = partition, head_queue_of(partition), env
         self._deliver, self._on_lost = deliver, on_lost
         self._subscription: Subscription | None = None
         self._is_detached = self._has_lost = False
@@ -371,13 +380,13 @@ class _HeadReader:
 
         A mark is sent through the queue, because the count of a queue without a leader is 0.
         """
-        transport = self._settler.transport
+        transport = self._env.transport
         if self._subscription is None:
             self._subscription = await transport.subscribe(
                 self._name, self, prefetch=MAX_PREFETCH, exclusive=True, options=options
             )
         mark = _mark(self._name, _END_MARK)
-        result = await self._settler.producer.publish_copy(mark)
+        result = await self._env.producer.publish_copy(mark)
         if isinstance(result.error, Blocked) and await self._stays_empty(self._subscription):
             return  # only consuming may end the broker's alarm
         if result.error is not None:
@@ -392,8 +401,8 @@ class _HeadReader:
         """Whether the leader of the queue finds no message for a while. The subscription has got them all then."""
         if subscription.state.phase is not SubscriptionPhase.ACTIVE:
             return False
-        left = await self._settler.transport.pull(self._name, most=1, wait=timedelta(seconds=RETRY_SECONDS))
-        await self._settler.transport.settle([Settlement(each, Verb.REQUEUE) for each in left])
+        left = await self._env.transport.pull(self._name, most=1, wait=timedelta(seconds=RETRY_SECONDS))
+        await self._env.transport.settle([Settlement(each, Verb.REQUEUE) for each in left])
         return not left
 
     def detach(self) -> Sequence[Delivery]:

@@ -13,7 +13,6 @@ from opentelemetry.trace import Span
 
 from acemq._util.aio import Deadline, is_cancelled, shielded
 from acemq._util.inspection import implements
-from acemq.core.ack import ACCEPT
 from acemq.core.clock import ClockWait, sleep
 from acemq.core.consuming import CLOSING, Case, ConsumerState, Decision, MessageProcessor, Processor, decide, give_up
 from acemq.core.message import Message, envelope_of
@@ -48,11 +47,14 @@ class PartitionProcessor(Processor):
         self.partition = partition
         self.owns = False
         """Whether this is the active consumer of the partition."""
+        self.excuse = messages.poison.excuse
+        """Notes that no crash has caused the high count of a delivery."""
         self._messages, self._admission, self._runner = messages, messages.admission, messages.runner
         self._admission.declared_queue = partition.name
         self._subscriber, self._settlements = messages.subscriber, messages.settlements
-        self._settler, self._report = messages.settler, messages.settler.report
-        self._clock = messages.settler.clock
+        self._settler, self._report = messages.settler, messages.env.report
+        self._env = messages.env
+        self._clock = messages.env.clock
         self._queue = messages.subscriber.queue
         self._reported_ownership = False
         self._blocked: BlockedHead | None = None
@@ -120,9 +122,9 @@ class PartitionProcessor(Processor):
 
     def lose(self, gone: Collection[Delivery]) -> None:
         # Leases end one by one, so a later message may be on its way here before the loss of an earlier one is known.
-        may_be_passed = self._settler.leases is not None and self._subscriber.prefetch > 1
+        may_be_passed = self._env.leases is not None and self._subscriber.prefetch > 1
         self._has_gap = may_be_passed or bool(self._subscriber.buffer.ready)
-        if any(delivery in self._settlements.taken_back for delivery in gone):
+        if any(self._settlements.is_taken_back(delivery) for delivery in gone):
             self._interrupt_wait()
 
     def subscription_changed(self, state: SubscriptionState) -> None:
@@ -165,7 +167,7 @@ class PartitionProcessor(Processor):
             log.exception("handling a delivery of %s failed inside the library", self._queue)
             await self._redeliver(delivery)
         finally:
-            self._settlements.taken_back.discard(delivery)
+            self._settlements.forget(delivery)
 
     async def _may_handle(self, delivery: Delivery) -> bool:
         """Whether the delivery may be handled. If the partition waits for it, return when it is due."""
@@ -187,7 +189,7 @@ class PartitionProcessor(Processor):
         admission, blocked, guard = self._admission, self._blocked, self._messages.guard
         skipped = blocked.decision if blocked is not None and blocked.skipping is not None else None
         if blocked is not None:
-            self._messages.poison.excuse(delivery)  # it has failed here without a crash, or an operator has decided
+            self.excuse(delivery)  # it has failed here without a crash, or an operator has decided
         # It is not decoded again: that has failed, or may be what crashes the process.
         is_unread = skipped is not None and skipped.outcome.case in (Case.DELIVERY_LIMIT, Case.UNDECODABLE)
         admitted = skipped if skipped is not None and is_unread else admission.check(delivery)
@@ -214,22 +216,18 @@ class PartitionProcessor(Processor):
             answer = await self._runner.run(message, span, worker) if failure is None else failure
             if self._subscriber.state is ConsumerState.CLOSED:
                 return False
-            if (
-                (answer is None or answer is ACCEPT)
-                and message.listeners is None
-                and (not began or self._settlements.observe_accepted(message, span, began))
-            ):
+            if self._settlements.record_if_plain(answer, message, span, began):
                 await self._settlements.acknowledge(delivery)
                 self._unblock()
                 return False
             decision = self._decide(answer, message)
         effect = _KEEPS_PLACE.get(decision.outcome.case, "away")
         skips = effect == "halt" and self.partition.failure is PartitionFailure.SKIP
-        if effect == "away" or skips or delivery in self._settlements.taken_back:
+        if effect == "away" or skips or self._settlements.is_taken_back(delivery):
             if await self._settle_and_wait(decision, message, span, began):
                 self._finish_skip() if skips else self._unblock()
             return False
-        decision = self._settler.redact(decision)
+        decision = self._settler.recorder.redact(decision)
         self._block_at(message, decision)
         tries = self._blocked.tries if self._blocked else 1
         self._messages.record_try(message, decision, span, began, attempt=tries, halts=effect == "halt")
@@ -244,7 +242,7 @@ class PartitionProcessor(Processor):
         if needs_operator and not is_skipped and partition.failure is not PartitionFailure.SKIP:
             # In another queue it would not stop the next process from handling the messages behind it.
             self._blocked = self._blocked or BlockedHead(message.id)
-            self._halt(self._blocked, self._settler.redact(decision), None)
+            self._halt(self._blocked, self._settler.recorder.redact(decision), None)
             return True
         if await self._settle_and_wait(decision, message):
             self._finish_skip() if is_skipped or case is Case.DELIVERY_LIMIT else self._unblock()
@@ -335,10 +333,10 @@ class PartitionProcessor(Processor):
         """Return when the failed message is due. False: it was taken away, and is delivered again."""
         if blocked.is_due:
             await asyncio.sleep(0)  # without a pause, other tasks might never run
-        elif self._subscriber.state is not ConsumerState.DRAINING and delivery not in self._settlements.taken_back:
+        elif self._subscriber.state is not ConsumerState.DRAINING and not self._settlements.is_taken_back(delivery):
             turn = self._turn = ClockWait()
             # Without exclusive consumers, another process would get the message and try it again.
-            is_exclusive = self._settler.transport.capabilities.exclusive
+            is_exclusive = self._env.transport.capabilities.exclusive
             can_give_back = is_exclusive and implements(self._subscriber.subscription, GivesBack)
             limit = (
                 self._clock.call_later(self.partition.hold.total_seconds(), self._expire_hold)
@@ -360,7 +358,7 @@ class PartitionProcessor(Processor):
         if self._subscriber.state is ConsumerState.DRAINING:
             self._return_at_stop(blocked, delivery)
             return False
-        if not blocked.is_due or delivery in self._settlements.taken_back:
+        if not blocked.is_due or self._settlements.is_taken_back(delivery):
             return False
         buffer = self._subscriber.buffer
         if (buffer.paused or buffer.is_suspended) and blocked.skipping is None:
@@ -369,8 +367,9 @@ class PartitionProcessor(Processor):
         return True
 
     def _return_at_stop(self, blocked: BlockedHead, delivery: Delivery) -> None:
-        if blocked.may_crash or delivery in self._settlements.taken_back:
-            self._settlements.given_back += 1  # it keeps its count, so that the next process halts at it, too
+        if blocked.may_crash or self._settlements.is_taken_back(delivery):
+            # The message keeps its count, so that the next process halts at it, too.
+            self._settlements.count_as_given_back()
         else:
             self._settlements.give_back((delivery,))
 
@@ -424,7 +423,7 @@ class PartitionProcessor(Processor):
     def _is_redelivered_anyway(self, delivery: Delivery) -> bool:
         """Whether the broker has taken the delivery back, or does so as the channel closes."""
         is_stopping = self._subscriber.state in (ConsumerState.DRAINING, ConsumerState.CLOSED)
-        return is_stopping or delivery in self._settlements.taken_back
+        return is_stopping or self._settlements.is_taken_back(delivery)
 
     def _resume_fetching(self) -> None:
         assert self._subscriber.subscription is not None

@@ -221,8 +221,8 @@ class ReplayRun:
         wait = _PULL_TIMEOUT if source.unread or self._arrivals is not None else timedelta()
         some = await self._ask(pull_with_low_counts(self._settler, source.queue, most, wait))
         self._held.update(dict.fromkeys(some))
-        if self._settler.leases is not None:
-            self._settler.leases.track(some, self._lose_leases)
+        if self._runtime.env.leases is not None:
+            self._runtime.env.leases.track(some, self._lose_leases)
         self._check_still_held()
         self._unconfirmed_acks = 0  # the broker has answered after them
         return some

@@ -13,7 +13,7 @@ from opentelemetry.trace import Span
 from acemq._util.aio import is_cancelled
 from acemq._util.aio.deadline import Deadline
 from acemq._util.inspection import implements
-from acemq.core.ack import ACCEPT, UNCLAIMED, Ack, Verdict
+from acemq.core.ack import UNCLAIMED, Ack, Verdict
 from acemq.core.clock import InterruptibleSleep
 from acemq.core.connection import Runtime
 from acemq.core.consuming import Case, ConsumerState, Decision, MessageProcessor, Processor, decide, give_up
@@ -148,11 +148,11 @@ class EntryProcessor(Processor):
             if isinstance(error, asyncio.CancelledError) and is_cancelled():
                 raise
             # The broker delivers nothing again by itself, and the next entry must not pass this one.
-            if work not in self._settlements.taken_back:
+            if not self._settlements.is_taken_back(work):
                 log.exception("handling an entry of %s failed inside the library", self._stream)
                 await self._stop_at(self._next or 0, f"acemq has failed: {self._runtime.report.named(error)}")
         finally:
-            self._settlements.taken_back.discard(work)
+            self._settlements.forget(work)
 
     # One entry
 
@@ -174,16 +174,13 @@ class EntryProcessor(Processor):
         result = await messages.runner.run(message, span, worker)
         if self._subscriber.state is ConsumerState.CLOSED:
             return False  # the handler outlived its stop
-        is_plain = (result is None or result is ACCEPT) and message.listeners is None
-        if is_plain and (not began or self._settlements.observe_accepted(message, span, began)):
+        if self._settlements.record_if_plain(result, message, span, began):
             await self._settlements.acknowledge(delivery)
-        elif (decision := self._decide(self._without_redelivery(result))).outcome.case in (
-            Case.ACCEPTED,
-            Case.DUPLICATE,
-        ):
-            await self._settlements.settle(decision, message, span, began)
         else:
-            return await self._failed(decision, message, offset, span, began)
+            decision = self._decide(self._without_redelivery(result))
+            if decision.outcome.case not in (Case.ACCEPTED, Case.DUPLICATE):
+                return await self._failed(decision, message, offset, span, began)
+            await self._settlements.settle(decision, message, span, began)
         self.counters.handled += 1
         if self._advance(offset):
             await self._save()
@@ -208,7 +205,9 @@ class EntryProcessor(Processor):
     ) -> bool:
         """Apply any decision but an acknowledgement. Return true if the entry is due for another attempt."""
         if self._is_passed(offset):
-            self._messages.record_try(message, self._settler.redact(decision), span, began, attempt=1, halts=False)
+            self._messages.record_try(
+                message, self._settler.recorder.redact(decision), span, began, attempt=1, halts=False
+            )
             return False
         case = decision.outcome.case
         if has_failed := case is Case.RETRY or case in _LAST_FAILURES:
@@ -218,7 +217,7 @@ class EntryProcessor(Processor):
             await self._copy(decision, message, offset, span, began)
             return False  # if the copy has not landed, the entry comes again with the same attempt
         self._tries += has_failed
-        decision = self._settler.redact(decision)
+        decision = self._settler.recorder.redact(decision)
         self._messages.record_try(message, decision, span, began, attempt=self._tries, halts=is_stop)
         if is_stop:
             await self._stop_at(offset, decision.reason or "no reason given", message.id, decision.error)
@@ -226,7 +225,7 @@ class EntryProcessor(Processor):
         if self._subscriber.state is not ConsumerState.DRAINING:
             await self._pauses.pause(decision.delay.total_seconds())
             await asyncio.sleep(0)  # without a delay, other tasks might never run
-        if self._subscriber.state is ConsumerState.DRAINING or message.delivery in self._settlements.taken_back:
+        if self._subscriber.state is ConsumerState.DRAINING or self._settlements.is_taken_back(message.delivery):
             return False
         if self._subscriber.buffer.paused:
             self._subscriber.buffer.put_back((message.delivery,))

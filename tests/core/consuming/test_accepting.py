@@ -217,10 +217,10 @@ async def test_nothing_is_kept_of_what_was_lost_and_ended_afterwards(mq: AceMQ, 
         await mq.send("q", 1)
         await until(lambda: consumer.in_flight == 1)
         broker.disconnect("cut")
-        await until(lambda: bool(consumer._settlements.taken_back))
+        await until(lambda: bool(consumer.orphaned_handlers))
         go.set()
         await until(lambda: consumer.in_flight == 0)
-        assert not consumer._settlements.taken_back
+        assert not consumer.orphaned_handlers
 
 
 async def test_a_stop_waits_for_what_is_under_way(mq: AceMQ, broker: MemoryBroker) -> None:

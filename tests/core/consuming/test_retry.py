@@ -388,7 +388,7 @@ async def test_twenty_copies_that_meet_one_blip_are_all_tried_again_after_a_seco
     broker.faults.next("publish", "refuse", times=20, match=lambda outgoing: outgoing.routing_key == "q.dlq")
     await mq.send_many("q", range(20))
     async with mq.consume("q", int, lambda message: Ack.reject("bad"), prefetch=20) as consumer:
-        await until(lambda: consumer.settler.consecutive_copy_failures == 20)
+        await until(lambda: consumer.settler.copier.failures_in_a_row == 20)
         await clock.advance(SECOND)
         await until(lambda: consumer.counters.rejected == 40)
         assert (await mq.depth("q.dlq")).ready == 20
@@ -398,7 +398,7 @@ async def test_a_copy_that_has_not_landed_for_days_is_still_tried_every_thirty_s
     mq: AceMQ, clock: MovableClock, broker: MemoryBroker
 ) -> None:
     async with mq.consume("q", int, lambda message: Ack.reject("bad")) as consumer:
-        consumer.settler.consecutive_copy_failures = 5_000  # of others, for as long as the broker took nothing
+        consumer.settler.copier.failures_in_a_row = 5_000  # of others, for as long as the broker took nothing
         broker.faults.next("publish", "refuse", times=8, match=lambda outgoing: outgoing.routing_key == "q.dlq")
         await mq.send("q", 1)
 

@@ -24,7 +24,7 @@ _lock = threading.Lock()
 _is_over = False
 
 
-def drain_at_program_end(consumer: Consumer) -> None:
+def drain_when_main_thread_ends(consumer: Consumer) -> None:
     """Drain the consumer when the main thread ends, if its event loop runs then. `ClosedError`: it has ended."""
     with _lock:
         if _is_over:

@@ -1,0 +1,31 @@
+"""`Environment`: the parts of a connection that its consumers use."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+
+import msgspec
+
+from acemq.core.clock import Clock
+from acemq.core.consuming.leases import LeaseKeeper
+from acemq.core.consuming.poison import Trials
+from acemq.core.publishing.producer import Producer
+from acemq.core.telemetry import Reporter, Telemetry
+from acemq.core.transport import Transport
+
+
+class Environment(msgspec.Struct, frozen=True, kw_only=True):
+    """The parts that all consumers of one connection share."""
+
+    clock: Clock
+    transport: Transport
+    telemetry: Telemetry
+    report: Reporter
+    producer: Producer
+    origin: str
+    """Name and host of this program, as a dead-lettered message records them."""
+    leases: LeaseKeeper | None
+    """`None`: the broker keeps deliveries until the connection ends, or cannot renew their leases."""
+    trials: Trials
+    detour_to: Callable[[str], Awaitable[str | None]]
+    """Returns the queue that stands in for a `.dlq` or `.parked` whose node is down."""
