@@ -1,4 +1,18 @@
-"""Handles the messages of one partition, one at a time. A failed one is tried again in its place."""
+"""Handles the messages of one partition, one at a time. A failed one is tried again in its place.
+
+A failed message is neither settled nor republished. Its worker keeps it, so the messages behind it wait. A
+`BlockedHead` counts its tries, in memory. An example with two attempts and a handler that always raises:
+
+    1. `_try_once` runs the handler. The decision is a retry, so `_block_at` starts a timer for its delay.
+    2. `_wait_until_due` returns when the timer has called `_retry_now`.
+    3. `_try_once` fails again. The attempts are used up, so `_block_at` calls `_halt`, which starts no timer.
+    4. `_wait_until_due` now returns only when an operator calls `try_again` or `skip`.
+    5. `_try_once` begins at the first attempt again, or `_skip` dead-letters the message.
+    6. When the message is settled, `_unblock` forgets the failure, and the next message starts.
+
+A lost connection or a long halt returns the message to its place in the broker. The `BlockedHead` stays, and knows the
+message by its id when it is delivered again. Another process knows nothing of the halt, and tries the message anew.
+"""
 
 from __future__ import annotations
 
@@ -12,28 +26,36 @@ from typing import Any, Literal
 from opentelemetry.trace import Span
 
 from acemq._util.aio import Deadline, is_cancelled, shielded
-from acemq._util.inspection import implements
-from acemq.core.clock import ClockWait, sleep
+from acemq.core.ack import Ack
+from acemq.core.clock import ClockWait
 from acemq.core.consuming import CLOSING, Case, ConsumerState, Decision, MessageProcessor, Processor, decide, give_up
 from acemq.core.message import Message, envelope_of
 from acemq.core.telemetry import OWNER_CHANGED, PARTITION_HALTED, Diagnostic
 from acemq.core.transport import (
     Delivery,
-    GivesBack,
-    Settled,
-    Settlement,
     SubscriptionPhase,
     SubscriptionState,
-    Verb,
 )
 from acemq.errors import ClosedError, DecodeError
 from acemq.patterns.ordered.head_queue import PartitionSubscription
 from acemq.patterns.ordered.partition import BlockedHead, Halt, PartitionContext, PartitionFailure, halt_text
+from acemq.patterns.ordered.redelivery import Redelivery
 
 log = logging.getLogger("acemq")
 
 MIN_RETRY_DELAY = timedelta(seconds=1)
 """Shortest delay of a retry in place, such as after `Ack.release()`. Without it, retries would be a busy loop."""
+
+_KEEPS_PLACE: dict[Case, Literal["again", "halt"]] = {
+    Case.RETRY: "again",
+    Case.IN_PROGRESS: "again",
+    Case.RELEASED: "again",
+    Case.EXHAUSTED: "halt",
+    Case.FATAL: "halt",
+    Case.BAD_ANSWER: "halt",
+    Case.REFUSED: "halt",
+}
+"""Outcomes that keep a message in its place. After any other, the next message is handled."""
 
 
 class PartitionProcessor(Processor):
@@ -60,7 +82,8 @@ class PartitionProcessor(Processor):
         self._blocked: BlockedHead | None = None
         self._turn: asyncio.Future[bool] | None = None
         """Wait of the current message: True when it is due, False when it is taken away."""
-        self._hold_expired = self._is_given_back = False
+        self._redelivery = Redelivery(messages, MIN_RETRY_DELAY)
+        self._hold_expired = False
         self._has_gap = False
         """Whether the broker has taken back some deliveries, and left others in the buffer that must not pass them."""
 
@@ -70,7 +93,7 @@ class PartitionProcessor(Processor):
         if blocked is None or not self.owns:
             return None
         # After a lost connection, a halt counts only when its message is back. Another process may have settled it.
-        is_here = self._turn is not None or self._is_given_back
+        is_here = self._turn is not None or self._redelivery.is_given_back
         return blocked.halt if is_here else None
 
     @property
@@ -136,23 +159,23 @@ class PartitionProcessor(Processor):
             return
         self._reported_ownership = self.owns
         where = f"partition {self.partition.number} of {self.partition.name!r}"
-        text = (
-            f"{where} is consumed here"
-            if self.owns
-            else f"{where} is no longer consumed here; this process is on standby"
-        )
+        if self.owns:
+            text = f"{where} is consumed here"
+        else:
+            text = f"{where} is no longer consumed here; this process is on standby"
         self._report(Diagnostic(OWNER_CHANGED, "info", text, self._queue))
 
     # Handling
 
     async def process(self, work: Delivery, worker: asyncio.Task[Any]) -> None:
         delivery = work
-        self._is_given_back = False
+        if self._redelivery.is_given_back:
+            self._redelivery.note_delivery()
         try:
             if self._has_gap:
                 self._has_gap = False
-                await self._redeliver(delivery)
-            elif await self._may_handle(delivery):
+                await self._redelivery.redeliver(delivery)
+            elif self._blocked is None or await self._may_handle(self._blocked, delivery):
                 try_once = self._try_once if self._messages.poison.isolated is None else self._try_suspect
                 while await try_once(delivery, worker):
                     assert self._blocked is not None
@@ -165,15 +188,12 @@ class PartitionProcessor(Processor):
                 raise
             # After a bug in acemq, this message must be delivered again before the next one.
             log.exception("handling a delivery of %s failed inside the library", self._queue)
-            await self._redeliver(delivery)
+            await self._redelivery.redeliver(delivery)
         finally:
             self._settlements.forget(delivery)
 
-    async def _may_handle(self, delivery: Delivery) -> bool:
-        """Whether the delivery may be handled. If the partition waits for it, return when it is due."""
-        blocked = self._blocked
-        if blocked is None:
-            return True
+    async def _may_handle(self, blocked: BlockedHead, delivery: Delivery) -> bool:
+        """Whether a blocked partition may handle a delivery. If it is the failed message, return when that is due."""
         if blocked.message_id != envelope_of(delivery, self._clock).id:
             self._unblock()  # another process has settled the failed message
             return True
@@ -185,53 +205,81 @@ class PartitionProcessor(Processor):
             return await self._try_once(delivery, worker)
 
     async def _try_once(self, delivery: Delivery, worker: asyncio.Task[Any]) -> bool:
-        """Try a message once. Return true if it has failed and no other may pass it."""
-        admission, blocked, guard = self._admission, self._blocked, self._messages.guard
-        skipped = blocked.decision if blocked is not None and blocked.skipping is not None else None
+        """Try a message once. Return whether it now blocks the partition, for a retry or by a halt."""
+        blocked = self._blocked
         if blocked is not None:
             self.excuse(delivery)  # it has failed here without a crash, or an operator has decided
-        # It is not decoded again: that has failed, or may be what crashes the process.
-        is_unread = skipped is not None and skipped.outcome.case in (Case.DELIVERY_LIMIT, Case.UNDECODABLE)
-        admitted = skipped if skipped is not None and is_unread else admission.check(delivery)
-        failure = None
-        if admission.is_async and isinstance(admitted, Message):
-            failure = await self._messages.try_decoding(admitted)
-        if isinstance(failure, DecodeError):
-            admitted = give_up(Case.UNDECODABLE, failure)
-        if isinstance(admitted, Decision):
-            return await self._reject(admitted, delivery)
-        message = admitted
-        message.count_as(1 if blocked is None else blocked.tries + (skipped is None))
-        if skipped is not None:
-            if await self._settle_and_wait(skipped, message):
-                self._finish_skip()
+            if blocked.skipping is not None:
+                return await self._skip(blocked, delivery)
+
+        message = self._admission.check(delivery)
+        if isinstance(message, Decision):
+            return await self._reject(message, delivery)
+        message.count_as(1 if blocked is None else blocked.tries + 1)
+        if self._admission.is_async and (failure := await self._messages.try_decoding(message)) is not None:
+            return await self._fail_decoding(failure, message)
+
+        span, began = self._messages.start_observing(message)
+        decision = await self._run_handler(message, span, began, worker)
+        if decision is None:
             return False
-        # If a store cannot be reached, the message fails as if its handler had failed.
-        span, began = self._messages.start_observing(message) if failure is None else (None, time.perf_counter())
-        if guard is not None and failure is None:
-            decision = await self._messages.handle_idempotently(guard, message, span, worker, self._decide)
-            if decision is None:
-                return False
-        else:
-            answer = await self._runner.run(message, span, worker) if failure is None else failure
-            if self._subscriber.state is ConsumerState.CLOSED:
-                return False
-            if self._settlements.record_if_plain(answer, message, span, began):
-                await self._settlements.acknowledge(delivery)
-                self._unblock()
-                return False
-            decision = self._decide(answer, message)
-        effect = _KEEPS_PLACE.get(decision.outcome.case, "away")
-        skips = effect == "halt" and self.partition.failure is PartitionFailure.SKIP
-        if effect == "away" or skips or self._settlements.is_taken_back(delivery):
-            if await self._settle_and_wait(decision, message, span, began):
-                self._finish_skip() if skips else self._unblock()
+        return await self._settle_or_block(decision, message, span, began)
+
+    async def _run_handler(
+        self, message: Message[Any], span: Span | None, began: float, worker: asyncio.Task[Any]
+    ) -> Decision | None:
+        """Return the decision to apply. `None`: the message is acknowledged, or its handler has outlived the stop."""
+        guard = self._messages.guard
+        if guard is not None:
+            return await self._messages.handle_idempotently(guard, message, span, worker, self._decide)
+        result = await self._runner.run(message, span, worker)
+        if self._subscriber.state is ConsumerState.CLOSED:
+            return None
+        if not self._settlements.record_if_plain(result, message, span, began):
+            return self._decide(result, message)
+        await self._settlements.acknowledge(message.delivery)
+        if self._blocked is not None:
+            self._unblock()
+        return None
+
+    async def _settle_or_block(
+        self, decision: Decision, message: Message[Any], span: Span | None, began: float
+    ) -> bool:
+        """Settle the message, or keep it in its place. Return whether it blocks the partition."""
+        effect = _KEEPS_PLACE.get(decision.outcome.case)
+        is_skipped = effect == "halt" and self.partition.failure is PartitionFailure.SKIP
+        if effect is None or is_skipped or self._settlements.is_taken_back(message.delivery):
+            await self._settle_and_unblock(decision, message, span, began, is_skipped=is_skipped)
             return False
         decision = self._settler.recorder.redact(decision)
-        self._block_at(message, decision)
-        tries = self._blocked.tries if self._blocked else 1
-        self._messages.record_try(message, decision, span, began, attempt=tries, halts=effect == "halt")
+        blocked = self._block_at(message, decision)
+        self._messages.record_try(message, decision, span, began, attempt=blocked.tries, halts=effect == "halt")
         return True
+
+    async def _skip(self, blocked: BlockedHead, delivery: Delivery) -> bool:
+        """Apply the decision that has halted the partition, for an operator. Return whether it is still blocked."""
+        decision = blocked.decision
+        assert decision is not None
+        if decision.outcome.case in (Case.DELIVERY_LIMIT, Case.UNDECODABLE):
+            # It is not decoded again: that has failed, or may be what crashes the process.
+            return await self._reject(decision, delivery)
+        message = self._admission.check(delivery)
+        if isinstance(message, Decision):
+            return await self._reject(message, delivery)
+        if self._admission.is_async and isinstance(failure := await self._messages.try_decoding(message), DecodeError):
+            return await self._fail_decoding(failure, message)
+        message.count_as(blocked.tries)
+        await self._settle_and_unblock(decision, message, is_skipped=True)
+        return False
+
+    async def _fail_decoding(self, failure: DecodeError | Ack, message: Message[Any]) -> bool:
+        """Deal with a message that has got no payload. Return whether it blocks the partition."""
+        if isinstance(failure, DecodeError):
+            return await self._reject(give_up(Case.UNDECODABLE, failure), message.delivery)
+        if self._subscriber.state is ConsumerState.CLOSED:
+            return False
+        # The store of a codec cannot be reached, so the message waits as if its handler had put it off.
+        return await self._settle_or_block(self._decide(failure, message), message, None, time.perf_counter())
 
     async def _reject(self, decision: Decision, delivery: Delivery) -> bool:
         """Settle a message that reaches no handler. Return true if it halts the partition in its place instead."""
@@ -244,8 +292,7 @@ class PartitionProcessor(Processor):
             self._blocked = self._blocked or BlockedHead(message.id)
             self._halt(self._blocked, self._settler.recorder.redact(decision), None)
             return True
-        if await self._settle_and_wait(decision, message):
-            self._finish_skip() if is_skipped or case is Case.DELIVERY_LIMIT else self._unblock()
+        await self._settle_and_unblock(decision, message, is_skipped=is_skipped or case is Case.DELIVERY_LIMIT)
         return False
 
     def _decide(self, result: object, message: Message[Any]) -> Decision:
@@ -253,40 +300,53 @@ class PartitionProcessor(Processor):
         tries = self._blocked.tries if self._blocked is not None else 0
         return decide(result, tries + 1, self._settler.policy, None, self._runner.handler)
 
-    async def _settle_and_wait(
-        self, decision: Decision, message: Message[Any], span: Span | None = None, began: float = 0.0
-    ) -> bool:
-        """Return when the message is settled, so that no other starts before. False: it is delivered again first."""
+    async def _settle_and_unblock(
+        self,
+        decision: Decision,
+        message: Message[Any],
+        span: Span | None = None,
+        began: float = 0.0,
+        *,
+        is_skipped: bool,
+    ) -> None:
+        """Return when the message is settled, so that no other starts before. If that fails, it is delivered again."""
         move = self._settlements.start(
             decision, message, span or self._messages.open_span(message), began or time.perf_counter()
         )
         await asyncio.wait({move})
         if move.cancelled() and move.cancelling():
-            return False
+            return
         if move.cancelled() or move.exception() is not None:
-            await self._redeliver(message.delivery)
-            return False
-        return move.result()
+            await self._redelivery.redeliver(message.delivery)
+        elif move.result():
+            if is_skipped:
+                self._note_skip()
+            self._unblock()
 
     # Waiting for a failed message
 
-    def _block_at(self, message: Message[Any], decision: Decision) -> None:
+    def _block_at(self, message: Message[Any], decision: Decision) -> BlockedHead:
+        """Keep a message in its place: halt the partition, or set the time of the next try."""
+        if self._blocked is None:
+            self._blocked = BlockedHead(message.id)
         blocked = self._blocked
-        if blocked is None:
-            blocked = self._blocked = BlockedHead(message.id)
-        blocked.is_due = False
-        case = decision.outcome.case
-        if case is Case.RETRY or _KEEPS_PLACE[case] == "halt":
+        if _KEEPS_PLACE[decision.outcome.case] == "halt":
             blocked.tries += 1
-        if _KEEPS_PLACE[case] == "halt":
             self._halt(blocked, decision, self._key_of(message.payload))
-            return
+            return blocked
+        if decision.outcome.case is Case.RETRY:
+            blocked.tries += 1
+            self._retry_after(blocked, decision.delay)
+        else:
+            # The message was put off or released, which uses no attempt.
+            self._retry_after(blocked, decision.delay or MIN_RETRY_DELAY)
         blocked.reason = self._reason_to_wait(message, decision, blocked.tries)
-        delay = decision.delay if case is Case.RETRY else decision.delay or MIN_RETRY_DELAY
+        return blocked
+
+    def _retry_after(self, blocked: BlockedHead, delay: timedelta) -> None:
+        blocked.is_due = not delay
         if delay:
             blocked.timer = self._clock.call_later(delay.total_seconds(), lambda: self._retry_now(blocked))
-        else:
-            blocked.is_due = True
 
     def _reason_to_wait(self, message: Message[Any], decision: Decision, tries: int) -> str:
         if decision.outcome.case is Case.RETRY:
@@ -300,6 +360,7 @@ class PartitionProcessor(Processor):
         return "another consumer has its idempotency claim; if that has crashed, the claim ends with its lease"
 
     def _halt(self, blocked: BlockedHead, decision: Decision, key: str | None) -> None:
+        """Halt the partition, and report that. The decision is kept for a `skip`."""
         blocked.decision, blocked.reason, blocked.is_due = decision, None, False
         error = decision.reason or "no reason given"
         is_undecodable = decision.outcome.case is Case.UNDECODABLE
@@ -334,24 +395,12 @@ class PartitionProcessor(Processor):
         if blocked.is_due:
             await asyncio.sleep(0)  # without a pause, other tasks might never run
         elif self._subscriber.state is not ConsumerState.DRAINING and not self._settlements.is_taken_back(delivery):
-            turn = self._turn = ClockWait()
-            # Without exclusive consumers, another process would get the message and try it again.
-            is_exclusive = self._env.transport.capabilities.exclusive
-            can_give_back = is_exclusive and implements(self._subscriber.subscription, GivesBack)
-            limit = (
-                self._clock.call_later(self.partition.hold.total_seconds(), self._expire_hold)
-                if blocked.halt is not None and can_give_back
-                else None
-            )
-            try:
-                await turn
-            finally:
-                self._turn = None
-                if limit is not None:
-                    limit.cancel()
+            await self._wait_for_turn(blocked)
             if self._hold_expired:
                 self._hold_expired = False
-                await self._give_back(blocked)
+                await self._redelivery.give_back()
+                if blocked.is_due:
+                    self._redelivery.resume_fetching()  # an operator has decided meanwhile
                 return False
         if blocked.is_due and self._messages.poison.isolated is not None:
             await self._subscriber.count_resets.wait_until_safe(lambda: self._subscriber.state is ConsumerState.RUNNING)
@@ -365,6 +414,20 @@ class PartitionProcessor(Processor):
             buffer.put_back((delivery,))
             return False
         return True
+
+    async def _wait_for_turn(self, blocked: BlockedHead) -> None:
+        """Return at `_retry_now`, at a stop, when the delivery is lost, or when a halt has lasted for `hold`."""
+        self._turn = ClockWait()
+        limit = None
+        if blocked.halt is not None and self._redelivery.can_give_back:
+            # The broker limits the time for which a delivery may stay unacknowledged, and a halt has no limit.
+            limit = self._clock.call_later(self.partition.hold.total_seconds(), self._expire_hold)
+        try:
+            await self._turn
+        finally:
+            self._turn = None
+            if limit is not None:
+                limit.cancel()
 
     def _return_at_stop(self, blocked: BlockedHead, delivery: Delivery) -> None:
         if blocked.may_crash or self._settlements.is_taken_back(delivery):
@@ -381,55 +444,6 @@ class PartitionProcessor(Processor):
         if self._turn is not None and not self._turn.done():
             self._turn.set_result(False)
 
-    async def _give_back(self, blocked: BlockedHead) -> None:
-        """Return a message after its longest wait. This process keeps the partition, and fetches when it is due."""
-        subscription = self._subscriber.subscription
-        assert implements(subscription, GivesBack)
-        self._subscriber.buffer.ready.clear()
-        self._is_given_back = True
-        await subscription.give_back()
-        if blocked.is_due:
-            self._resume_fetching()
-
-    async def _redeliver(self, delivery: Delivery) -> None:
-        if self._is_redelivered_anyway(delivery):
-            return
-        await sleep(self._clock, MIN_RETRY_DELAY.total_seconds())
-        if self._is_redelivered_anyway(delivery):
-            return
-        subscription, ready = self._subscriber.subscription, self._subscriber.buffer.ready
-        if implements(subscription, GivesBack):
-            ready.clear()
-            await subscription.give_back()
-            self._resume_fetching()
-            return
-        # A requeue keeps the place. Prefetched messages are requeued, too, or they would be handled first.
-        assert subscription is not None
-        subscription.pause()
-        try:
-            back = [delivery, *ready]
-            while back:
-                ready.clear()
-                settled = await self._settler.settle([Settlement(each, Verb.REQUEUE) for each in back])
-                failed = [each for each, result in zip(back, settled, strict=True) if result is Settled.FAILED]
-                if failed:
-                    await sleep(self._clock, MIN_RETRY_DELAY.total_seconds())
-                    if self._is_redelivered_anyway(delivery):
-                        return
-                back = [*failed, *ready]  # `ready`: deliveries of a fetch that was under way
-        finally:
-            self._resume_fetching()
-
-    def _is_redelivered_anyway(self, delivery: Delivery) -> bool:
-        """Whether the broker has taken the delivery back, or does so as the channel closes."""
-        is_stopping = self._subscriber.state in (ConsumerState.DRAINING, ConsumerState.CLOSED)
-        return is_stopping or self._settlements.is_taken_back(delivery)
-
-    def _resume_fetching(self) -> None:
-        assert self._subscriber.subscription is not None
-        self._is_given_back = False
-        self._subscriber.subscription.resume()
-
     def _retry_now(self, blocked: BlockedHead) -> None:
         blocked.is_due = True
         if blocked.timer is not None:
@@ -437,15 +451,14 @@ class PartitionProcessor(Processor):
             blocked.timer = None
         if self._turn is not None and not self._turn.done():
             self._turn.set_result(True)
-        elif self._is_given_back:
-            self._resume_fetching()
+        elif self._redelivery.is_given_back:
+            self._redelivery.resume_fetching()
 
-    def _finish_skip(self) -> None:
-        """Count a message that was skipped, and go on with the next one."""
+    def _note_skip(self) -> None:
+        """Count a message that was skipped, and give its id to the caller of `skip`."""
         self.partition.counters.skipped += 1
         if self._blocked is not None and self._blocked.skipping is not None:
             self._blocked.skipping.set_result(self._blocked.message_id)
-        self._unblock()
 
     def _unblock(self) -> None:
         """End the wait for the failed message."""
@@ -474,15 +487,3 @@ class PartitionProcessor(Processor):
     def close(self) -> None:
         self.owns = False
         self._unblock()
-
-
-_KEEPS_PLACE: dict[Case, Literal["again", "halt"]] = {
-    Case.RETRY: "again",
-    Case.IN_PROGRESS: "again",
-    Case.RELEASED: "again",
-    Case.EXHAUSTED: "halt",
-    Case.FATAL: "halt",
-    Case.BAD_ANSWER: "halt",
-    Case.REFUSED: "halt",
-}
-"""Outcomes that keep a message in its place. After any other, the next message is handled."""

@@ -1,0 +1,91 @@
+"""Returns the deliveries of a partition to the broker, which delivers them again in their order."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+from acemq._util.inspection import implements
+from acemq.core.clock import sleep
+from acemq.core.consuming import ConsumerState, MessageProcessor
+from acemq.core.transport import (
+    Delivery,
+    GivesBack,
+    Settled,
+    Settlement,
+    Verb,
+)
+
+
+class Redelivery:
+    """Returns the first message of one partition together with all that are prefetched behind it."""
+
+    def __init__(self, messages: MessageProcessor, pause: timedelta) -> None:
+        """`pause`: the wait before a redelivery, so that a lasting fault makes no busy loop."""
+        self.is_given_back = False
+        """Whether the messages wait in the broker until `resume_fetching`."""
+        self._env = messages.env
+        self._subscriber = messages.subscriber
+        self._settlements = messages.settlements
+        self._settler = messages.settler
+        self._pause_seconds = pause.total_seconds()
+
+    @property
+    def can_give_back(self) -> bool:
+        # Without exclusive consumers, another process would get the message and try it again.
+        return self._env.transport.capabilities.exclusive and implements(self._subscriber.subscription, GivesBack)
+
+    async def give_back(self) -> None:
+        """Return the messages, and fetch nothing until `resume_fetching`. This process keeps the partition."""
+        subscription = self._subscriber.subscription
+        assert implements(subscription, GivesBack)
+        self._subscriber.buffer.ready.clear()
+        self.is_given_back = True
+        await subscription.give_back()
+
+    def note_delivery(self) -> None:
+        """Note that messages arrive again without `resume_fetching`."""
+        self.is_given_back = False
+
+    def resume_fetching(self) -> None:
+        assert self._subscriber.subscription is not None
+        self.is_given_back = False
+        self._subscriber.subscription.resume()
+
+    async def redeliver(self, delivery: Delivery) -> None:
+        """Have the broker deliver the partition again from its first unsettled message, after a pause."""
+        if self._is_redelivered_anyway(delivery):
+            return
+        await sleep(self._env.clock, self._pause_seconds)
+        if self._is_redelivered_anyway(delivery):
+            return
+        subscription = self._subscriber.subscription
+        if implements(subscription, GivesBack):
+            self._subscriber.buffer.ready.clear()
+            await subscription.give_back()
+            self.resume_fetching()
+            return
+        assert subscription is not None
+        subscription.pause()
+        try:
+            await self._requeue_all(delivery)
+        finally:
+            self.resume_fetching()
+
+    async def _requeue_all(self, first: Delivery) -> None:
+        """Requeue a delivery, which keeps its place. Prefetched ones go with it, or they would be handled first."""
+        ready = self._subscriber.buffer.ready
+        back = [first, *ready]
+        while back:
+            ready.clear()
+            settled = await self._settler.settle([Settlement(each, Verb.REQUEUE) for each in back])
+            failed = [each for each, result in zip(back, settled, strict=True) if result is Settled.FAILED]
+            if failed:
+                await sleep(self._env.clock, self._pause_seconds)
+                if self._is_redelivered_anyway(first):
+                    return
+            back = [*failed, *ready]  # a fetch that was under way may have filled the buffer again
+
+    def _is_redelivered_anyway(self, delivery: Delivery) -> bool:
+        """Whether the broker has taken the delivery back, or does so as the channel closes."""
+        is_stopping = self._subscriber.state in (ConsumerState.DRAINING, ConsumerState.CLOSED)
+        return is_stopping or self._settlements.is_taken_back(delivery)
