@@ -29,7 +29,9 @@ class BlockedLoop:
         """`look`: called on the loop once a second."""
         self.report, self._look = report, look
         self._watch: _SharedWatch | None = None
-        self._where, self._lasted, self._ended_at = "", 0.0, -inf
+        self._where = ""
+        self._lasted = 0.0
+        self._ended_at = -inf
 
     def begin(self) -> None:
         """Watch the running loop. Idempotent."""
@@ -49,11 +51,14 @@ class BlockedLoop:
         return f"this program's event loop stood still for {self._lasted:.0f} s, {self._where}"
 
     def blocked(self, where: str, seconds: float) -> None:
-        self._where, self._lasted, self._ended_at = where, seconds, inf
+        self._where = where
+        self._lasted = seconds
+        self._ended_at = inf
 
     def answered(self, seconds: float) -> None:
         if self._ended_at == inf:
-            self._lasted, self._ended_at = max(self._lasted, seconds), time.monotonic()
+            self._lasted = max(self._lasted, seconds)
+            self._ended_at = time.monotonic()
         self._look()
 
 
@@ -72,7 +77,8 @@ class _SharedWatch(LoopWatch):
             _watches.pop(self.loop).end()
 
     def _blocked(self, frame: FrameType, seconds: float) -> None:
-        where, connections = _place(frame, asyncio.current_task(self.loop)), self.connections
+        where = _place(frame, asyncio.current_task(self.loop))
+        connections = self.connections
         text = (
             f"this program's event loop has stood still for {seconds:.0f} s, {where}. Until it continues, no "
             "message is handled and no heartbeat sent. Make calls that block in a plain `def` handler, or with "
@@ -92,9 +98,11 @@ class _SharedWatch(LoopWatch):
 
 def _place(frame: FrameType, task: asyncio.Task[object] | None) -> str:
     """Return which function of the program the loop has called, where that is, and in which task."""
-    called, at = frame, frame
+    called = frame
+    at = frame
     while at.f_back is not None and _module(at) not in _LIBRARIES:
-        called, at = at, at.f_back
+        called = at
+        at = at.f_back
     places = [_line(called)] if called is frame else [_line(called), _line(frame)]
     return f"in {', at '.join(places)}" + (f", while {task.get_name()}" if task is not None else "")
 

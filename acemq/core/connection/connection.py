@@ -244,13 +244,13 @@ class Connection(ReleasedMembers, Closable):
             return runtime.create_consumer(make, queue, payload, handler, own, may_postpone=True)
 
         async def open_group() -> ConsumerGroup:
-            # The context of this call, also for members that are started later, from elsewhere.
+            # All members get the context of this call, also those that are started later, from elsewhere.
             started = functools.partial(member, context=copy_context())
             group = ConsumerGroup(queue, started, drain_timeout=runtime.time_left)
             await group.scale(size)
             return group
 
-        member(1, None).drop()  # refuses bad options here
+        member(1, None).drop()  # this call refuses bad options before any I/O
         return Opening(f"{size} consumers of {queue!r}", open_group, lambda group: group.close())
 
     def receive(
@@ -263,7 +263,8 @@ class Connection(ReleasedMembers, Closable):
         """
         check_name("queue", queue)
         check_prefetch(prefetch)
-        runtime, known = self._runtime, self._producer.lanes
+        runtime = self._runtime
+        known = self._producer.lanes
         if known.cached(queue):
             check_lane_prefetch(queue, prefetch)
         reader: Reader[T] = Reader(Codecs.of(codec) if codec else runtime.codecs, payload)

@@ -105,7 +105,7 @@ class Checks:
             _, hanging = await asyncio.wait([task for _, task in asked], timeout=within.total_seconds())
         finally:
             for _, task in asked:
-                task.cancel()  # not awaited, as it may ignore the cancellation
+                task.cancel()  # the task is not awaited, as it may ignore the cancellation
         parts = tuple(_part(name, task, within, hangs=task in hanging) for name, task in asked)
         return Health(max((part.status for part in parts), key=_SEVERITY.__getitem__), parts)
 
@@ -155,8 +155,10 @@ class Checks:
         return lambda: self._consumer(consumer)
 
     async def _consumer(self, consumer: AnyConsumer) -> HealthPart:
-        now, where = self._clock.now(), f"queue {consumer.queue!r}"
-        subscription, link = consumer.subscription, self._transport.state
+        now = self._clock.now()
+        where = f"queue {consumer.queue!r}"
+        subscription = consumer.subscription
+        link = self._transport.state
         if consumer.state is ConsumerState.STARTING or subscription is None:
             refusal = consumer.last_error
             return _status("down" if refusal else "degraded", f"{where}: starting{f': {refusal}' if refusal else ''}")

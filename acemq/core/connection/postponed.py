@@ -20,7 +20,8 @@ class Postponed:
     """Does postponed work. First attempts keep the order of the calls: a queue is declared before it is consumed."""
 
     def __init__(self, clock: Clock) -> None:
-        self._clock, self._turn = clock, asyncio.Lock()
+        self._clock = clock
+        self._turn = asyncio.Lock()
         self._untried = 0
 
     @property
@@ -67,7 +68,7 @@ class Postponed:
                 if isinstance(error, AuthenticationError) or not isinstance(error, ConnectionFailedError):
                     return error
                 await sleep(self._clock, NO_CONNECTION_SECONDS)
-            except Exception as error:  # an error of a driver or a bug in acemq: try again
+            except Exception as error:  # an error of a driver or a bug in acemq may pass, too
                 unexpected = AcemqError(f"{type(error).__name__}: {text_of(error)}")
                 unexpected.__cause__ = error
                 return unexpected

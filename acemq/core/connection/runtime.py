@@ -325,10 +325,12 @@ class Runtime:
         options = normalized(options)
         codecs = Codecs.of(options["codec"]) if "codec" in options else self.codecs
         reader: Reader[Any] = payload if isinstance(payload, Reader) else Reader(codecs, payload)
-        policy, can = options.get("retry", self.retry), self.transport.capabilities_of("queue", queue)
+        policy = options.get("retry", self.retry)
+        can = self.transport.capabilities_of("queue", queue)
         prefetch = max(check_options(options, can, self._prefetch), min_prefetch)
         check_retry_waits(policy, can)
-        known, handled_at_once = self.producer.lanes, max(concurrency_of(options), min_prefetch)
+        known = self.producer.lanes
+        handled_at_once = max(concurrency_of(options), min_prefetch)
 
         def lanes_if(there: bool | None) -> PriorityLanes | None:
             return priority_lanes_of(
@@ -337,7 +339,8 @@ class Runtime:
 
         if reads_lanes := in_lanes and not in_place:
             known.forget_answer(queue)
-        lanes_if(known.cached(queue))  # refuses bad options here, as far as the lanes are known
+        # This call refuses bad options early, as far as the lanes are known.
+        lanes_if(known.cached(queue))
         if "idempotency" in options:
             options["idempotency"] = Idempotency.of(options["idempotency"])
         around = self.interceptors.of_consumer(options.get("interceptors", ()))
@@ -347,13 +350,15 @@ class Runtime:
             """Declare and check what the consumer needs. Return the priority lanes of the queue, if it has some."""
             if declare_first is not None:
                 await declare_first()
-            # Looked up first: a mistyped name must not leave its dead-letter queues behind.
+            # The queue is looked up first: a mistyped name must not leave its dead-letter queues behind.
             async with self.producer.missing_queues.explaining(queue):
                 await self.topology.require_queue(queue)
-            if can.retention is not None:  # that of this queue is known only now
+            # The retention of this queue is known only now.
+            if can.retention is not None:
                 check_retry_waits(policy, self.transport.capabilities_of("queue", queue))
             if reads_lanes:
-                known.forget_answer(queue)  # one from a send since the call
+                # A send may have cached another answer since the consumer was created.
+                known.forget_answer(queue)
             with translate_errors():
                 lanes = lanes_if(await known.has(queue) if reads_lanes else known.cached(queue))
             if lanes is not None:
@@ -408,7 +413,8 @@ class Runtime:
                     await self.until_declared()
                     await ensure_topology()
             elif may_postpone and self.is_postponing:
-                self.consumers.add(consumer)  # also while its start is tried
+                # The consumer is listed already while its start is tried.
+                self.consumers.add(consumer)
                 first = functools.partial(start, consumer.start)
                 trying = self.postponed.do(first, subscriber_of(consumer).report_failed_start)
                 starting = self.run_background(trying, f"starts {consumer.name}")
@@ -463,7 +469,7 @@ class Runtime:
         self._on_close.append(call)
 
     def drop_on_close(self, call: Callable[[], Awaitable[object]]) -> None:
-        # A new list, as `_close` may be iterating over the old one.
+        # The list is replaced, as `_close` may be iterating over the old one.
         self._on_close = [each for each in self._on_close if each != call]
 
     def time_left(self) -> timedelta:
@@ -487,7 +493,8 @@ class Runtime:
         if caller is not None and not self._stop.is_over:
             self._stop.ask(self._close, timeout, self._close_timeout)
             return await self.consumers.wait_for_others(caller)
-        if any(worker.runs_caller for worker in self.workers):  # which cannot wait for its own end
+        # A job that closes the connection cannot wait for its own end.
+        if any(worker.runs_caller for worker in self.workers):
             self._stop.ask(self._close, timeout, self._close_timeout)
             return DrainResult()
         return await self._stop.once(self._close, timeout, self._close_timeout)
@@ -503,7 +510,7 @@ class Runtime:
                 await deadline.wait_for(asyncio.gather(*closing, return_exceptions=True), least=CLOSING)
                 return drained
             finally:
-                # Not before: a running handler may need any call, also one that another task makes for it.
+                # The producer closes only now: a running handler may need any call, also through another task.
                 self.producer.close()
                 for call in self._on_close:
                     await deadline.wait_for(call())
@@ -514,7 +521,8 @@ class Runtime:
             self.blocked_loop.end()
             self.statistics.depths.close()
             for task in self._background:
-                if not task.cancelling():  # started while the connection closed
+                # This task was started while the connection closed.
+                if not task.cancelling():
                     task.cancel()
             await self._background.wait()
             if self._threads is not None:

@@ -33,7 +33,7 @@ class ScopeRules:
         self.waits = True
         """Whether calls wait for the first connection without a limit. That ends with the stop."""
         self.store_checks: dict[type, Callable[[object], bool]] = {}
-        """For a port, whether a store of it may be used. Tests keep real stores out in this way."""
+        """Returns whether a store may be used for a port. Tests keep real stores out in this way."""
         self.on_worker: Callable[[AttachedWorker], None] | None = None
         """Called with each worker for jobs that is opened in the scope, with or without a connection."""
         self._asked: dict[str, None] | None = {}
@@ -63,5 +63,6 @@ class ScopeRules:
 
     def end_start(self) -> list[str]:
         """Return the sources that `may_consume` was asked for during the start, in that order."""
-        asked, self._asked = self._asked, None
+        asked = self._asked
+        self._asked = None
         return list(asked or ())

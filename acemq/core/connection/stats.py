@@ -14,6 +14,7 @@ import msgspec
 from msgspec.structs import replace
 
 from acemq._util.aio import mark_as_read, shielded
+from acemq._util.dicts import drop_oldest
 from acemq.core.clock import Clock
 from acemq.core.connection.topology import TransportCall
 from acemq.core.consuming.any_consumer import AnyConsumer
@@ -55,7 +56,7 @@ class QueueStats(msgspec.Struct, frozen=True, kw_only=True):
     parked: Depth | None
     """Messages in `{queue}.parked`. `None`: that does not exist."""
     lanes: Mapping[str, Depth] = msgspec.field(default_factory=dict[str, Depth])
-    """For a queue with priority lanes: the depth of each lane by name. `dead` and `parked` are for `{queue}` itself."""
+    """Depth of each priority lane by name, if the queue has lanes. `dead` and `parked` are for `{queue}` itself."""
 
 
 class DepthCache:
@@ -76,7 +77,7 @@ class DepthCache:
         if asking is None:
             asking = self._asking[queue] = asyncio.create_task(self._look(queue), name=f"depth of {queue}")
             asking.add_done_callback(lambda done: self._answered(queue, done))
-        # Shared: a caller that stops waiting does not take the answer from the others.
+        # The question is shared: a caller that stops waiting does not take the answer from the others.
         return await shielded(asking)
 
     def known(self, within: timedelta) -> dict[str, Depth]:
@@ -100,8 +101,7 @@ class DepthCache:
                 depth = None
         self._known.pop(queue, None)
         self._known[queue] = self._clock.monotonic(), depth
-        if len(self._known) > DEPTH_CACHE_SIZE:
-            del self._known[next(iter(self._known))]
+        drop_oldest(self._known, keep=DEPTH_CACHE_SIZE)
         return depth
 
     def _answered(self, queue: str, done: asyncio.Task[Depth | None]) -> None:
@@ -136,7 +136,10 @@ class Statistics:
     async def of(self, queue: str, ask: TransportCall) -> QueueStats:
         with translate_errors():
             lanes = lane_queues_of(queue) if await self._producer.lanes.has(queue) else ()
-        depth, dead, parked, depths = None, None, None, dict[str, Depth]()
+        depth = None
+        dead = None
+        parked = None
+        depths = dict[str, Depth]()
         if self._transport.capabilities.depth != "none":
             names = (queue, dead_letter_queue_of(queue), parked_queue_of(queue))
             depth, dead, parked = [await ask(self.depths.of(name)) for name in names]
@@ -157,8 +160,10 @@ class Statistics:
 
     def reading(self) -> GaugeSnapshot:
         """Return the values for the gauges. No I/O."""
-        state, depths = self._transport.state, self.depths.known(GAUGE_MAX_AGE)
-        lags, halted = dict[str, float](), dict[str, int]()
+        state = self._transport.state
+        depths = self.depths.known(GAUGE_MAX_AGE)
+        lags = dict[str, float]()
+        halted = dict[str, int]()
         # A blocked event loop takes no samples and handles no messages, while the exporter's thread goes on.
         blocked = max(time.monotonic() - self._sampled_at - MAX_SAMPLE_AGE_SECONDS, 0.0)
         for each in self._consumers:

@@ -114,7 +114,7 @@ class BrokerTopology:
         if mode is not ApplyMode.REPORT:
             self._lanes.add_declared(topology.spelled_out())
         if mode is ApplyMode.CREATE:
-            # With retry queues as objects of their own: a later declaration without them does not delete them.
+            # Retry queues are noted as objects of their own, as a later declaration without them keeps them.
             whole = topology.spelled_out() if self._transport.capabilities.dead_letter_routes else topology
             temporary = [queue.name for queue in whole.queues if queue.exclusive or queue.auto_delete]
             self.declared = merge_latest(self.declared, without(whole, "queue", *temporary) if temporary else whole)
@@ -195,7 +195,7 @@ class BrokerTopology:
         if self._mode is TopologyMode.NONE or await self.exists(queue):
             return
         if self._transport.capabilities.depth != "none":
-            await self.depth(queue)  # raises an error, in which a transport may give more of the reason
+            await self.depth(queue)  # this raises an error, in which a transport may give more of the reason
         raise TopologyError(f"there is no queue {queue!r}; {GENERAL_ADVICE}")
 
     async def require_lanes(self, lanes: PriorityLanes) -> None:

@@ -34,7 +34,7 @@ class AckBatcher:
         on_failure: Callable[[Delivery], None],
         on_idle: Callable[[], None],
     ) -> None:
-        """`on_acknowledged`: after a call. `on_failure`: after a bug in acemq. `on_idle`: when no delivery is left."""
+        """`on_acknowledged` follows each call, `on_failure` a bug in acemq, and `on_idle` the last delivery."""
         self._settler, self._name = settler, name
         self._on_acknowledged, self._on_failure, self._on_idle = on_acknowledged, on_failure, on_idle
         self._waiting: list[Delivery] = []
@@ -63,7 +63,8 @@ class AckBatcher:
     async def _run(self) -> None:
         await self._wait_for_more()
         while self._waiting:
-            self._in_call, self._waiting = self._waiting[:MAX_ACKS_PER_CALL], self._waiting[MAX_ACKS_PER_CALL:]
+            self._in_call = self._waiting[:MAX_ACKS_PER_CALL]
+            self._waiting = self._waiting[MAX_ACKS_PER_CALL:]
             await self._acknowledge(self._in_call)
             self._in_call = []
 
@@ -90,7 +91,8 @@ class AckBatcher:
             self._on_acknowledged(batch)
 
     def _ended(self, task: asyncio.Task[None]) -> None:
-        self.task, self._in_call = None, []
+        self.task = None
+        self._in_call = []
         if self._waiting and not task.cancelled():
             self._start()  # deliveries were added while the task ended
             return

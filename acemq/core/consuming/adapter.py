@@ -37,7 +37,8 @@ def adapt_handler(
     if given is Message and (wrap := getattr(handler, "__dict__", {}).get(WRAPPER_ATTRIBUTE)) is not None:
         handler = wrap(handler)
     (first,), further = split_parameters(handler, 1, f"one argument, the payload or the {given.__name__}")
-    kind, name = payload.into if isinstance(payload, PayloadType) else payload, callable_name(handler)
+    kind = payload.into if isinstance(payload, PayloadType) else payload
+    name = callable_name(handler)
     argument: Callable[[Any], object] | None
     if given is Batch:
         argument = _payloads if takes_batch_payloads(name, first.annotation, Annotations(handler), kind) else None
@@ -58,7 +59,8 @@ def adapt(
     """`argument`: makes the function's first argument of a message or batch. `None`: it takes that itself."""
     if argument is None and injection is None:
         return function  # type: ignore[no-any-return]
-    first, succeeded = argument or _itself, in_time(is_success)
+    first = argument or _itself
+    succeeded = in_time(is_success)
     adapted: Callable[[Any], Any]
     if injection is None:
 
@@ -72,7 +74,12 @@ def adapt(
         def call_plain(given: Any) -> Any:
             return function(first(given))
 
-        adapted = call if is_async(function) else call_on_loop if on_loop else call_plain
+        if is_async(function):
+            adapted = call
+        elif on_loop:
+            adapted = call_on_loop
+        else:
+            adapted = call_plain
     else:
 
         async def inject(given: Any) -> Any:

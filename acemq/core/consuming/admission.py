@@ -69,7 +69,8 @@ class Admission:
 
     def note_store_failure(self, message: Message[Any], failure: PayloadStoreError) -> bool:
         """Note that a message waits for the store of its codec. Return whether it is the first of an outage."""
-        is_first, self.registry_problem = self.registry_problem is None, str(failure)
+        is_first = self.registry_problem is None
+        self.registry_problem = str(failure)
         self._last_store_failure = message.id, self.clock.monotonic()
         return is_first
 

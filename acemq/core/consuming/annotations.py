@@ -40,7 +40,8 @@ def split_parameters(function: Any, count: int, takes: str) -> tuple[list[Parame
         signature = signature_of(function)
     except ValueError:  # builtins without a signature cannot be checked
         return [Parameter("given", Parameter.POSITIONAL_ONLY)] * count, []
-    name, dependencies = callable_name(function), dependencies_among(function, signature)
+    name = callable_name(function)
+    dependencies = dependencies_among(function, signature)
     try:
         bound = signature.bind_partial(*[None] * count).arguments
     except TypeError as error:
@@ -69,7 +70,8 @@ def takes_payload(name: str, annotation: Any, annotations: Annotations, payload:
 def takes_batch_payloads(name: str, annotation: Any, annotations: Annotations, payload: Any) -> bool:
     """Whether a parameter asks for a list of the payloads, and not for the `Batch`."""
     kinds = annotations.members(annotation)
-    origin, elements = origin_of(kinds[0]), arguments_of(kinds[0])
+    origin = origin_of(kinds[0])
+    elements = arguments_of(kinds[0])
     if isinstance(origin, Unresolved) and short_name(origin) in ("Sequence", "Collection", "Iterable"):
         origin = typing.get_origin(getattr(typing, short_name(origin)))
     if len(kinds) == 1 and isinstance(origin, type) and _is_subclass(list, origin):
@@ -123,7 +125,9 @@ def _is_named(payload: Any, kind: Any) -> bool:
     """Whether an annotation is a payload class or one of its bases. An unresolved one is compared by its name."""
     classes = [origin_of(each) for each in (typing.get_args(payload) if is_union(payload) else (payload,))]
     bases = [base for each in classes for base in getattr(each, "__mro__", (each,)) if base is not type(None)]
-    return short_name(kind) in map(type_name, bases) if isinstance(kind, Unresolved) else origin_of(kind) in bases
+    if isinstance(kind, Unresolved):
+        return short_name(kind) in map(type_name, bases)
+    return origin_of(kind) in bases
 
 
 def _fits(payload: Any, kinds: list[Any], simplified: Callable[[Any], Any]) -> bool:
@@ -134,13 +138,17 @@ def _fits(payload: Any, kinds: list[Any], simplified: Callable[[Any], Any]) -> b
 def _class_of(kind: Any) -> Any:
     """Return the class by which `list[int]` and the like are compared."""
     origin = origin_of(kind)
-    return dict if typing.is_typeddict(origin) else kind if origin is typing.Annotated else origin
+    if typing.is_typeddict(origin):
+        return dict
+    if origin is typing.Annotated:
+        return kind
+    return origin
 
 
 def _is_subclass(kind: Any, base: Any) -> bool:
     try:
         return isinstance(kind, type) and isinstance(base, type) and issubclass(kind, base)
-    except TypeError:  # a protocol or a `TypedDict`
+    except TypeError:  # a protocol or a `TypedDict` cannot be compared
         return False
 
 
@@ -162,7 +170,7 @@ def is_assignable(gives: Any, takes: Any) -> bool:
         return gives is takes or takes in (object, dict)
     try:
         return issubclass(gives, takes) or (gives, takes) == (int, float)
-    except TypeError:  # a protocol, which only a type checker can compare
+    except TypeError:  # only a type checker can compare a protocol
         return True
 
 

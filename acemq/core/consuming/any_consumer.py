@@ -31,7 +31,8 @@ class AnyConsumer(Closable):
         self, subscriber: Subscriber, settler: Settler, stop: ShutdownOnce, drain_timeout: Callable[[], timedelta]
     ) -> None:
         """`drain_timeout`: returns the default time limit of `drain`."""
-        self.queue, self.name = subscriber.queue, subscriber.name
+        self.queue = subscriber.queue
+        self.name = subscriber.name
         self.settler = settler
         self._env = settler.env
         self.counters = settler.recorder.counters
@@ -83,8 +84,11 @@ class AnyConsumer(Closable):
 
     def sample(self) -> list[str]:
         """Update the history and the lag, once a second. Return the queues for which the lag needs `count_ready`."""
-        subscriber, subscription, runs = self._subscriber, self.subscription, self.settler.recorder.history.sample()
-        arrived, subscriber.newest = subscriber.newest, {}
+        subscriber = self._subscriber
+        subscription = self.subscription
+        runs = self.settler.recorder.history.sample()
+        arrived = subscriber.newest
+        subscriber.newest = {}
         # A slow fetch can leave a consumer without work for a second, so only a count ends a backlog.
         is_busy = arrived or self.in_flight or self.held or self.halted is not None or self.lag.backlog
         if subscription is None or subscription.phase is SubscriptionPhase.WAITING:
@@ -120,7 +124,7 @@ class AnyConsumer(Closable):
         self._stop.within(budget)
 
     if not TYPE_CHECKING:
-        # Released names, which transports call.
+        # These names were released, and transports may call them.
         deliver = property(attrgetter("_subscriber.deliver"))
         lost = property(attrgetter("_subscriber.lost"))
         changed = property(attrgetter("_subscriber.changed"))

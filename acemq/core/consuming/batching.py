@@ -106,11 +106,18 @@ class BatchProcessor(Processor):
     """Forms batches, passes them to the handler and settles each message."""
 
     def __init__(self, messages: MessageProcessor, *, most: int, within: timedelta) -> None:
-        self._messages, self._most, self._within = messages, most, within.total_seconds()
-        self._buffer, self._poison, self._runner = messages.subscriber.buffer, messages.poison, messages.runner
-        self._settlements, self._running = messages.settlements, messages.workers.running
-        self._telemetry, self._clock = messages.env.telemetry, messages.env.clock
-        self._queue, self._report = messages.subscriber.queue, messages.env.report
+        self._messages = messages
+        self._most = most
+        self._within = within.total_seconds()
+        self._buffer = messages.subscriber.buffer
+        self._poison = messages.poison
+        self._runner = messages.runner
+        self._settlements = messages.settlements
+        self._running = messages.workers.running
+        self._telemetry = messages.env.telemetry
+        self._clock = messages.env.clock
+        self._queue = messages.subscriber.queue
+        self._report = messages.env.report
         self._forming: list[Message[Any]] = []
         """The batch that is being formed."""
         self._timer: Timer | None = None
@@ -138,11 +145,14 @@ class BatchProcessor(Processor):
                 self._timer = None
 
     def _expire(self) -> None:
-        self._timer, self._due = None, True
+        self._timer = None
+        self._due = True
         self._buffer.wake(1)
 
     def next_work(self) -> Batch[Any] | None:
-        poison, ready, messages = self._poison, self._buffer.ready, self._messages
+        poison = self._poison
+        ready = self._buffer.ready
+        messages = self._messages
         if poison.isolated is not None or self._buffer.paused or self._buffer.is_suspended:
             return None
         while ready and len(self._forming) < self._most:
@@ -180,7 +190,8 @@ class BatchProcessor(Processor):
     # Handling
 
     async def process(self, work: Batch[Any], worker: asyncio.Task[Any]) -> None:
-        batch, messages = work, self._messages
+        batch = work
+        messages = self._messages
         if messages.admission.is_async:
             batch = await self._decode(batch)
             if not batch:
@@ -191,7 +202,8 @@ class BatchProcessor(Processor):
         spans: dict[Message[Any], Span] = {}
         if telemetry.tracing:
             spans = {each: telemetry.process_span(each) for each in batch}
-        began, started = time.perf_counter() if watched else 0.0, len(batch)
+        began = time.perf_counter() if watched else 0.0
+        started = len(batch)
         if telemetry.metering:
             telemetry.started(started)
         try:

@@ -118,7 +118,8 @@ class PrefetchBuffer:
         """
         if self.paused:
             return
-        self.paused, self._subscription = True, subscription
+        self.paused = True
+        self._subscription = subscription
         if subscription is not None and (
             not self._keeps_order or subscription.state.phase is SubscriptionPhase.WAITING
         ):

@@ -21,11 +21,13 @@ class ClaimFailures:
     """Counts the failed calls of one consumer, and reports the first of each series."""
 
     def __init__(self, env: Environment) -> None:
-        self._telemetry, self._report, self._clock = env.telemetry, env.report, env.clock
+        self._telemetry = env.telemetry
+        self._report = env.report
+        self._clock = env.clock
         self._waits: OrderedDict[str, tuple[float, float]] = OrderedDict()
         """When each key was first and last found in another transaction, in the order of the latter."""
         self.in_a_row = 0
-        """0: the store answers."""
+        """Number of failed calls since the last successful claim. 0: the store answers."""
 
     def add(
         self, message: Message[Any], verb: Literal["claim", "renew", "confirm", "release"], error: BaseException
@@ -51,7 +53,8 @@ class ClaimFailures:
 
     def add_wait(self, message: Message[Any], key: str) -> None:
         """Note that another transaction has the claim. No lease ends it, so the first long wait is reported."""
-        now, waits = self._clock.monotonic(), self._waits
+        now = self._clock.monotonic()
+        waits = self._waits
         while waits and now - next(iter(waits.values()))[1] >= _FORGET_SECONDS:
             waits.popitem(last=False)
         first, last = waits.pop(key, (now, now))
@@ -82,4 +85,4 @@ class ClaimFailures:
 
 
 CURRENT_CLAIM_FAILURES: ContextVar[ClaimFailures | None] = ContextVar("acemq_claim_failures", default=None)
-"""Those of the consumer in whose handler the code runs."""
+"""The claim failures of the consumer in whose handler the code runs."""

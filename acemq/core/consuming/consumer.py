@@ -289,7 +289,9 @@ class Consumer(AnyConsumer):
             self._processor.close()
 
     async def _end(self, deadline: Deadline) -> DrainResult:
-        subscriber, settlements, workers = self._subscriber, self._settlements, self._workers
+        subscriber = self._subscriber
+        settlements = self._settlements
+        workers = self._workers
         subscriber.state = ConsumerState.DRAINING
         self._settled_before = settlements.settled
         subscriber.buffer.end_pause()

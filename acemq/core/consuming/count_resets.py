@@ -138,7 +138,8 @@ class CountResets:
 
         `keeps_earlier`: their earlier deliveries go on counting.
         """
-        poison, can = self._poison, self._env.transport.capabilities_of("queue", self._queue)
+        poison = self._poison
+        can = self._env.transport.capabilities_of("queue", self._queue)
         if poison is None or (self._settler.in_place and not sets_back_in_place(can)):
             return unhandled
         chosen = filter(poison.needs_set_back, unhandled)
@@ -148,7 +149,8 @@ class CountResets:
 
     async def _replace_or_requeue(self, counts: Mapping[Delivery, int]) -> None:
         failed = await set_back_counts(self._settler, counts)
-        if failed and not self._keeps_order:  # there, closing the subscription returns each to its place
+        # Where the order is kept, closing the subscription returns each delivery to its place.
+        if failed and not self._keeps_order:
             await self._settler.settle([Settlement(each, Verb.REQUEUE) for each in failed])
 
     def hold_handlers_until(self, move: asyncio.Task[Any]) -> None:
@@ -163,7 +165,8 @@ class CountResets:
     def _must_wait_for_trial(self, poison: PoisonDetector) -> bool:
         if poison.isolated is None:
             return False
-        trials, since = self._trials, time.monotonic() - MAX_OTHER_TRIAL_SECONDS
+        trials = self._trials
+        since = time.monotonic() - MAX_OTHER_TRIAL_SECONDS
         is_settling = any(began > since for began in trials.settlements.values())
         own = 0 if self._settler.in_place else self._progress()
         return is_settling or trials.furthest_beside(poison) > own or trials.has_started_elsewhere(poison.isolated)
@@ -215,7 +218,8 @@ class CountResets:
 
     async def wait_until_safe(self, is_wanted: Callable[[], bool]) -> None:
         """Return when a crash would be counted for no other message on trial, or when the start is no longer wanted."""
-        poison, trials = self._poison, self._trials
+        poison = self._poison
+        trials = self._trials
         assert poison is not None
         with suppress(TimeoutError):
             async with asyncio.timeout(MAX_WAIT_SECONDS):

@@ -78,7 +78,8 @@ async def save_from_limit(settler: Settler, delivery: Delivery, target: str, fai
 async def pull_with_low_counts(settler: Settler, queue: str, most: int, wait: timedelta) -> Sequence[Delivery]:
     """Pull as the transport does. Deliveries that need a copy are replaced, and others are pulled instead."""
     transport = settler.env.transport
-    can, fresh = transport.capabilities_of("queue", queue), await transport.pull(queue, most=most, wait=wait)
+    can = transport.capabilities_of("queue", queue)
+    fresh = await transport.pull(queue, most=most, wait=wait)
     if can.delivery_limit is None:
         return fresh
     taken = dict.fromkeys(fresh)
@@ -89,7 +90,8 @@ async def pull_with_low_counts(settler: Settler, queue: str, most: int, wait: ti
                 set_back_counts(settler, high), name=f"sets back delivery counts of {queue}"
             )
             taken = {each: None for each in taken if each not in high}
-            failed, replacing = await shielded(replacing), None
+            failed = await shielded(replacing)
+            replacing = None
             taken |= dict.fromkeys(failed)
             if failed:
                 break

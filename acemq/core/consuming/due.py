@@ -34,7 +34,9 @@ class EarlyDeliveries:
     def of(env: Environment, settler: Settler, queue: str) -> EarlyDeliveries | None:
         """Return `None` for a queue whose deliveries are never early."""
         can = env.transport.capabilities_of("queue", queue)
-        return EarlyDeliveries(env, settler, can.requeue_delay or timedelta()) if delays.may_arrive_early(can) else None
+        if delays.may_arrive_early(can):
+            return EarlyDeliveries(env, settler, can.requeue_delay or timedelta())
+        return None
 
     def requeue_early(self, batch: Sequence[Delivery]) -> Sequence[Delivery]:
         """Return the deliveries that are due. The others are requeued in the background."""
@@ -63,11 +65,13 @@ class EarlyDeliveries:
 
 def has_expired(delivery: Delivery, clock: Clock) -> bool:
     """Whether a delivery has expired, by the receiver's clock. Always false in dead-letter and parked queues."""
-    expires_at, now = h.integer(delivery.headers.get(h.EXPIRES_AT)), clock.now()
+    expires_at = h.integer(delivery.headers.get(h.EXPIRES_AT))
+    now = clock.now()
     if expires_at is None and delivery.expires_in:  # zero asks only for a consumer that has room at once
         expires_at = expiry_of(delivery, envelope_of(delivery, clock))  # no broker removes a message that is fetched
         if delivery.arrived_at is not None:
-            now = datetime.now(UTC)  # the clock of `arrived_at`; that of the connection may differ
+            # `arrived_at` is by the system's clock, from which that of the connection may differ.
+            now = datetime.now(UTC)
     if expires_at is None or expires_at > to_millis(now):
         return False
     # A broker that dead-letters a message by itself leaves the header on it.

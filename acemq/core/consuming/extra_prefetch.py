@@ -48,7 +48,7 @@ class ExtraPrefetch:
     def __init__(
         self, prefetch: Mapping[str, int], sink: Sink, subscribe: Subscribe | None, counters: ConsumerCounters
     ) -> None:
-        """`prefetch`: of the consumer's own subscriptions, by queue. `subscribe`: `None` allows no further ones."""
+        """`prefetch` has the consumer's own prefetch for each queue. Without `subscribe`, it never grows."""
         self._queues = {
             queue: _QueuePrefetch(queue, each, _ExtraSink(sink), subscribe, counters)
             for queue, each in prefetch.items()
@@ -114,7 +114,8 @@ class _QueuePrefetch:
         self.waiting += 1
         self._waiting_bytes += size
         if self._acked != self._counters.acked:
-            self._acked, self._failed_in_row = self._counters.acked, 0
+            self._acked = self._counters.acked
+            self._failed_in_row = 0
         self._failed_in_row += has_failed
         if self._needs_more():
             self._fetch_more()

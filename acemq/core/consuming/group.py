@@ -73,7 +73,8 @@ class ConsumerGroup(Closable):
         check_prefetch(prefetch)
         async with self._resizing:
             self._check_open()
-            before, self._prefetch = self._prefetch, prefetch
+            before = self._prefetch
+            self._prefetch = prefetch
             for place, member in enumerate(self._members):
                 try:
                     self._members[place] = await self._start(place + 1)
@@ -108,7 +109,8 @@ class ConsumerGroup(Closable):
     async def _start(self, number: int) -> Consumer:
         member = await self._member(number, self._prefetch)
         if self._paused:
-            member.pause()  # in the same turn of the event loop, before the first delivery
+            # The pause begins in this turn of the event loop, so it precedes the first delivery.
+            member.pause()
         if self._closed:
             await self._drain_members([member])  # the group was drained while this one started
             self._check_open()

@@ -59,7 +59,8 @@ class GroupOrder:
 
     def advance(self) -> bool:
         """Put the first delivery whose group is free at the front of the buffer. False: there is none."""
-        ready, busy = self._buffer.ready, {each.ordering_key for each in self._unfinished()}
+        ready = self._buffer.ready
+        busy = {each.ordering_key for each in self._unfinished()}
         first = next((each for each in ready if each.ordering_key not in busy), None)
         if first is None:
             return False

@@ -47,7 +47,10 @@ class HandlerCall:
 
         Await the returned object for the handler's result. If this call is cancelled, the handler does not run.
         """
-        return self.handler(given) if self.is_async else self._result_of(given, await self._start_thread(given))
+        if self.is_async:
+            handling: Awaitable[object] = self.handler(given)
+            return handling
+        return self._result_of(given, await self._start_thread(given))
 
     def check_in_time(self, given: object) -> None:
         """Raise if the handler's result no longer counts. A thread cannot be cancelled, so it may still return one."""
@@ -71,7 +74,7 @@ class HandlerCall:
             return self.handler(given)
         finally:
             if given in self.abandoned:
-                # Logged by the thread itself, as the event loop may have ended before it.
+                # The thread logs this itself, as the event loop may have ended before it.
                 log.warning("handler %r has ended after its stop; the broker delivers %r again", self.name, given)
 
     async def _result_of(self, given: Any, thread: asyncio.Future[Any]) -> object:
@@ -93,5 +96,6 @@ class HandlerCall:
                 raise cancelled
             result = thread.result()
         finally:
-            del thread, cancelled  # or an error would keep itself alive: its traceback has this frame
+            # Otherwise an error would keep itself alive, as its traceback has this frame.
+            del thread, cancelled
         return await result if inspect.isawaitable(result) else result

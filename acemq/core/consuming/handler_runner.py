@@ -69,7 +69,9 @@ class HandlerRunner:
         if follow_up is not None:
             self._call_limited = partial(_call_and_follow_up, self._call_limited, follow_up)
         self._queue, self._time_limit, self._context = queue, time_limit, context
-        self._telemetry, self._clock, self._report = env.telemetry, env.clock, env.report
+        self._telemetry = env.telemetry
+        self._clock = env.clock
+        self._report = env.report
         self._is_draining = is_draining
 
     def open(self) -> None:

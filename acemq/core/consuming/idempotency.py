@@ -53,8 +53,13 @@ class IdempotencyGuard:
     """Makes, renews, confirms and releases the idempotency claims of one consumer."""
 
     def __init__(self, given: Idempotency, env: Environment, reader: Reader[Any], failures: ClaimFailures) -> None:
-        self._options, self._store, self._reader, self._failures = given, given.store, reader, failures
-        self._telemetry, self._report, self._clock = env.telemetry, env.report, env.clock
+        self._options = given
+        self._store = given.store
+        self._reader = reader
+        self._failures = failures
+        self._telemetry = env.telemetry
+        self._report = env.report
+        self._clock = env.clock
         self._tasks = TaskSet(lambda name, error: None)  # the caller gets the error, unless it is gone
         """Calls to the store, which go on when their handler is cancelled."""
         self._keepers = TaskSet()
@@ -96,7 +101,8 @@ class IdempotencyGuard:
                 return self._try_later()
 
     async def _fingerprint(self, message: Message[Any], fingerprint: Callable[[Message[Any]], bytes]) -> bytes:
-        delivery, travelled = message.delivery, fingerprint(message)
+        delivery = message.delivery
+        travelled = fingerprint(message)
         body = await self._reader.unwrapped(delivery.body, delivery.content_type)
         if body is delivery.body:
             return travelled
@@ -170,7 +176,8 @@ class IdempotencyGuard:
         held.is_lost = True
         if self._telemetry.metering:
             self._telemetry.claim_lost(held.message.queue)
-        message, text = held.message, "its idempotency claim expired while its handler ran; the handler is cancelled"
+        message = held.message
+        text = "its idempotency claim expired while its handler ran; the handler is cancelled"
         self._report(
             Diagnostic(LEASE_LOST, "error", text, message.queue, message_id=message.id, attempt=message.attempt)
         )
@@ -266,7 +273,7 @@ async def _result_within(asked: asyncio.Task[R], limit: float) -> R:
     A store that hangs may also ignore a cancellation, so this never waits for its end.
     """
     limit = min(max(limit, _MIN_CALL_SECONDS), MAX_STORE_CALL_SECONDS)
-    # Cheaper than `asyncio.timeout` around `shielded`: each message waits here twice.
+    # This is cheaper than `asyncio.timeout` around `shielded`: each message waits here twice.
     loop = asyncio.get_running_loop()
     over: asyncio.Future[None] = loop.create_future()
 

@@ -124,7 +124,7 @@ class ConsumeChain:
     def _register_listeners(self, message: Message[Any], interceptors: Sequence[ConsumeInterceptor]) -> None:
         for interceptor in reversed(interceptors):
             if overrides_hook(interceptor, ConsumeInterceptor, "when_settled"):
-                # Without the check of `Message.when_settled`, which the hook has passed when it was added.
+                # This skips the check of `Message.when_settled`, which the hook has passed when it was added.
                 message.listeners = [*(message.listeners or ()), partial(interceptor.when_settled, message)]
 
 
@@ -183,7 +183,7 @@ def call_listeners(message: Message[Any], handled: SettlementResult, report: Rep
     """Call each listener registered with `when_settled` once. What one raises is reported."""
     for listener in message.listeners or ():
         try:
-            # Checked only now: in the handler, the error would fail a message whose work is done.
+            # It is checked only now: in the handler, the error would fail a message whose work is done.
             check_plain_function("listener", listener, "takes the SettlementResult")
             listener(handled)
         except BaseException as error:

@@ -29,7 +29,7 @@ CAUGHT_UP_SECONDS = 5
 class _Backlog(msgspec.Struct):
     since: float
     ready: int = 0
-    """0 unless the consumer is behind."""
+    """Number of ready messages at the broker. It is 0 unless the consumer is behind."""
     next_count: float = -inf
 
 
@@ -61,7 +61,9 @@ class LagMeter:
 
         Returns the queues whose ready messages the caller should count, and pass to `note_ready`.
         """
-        now, heads, to_count = self._clock.monotonic(), dict[str, float](), list[str]()
+        now = self._clock.monotonic()
+        heads = dict[str, float]()
+        to_count = list[str]()
         for queue, delivery in newest.items():
             backlog = self._advance(queue, None if delivery is None else self._sent_at(delivery, now), now)
             if now - backlog.since < CAUGHT_UP_SECONDS:
@@ -80,7 +82,7 @@ class LagMeter:
         return to_count
 
     def note_ready(self, queue: str, ready: int | None) -> None:
-        """`None`: the broker has not answered."""
+        """Note the broker's count of ready messages. `None`: it has not answered."""
         if (backlog := self._backlogs.get(queue)) is None:
             return  # the consumer has become idle meanwhile
         now = self._clock.monotonic()
@@ -88,7 +90,8 @@ class LagMeter:
         if ready is not None and ready > sum(self._runs):
             backlog.ready = ready
         elif ready is not None:
-            backlog.ready, backlog.since = 0, now
+            backlog.ready = 0
+            backlog.since = now
 
     def note_idle(self) -> None:
         self._reset(self._clock.monotonic())
@@ -98,8 +101,13 @@ class LagMeter:
         self._reset(None)
 
     def _reset(self, idle_at: float | None) -> None:
-        self.backlog, self.waited, self.ran, self._idle_at = 0, 0.0, 0.0, idle_at
-        self._backlogs, self._waiting, self._running = {}, {}, {}
+        self.backlog = 0
+        self.waited = 0.0
+        self.ran = 0.0
+        self._idle_at = idle_at
+        self._backlogs = {}
+        self._waiting = {}
+        self._running = {}
         self._runs.clear()
 
     def _advance(self, queue: str, sent: float | None, now: float) -> _Backlog:

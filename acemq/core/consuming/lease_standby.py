@@ -33,9 +33,12 @@ class LeaseStandby:
 
         `shortest` returns the seconds of the shortest lease. `renew_overdue` gets the time when this loop last ran.
         """
-        self._clock, self._loop, self._renew_overdue = clock, asyncio.get_running_loop(), renew_overdue
+        self._clock = clock
+        self._loop = asyncio.get_running_loop()
+        self._renew_overdue = renew_overdue
         self._shortest = shortest
-        self._has_turned, self._is_over = True, threading.Event()
+        self._has_turned = True
+        self._is_over = threading.Event()
         if isinstance(clock, SystemClock):
             with suppress(RuntimeError):  # the program ends, and starts no more threads
                 threading.Thread(target=self._watch, name=_THREAD_NAME, daemon=True).start()
@@ -47,7 +50,8 @@ class LeaseStandby:
         task: object = None
         moved_at = -inf
         while not self._is_over.wait(self._shortest() / _CHECKS_PER_LEASE) and not self._loop.is_closed():
-            before, task = task, asyncio.current_task(self._loop)
+            before = task
+            task = asyncio.current_task(self._loop)
             if self._has_turned or task is not before:  # one turn of the loop may have the blocks of many handlers
                 moved_at = self._clock.monotonic()
             self._ask_loop()

@@ -134,7 +134,7 @@ class LeaseKeeper:
         due: defaultdict[int, list[_TrackedLease]] = defaultdict(list)
         for tracked in self._tracked.values():
             if tracked.renew_at <= now + tracked.duration / 10:
-                tracked.renew_at = float("inf")  # until the answer is there
+                tracked.renew_at = float("inf")  # it is not due again before the answer
                 due[tracked.duration].append(tracked)
         for duration, group in due.items():
             self._renewing.start(self._renew(duration, group))
@@ -156,12 +156,14 @@ class LeaseKeeper:
             for outcome, count in Counter(answer.outcome for answer in answers).items():
                 self._telemetry.leases_renewed(outcome, count)
         lost: list[_TrackedLease] = []
-        now, soonest = self._clock.monotonic(), float("inf")
+        now = self._clock.monotonic()
+        soonest = float("inf")
         for tracked, answer in zip(group, answers, strict=True):
             if id(tracked.delivery) not in self._tracked:
-                continue  # settled meanwhile
+                continue  # it was settled meanwhile
             if answer.outcome == "renewed" and answer.until is not None:
-                tracked.until, self._is_late = answer.until, False
+                tracked.until = answer.until
+                self._is_late = False
                 tracked.renew_at = now + (tracked.until - now) / 2
             elif answer.outcome == "failed" and now < tracked.until:
                 tracked.renew_at = now + min(_MAX_RETRY_SECONDS, (tracked.until - now) / 4)
@@ -173,7 +175,8 @@ class LeaseKeeper:
         self._report_lost(lost)
 
     def _start_standby(self) -> None:
-        transport, terms = self._transport, self._transport.capabilities.lease
+        transport = self._transport
+        terms = self._transport.capabilities.lease
         if terms is not None and implements(transport, RenewsApart):
             shortest = partial(self._shortest_lease, min(terms.default.total_seconds(), _WATCHED_LEASE_SECONDS))
             self._standby = LeaseStandby(self._clock, shortest, partial(self._renew_overdue, transport))
@@ -182,7 +185,7 @@ class LeaseKeeper:
         return min([default, *(tracked.duration for tracked in self._tracked.copy().values())])
 
     def _renew_overdue(self, transport: RenewsApart, since: float) -> None:
-        """Runs in the thread of the standby."""
+        """Renew the leases whose renewal is overdue. This runs in the thread of the standby."""
         if self._tracked and implements(self._transport, KeepsQueuesApart):
             keeping = self._transport.keep_queues_apart(since)
             for queue in asyncio.run(asyncio.wait_for(keeping, _WATCHED_LEASE_SECONDS / 4)):

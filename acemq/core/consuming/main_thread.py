@@ -41,7 +41,7 @@ def _drain_all() -> None:
         _is_over = True
         running = list(_running.items())
     for stage in Stage:
-        # All consumers of a stage at once. Otherwise each would wait for the handlers of the one before it.
+        # The consumers of a stage stop together. Otherwise each would wait for the handlers of the one before it.
         finish_in_loops(
             (consumer.drain(), loop) for consumer, loop in running if consumer.stage is stage and loop.is_running()
         )

@@ -45,7 +45,8 @@ class MessageStream(AnyConsumer, AsyncIterator[PulledMessage[T_co]], Generic[T_c
         subscriber.set_lanes(lanes)
         super().__init__(subscriber, settler, stop, drain_timeout)
         self._reader, self._ended = reader, ended
-        self._buffer, self._expired = subscriber.buffer, ExpiredDeliveries(self._env, settler)
+        self._buffer = subscriber.buffer
+        self._expired = ExpiredDeliveries(self._env, settler)
 
     @property
     def in_flight(self) -> int:
@@ -111,7 +112,7 @@ class MessageStream(AnyConsumer, AsyncIterator[PulledMessage[T_co]], Generic[T_c
         return await self._stop.once(self._drain, timeout, self._drain_timeout())
 
     async def _drain(self, deadline: Deadline) -> DrainResult:
-        subscriber, given_back, finished = self._subscriber, 0, True
+        subscriber = self._subscriber
         subscriber.state = ConsumerState.DRAINING
         self._buffer.end_pause()
         try:

@@ -101,13 +101,14 @@ def check_retry_waits(policy: RetryPolicy, can: Capabilities) -> None:
     most = max(can.hold_limit * 0.9, can.publish_delay or timedelta())
     too_long = [wait for wait in policy.schedule() if wait not in rungs and wait > most]
     if too_long:
+        advice = "Wait for less"
+        if can.dead_letter_routes:
+            advice = "Let whole seconds wait in the broker: wait_in_broker_from()"
         raise CapabilityError(
             can.transport,
             f"holding a delivery for longer than {can.hold_limit}",
             f"retry= with a wait of {too_long[0]} in the consumer",
-            "Let whole seconds wait in the broker: wait_in_broker_from()"
-            if can.dead_letter_routes
-            else "Wait for less",
+            advice,
         )
 
 

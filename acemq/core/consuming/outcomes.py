@@ -258,7 +258,7 @@ def decide(result: object, attempt: int, policy: RetryPolicy, age: timedelta | N
     if result is None:
         return Decision(outcome=OUTCOMES[Case.ACCEPTED])
     if isinstance(result, KeyboardInterrupt):
-        raise result  # meant for the program, not for this message
+        raise result  # it is meant for the program, not for this message
     if isinstance(result, BaseException):
         return _retry_or_give_up(result, None, attempt, policy, age)
     if isinstance(result, InterceptorRefusal):
@@ -313,7 +313,8 @@ def give_up(
     case: Case, why: BaseException | str | None = None, *, attempts: int = 0, age: timedelta | None = None
 ) -> Decision:
     """Return a decision that dead-letters or parks the message."""
-    outcome, reason = OUTCOMES[case], reason_text(why)
+    outcome = OUTCOMES[case]
+    reason = reason_text(why)
     text = outcome.error_template.format(
         reason=reason,
         n=f"{attempts} attempt" if attempts == 1 else f"{attempts} attempts",
@@ -344,5 +345,6 @@ class ConsumerCounters(msgspec.Struct):
         setattr(self, word, getattr(self, word) + 1)
 
     def __add__(self, other: ConsumerCounters) -> ConsumerCounters:
-        mine, theirs = msgspec.structs.astuple(self), msgspec.structs.astuple(other)
+        mine = msgspec.structs.astuple(self)
+        theirs = msgspec.structs.astuple(other)
         return ConsumerCounters(*map(sum, zip(mine, theirs, strict=True)))

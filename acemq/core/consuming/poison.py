@@ -25,6 +25,7 @@ import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from math import inf
 
+from acemq._util.dicts import drop_oldest
 from acemq.core import delivery_limit
 from acemq.core import headers as h
 from acemq.core.consuming.options import DEFAULT_MAX_DELIVERIES
@@ -51,7 +52,7 @@ class Trials:
         self.settlements: dict[asyncio.Task[bool], float] = {}
         """Settlements of messages on trial, which may wait for a retry, each with its start by `time.monotonic`."""
         self.progress_of: dict[PoisonDetector, Callable[[], float]] = {}
-        """For each running consumer, the `PoisonDetector.progress` of its message on trial. 0: it has none."""
+        """The `PoisonDetector.progress` of each running consumer's message on trial. 0: it has none."""
         self.started: dict[Delivery, float] = {}
         """Suspects that have started, until they are acknowledged, each with its start by `time.monotonic`."""
 
@@ -73,11 +74,11 @@ class PoisonDetector:
         self.isolated: Delivery | None = None
         """The suspect that is handled alone at the moment."""
         self._may_give_up = True
-        """False after the first delivery over the limit. Later ones may have been fetched with that one."""
+        """Whether no delivery was over the limit yet. Later ones may only have been fetched with the first."""
         self._tied: Delivery | None = None
         """The message on trial, if another one had the same count. Then it has not failed alone yet."""
         self._is_at_fault: dict[str | int, bool] = {}
-        """Whether a suspect has caused its own redelivery, where this consumer has seen the cause. By `message_key`."""
+        """Whether a suspect has caused its own redelivery, by `message_key`, if this consumer has seen the cause."""
 
     def set_queue(self, can: Capabilities) -> None:
         """Set the capabilities of the queue, before the first delivery."""
@@ -86,7 +87,8 @@ class PoisonDetector:
         # If the limit allows, a message whose count is set back stays a suspect, and one delivery is left for a trial.
         earliest = max(min(suspect_after + 1, (most or 0) - 1), suspect_after)
         trial_after = inf if most is None else max(most - _DELIVERIES_ON_TRIAL, earliest)
-        self._can, self._trial_after = can, min(trial_after, delivery_limit.safe_deliveries(can))
+        self._can = can
+        self._trial_after = min(trial_after, delivery_limit.safe_deliveries(can))
         has_groups = can.lease is not None and can.ordering == "fifo"
         # Where the order matters, a copy at the end of the queue would break it. If only a copy can set a count back,
         # each orderly stop therefore adds to the count, and a low count says nothing about crashes.
@@ -122,7 +124,8 @@ class PoisonDetector:
 
     def due_for_trial(self, deliveries: Iterable[Delivery]) -> list[Delivery]:
         """Return the deliveries whose count is so high that they must be on trial, or be set back."""
-        after, earlier = self._trial_after, h.EARLIER_DELIVERIES
+        after = self._trial_after
+        earlier = h.EARLIER_DELIVERIES
         return [
             each
             for each in deliveries
@@ -134,7 +137,9 @@ class PoisonDetector:
 
     def progress(self, delivery: Delivery | None) -> float:
         """Return the number of deliveries that a message has had on trial, with this one."""
-        return 0 if delivery is None else max(unexplained_deliveries(delivery, self._can) - self._trial_after, 0)
+        if delivery is None:
+            return 0
+        return max(unexplained_deliveries(delivery, self._can) - self._trial_after, 0)
 
     def select(self, due: Sequence[Delivery], elsewhere: float) -> tuple[Sequence[Delivery], Mapping[Delivery, int]]:
         """Select the next messages for the trial from those that are due and have not started.
@@ -190,7 +195,8 @@ class PoisonDetector:
             is_first_to_return = self._tries_in_order and count == most + 1
             may_give_up = self._may_give_up or self._returns_alone
             is_at_fault = may_give_up and (is_first_to_return or delivery is not self._tied)
-        self._may_give_up, self._tied = False, None
+        self._may_give_up = False
+        self._tied = None
         return is_at_fault
 
     # Causes of a redelivery that this consumer sees
@@ -209,8 +215,7 @@ class PoisonDetector:
             key = message_key(delivery)
             self._is_at_fault.pop(key, None)
             self._is_at_fault[key] = is_at_fault
-            if len(self._is_at_fault) > _MAX_REMEMBERED_SUSPECTS:
-                del self._is_at_fault[next(iter(self._is_at_fault))]
+            drop_oldest(self._is_at_fault, keep=_MAX_REMEMBERED_SUSPECTS)
 
 
 def sets_back_in_place(can: Capabilities) -> bool:

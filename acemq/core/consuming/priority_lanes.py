@@ -105,7 +105,8 @@ class LaneBuffer:
     def __init__(self, lanes: PriorityLanes, *, is_suspect: Callable[[Delivery], bool] = lambda _: False) -> None:
         """`is_suspect`: whether a message may crash the process. It starts before messages of lower lanes."""
         self._lanes = {lane: deque[Delivery]() for lane in lanes.highest_first}
-        self._lower_lane_every, self._is_suspect = lanes.lower_lane_every, is_suspect
+        self._lower_lane_every = lanes.lower_lane_every
+        self._is_suspect = is_suspect
         self._starts_since_lower = 0
         """Messages started since the last one of a lower lane."""
         self._last_lower: deque[Delivery] | None = None
@@ -117,7 +118,8 @@ class LaneBuffer:
         lane, is_lower = self._next()
         self._first = None
         if is_lower:
-            self._starts_since_lower, self._last_lower = 0, lane
+            self._starts_since_lower = 0
+            self._last_lower = lane
         else:
             self._starts_since_lower += 1
         return lane.popleft()
@@ -129,7 +131,9 @@ class LaneBuffer:
         highest, *lower = (lane for lane in self._lanes.values() if lane)
         if not lower or self._starts_since_lower < self._lower_lane_every - 1 or self._is_suspect(highest[0]):
             return highest, False
-        return lower[-1] if lower[0] is self._last_lower else lower[0], True
+        if lower[0] is self._last_lower:
+            return lower[-1], True  # the lower lanes take turns
+        return lower[0], True
 
     def __getitem__(self, index: int, /) -> Delivery:
         """Return what `popleft` would return. `index` must be 0."""
@@ -175,7 +179,7 @@ class LaneSubscription:
         return SubscriptionState(
             phase=worst.phase,
             since=worst.since,
-            # Starts at 1 and grows by 1 whenever one of the subscriptions is made again.
+            # The generation starts at 1 and grows by 1 whenever one of the subscriptions is made again.
             generation=sum(state.generation for state in states) - len(states) + 1,
             gap=any(state.gap for state in states),
             held=sum(state.held for state in states),

@@ -63,8 +63,10 @@ class MessageProcessor(Processor):
         self.subscriber, self.poison, self.admission, self.guard = subscriber, poison, admission, guard
         self.runner, self.settlements, self.workers, self.settler = runner, settlements, workers, settler
         self.env, self.groups = env, groups
-        self._buffer, self._telemetry = subscriber.buffer, env.telemetry
-        self._policy, self._retry_for = settler.policy, retry_for
+        self._buffer = subscriber.buffer
+        self._telemetry = env.telemetry
+        self._policy = settler.policy
+        self._retry_for = retry_for
 
     def next_work(self) -> Delivery | None:
         """Return the next delivery that may start now.
@@ -72,7 +74,8 @@ class MessageProcessor(Processor):
         A message that is delivered again and again may be what crashes the process, so it is handled alone. If the
         process crashes again, earlier messages are settled and no other message is counted as tried.
         """
-        buffer, poison = self._buffer, self.poison
+        buffer = self._buffer
+        poison = self.poison
         if not buffer.ready or poison.isolated is not None or buffer.paused or buffer.is_suspended:
             return None
         if self.groups.applies and not self.groups.advance():
@@ -215,7 +218,8 @@ class MessageProcessor(Processor):
         failure = result.reason if isinstance(result, Ack) and result.verdict is Verdict.RETRY else result
         if not isinstance(failure, BaseException):
             return self._policy
-        report, shown = self.env.report, None
+        report = self.env.report
+        shown = None
         try:
             policy = retry_for(message, failure)
         except KeyboardInterrupt:
@@ -227,7 +231,8 @@ class MessageProcessor(Processor):
             if policy is None or isinstance(policy, RetryPolicy):  # pyright: ignore[reportUnnecessaryIsInstance]
                 return policy or self._policy
             text = f"retry_for returned a {type(policy).__name__}, expected a RetryPolicy or None"
-        queue, attempt = self.subscriber.queue, message.attempt
+        queue = self.subscriber.queue
+        attempt = message.attempt
         report(
             Diagnostic(
                 INTERCEPTOR_FAILED, "warning", text, queue, message_id=message.id, attempt=attempt, failure=shown

@@ -92,9 +92,11 @@ class PulledMessage(Message[T_co]):
             with translate_errors():
                 handled, took_effect = await self._settler.apply(decision, self.delivery)
         except Interrupted:
-            return False  # closed during the wait for the retry: it is requeued with its attempt unchanged
+            # A close has ended the wait for the retry. The message is requeued with its attempt unchanged.
+            return False
         except BaseException:
-            self._settled = False  # cancelled before it took effect: it can still be settled
+            # The call ended before it took effect, so the message can still be settled.
+            self._settled = False
             raise
         return took_effect and handled.landed
 
@@ -117,7 +119,7 @@ class Puller:
         self._expired = ExpiredDeliveries(env, settler)
 
     async def pull(self, queue: str, reader: Reader[T], most: int, wait: timedelta) -> list[PulledMessage[T]]:
-        """Up to `most` messages. Raises public errors."""
+        """Return up to `most` messages. Raises public errors."""
         with translate_errors():
             deliveries = await self._deliveries(queue, most, wait)
         pulled = [PulledMessage(delivery, reader, self.settler, self._env.clock) for delivery in deliveries]
@@ -133,10 +135,8 @@ class Puller:
         Dead-letters expired messages and requeues early ones. Raises the errors of the transport.
         """
         queues = lane_queues_of(queue)[::-1] if await self._lanes.has(queue) else (queue,)
-        early, end = (
-            EarlyDeliveries.of(self._env, self.settler, queue),
-            self._env.clock.monotonic() + wait.total_seconds(),
-        )
+        early = EarlyDeliveries.of(self._env, self.settler, queue)
+        end = self._env.clock.monotonic() + wait.total_seconds()
         while deliveries := await self._pull_now(queues, most, wait):
             if early is not None:
                 deliveries = early.requeue_early(deliveries)
@@ -146,7 +146,7 @@ class Puller:
             fit = [delivery for delivery in deliveries if delivery not in moves]
             if fit:
                 return fit
-            # Shielded, so that the copies finish even if the caller is cancelled. Without its copy, a message returns.
+            # The shield lets the copies finish even if the caller is cancelled. Without its copy, a message returns.
             if not all(await shielded(asyncio.gather(*moves.values()))):
                 return []
             if early is not None:
@@ -179,8 +179,8 @@ class Puller:
             await self._requeue(await _collect(pulls))
             raise
         came = await _collect(pulls)
-        for pull in () if came else pulls:
-            if not pull.cancelled():  # `_collect` cancels the pulls that still wait
+        for pull in pulls:
+            if not came and not pull.cancelled():  # `_collect` cancels the pulls that still wait
                 pull.result()
         await self._requeue(came[most:])
         return came[:most]

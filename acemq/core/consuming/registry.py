@@ -108,7 +108,8 @@ class ConsumerRegistry:
 
     async def drain(self, deadline: Deadline, beside_first: Awaitable[DrainResult]) -> DrainResult:
         """Drain all consumers for good: stage by stage, those of one stage at once. If one fails, the others go on."""
-        drained, cancelled = DrainResult(), None
+        drained = DrainResult()
+        cancelled = None
         for self._stage in Stage:
             try:
                 stops = [each.drain(deadline.left) for each in self if each.stage is self._stage]

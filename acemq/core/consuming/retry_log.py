@@ -22,7 +22,7 @@ class RetryLog:
 
     def log(self, retried: Diagnostic) -> None:
         if self._period is None:
-            # Not by the connection's clock: a test that moves it from timer to timer expects only its own timers.
+            # This avoids the connection's clock: a test that moves it from timer to timer expects only its own.
             self._period = asyncio.get_running_loop().call_later(PERIOD_SECONDS, self.sum_up)
         kind = retried.queue, retried.level
         self._failed[kind] += 1

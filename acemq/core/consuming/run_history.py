@@ -6,6 +6,7 @@ from datetime import datetime
 
 import msgspec
 
+from acemq._util.dicts import drop_oldest
 from acemq.core.clock import Clock
 from acemq.core.consuming.outcomes import ConsumerCounters, CopyTarget, Decision
 
@@ -22,7 +23,7 @@ class RunHistory:
 
     def __init__(self, counters: ConsumerCounters, clock: Clock) -> None:
         self.last: dict[CopyTarget, LastRun] = {}
-        """By the place to which the message went: `none` is a success, and `own queue` a retry."""
+        """The last run for each destination of a message: `none` is a success, and `own queue` a retry."""
         self._counters, self._clock = counters, clock
         self._succeeded = self._failed = 0
         self._minutes: dict[int, tuple[int, int]] = {}
@@ -34,13 +35,15 @@ class RunHistory:
         """Add the runs since the last call to the current minute, and return their number."""
         counters = self._counters
         all_failed = counters.retried + counters.rejected + counters.dead_lettered + counters.parked
-        succeeded, failed = counters.acked - self._succeeded, all_failed - self._failed
+        succeeded = counters.acked - self._succeeded
+        failed = all_failed - self._failed
         if succeeded or failed:
-            self._succeeded, self._failed, minute = counters.acked, all_failed, self._minute()
+            self._succeeded = counters.acked
+            self._failed = all_failed
+            minute = self._minute()
             runs, bad = self._minutes.get(minute, (0, 0))
             self._minutes[minute] = runs + succeeded + failed, bad + failed
-            if len(self._minutes) > MINUTES_KEPT:
-                del self._minutes[next(iter(self._minutes))]
+            drop_oldest(self._minutes, keep=MINUTES_KEPT)
         if succeeded:
             self.last["none"] = LastRun(self._clock.now())
         return succeeded + failed

@@ -64,7 +64,7 @@ class Settlements:
         self._keeps_order, self._before_dead_letter = keeps_order, before_dead_letter
         self._tasks: dict[asyncio.Task[bool], Delivery] = {}
         self._tasks_without_copy: set[asyncio.Task[bool]] = set()
-        """Those of `_tasks` that need neither a copy nor a wait."""
+        """The tasks in `_tasks` that need neither a copy nor a wait."""
         self._ack_batcher = AckBatcher(
             settler,
             name=subscriber.name,
@@ -158,7 +158,8 @@ class Settlements:
         return task
 
     async def _settle(self, decision: Decision, message: Message[Any], span: Span | None, began: float) -> bool:
-        delivery, telemetry = message.delivery, self._env.telemetry
+        delivery = message.delivery
+        telemetry = self._env.telemetry
         is_given_up = decision.outcome.copy in (".dlq", ".parked")
         if self._before_dead_letter is not None and is_given_up and delivery not in self._taken_back:
             await self._before_dead_letter(decision, message)
@@ -203,7 +204,8 @@ class Settlements:
     def _task_ended(self, task: asyncio.Task[bool]) -> None:
         delivery = self._tasks.pop(task)
         error: BaseException | None
-        if task.cancelled():  # the task itself, or something that it awaited
+        # Either the task itself was cancelled, or something that it awaited.
+        if task.cancelled():
             error = None if task.cancelling() else asyncio.CancelledError()
         else:
             error = task.exception()

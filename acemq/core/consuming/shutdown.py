@@ -92,7 +92,9 @@ class ShutdownOnce:
             await wait_until_done(task, on_cancel=lambda: self.within(timedelta()))
             return task.result()
         await asyncio.wait({task})
-        return DrainResult(finished=False) if task.cancelled() or task.exception() is not None else task.result()
+        if task.cancelled() or task.exception() is not None:
+            return DrainResult(finished=False)
+        return task.result()
 
     def ask(
         self,

@@ -67,7 +67,7 @@ class Subscriber:
         on_lost: Callable[[Collection[Delivery], LostBy], None] | None = None,
         on_changed: Callable[[SubscriptionState], None] | None = None,
     ) -> None:
-        """`stop`: that of the consumer. `options`: for the transport.
+        """`stop` is the stop of the consumer. `options` are passed to the transport.
 
         `extends_prefetch`: fetch more while messages wait for a retry.
 
@@ -133,7 +133,8 @@ class Subscriber:
         if self._stop.is_asked:
             await run_to_end(self._close_at_once(subscription))
             raise ClosedError(f"{self.name} was closed while it started")
-        self.subscription, self.state = subscription, ConsumerState.RUNNING
+        self.subscription = subscription
+        self.state = ConsumerState.RUNNING
         self.buffer.end_pause()
         if self._starts_paused:
             self.pause()
@@ -165,7 +166,8 @@ class Subscriber:
 
     def report_failed_start(self, error: AcemqError) -> None:
         """Report that the start has failed. The caller starts the consumer again."""
-        self.state, self.last_error = ConsumerState.STARTING, str(error)
+        self.state = ConsumerState.STARTING
+        self.last_error = str(error)
         self._env.report(Diagnostic(CONSUMER_LOST, "warning", f"cannot start yet: {error}", self.queue))
 
     def pause(self) -> None:
@@ -252,7 +254,8 @@ class Subscriber:
 
     async def _wait_for_arrivals(self, subscription: Subscription, deadline: Deadline) -> None:
         """Let deliveries arrive that are on their way. Short runs would otherwise use up the delivery limit unseen."""
-        transport, state = self._env.transport, subscription.state
+        transport = self._env.transport
+        state = subscription.state
         has_limit = transport.capabilities_of("queue", self.queue).delivery_limit is not None
         if has_limit and state.phase is SubscriptionPhase.ACTIVE and state.held < self.prefetch:
             await deadline.wait_for(round_trip(transport, self.queue, _ARRIVAL_SECONDS), least=CLOSING / 2)

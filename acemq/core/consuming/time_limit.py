@@ -38,14 +38,15 @@ class HandlerTimeLimit:
         finally:
             self._stop()
             _CURRENT.set(outer)
-            self._task = None  # or an error would keep itself alive: it is the task's result, and has this frame
+            # Otherwise an error would keep itself alive: it is the task's result, and has this frame.
+            self._task = None
         _current_task().uncancel()
         raise HandlerTimeoutError(self._limit)
 
     @staticmethod
     @contextmanager
     def paused() -> Generator[None]:
-        """Around work of the library in a handler's task, which does not count towards the limit."""
+        """Stop the time while the library works in a handler's task. That work does not count towards the limit."""
         limit = _CURRENT.get()
         if limit is None or limit._is_late or limit._task is not asyncio.current_task():
             yield

@@ -66,7 +66,7 @@ class Processor(ABC):
         self.pause()
 
     async def flush(self, deadline: Deadline) -> None:  # noqa: B027
-        """Called when the handlers have ended, for what must be stored before the consumer is closed."""
+        """Store what must outlast the consumer. This is called when its handlers have ended."""
 
     def close(self) -> None:  # noqa: B027
         """Called when the consumer has stopped."""
@@ -115,9 +115,13 @@ class Workers:
             task.add_done_callback(self._ended)
 
     async def _run(self, processor: Processor) -> None:
-        task, turn_ends = asyncio.current_task(), 0.0
+        task = asyncio.current_task()
+        turn_ends = 0.0
         assert task is not None
-        subscriber, poison, settlements, running = self._subscriber, self._poison, self._settlements, self.running
+        subscriber = self._subscriber
+        poison = self._poison
+        settlements = self._settlements
+        running = self.running
         count_resets = subscriber.count_resets.tasks
         while subscriber.state is not ConsumerState.CLOSED:
             # A handler that only computes never waits. Without a limit, other tasks would run only after the last one.
@@ -253,7 +257,7 @@ class Workers:
         if by is LostBy.LEASE:
             # Another consumer may handle it now, so the rest of this handler would be done twice.
             for task, work in self.running.items():
-                # Only once: both the connection and the transport may report it, and each cancellation must be undone.
+                # Cancel once only: the connection and the transport may both report it, and a worker undoes just one.
                 if isinstance(work, Delivery) and work in gone and work not in self._lost_leases:
                     self._lost_leases.add(work)
                     task.cancel()
@@ -282,7 +286,7 @@ class Workers:
         for task in left:
             task.cancel()
         if left:
-            # With a time limit, as a handler may ignore its cancellation. What it returns later settles nothing.
+            # The wait is limited, as a handler may ignore its cancellation. Its later result settles nothing.
             await asyncio.wait(left, timeout=_MAX_CANCEL_SECONDS)
 
 

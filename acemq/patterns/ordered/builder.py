@@ -70,7 +70,7 @@ class Ordered(msgspec.Struct, Generic[T], frozen=True):
         if not isinstance(mode, PartitionFailure):  # pyright: ignore[reportUnnecessaryIsInstance]
             raise ConfigurationError(f"on_failure({mode!r}) must be a PartitionFailure, for example STOP")
         described = replace(self, failure=mode, attempts=attempts, delay=check_duration("delay", delay, zero=True))
-        described.policy()  # refuses the rest
+        described.policy()  # this call refuses bad attempts and delays
         return described
 
     def sharing(self, at_most: int, *, take_over_after: Duration = timedelta(seconds=15)) -> Ordered[T]:
@@ -130,7 +130,9 @@ async def check_keys_stay(described: Ordered[T]) -> None:
     """Raise `PartitionCountError` if creating the missing partitions would move keys, unless that is allowed."""
     if described.moves_keys:
         return
-    connection, name, count = described.connection, described.name, described.count
+    connection = described.connection
+    name = described.name
+    count = described.count
     more = queue_of(name, count)
     if await connection.exists(more):
         found = await count_partitions(connection, name, count + 1)

@@ -6,12 +6,13 @@ import asyncio
 import random
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
-from typing import Any, cast
+from typing import Any
 
 import msgspec
 
-from acemq._util.aio import Closable, Opening, is_cancelled, shielded
+from acemq._util.aio import Closable, Opening, Pauses, is_cancelled, shielded
 from acemq._util.aio.deadline import Deadline
+from acemq._util.inspection import implements
 from acemq.core.clock import Duration, optional_duration, sleep
 from acemq.core.connection import Connection, runtime_of
 from acemq.core.consuming import Consumer, DrainResult, MessageProcessor, ShutdownOnce
@@ -116,7 +117,8 @@ class OrderedConsumer(Closable):
         """Times until which partitions are left to others, by number."""
         self._reported: dict[int, str] = {}
         """Last reported reasons why a partition could not be checked, taken or released."""
-        self._offer_pause, self._next_offer = OFFER_PAUSE_SECONDS[0], 0.0
+        self._offer_pauses = Pauses(*OFFER_PAUSE_SECONDS)
+        self._next_offer = 0.0
         self._offering: asyncio.Task[None] | None = None
         self._is_paused = False
 
@@ -213,7 +215,7 @@ class OrderedConsumer(Closable):
             except (Exception, asyncio.CancelledError) as error:
                 if isinstance(error, asyncio.CancelledError) and is_cancelled():
                     raise
-                # An error of a driver, or a bug in acemq. The next check may succeed.
+                # This is an error of a driver, or a bug in acemq. The next check may succeed.
                 self._report_failure(partition, self._runtime.report.named(error))
             else:
                 self._reported.pop(partition, None)
@@ -244,7 +246,7 @@ class OrderedConsumer(Closable):
         if await self._is_claimed(partition):
             self._free_since.pop(partition, None)
             if self._offered.pop(partition, None) is not None:
-                self._offer_pause = OFFER_PAUSE_SECONDS[0]
+                self._offer_pauses.reset()
             return
         now = self._clock.monotonic()
         since = self._free_since.setdefault(partition, now)
@@ -257,13 +259,14 @@ class OrderedConsumer(Closable):
             await self._take(partition)
 
     async def _is_claimed(self, partition: int) -> bool:
+        transport = self._runtime.transport
+        assert implements(transport, Claims)  # `OrderedQueue.consume` has checked this
         with translate_errors():
-            return await cast("Claims", self._runtime.transport).is_claimed(self.queues[partition])
+            return await transport.is_claimed(self.queues[partition])
 
     async def _take(self, partition: int) -> None:
         self._free_since.pop(partition, None)
-        if self._offered.pop(partition, None) is not None:
-            self._offer_pause = min(2 * self._offer_pause, OFFER_PAUSE_SECONDS[1])
+        self._offered.pop(partition, None)
         consumer = self._own[partition] = await self._opening(partition)
         if self._is_paused:
             consumer.pause()
@@ -286,7 +289,8 @@ class OrderedConsumer(Closable):
         async def leave(partition: int) -> None:
             await self._own[partition].drain(timedelta.max)
             now = self._clock.monotonic()
-            self._offered[partition], self._next_offer = now + OFFER_SECONDS, now + self._offer_pause
+            self._offered[partition] = now + OFFER_SECONDS
+            self._next_offer = now + self._offer_pauses.next()
             self._own.pop(partition, None)
 
         self._offering = asyncio.create_task(self._each([partition], leave), name=f"{self.name} offers {partition}")

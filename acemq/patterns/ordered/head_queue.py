@@ -29,11 +29,11 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from datetime import timedelta
-from typing import cast
 
 from msgspec.structs import replace
 
 from acemq._util.aio import Deadline, TaskSet
+from acemq._util.inspection import implements
 from acemq.core import delivery_limit
 from acemq.core.consuming import CLOSING, Environment, Settler, save_from_limit, unexplained_deliveries
 from acemq.core.envelope import new_id
@@ -59,13 +59,13 @@ from acemq.core.transport import (
 from acemq.errors import AcemqError, AuthenticationError, TopologyError
 
 NO_DELIVERY_LIMIT = 1_000_000_000
-"""RabbitMQ 3 refuses -1."""
+"""A limit that no message reaches. RabbitMQ 3 refuses -1, which means no limit."""
 MAX_PREFETCH = 65_535
 RETRY_SECONDS = 1.0
 """Pause after a call that the broker has not answered."""
 _END_MARK = "x-acemq-end-of-head"
 _STOP_MARK = "x-acemq-orderly-stop"
-"""Comes with `_END_MARK`, so that versions that do not know it drop the message."""
+"""Header of a stop mark. That also has `_END_MARK`, so that versions that do not know it drop the message."""
 _OWNED = (SubscriptionPhase.ACTIVE, SubscriptionPhase.PAUSED, SubscriptionPhase.STOPPED)
 
 Ensure = Callable[[Topology], Awaitable[object]]
@@ -87,7 +87,8 @@ class PartitionSubscription:
         excuse: Callable[[Delivery], None],
     ) -> None:
         """`ensure`: creates queues, if the connection may. `excuse`: see `PoisonDetector.excuse`."""
-        self.queue, self._name = partition, head_queue_of(partition)
+        self.queue = partition
+        self._name = head_queue_of(partition)
         self._sink, self._env, self._settler, self._ensure, self._excuse = sink, env, settler, ensure, excuse
         self._transport = env.transport
         self._can = self._transport.capabilities_of("queue", partition)
@@ -166,7 +167,8 @@ class PartitionSubscription:
         `has_tried`: a message has ended here without a crash. Otherwise earlier crashes are not ruled out.
         """
         await self._wait_for_moves()
-        most, returns_any = self._most_unexplained, self._has_given_back or self.state.held > 0
+        most = self._most_unexplained
+        returns_any = self._has_given_back or self.state.held > 0
         is_needed = returns_any and most > delivery_limit.MAX_DELIVERIES_WITHOUT_HANDLER
         if is_needed and (has_tried or self._follows_stop or most <= self._safe_deliveries):
             await self._env.producer.publish_copy(_mark(self._name, _END_MARK, _STOP_MARK))
@@ -198,9 +200,11 @@ class PartitionSubscription:
         try:
             await self._close_head()
             self._waiting.clear()
-            await cast("GivesBack", self._partition).give_back()
+            assert implements(self._partition, GivesBack)
+            await self._partition.give_back()
         finally:
-            self._is_giving_back, self._has_given_back = False, True
+            self._is_giving_back = False
+            self._has_given_back = True
 
     async def stop(self) -> None:
         self._is_stopped = True
@@ -223,7 +227,8 @@ class PartitionSubscription:
         if self._work is not None and self._waiting and self._must_move(self._waiting[0]):
             await asyncio.wait({self._work})
         elif self._work is not None and self._head is not None:
-            await asyncio.wait({self._work}, timeout=RETRY_SECONDS)  # so that its mark does not stay in the queue
+            # Without this wait, the end mark would stay in the head queue.
+            await asyncio.wait({self._work}, timeout=RETRY_SECONDS)
 
     # Reading and filling the head queue
 
@@ -260,7 +265,7 @@ class PartitionSubscription:
             self._set_error(None)
             return
         first = self._waiting[0]
-        # Created some deliveries before it is needed: a broker that is killed may lose a queue that is seconds old.
+        # The queue is created some deliveries early: a broker that is killed may lose one that is seconds old.
         refusal = await self._create() if self._head is None and self._has_high_count(first) else None
         if self._must_move(first) and self._partition.state.held > len(self._waiting):
             refusal = PublishResult(Published.REFUSED, TransportError("it would pass an earlier message"))
@@ -296,7 +301,8 @@ class PartitionSubscription:
             self._pass_on([])
 
     def _pass_on(self, from_partition: Sequence[Delivery]) -> None:
-        batch, self._from_head = [*self._from_head, *from_partition], []
+        batch = [*self._from_head, *from_partition]
+        self._from_head = []
         self._set_error(None)
         if self._follows_stop:
             for delivery in batch:
@@ -329,7 +335,10 @@ class PartitionSubscription:
 
     def _leave_head(self, by: LostBy | None) -> None:
         """Return the messages of the head queue, which is then read again before the next delivery."""
-        head, self._head, self._is_head_read, self._error = self._head, None, False, None
+        head = self._head
+        self._head = None
+        self._is_head_read = False
+        self._error = None
         self._from_head = []
         if self._work is not None:
             self._work.cancel()
@@ -362,7 +371,9 @@ class _HeadReader:
         deliver: Callable[[Delivery], None],
         on_lost: Callable[[LostBy], None],
     ) -> None:
-        self._partition, self._name, self._env = partition, head_queue_of(partition), env
+        self._partition = partition
+        self._name = head_queue_of(partition)
+        self._env = env
         self._deliver, self._on_lost = deliver, on_lost
         self._subscription: Subscription | None = None
         self._is_detached = self._has_lost = False
@@ -421,12 +432,14 @@ class _HeadReader:
     # The methods of `Sink`
 
     def deliver(self, batch: Sequence[Delivery], /) -> None:
-        for each in () if self._is_detached else batch:
+        if self._is_detached:
+            return
+        for each in batch:
             if _END_MARK in each.headers:
                 self.has_stop_mark |= _STOP_MARK in each.headers
                 self._marks.put_nowait(each)
             else:
-                # As if it came from the partition, whose dead-letter queue it has.
+                # The delivery names the partition as its queue, so that it has the partition's dead-letter queue.
                 self._delivered.append(replace(each, queue=self._partition))
                 self._deliver(self._delivered[-1])
 

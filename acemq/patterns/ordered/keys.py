@@ -7,7 +7,9 @@ from __future__ import annotations
 
 from acemq.errors import ConfigurationError
 
-_OFFSET, _PRIME, _MASK = 2166136261, 16777619, 0xFFFFFFFF
+_OFFSET = 2166136261
+_PRIME = 16777619
+_MASK = 0xFFFFFFFF
 
 
 def fnv1a(key: str) -> int:

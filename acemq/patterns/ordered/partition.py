@@ -51,7 +51,7 @@ class OrderedCounters(msgspec.Struct):
     halted: int = 0
     resumed: int = 0
     skipped: int = 0
-    """Moved away by `SKIP` or by `skip()`."""
+    """Messages that `SKIP` or `skip()` has dead-lettered or parked."""
     parked: int = 0
 
 
@@ -94,15 +94,20 @@ class BlockedHead:
 
 def halt_text(partition: PartitionContext, halt: Halt) -> str:
     """Return why a partition is halted, and what an operator can do with this process."""
-    name, number = partition.name, partition.number
+    name = partition.name
+    number = partition.number
     key = "" if halt.key is None else f" (key {halt.key!r})"
-    resume, skip = f"`{resume_command(name, number)}`", f"`{skip_command(name, number, halt.message_id)}`"
+    resume = f"`{resume_command(name, number)}`"
+    skip = f"`{skip_command(name, number, halt.message_id)}`"
     if partition.control == "off":
         resume = f"call `resume({number})` of the ordered queue"
         skip = f"`await skip({number})`. The command `acemq ordered` needs control=, which is off in this process"
     elif partition.control == "resume":
         skip = f'restart the process with control="all" (for an App, ACEMQ_CONTROL=all), then {skip}'
-    ways = "To park it and continue" if halt.is_undecodable else f"To try it again: {resume}; to skip it and continue"
+    if halt.is_undecodable:
+        ways = "To park it and continue"
+    else:
+        ways = f"To try it again: {resume}; to skip it and continue"
     return f"partition {number} of {name!r} is halted by message {halt.message_id}{key}: {halt.error}. {ways}: {skip}"
 
 

@@ -71,10 +71,14 @@ class PartitionProcessor(Processor):
         """Whether this is the active consumer of the partition."""
         self.excuse = messages.poison.excuse
         """Notes that no crash has caused the high count of a delivery."""
-        self._messages, self._admission, self._runner = messages, messages.admission, messages.runner
+        self._messages = messages
+        self._admission = messages.admission
+        self._runner = messages.runner
         self._admission.declared_queue = partition.name
-        self._subscriber, self._settlements = messages.subscriber, messages.settlements
-        self._settler, self._report = messages.settler, messages.env.report
+        self._subscriber = messages.subscriber
+        self._settlements = messages.settlements
+        self._settler = messages.settler
+        self._report = messages.env.report
         self._env = messages.env
         self._clock = messages.env.clock
         self._queue = messages.subscriber.queue
@@ -114,7 +118,7 @@ class PartitionProcessor(Processor):
 
     @property
     def held(self) -> int:
-        """1 while the current message waits."""
+        """Number of deliveries without a handler: 1 while the current message waits, otherwise 0."""
         return int(self._turn is not None)
 
     def next_work(self) -> Delivery | None:
@@ -128,7 +132,8 @@ class PartitionProcessor(Processor):
         if blocked is None or blocked.halt is None or blocked.is_due:
             return False
         self.partition.counters.resumed += 1
-        blocked.tries, blocked.halt = 0, None
+        blocked.tries = 0
+        blocked.halt = None
         self._retry_now(blocked)
         return True
 
@@ -137,7 +142,8 @@ class PartitionProcessor(Processor):
         blocked = self._blocked
         if blocked is None or blocked.halt is None or blocked.is_due:
             return None
-        blocked.halt, blocked.skipping = None, asyncio.get_running_loop().create_future()
+        blocked.halt = None
+        blocked.skipping = asyncio.get_running_loop().create_future()
         self._retry_now(blocked)
         return await shielded(blocked.skipping)
 
@@ -284,7 +290,8 @@ class PartitionProcessor(Processor):
     async def _reject(self, decision: Decision, delivery: Delivery) -> bool:
         """Settle a message that reaches no handler. Return true if it halts the partition in its place instead."""
         message: Message[Any] = Message(None, delivery, self._clock)
-        case, partition = decision.outcome.case, self.partition
+        case = decision.outcome.case
+        partition = self.partition
         is_skipped = self._blocked is not None and self._blocked.skipping is not None
         needs_operator = case is Case.DELIVERY_LIMIT or (case is Case.UNDECODABLE and not partition.interop)
         if needs_operator and not is_skipped and partition.failure is not PartitionFailure.SKIP:
@@ -361,7 +368,9 @@ class PartitionProcessor(Processor):
 
     def _halt(self, blocked: BlockedHead, decision: Decision, key: str | None) -> None:
         """Halt the partition, and report that. The decision is kept for a `skip`."""
-        blocked.decision, blocked.reason, blocked.is_due = decision, None, False
+        blocked.decision = decision
+        blocked.reason = None
+        blocked.is_due = False
         error = decision.reason or "no reason given"
         is_undecodable = decision.outcome.case is Case.UNDECODABLE
         if is_undecodable:
@@ -462,7 +471,8 @@ class PartitionProcessor(Processor):
 
     def _unblock(self) -> None:
         """End the wait for the failed message."""
-        blocked, self._blocked = self._blocked, None
+        blocked = self._blocked
+        self._blocked = None
         if blocked is None:
             return
         if blocked.timer is not None:
@@ -471,7 +481,7 @@ class PartitionProcessor(Processor):
             message = f"message {blocked.message_id} of {self._queue}"
             text = f"{message} was released before it was skipped; it is still in its place"
             blocked.skipping.set_exception(ClosedError(text))
-            blocked.skipping.exception()  # marks it as retrieved, in case no caller waits
+            blocked.skipping.exception()  # this marks it as retrieved, in case no caller waits
 
     # Stopping
 
@@ -479,7 +489,8 @@ class PartitionProcessor(Processor):
         self._interrupt_wait()
 
     async def flush(self, deadline: Deadline) -> None:
-        subscription, blocked = self._subscriber.subscription, self._blocked
+        subscription = self._subscriber.subscription
+        blocked = self._blocked
         if isinstance(subscription, PartitionSubscription) and not (blocked is not None and blocked.may_crash):
             marking = subscription.mark_stop(has_tried=blocked is not None or self._settlements.settled > 0)
             await Deadline(timedelta()).wait_for(marking, least=CLOSING)

@@ -250,7 +250,9 @@ class OrderedQueue(Generic[T]):
             options["idempotency"] = with_default_lease(Idempotency.of(idempotency), CLAIM_LEASE)
 
         def opening(number: int) -> Opening[PartitionConsumer]:
-            failure, control, interop = self._described.failure, self._runtime.control, self._runtime.interop
+            failure = self._described.failure
+            control = self._runtime.control
+            interop = self._runtime.interop
             part = PartitionContext(self.name, number, failure, hold, self._key_of, self._counters, control, interop)
             make = partial(PartitionConsumer, partition=part, ensure=self._runtime.topology.ensure)
             return self._runtime.create_consumer(
@@ -275,7 +277,7 @@ class OrderedQueue(Generic[T]):
             await consumer.start()
             return consumer
 
-        opening(0).drop()  # refuses bad options here
+        opening(0).drop()  # this call refuses bad options before any I/O
         return Opening(f"consumer of ordered queue {self.name!r}", open_consumer, lambda consumer: consumer.close())
 
     def _partitions(self) -> Mapping[int, PartitionConsumer]:
@@ -355,7 +357,8 @@ async def waiting_in(connection: Connection, queue: str) -> int:
     has_limit = runtime_of(connection).transport.capabilities_of("queue", queue).delivery_limit is not None
     depths = [await connection.depth(queue)]
     if has_limit:
-        with suppress(TopologyError, AuthenticationError):  # there is none, or none that this user could fill
+        # After these errors there is no head queue, or none that this user could fill.
+        with suppress(TopologyError, AuthenticationError):
             depths.append(await connection.depth(head_queue_of(queue)))
     return sum(depth.ready + (depth.held or 0) for depth in depths)
 

@@ -64,8 +64,11 @@ class EntryProcessor(Processor):
         """Newest entry that is done, here or according to the store."""
         self._stop: ReaderStop | None = None
         self.saver = saver
-        self._messages, self._subscriber, self._settlements = messages, messages.subscriber, messages.settlements
-        self._settler, self._stream = messages.settler, messages.subscriber.queue
+        self._messages = messages
+        self._subscriber = messages.subscriber
+        self._settlements = messages.settlements
+        self._settler = messages.settler
+        self._stream = messages.subscriber.queue
         self._runtime, self._start, self._on_failure = runtime, start, on_failure
         self._next: int | None = None
         """Offset of the entry to handle next. `None`: the first delivery tells."""
@@ -80,11 +83,14 @@ class EntryProcessor(Processor):
     def stop(self) -> ReaderStop | None:
         """The entry at which the reader has stopped. A standby has none, as the active reader may have passed it."""
         subscription = self._subscriber.subscription
-        return None if subscription is None or subscription.state.phase is SubscriptionPhase.WAITING else self._stop
+        if subscription is None or subscription.state.phase is SubscriptionPhase.WAITING:
+            return None
+        return self._stop
 
     async def subscribe(self, sink: Sink, prefetch: int, options: Mapping[str, object]) -> Subscription:
         """Subscribe behind the saved offset, or else at the start. With a shared store, wait for the other readers."""
-        transport, start = self._runtime.transport, self._start.position
+        transport = self._runtime.transport
+        start = self._start.position
         saved = None if self.saver is None else await self.saver.load()
         if saved is not None:
             start = saved + 1
@@ -158,9 +164,13 @@ class EntryProcessor(Processor):
 
     async def _try(self, delivery: Delivery, offset: int, worker: asyncio.Task[Any]) -> bool:
         """Try an entry once. Return true if it is due for another attempt."""
-        messages, admission = self._messages, self._messages.admission
+        messages = self._messages
+        admission = self._messages.admission
         message = admission.check(delivery)
-        failure = await messages.try_decoding(message) if admission.is_async and isinstance(message, Message) else None
+        if admission.is_async and isinstance(message, Message):
+            failure = await messages.try_decoding(message)
+        else:
+            failure = None
         if isinstance(failure, DecodeError):
             message = give_up(Case.UNDECODABLE, failure)
         if isinstance(message, Decision):
@@ -251,7 +261,9 @@ class EntryProcessor(Processor):
             if self.saver is not None and self._next is None and self._begins_at is not None:
                 await self.saver.save_start(self._begins_at - 1)  # otherwise a restart would begin later
         elif saved != self.last_offset and saved + 1 != self._next:
-            self.last_offset, self._next, self._tries = None if saved == -1 else saved, saved + 1, 0
+            self.last_offset = None if saved == -1 else saved
+            self._next = saved + 1
+            self._tries = 0
             if self._stop is not None and self._stop.offset != self._next:
                 self._stop = None
 
@@ -268,7 +280,9 @@ class EntryProcessor(Processor):
         """Note that an entry is done. Return whether its offset is due to be saved."""
         if self._is_passed(offset):
             return False
-        self.last_offset, self._next, self._tries = offset, offset + 1, 0
+        self.last_offset = offset
+        self._next = offset + 1
+        self._tries = 0
         return self.saver is not None and self.saver.note(offset)
 
     async def _save(self) -> None:
@@ -298,7 +312,8 @@ class EntryProcessor(Processor):
                 await self._stop_at(offset, gone)
                 return False
             self._runtime.report(Diagnostic(OFFSET_GONE, "error", f"{gone}; reading on from {offset}", self._stream))
-        self._next, self._tries = offset, 0
+        self._next = offset
+        self._tries = 0
         return True
 
     def subscription_changed(self, state: SubscriptionState) -> None:
@@ -357,7 +372,8 @@ class EntryProcessor(Processor):
         """Subscribe again, from the first attempt or behind the entry. False: the reader has not stopped."""
         if (stop := self.stop) is None:
             return False
-        self._stop, self._tries = None, 0
+        self._stop = None
+        self._tries = 0
         if skip:
             self.counters.skipped += 1
             self._advance(stop.offset)

@@ -56,7 +56,8 @@ class StreamReader(Closable):
     """Passes the entries of a stream to a handler, in order. `Stream.read` makes it; the end of its block closes it."""
 
     def __init__(self, consumer: StreamConsumer) -> None:
-        self._consumer, self._entries = consumer, consumer.entries
+        self._consumer = consumer
+        self._entries = consumer.entries
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} of {self._consumer.queue!r}, last offset {self.last_offset}>"

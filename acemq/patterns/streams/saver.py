@@ -49,7 +49,9 @@ class OffsetSaver:
         saved = None if saved is None else check_offset(saved, "saved offset", least=-1)
         unsaved = None if self._offset == self._saved else self._offset
         if unsaved is None or (saved is not None and saved >= unsaved):
-            self._offset, self.failure, self._may_go_back = saved, None, False
+            self._offset = saved
+            self.failure = None
+            self._may_go_back = False
         self._saved = saved
         return self._offset
 
@@ -73,7 +75,9 @@ class OffsetSaver:
 
     def start_over(self) -> None:
         """Let the next save replace a higher offset, which is that of a stream that no longer exists."""
-        self._offset, self._saved, self._may_go_back = None, None, True
+        self._offset = None
+        self._saved = None
+        self._may_go_back = True
 
     def note(self, offset: int) -> bool:
         """Note the newest entry that is done. Return whether the reader should wait for `save` now.
@@ -89,7 +93,8 @@ class OffsetSaver:
     async def save(self) -> None:
         """Save the newest offset, if it is not saved. A failure is reported, and not raised."""
         async with self._turn:
-            offset, self._unsaved_count = self._offset, 0
+            offset = self._offset
+            self._unsaved_count = 0
             if offset is None or offset == self._saved:
                 return
             try:
@@ -98,7 +103,8 @@ class OffsetSaver:
             except Exception as error:
                 self._failed(self._reason(error))
             else:
-                self._saved, self.failure = offset, None
+                self._saved = offset
+                self.failure = None
 
     async def _write(self, offset: int) -> None:
         if self._shared is None or self._may_go_back:

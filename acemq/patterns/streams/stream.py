@@ -96,7 +96,8 @@ class Stream(Generic[T]):
 
     async def publish_many(self, payloads: Iterable[T], **options: Unpack[PublishOptions]) -> list[Receipt]:
         """Append many entries, in order. Returns and raises as `Connection.send_many` does."""
-        if isinstance(payloads, Collection):  # all before the first is sent; an iterator can be read only once
+        # A collection is checked before its first entry is sent. An iterator can be read only once.
+        if isinstance(payloads, Collection):
             for payload in payloads:
                 self._runtime.producer.encoder.check_class(payload, self._payload, options)
         return await self._runtime.producer.publish_many("", self.name, payloads, _for_stream(options))
@@ -118,7 +119,8 @@ class Stream(Generic[T]):
         reader that was replaced never lowers the offset in a `DbOffsetStore`.
         """
         handler = check_reader(handler, self._payload, options)
-        runtime, store = self._runtime, options.get("offsets")
+        runtime = self._runtime
+        store = options.get("offsets")
         policy = RetryPolicy.fixed(options.get("attempts", 1), _delay_of(options))
         consuming: ConsumeOptions = {
             "concurrency": 1,
@@ -134,7 +136,8 @@ class Stream(Generic[T]):
         saver = None
         if store is not None and runtime.scope_rules.may_use(OffsetStore, store):
             saver = OffsetSaver(store, self.name, options.get("save_every", 100), runtime)
-        start, on_failure = options.get("start", From.next()), options.get("on_failure", StreamFailure.STOP)
+        start = options.get("start", From.next())
+        on_failure = options.get("on_failure", StreamFailure.STOP)
         entries = partial(EntryProcessor, runtime=runtime, start=start, on_failure=on_failure, saver=saver)
         make = partial(StreamConsumer, entries=entries)
 
@@ -150,7 +153,7 @@ class Stream(Generic[T]):
             check_own_offsets(self.name, store, (each.entries.saver.store for each in readers if each.entries.saver))
             return StreamReader(await consumer())
 
-        consumer().drop()  # refuses bad options here
+        consumer().drop()  # this call refuses bad options before any I/O
         return Opening(f"reader of stream {self.name!r}", open_reader, lambda reader: reader.close())
 
 
